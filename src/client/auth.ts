@@ -3,12 +3,13 @@ import type { Bytes, KeyRange } from './bytes.js';
 import { fromKey, resolveRange } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
 import { callOptions, callPart, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
+import { CLEAR_RANGE } from './option-values.js';
 import type { Header } from './results.js';
 import { toHeader } from './results.js';
 
 const { Auth } = wire;
 
-const checkPermission = callOptions('a permission', RANGE_NAMES, RANGE_ALIASES);
+const readPermissionOptions = callOptions('a permission', RANGE_NAMES, RANGE_ALIASES, CLEAR_RANGE);
 
 /** What a permission allows on its keys. */
 export type PermissionKind = 'read' | 'write' | 'readwrite';
@@ -129,14 +130,14 @@ export class AuthService {
     key: Bytes,
     options: KeyRange & CallOptions = {},
   ): Promise<HeaderOnly> {
-    checkPermission(options);
+    options = readPermissionOptions(options);
     const perm = wire.Permission.make({ permType: KINDS.indexOf(kind), ...resolveRange(key, options) });
     return this.#change(Auth.RoleGrantPermission, { name: role, perm }, callPart(options));
   }
 
   /** Takes a permission away from a role. The key and the range must be exactly those that were granted. */
   async roleRevokePermission(role: string, key: Bytes, options: KeyRange & CallOptions = {}): Promise<HeaderOnly> {
-    checkPermission(options);
+    options = readPermissionOptions(options);
     return this.#change(Auth.RoleRevokePermission, { role, ...resolveRange(key, options) }, callPart(options));
   }
 

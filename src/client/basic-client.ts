@@ -6,7 +6,7 @@ import { LeaseService } from './lease.js';
 import type { DeleteOptions, GetOptions, TxnSpec } from './ops.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult } from './results.js';
 import type { WatchOptions } from './watch.js';
-import { Watch } from './watch.js';
+import { readWatchOptions, Watch } from './watch.js';
 
 /** etcd's own calls for keys, watches and leases, of which locks, STM and live maps are made. */
 export class BasicClient {
@@ -46,6 +46,7 @@ export class BasicClient {
 
   /** Watches keys from a revision on. Survives the loss of members. */
   watch(key: Bytes, options: WatchOptions = {}): Watch {
+    options = readWatchOptions(options);
     return new Watch(this.caller.core.watches(options.requireLeader ?? true), key, options, this.caller.prefix);
   }
 }

@@ -4,11 +4,11 @@ import type { ClientCore } from './core/client-core.js';
 import type { Repeat, Status } from './core/status.js';
 import { GrpcCode } from './core/status.js';
 import { observeCall } from './diagnostics.js';
-import { encode, wrongType } from './encode.js';
+import { encode } from './encode.js';
 import { endpointText } from './endpoint.js';
 import { KeelError } from './errors.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf } from './option-names.js';
-import { DURATION, isDuration } from './option-values.js';
+import { readValues, rulesFor } from './option-values.js';
 import { Shutdown } from './shutdown.js';
 
 /** Settings of one call. */
@@ -21,7 +21,9 @@ export interface CallOptions {
   readonly requireLeader?: boolean;
 }
 
-const checkOptions = optionsOf<CallOptions>('a call', CALL_NAMES, CALL_ALIASES);
+const readOptions = optionsOf<CallOptions>('a call', CALL_NAMES, CALL_ALIASES);
+
+const CALL_RULES = rulesFor(CALL_NAMES);
 
 interface Decoder<T> {
   decode(buf: Buffer): T;
@@ -75,7 +77,7 @@ export class Caller {
     options: CallOptions = {},
     endpoint?: string | URL,
   ): Promise<Res> {
-    checkOptions(options);
+    options = readOptions(options);
     return this.call(rpc.path, encode(rpc.request, request), rpc.response, repeat, options, endpoint);
   }
 
@@ -92,12 +94,11 @@ export class Caller {
     options: CallOptions = {},
     endpoint?: string | URL,
   ): Promise<T> {
-    const { signal, timeoutMs = this.timeoutMs, requireLeader = false } = options;
-    if (!isDuration(timeoutMs)) return Promise.reject(wrongType('timeoutMs', DURATION, timeoutMs));
-    if (signal?.aborted) return Promise.reject(KeelError.canceled(signal.reason));
     const origin = this.keepsStacks ? new Error() : undefined;
     return new Promise((resolve, reject) => {
-      const url = endpoint === undefined ? undefined : endpointText(endpoint);
+      const { signal, timeoutMs = this.timeoutMs, requireLeader = false } = readValues(options, CALL_RULES);
+      if (signal?.aborted) return reject(KeelError.canceled(signal.reason));
+      const url = endpoint === undefined || endpoint === null ? undefined : endpointText(endpoint);
       const observed = observeCall(path);
       const isCleanup = this.#isForCleanup;
       const settings = { repeat, timeoutMs, requireLeader, endpoint: url, isCleanup, onRetry: observed?.retried };

@@ -6,8 +6,8 @@ import { toHeader, withJson } from './results.js';
 
 const { Cluster } = wire;
 
-const checkList = callOptions('memberList', { linearizable: true }, { serializable: 'linearizable: false' });
-const checkAdd = callOptions('memberAdd', { isLearner: true }, { learner: 'isLearner', asLearner: 'isLearner' });
+const readListOptions = callOptions('memberList', { linearizable: true }, { serializable: 'linearizable: false' });
+const readAddOptions = callOptions('memberAdd', { isLearner: true }, { learner: 'isLearner', asLearner: 'isLearner' });
 
 /** A member of the cluster, with its addresses. A learner receives the log, but does not vote. */
 export interface Member {
@@ -39,7 +39,7 @@ export class ClusterService {
    * @param options.linearizable false: answer from one member's state, which may lag. Default true
    */
   async memberList(options: CallOptions & { readonly linearizable?: boolean } = {}): Promise<MembersResult> {
-    checkList(options);
+    options = readListOptions(options);
     const request = { linearizable: options.linearizable ?? true };
     return toMembers(await this.#caller.ask(Cluster.MemberList, request, 'read', callPart(options)));
   }
@@ -49,7 +49,7 @@ export class ClusterService {
     peerUrls: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean } = {},
   ): Promise<MembersResult & { readonly member: Member }> {
-    checkAdd(options);
+    options = readAddOptions(options);
     const request = { peerUrls, isLearner: options.isLearner ?? false };
     const reply = await this.#caller.ask(Cluster.MemberAdd, request, 'write', callPart(options));
     return { ...toMembers(reply), member: withJson(reply.member ?? wire.Member.make()) };

@@ -1,3 +1,4 @@
+import type { OptionNames } from '../base/util/option-check.js';
 import { optionCheck } from '../base/util/option-check.js';
 import { AuthenticateRequest } from '../base/wire/index.js';
 import { AuthService } from './auth.js';
@@ -16,7 +17,7 @@ import { GrpcDialer, REQUEST_BYTES_MAX } from './grpc-transport.js';
 import { MaintenanceService } from './maintenance.js';
 import { Namespace } from './namespace.js';
 import { nodeEnv } from './node-env.js';
-import { checkValues } from './option-values.js';
+import { readValues, rulesFor } from './option-values.js';
 import type { Header } from './results.js';
 import type { PemSource, TlsOptions } from './tls.js';
 
@@ -57,24 +58,32 @@ export interface KeelClientOptions {
   readonly dialer?: Dialer;
 }
 
-const checkOptions = optionCheck<KeelClientOptions>(
+const NAMES = {
+  endpoints: true,
+  dialTimeoutMs: true,
+  requestTimeoutMs: true,
+  keepaliveTimeMs: true,
+  keepaliveTimeoutMs: true,
+  maxRequestBytes: true,
+  maxReceiveBytes: true,
+  balance: true,
+  auth: { name: true, password: true },
+  token: true,
+  tls: { ca: true, cert: true, key: true, servername: true, insecureSkipVerify: true },
+  watchProgressIntervalMs: true,
+  env: true,
+  dialer: true,
+} as const satisfies OptionNames<KeelClientOptions>;
+
+const RULES = rulesFor(NAMES);
+const TLS_RULES = rulesFor(NAMES.tls);
+
+const { servername: _, ...STRICT_TLS_NAMES } = NAMES.tls;
+
+/** A misspelled `servername` causes only a warning, since the certificate is then checked for the endpoint's host. */
+const checkNames = optionCheck<object>(
   'KeelClient',
-  {
-    endpoints: true,
-    dialTimeoutMs: true,
-    requestTimeoutMs: true,
-    keepaliveTimeMs: true,
-    keepaliveTimeoutMs: true,
-    maxRequestBytes: true,
-    maxReceiveBytes: true,
-    balance: true,
-    auth: { name: true, password: true },
-    token: true,
-    tls: { ca: true, cert: true, key: true, servername: true, insecureSkipVerify: true },
-    watchProgressIntervalMs: true,
-    env: true,
-    dialer: true,
-  },
+  { ...NAMES, tls: STRICT_TLS_NAMES },
   {
     // As etcd3, Go's client, etcdctl and node:tls spell them.
     aliases: {
@@ -177,15 +186,12 @@ export class KeelClient extends Namespace {
   }
 }
 
-function callerFor(options: KeelClientOptions): Caller {
-  checkOptions(options);
-  checkValues(options);
-  checkValues(options.tls ?? {});
+function callerFor(given: KeelClientOptions): Caller {
+  checkNames(given.tls?.servername === undefined ? given : { ...given, tls: { ...given.tls, servername: undefined } });
+  const options = readValues(given, RULES);
   const endpoints = endpointsOf(options.endpoints ?? []);
   if (endpoints.length === 0 || options.dialer === undefined) checkEndpoints(endpoints, options.tls !== undefined);
-  const { token } = options;
-  if (token !== undefined && options.auth !== undefined) throw new TypeError('give either auth or token');
-  if (token !== undefined && !/^[!-~]+$/.test(token)) throw new TypeError('token must be ASCII text without spaces');
+  const token = tokenOf(options);
   const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;
   const dialTimeoutMs = options.dialTimeoutMs ?? 2000;
   const keepaliveTimeMs = options.keepaliveTimeMs ?? 6000;
@@ -197,7 +203,7 @@ function callerFor(options: KeelClientOptions): Caller {
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 3000,
       requestBytesMax: options.maxRequestBytes ?? REQUEST_BYTES_MAX,
       ...(options.maxReceiveBytes === undefined ? {} : { receiveBytesMax: options.maxReceiveBytes }),
-      tls: options.tls ?? null,
+      tls: options.tls ? readValues(options.tls, TLS_RULES) : (options.tls ?? null),
     });
   const core = new ClientCore(options.env ?? nodeEnv(), dialer, {
     endpoints,
@@ -214,9 +220,20 @@ function callerFor(options: KeelClientOptions): Caller {
 
 function endpointsOf(given: KeelClientOptions['endpoints']): string[] {
   if (typeof given === 'string') return given.split(',');
-  return Symbol.iterator in Object(given)
-    ? Array.from(given as Iterable<string | URL>, endpointText)
-    : [endpointText(given as URL)];
+  if (!(Symbol.iterator in Object(given))) return [endpointText(given as URL)];
+  // A list of variables may have some that are not set.
+  return [...(given as Iterable<string | URL>)].filter((one) => one || one === '').map(endpointText);
+}
+
+function tokenOf({ token, auth }: KeelClientOptions): string | undefined {
+  if (token === undefined || token === null) return undefined;
+  if (auth !== undefined) throw new TypeError('give either auth or token');
+  if (typeof token === 'function') {
+    throw new TypeError('token must be text, not a function: for a secret that changes, use auth.password');
+  }
+  if (typeof token !== 'string' || !/^[!-~]+$/.test(token))
+    throw new TypeError('token must be ASCII text without spaces');
+  return token;
 }
 
 function credentialsOf({ name, password }: NonNullable<KeelClientOptions['auth']>): Credentials {

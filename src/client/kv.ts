@@ -20,6 +20,7 @@ import {
   txnRequest,
 } from './ops.js';
 import { callOptions, callPart } from './option-names.js';
+import { CLEAR_RANGE, KEY_TTL } from './option-values.js';
 import { prefixed, prefixedTxn } from './prefixed.js';
 import type { DeleteResult, Header, PutResult, RangeResult, TxnResult } from './results.js';
 import { toDeleteResult, toHeader, toPutResult, toRangeResult, toTxnResult, withJson } from './results.js';
@@ -33,16 +34,17 @@ export interface WriteOptions extends PutOptions, GuardOptions, CallOptions {
   readonly ttl?: number;
 }
 
-const checkPut = callOptions(
+const readPutOptions = callOptions(
   'put',
   { ...PUT_NAMES, ttl: true, guard: true },
   { ...PUT_ALIASES, ...GUARD_ALIASES, ttlMs: 'ttl (in seconds)', ttlSeconds: 'ttl' },
+  { ttl: KEY_TTL },
 );
-const checkGet = callOptions('get', GET_NAMES, GET_ALIASES);
-const checkStream = callOptions('stream', GET_NAMES, GET_ALIASES);
-const checkDelete = callOptions('delete', DELETE_NAMES, DELETE_ALIASES);
-const checkTxn = callOptions('txn', { idempotent: true });
-const checkCompact = callOptions('compact', { physical: true });
+const readGetOptions = callOptions('get', GET_NAMES, GET_ALIASES);
+const readStreamOptions = callOptions('stream', GET_NAMES, GET_ALIASES);
+const readDeleteOptions = callOptions('delete', DELETE_NAMES, DELETE_ALIASES, CLEAR_RANGE);
+const readTxnOptions = callOptions('txn', { idempotent: true });
+const readCompactOptions = callOptions('compact', { physical: true });
 
 /** Keys and values. Reads are retried on other members; a write only if it was certainly not executed. */
 export class KvService {
@@ -54,7 +56,7 @@ export class KvService {
 
   /** Sets the value of a key, and creates the key if it does not exist. */
   async put(key: Bytes, value: Bytes, options: WriteOptions = {}): Promise<PutResult> {
-    checkPut(options);
+    options = readPutOptions(options);
     checkGuard(options.guard);
     if (options.ttl) return await this.#putWithTtl(key, value, options.ttl, options);
     if (options.guard) return await this.#putIf(key, value, options.guard, options);
@@ -90,7 +92,7 @@ export class KvService {
 
   /** Reads one key, or the range that the options name. If no key matches, `kvs` is empty. */
   async get(key: Bytes, options: GetOptions & CallOptions = {}): Promise<RangeResult> {
-    checkGet(options);
+    options = readGetOptions(options);
     const { prefix } = this.#caller;
     const request = wire.encodeRangeRequest(prefixed(prefix, rangeRequest(key, options)));
     const reply = await this.#caller.call(KV.Range.path, request, wire.RangeResponse, 'read', options);
@@ -102,7 +104,7 @@ export class KvService {
    * `timeoutMs` holds for each chunk. Needs etcd 3.7 or Keel, and is not retried; `scan` works with all, and is.
    */
   async *stream(key: Bytes, options: GetOptions & CallOptions = {}): AsyncGenerator<RangeResult> {
-    checkStream(options);
+    options = readStreamOptions(options);
     const { prefix } = this.#caller;
     const { signal, timeoutMs = this.#caller.timeoutMs } = options;
     const request = wire.encodeRangeRequest(prefixed(prefix, rangeRequest(key, options)));
@@ -114,7 +116,7 @@ export class KvService {
 
   /** Deletes one key, or the range that the options name. A missing key is no error. */
   async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
-    checkDelete(options);
+    options = readDeleteOptions(options);
     const { prefix } = this.#caller;
     const request = wire.encodeDeleteRangeRequest(prefixed(prefix, deleteRequest(key, options)));
     const reply = await this.#caller.call(KV.DeleteRange.path, request, wire.DeleteRangeResponse, 'write', options);
@@ -126,7 +128,7 @@ export class KvService {
    * @param options.idempotent running it twice has the same effect as once, so it is retried like a read
    */
   async txn(txn: TxnSpec, options: CallOptions & { readonly idempotent?: boolean } = {}): Promise<TxnResult> {
-    checkTxn(options);
+    options = readTxnOptions(options);
     const { prefix } = this.#caller;
     const request = prefixedTxn(prefix, txnRequest(txn));
     const repeat = options.idempotent || isReadOnly(request) ? 'read' : 'write';
@@ -149,7 +151,7 @@ export class KvService {
     revision: number,
     options: CallOptions & { readonly physical?: boolean } = {},
   ): Promise<{ header: Header }> {
-    checkCompact(options);
+    options = readCompactOptions(options);
     const reply = await this.#caller.ask(
       KV.Compact,
       { revision, physical: options.physical ?? false },

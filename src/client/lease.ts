@@ -10,23 +10,26 @@ import { KeelError, timedOut } from './errors.js';
 import { tell } from './listeners.js';
 import type { LeaseId } from './ops.js';
 import { callOptions, callPart, optionsOf } from './option-names.js';
-import { isDuration } from './option-values.js';
 import type { Header } from './results.js';
 import { toHeader, withJson } from './results.js';
 
 const { Lease } = wire;
 
-const checkGrant = callOptions(
+const readGrantOptions = callOptions(
   'lease.grant',
   { id: true },
   { leaseId: 'id', autoKeepAlive: 'lease.keepAlive(id)', keepAlive: 'lease.keepAlive(id)' },
 );
-const checkTimeToLive = callOptions(
+const readTimeToLiveOptions = callOptions(
   'lease.timeToLive',
   { keys: true },
   { withAttachedKeys: 'keys', attachedKeys: 'keys' },
 );
-const checkKeepAlive = optionsOf<object>('lease.keepAlive', { ttl: true, signal: true }, { abortSignal: 'signal' });
+const readKeepAliveOptions = optionsOf<object>(
+  'lease.keepAlive',
+  { ttl: true, signal: true },
+  { abortSignal: 'signal' },
+);
 
 /** Result of `lease.grant`: the new lease. */
 export interface LeaseGrantResult {
@@ -67,7 +70,7 @@ export class LeaseService {
    * @param options.id 0n (default): the server chooses
    */
   async grant(ttl: number, options: CallOptions & { readonly id?: LeaseId } = {}): Promise<LeaseGrantResult> {
-    checkGrant(options);
+    options = readGrantOptions(options);
     const reply = await this.#caller.ask(Lease.LeaseGrant, { ttl, id: options.id ?? 0n }, 'write', callPart(options));
     return withJson({ header: toHeader(reply.header), id: reply.id, ttl: reply.ttl });
   }
@@ -83,7 +86,7 @@ export class LeaseService {
     id: LeaseId,
     options: CallOptions & { readonly keys?: boolean } = {},
   ): Promise<LeaseTimeToLiveResult> {
-    checkTimeToLive(options);
+    options = readTimeToLiveOptions(options);
     const { prefix } = this.#caller;
     const reply = await this.#caller.ask(
       Lease.LeaseTimeToLive,
@@ -123,8 +126,7 @@ export class LeaseService {
    * @throws KeelError if the id is not a bigint
    */
   keepAlive(id: LeaseId, options: { readonly ttl?: number; readonly signal?: AbortSignal } = {}): KeepAlive {
-    // This TTL is not sent, so it may have a fraction, and 0 stands for one that is not known.
-    checkKeepAlive(isDuration(options?.ttl) ? { ...options, ttl: undefined } : options);
+    options = readKeepAliveOptions(options);
     checked(wire.LeaseKeepAliveRequest, { id });
     return new KeepAlive(this.#caller.core.leases, id, options.ttl ?? 0, options.signal);
   }

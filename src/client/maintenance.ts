@@ -7,8 +7,8 @@ import { serverStream } from './server-stream.js';
 
 const { Maintenance } = wire;
 
-const checkHash = callOptions('hashKv', { revision: true }, { rev: 'revision' });
-const checkSnapshot = signalOnly('snapshot');
+const readHashOptions = callOptions('hashKv', { revision: true }, { rev: 'revision' });
+const readSnapshotOptions = signalOnly('snapshot');
 
 /** Kind of an alarm. NOSPACE means that the database has reached its quota, and CORRUPT that the data of members differs. */
 export type AlarmName = 'NONE' | 'NOSPACE' | 'CORRUPT';
@@ -68,7 +68,7 @@ export class MaintenanceService {
     endpoint?: string | URL,
     options: CallOptions & { readonly revision?: number } = {},
   ): Promise<{ header: Header; hash: number; compactRevision: number; hashRevision: number }> {
-    checkHash(options);
+    options = readHashOptions(options);
     const request = { revision: options.revision ?? 0 };
     const r = await this.#caller.ask(Maintenance.HashKV, request, 'read', callPart(options), endpoint);
     return { ...r, header: toHeader(r.header) };
@@ -132,7 +132,7 @@ export class MaintenanceService {
     endpoint?: string | URL,
     options: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<SnapshotChunk> {
-    checkSnapshot(options);
+    options = readSnapshotOptions(options);
     const { path, request, response } = Maintenance.Snapshot;
     const settings = { endpoint, signal: options.signal, timeoutMs: 0 };
     for await (const reply of serverStream(this.#caller, path, request.encode({}), settings))

@@ -18,8 +18,8 @@ import type { ScanOptions } from './scan.js';
 import { scan } from './scan.js';
 import { Values } from './values.js';
 
-const checkLeader = callOptions('leader', {});
-const checkObserve = signalOnly('observeLeader');
+const readLeaderOptions = callOptions('leader', {});
+const readObserveOptions = signalOnly('observeLeader');
 
 /**
  * The keys with a prefix, which is added to every key that goes in and taken from every key that comes out. A KeelClient
@@ -84,7 +84,7 @@ export class Namespace extends BasicClient {
 
   /** Reads the key and value of an election's leader, without a session; undefined if nobody leads. */
   async leader(name: Bytes, options?: CallOptions): Promise<KeyValue | undefined> {
-    checkLeader(options);
+    options = readLeaderOptions(options);
     return await leaderOf(this, queuePrefix(name), options);
   }
 
@@ -93,7 +93,7 @@ export class Namespace extends BasicClient {
     name: Bytes,
     options: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<KeyValue | undefined> {
-    checkObserve(options);
+    options = readObserveOptions(options);
     yield* leadersOf(this, queuePrefix(name), options.signal);
   }
 

@@ -19,6 +19,7 @@ import { resolveRange, toBuffer, toKey } from './bytes.js';
 import { checked, wrongType } from './encode.js';
 import { comparisonsOf } from './guard.js';
 import { GUARD_ALIAS, optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
+import { CLEAR_RANGE } from './option-values.js';
 
 /** ID of a lease, a signed 64-bit integer. 0n means no lease. */
 export type LeaseId = bigint;
@@ -95,14 +96,19 @@ export const GET_ALIASES = {
 export const DELETE_NAMES = { ...RANGE_NAMES, prevKv: true } as const;
 export const DELETE_ALIASES = { ...RANGE_ALIASES, withPrevKv: 'prevKv' };
 
-const checkPut = optionsOf<PutOptions>('Op.put', PUT_NAMES, {
+const readPutOptions = optionsOf<PutOptions>('Op.put', PUT_NAMES, {
   ...PUT_ALIASES,
   ...GUARD_ALIAS,
   ttl: 'lease (see lease.grant)',
 });
-const checkGet = optionsOf<GetOptions>('Op.get', GET_NAMES, GET_ALIASES);
-const checkDelete = optionsOf<DeleteOptions>('Op.delete', DELETE_NAMES, { ...DELETE_ALIASES, ...GUARD_ALIAS });
-const checkRange = optionsOf<KeyRange>('Compare', RANGE_NAMES, RANGE_ALIASES);
+const readGetOptions = optionsOf<GetOptions>('Op.get', GET_NAMES, GET_ALIASES);
+const readDeleteOptions = optionsOf<DeleteOptions>(
+  'Op.delete',
+  DELETE_NAMES,
+  { ...DELETE_ALIASES, ...GUARD_ALIAS },
+  CLEAR_RANGE,
+);
+const readRangeOptions = optionsOf<KeyRange>('Compare', RANGE_NAMES, RANGE_ALIASES);
 const checkTxn = optionsOf<TxnSpec>(
   'txn',
   { compare: true, success: true, failure: true },
@@ -135,15 +141,15 @@ export interface TxnSpec {
 /** Makes the operations of a transaction. */
 export const Op = Object.freeze({
   get(key: Bytes, options: GetOptions = {}): Op {
-    checkGet(options);
+    options = readGetOptions(options);
     return freezeOp(OpKind.RANGE, rangeRequest(key, options));
   },
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Op {
-    checkPut(options);
+    options = readPutOptions(options);
     return freezeOp(OpKind.PUT, putRequest(key, value, options));
   },
   delete(key: Bytes, options: DeleteOptions = {}): Op {
-    checkDelete(options);
+    options = readDeleteOptions(options);
     return freezeOp(OpKind.DELETE_RANGE, deleteRequest(key, options));
   },
   /** Nested transaction. */
@@ -307,7 +313,7 @@ function freezeOp(kind: number, request: wire.RequestOp['request']): Op {
 }
 
 function freezeCompare(key: Bytes, range: KeyRange, is: Comparison, fields: Partial<wire.Compare>): Compare {
-  checkRange(range);
+  range = readRangeOptions(range);
   const compare = { ...makeCompare(), ...resolveRange(key, range), result: RESULT[is], ...fields };
   const operand =
     typeof compare.lease === 'bigint' ? compare.version + compare.createRevision + compare.modRevision : NaN;

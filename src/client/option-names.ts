@@ -2,7 +2,8 @@ import type { OptionNames, OptionRules } from '../base/util/option-check.js';
 import { optionCheck } from '../base/util/option-check.js';
 import { wrongType } from './encode.js';
 import { KeelError } from './errors.js';
-import { checkValues } from './option-values.js';
+import type { Rules } from './option-values.js';
+import { readValues, rulesFor } from './option-values.js';
 
 export const CALL_NAMES = { timeoutMs: true, signal: true, requireLeader: true } as const;
 /** A call that takes no guard must refuse one, since it would write without it. */
@@ -28,32 +29,39 @@ class InvalidOption extends KeelError {
   }
 }
 
+/** Returns a call's options with values of their declared types. @throws KeelError ERR_INVALID_ARGUMENT */
+export type OptionReader<T> = <Given extends T>(options: Given | undefined) => Given;
+
 /**
- * Makes the check of a call's options. It throws ERR_INVALID_ARGUMENT for one that is plainly meant as another,
- * and for an impossible value.
+ * Makes the reader of a call's options. It refuses an option that is plainly meant as another.
+ * @param ownRules for the values that this call reads more strictly than other calls
  */
 export function optionsOf<T>(
   subject: string,
   names: OptionNames<T>,
   aliases: NonNullable<OptionRules['aliases']> = {},
-): (options: T | undefined) => void {
+  ownRules?: Rules,
+): OptionReader<T> {
   const check = optionCheck<T>(subject, names, { aliases, error: InvalidOption });
-  return (options) => {
-    if (options === undefined || options === null) return;
+  const rules = rulesFor(names, ownRules);
+  return <Given extends T>(options: Given | undefined): Given => {
+    // `condition && { ... }` gives any falsy value.
+    if (!options) return {} as Given;
     if (typeof options !== 'object') throw wrongType(`${subject}: the options`, 'an object', options);
     if (options instanceof AbortSignal) throw new InvalidOption(`${subject}: pass the signal as { signal }`);
     check(options);
-    checkValues(options, names);
+    return readValues(options, rules);
   };
 }
 
-/** Makes the check for a call that takes these options besides CallOptions. */
+/** Makes the reader for a call that takes these options besides CallOptions. */
 export function callOptions(
   subject: string,
   names: Readonly<Record<string, true>>,
   aliases: NonNullable<OptionRules['aliases']> = {},
-): (options: object | undefined) => void {
-  return optionsOf<object>(subject, { ...CALL_NAMES, ...names }, { ...CALL_ALIASES, ...aliases });
+  ownRules?: Rules,
+): OptionReader<object> {
+  return optionsOf<object>(subject, { ...CALL_NAMES, ...names }, { ...CALL_ALIASES, ...aliases }, ownRules);
 }
 
 /** Returns only the CallOptions among a call's options. */
@@ -61,8 +69,8 @@ export function callPart<T extends object>(options: T): Pick<T, keyof T & keyof 
   return Object.fromEntries(Object.entries(options).filter(([name]) => Object.hasOwn(CALL_NAMES, name))) as T;
 }
 
-/** Makes the check for a call whose only option is `signal`. */
-export function signalOnly(subject: string): (options: { readonly signal?: AbortSignal } | undefined) => void {
+/** Makes the reader for a call whose only option is `signal`. */
+export function signalOnly(subject: string): OptionReader<object> {
   const timeout = 'signal: AbortSignal.timeout(ms)';
   return optionsOf<object>(subject, { signal: true }, { abortSignal: 'signal', timeout, timeoutMs: timeout });
 }

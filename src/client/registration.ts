@@ -32,7 +32,7 @@ export interface RegistrationEvents {
   error: [error: KeelError];
 }
 
-const checkOptions = optionsOf<RegisterOptions>(
+const readOptions = optionsOf<RegisterOptions>(
   'register',
   { ttl: true, signal: true },
   { ttlMs: 'ttl (in seconds)', ttlSeconds: 'ttl', lease: 'ttl', abortSignal: 'signal', ...GUARD_ALIAS },
@@ -65,7 +65,7 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
     value: In,
     options: RegisterOptions = {},
   ): Promise<Registration<In>> {
-    checkOptions(options);
+    options = readOptions(options);
     const registration = new Registration<In>(client, format, key, options);
     try {
       registration.#value = await registration.#encode(value);

@@ -82,7 +82,7 @@ export class RenewedLease<C extends BasicClient = BasicClient> {
     this.orphan();
     const { caller } = this.client;
     // A client without a timeout would otherwise wait for a revoke that the expiry has long replaced.
-    const timeoutMs = caller.timeoutMs || this.#ttl * 1000;
+    const timeoutMs = caller.timeoutMs || Math.max(this.#ttl, 1) * 1000;
     await caller
       .cleanUp((last) => last.ask(wire.Lease.LeaseRevoke, { id: this.lease }, 'read', { timeoutMs }))
       .catch(() => {});

@@ -17,7 +17,7 @@ export interface ScanOptions extends CallOptions {
   readonly pageSize?: number;
 }
 
-const checkOptions = optionsOf<ScanOptions>(
+const readOptions = optionsOf<ScanOptions>(
   'scan',
   { ...CALL_NAMES, revision: true, rangeEnd: true, keysOnly: true, pageSize: true },
   { ...CALL_ALIASES, rev: 'revision', limit: 'pageSize', batchSize: 'pageSize', end: 'rangeEnd' },
@@ -37,7 +37,7 @@ export async function* pages(
   prefix: Bytes,
   options: ScanOptions = {},
 ): AsyncGenerator<Pick<RangeResult, 'header' | 'kvs'>> {
-  checkOptions(options);
+  options = readOptions(options);
   const { pageSize, rangeEnd: end, ...rest } = options;
   const range = resolveRange(prefix, end === undefined ? { prefix: true } : { rangeEnd: end });
   const rangeEnd = fromKey(range.rangeEnd);

@@ -29,7 +29,7 @@ export async function* serverStream(
   let end = null as Status | null;
   let wake = (): void => {};
   const wakeUp = (): void => wake();
-  const url = endpoint === undefined ? null : endpointText(endpoint);
+  const url = endpoint === undefined || endpoint === null ? null : endpointText(endpoint);
   const observed = observeCall(path);
   let failure: KeelError | undefined;
   const stream = core.stream(path, request, url, {

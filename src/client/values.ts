@@ -22,16 +22,16 @@ export interface ValueOptions extends CallOptions {
   readonly serializable?: boolean;
 }
 
-const checkGet = optionsOf<ValueOptions>(
+const readGetOptions = optionsOf<ValueOptions>(
   'get',
   { ...CALL_NAMES, revision: true, serializable: true },
   { ...CALL_ALIASES, rev: 'revision', prefix: 'entries(prefix)', rangeEnd: 'entries(key, { rangeEnd })' },
 );
-const checkDelete = optionsOf<CallOptions>('delete', CALL_NAMES, {
+const readDeleteOptions = optionsOf<CallOptions>('delete', CALL_NAMES, {
   ...CALL_ALIASES,
   prefix: 'client.delete(key, { prefix: true })',
 });
-const checkLive = signalOnly('live');
+const readLiveOptions = signalOnly('live');
 
 /**
  * The keys of a client or namespace, with values as text or JSON. Values are read as `Out` and written as `In`; one that
@@ -49,7 +49,7 @@ export class Values<Out, In = Out> {
 
   /** Reads a value; undefined for a missing key. */
   async get(key: Bytes, options?: ValueOptions): Promise<Out | undefined> {
-    checkGet(options);
+    options = readGetOptions(options);
     const [kv] = (await this.#client.get(key, options)).kvs;
     return kv === undefined ? undefined : await this.#format.decode(key, kv.value);
   }
@@ -62,7 +62,7 @@ export class Values<Out, In = Out> {
 
   /** Deletes a key. @returns whether it was there */
   async delete(key: Bytes, options?: CallOptions): Promise<boolean> {
-    checkDelete(options);
+    options = readDeleteOptions(options);
     return (await this.#client.delete(key, options)).deleted > 0;
   }
 
@@ -89,7 +89,7 @@ export class Values<Out, In = Out> {
 
   /** Reads the keys with a prefix into a map that follows them until it is closed, or until the signal. */
   async live(prefix: Bytes = '', options: { readonly signal?: AbortSignal } = {}): Promise<LiveMap<Out>> {
-    checkLive(options);
+    options = readLiveOptions(options);
     return await LiveMap.open<Out>(this.#client, this.#format, prefix, options.signal);
   }
 

@@ -53,7 +53,7 @@ export interface WatchEvents {
   end: [];
 }
 
-const checkOptions = optionsOf<WatchOptions>(
+export const readWatchOptions = optionsOf<WatchOptions>(
   'watch',
   {
     ...RANGE_NAMES,
@@ -112,7 +112,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   /** @internal use KeelClient.watch */
   constructor(mux: WatchMux, key: Bytes, options: WatchOptions, prefix = '') {
     super();
-    checkOptions(options);
+    options = readWatchOptions(options);
     this.#cut = prefix.length;
     this.#mux = mux;
     this.#signal = options.signal;

@@ -1,4 +1,4 @@
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { Compare, KeelClient, KeelError, Op } from '../../src/client/index.js';
 
 /** No member listens here, so a call that passes validation ends at its deadline. */
@@ -43,16 +43,6 @@ test.each<[string, () => Promise<unknown>, string]>([
   ],
   ['one URL for several', () => client.cluster.memberAdd(any('http://a:1')), 'peerUrls must be an array, not a string'],
   [
-    'a time-out as text',
-    () => client.get('a', { timeoutMs: any('5') }),
-    'timeoutMs must be a number that is not negative, not a string',
-  ],
-  [
-    'a negative time-out',
-    () => client.get('a', { timeoutMs: -1 }),
-    'timeoutMs must be a number that is not negative, not -1',
-  ],
-  [
     'the prefix as an option',
     () => client.delete('', { prefix: any('app/') }),
     'prefix must be true or false, not a string',
@@ -63,14 +53,9 @@ test.each<[string, () => Promise<unknown>, string]>([
     'signal must be an AbortSignal, not an object',
   ],
   [
-    'a lock without time',
-    () => client.withLock('a', () => {}, { ttl: 0 }),
-    'ttl must be a whole number of seconds above 0, not 0',
-  ],
-  [
-    'pages without keys',
-    () => client.scan('a', { pageSize: 0 }).next(),
-    'pageSize must be a whole number above 0, not 0',
+    'a TTL with which its key would stay for ever',
+    () => client.put('a', '', { ttl: Number.NaN }),
+    'ttl must be a whole number of seconds above 0, not NaN',
   ],
   [
     'a TTL and a lease',
@@ -127,15 +112,30 @@ test.each<[string, object, string]>([
     'tls.cert and tls.key belong together',
   ],
   ['a user without a password', { auth: { name: 'a' } }, 'password must be text, not undefined'],
-  ['a negative timeout', { dialTimeoutMs: -1 }, 'dialTimeoutMs must be a number that is not negative, not -1'],
-  ['a timeout that is no number', { keepaliveTimeMs: Number.NaN }, 'keepaliveTimeMs must be a number'],
-  ['no room for requests', { maxRequestBytes: 0 }, 'maxRequestBytes must be a number above 0, not 0'],
-  ['an unknown balance', { balance: 'random' }, 'balance must be round-robin or pinned'],
-  ['a switch as text', { tls: { insecureSkipVerify: 'false' } }, 'insecureSkipVerify must be true or false'],
-  ['a URL for a server name', { tls: { servername: 'https://a' } }, 'servername must be a host name'],
+  ['a function for a token', { token: Date.now }, 'token must be text, not a function'],
+  ['a promise for a token', { token: Promise.resolve('a') }, 'token must be ASCII text'],
   ['a number for an endpoint', { endpoints: [2379] }, 'an endpoint must be text or a URL, not of type number'],
 ])('a client with %s is refused (C6)', (_, options, message) => {
   expect(() => new KeelClient({ endpoints: 'https://127.0.0.1:1', ...options })).toThrow(message);
+});
+
+test('a value without a clear meaning causes one warning, and text with a clear meaning none (C6)', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const options = {
+    endpoints: '127.0.0.1:1',
+    dialTimeoutMs: Number.NaN,
+    requestTimeoutMs: any('5'),
+    maxReceiveBytes: -1,
+  };
+  await new KeelClient(options).close();
+  await new KeelClient(options).close();
+  expect(warn.mock.calls).toEqual([
+    [
+      'dialTimeoutMs must be a number that is not negative, not NaN; the default applies',
+      { code: 'WARN_INVALID_OPTION' },
+    ],
+  ]);
+  warn.mockRestore();
 });
 
 test('an endpoint may be a URL object', async () => {

@@ -77,10 +77,6 @@ function settingsOf({ values, given: told }: Parsed): Settings {
   for (const { name, unbuilt } of acceptedKubeFlags) {
     if (unbuilt !== undefined && told.has(name)) throw new UsageError(`--${name} is not supported: ${unbuilt}`);
   }
-  const turnedOff = list('runtime-config').find((setting) => STABLE_VERSION.test(setting) && isOff(setting));
-  if (turnedOff !== undefined) {
-    throw new UsageError(`--runtime-config=${turnedOff} is not supported: all stable versions are always served`);
-  }
   pair('tls-cert-file', 'tls-private-key-file');
   pair('etcd-certfile', 'etcd-keyfile');
   pair('kubelet-client-certificate', 'kubelet-client-key');
@@ -106,7 +102,9 @@ function settingsOf({ values, given: told }: Parsed): Settings {
   const certDir = text('cert-dir');
   const ownCert = text('tls-cert-file') === '' && certDir !== '' && existsSync(join(certDir, 'apiserver.crt'));
   const fromCertDir = (flag: string, name: string) => (ownCert ? read('cert-dir', join(certDir, name)) : file(flag));
-  const tokenKeys = list('service-account-key-file').flatMap(
+  // The name of a single file may have a comma.
+  const keyFiles = text('service-account-key-file');
+  const tokenKeys = (existsSync(keyFiles) ? [keyFiles] : list('service-account-key-file')).flatMap(
     (path) => read('service-account-key-file', path).match(PEM_BLOCK) ?? [],
   );
   const [issuer = '', ...otherIssuers] = list('service-account-issuer');
@@ -145,6 +143,9 @@ function settingsOf({ values, given: told }: Parsed): Settings {
         .filter((setting) => /alpha|beta|api\/all/.test(setting) && !isOff(setting))
         .filter((setting) => !(mutatingPolicies && setting.startsWith('admissionregistration.k8s.io/v1beta1')))
         .map((setting) => `--runtime-config=${setting} adds no alpha or beta kinds here: Keel has the stable ones`),
+      ...list('runtime-config')
+        .filter((setting) => STABLE_VERSION.test(setting) && isOff(setting))
+        .map((setting) => `--runtime-config=${setting} has no effect here: all stable versions are always served`),
       ...otherIssuers.map((other) => `--service-account-issuer=${other} has no effect here: the first issuer counts`),
     ],
     options: {

@@ -11,8 +11,8 @@ import { leaderOf, leadersOf } from './leaders.js';
 import { Place, queuePrefix } from './queue-place.js';
 import type { Session } from './session.js';
 
-const checkCampaign = signalOnly('campaign');
-const checkObserve = signalOnly('observe');
+const readCampaignOptions = signalOnly('campaign');
+const readObserveOptions = signalOnly('observe');
 
 /** Elects one leader among sessions. Its value, such as its address, is readable by all. */
 export class Election {
@@ -30,7 +30,7 @@ export class Election {
    * @throws KeelError ERR_SESSION_EXPIRED, ERR_CANCELED
    */
   async campaign(value: Bytes, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    checkCampaign(options);
+    options = readCampaignOptions(options);
     try {
       if (this.#place?.header && this.#session.alive) return await this.proclaim(value);
     } catch (err) {
@@ -73,7 +73,7 @@ export class Election {
 
   /** Yields the current leader, then each change of leader or value. It needs no living session. */
   async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<KeyValue> {
-    checkObserve(options);
+    options = readObserveOptions(options);
     for await (const leader of leadersOf(this.#session.client, this.#prefix, options.signal)) {
       if (leader !== undefined) yield leader;
     }

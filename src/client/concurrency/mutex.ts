@@ -9,7 +9,7 @@ import type { TakeOptions } from './queue-place.js';
 import { Place, queuePrefix } from './queue-place.js';
 import type { Session } from './session.js';
 
-const checkLock = signalOnly('lock');
+const readLockOptions = signalOnly('lock');
 
 /**
  * A lock for the whole cluster, held as long as its session lives. Tasks that share the session, or the Mutex, exclude
@@ -38,7 +38,7 @@ export class Mutex {
 
   /** Waits for the lock. An abort leaves the queue. @throws KeelError ERR_SESSION_EXPIRED, ERR_CANCELED */
   async lock(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    checkLock(options);
+    options = readLockOptions(options);
     await this.#take({ signal: options.signal });
   }
 

@@ -15,7 +15,7 @@ export interface SessionOptions {
   readonly lease?: LeaseId;
 }
 
-const checkOptions = optionsOf<SessionOptions>(
+const readOptions = optionsOf<SessionOptions>(
   'Session.open',
   { ttl: true, lease: true },
   { ttlMs: 'ttl (in seconds)', ttlSeconds: 'ttl', timeout: 'ttl (in seconds)', leaseId: 'lease' },
@@ -28,7 +28,7 @@ const checkOptions = optionsOf<SessionOptions>(
 export class Session<C extends BasicClient = KeelClient> extends RenewedLease<C> {
   /** Grants a lease and keeps it alive. On a namespace, the session's locks and elections lie in that namespace. */
   static async open<C extends BasicClient>(client: C, options: SessionOptions = {}): Promise<Session<C>> {
-    checkOptions(options);
+    options = readOptions(options);
     const ttl = options.ttl ?? TTL_DEFAULT;
     const origin = new Error();
     return new Session(client, options.lease ?? (await grant(client, ttl)), ttl, origin);

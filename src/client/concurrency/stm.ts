@@ -37,12 +37,12 @@ export interface Transaction<Out, In = Out> {
   delete(key: Bytes): void;
 }
 
-const checkStm = optionsOf<StmOptions>(
+const readStmOptions = optionsOf<StmOptions>(
   'stm',
   { ...CALL_NAMES, guard: true, isolation: true },
   { ...CALL_ALIASES, ...GUARD_ALIASES, isolationLevel: 'isolation', level: 'isolation' },
 );
-const checkUpdate = optionsOf<UpdateOptions>(
+const readUpdateOptions = optionsOf<UpdateOptions>(
   'update',
   { ...CALL_NAMES, guard: true },
   { ...CALL_ALIASES, ...GUARD_ALIASES },
@@ -57,7 +57,7 @@ export async function stm<Out, In, R>(
   work: (tx: Attempt<Out, In>) => R | Promise<R>,
   options: StmOptions = {},
 ): Promise<R> {
-  checkStm(options);
+  options = readStmOptions(options);
   const { isolation = 'serializable-snapshot', guard, ...call } = options;
   checkGuard(guard);
   if (!ISOLATIONS.includes(isolation)) throw wrongType('isolation', `one of ${ISOLATIONS.join(', ')}`, isolation);
@@ -81,7 +81,7 @@ export async function update<Out, In>(
   change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
   options?: UpdateOptions,
 ): Promise<Out | undefined> {
-  checkUpdate(options);
+  options = readUpdateOptions(options);
   const work = async (tx: Attempt<Out, In>) => {
     const value = await change(await tx.get(key));
     if (value !== undefined) tx.put(key, value, { lease: (await tx.read(key))?.lease ?? 0n });

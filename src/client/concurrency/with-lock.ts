@@ -4,7 +4,6 @@ import { wrongType } from '../encode.js';
 import type { KeelError } from '../errors.js';
 import type { Compare } from '../ops.js';
 import { optionsOf } from '../option-names.js';
-import { DURATION, isDuration } from '../option-values.js';
 import type { RenewedLease } from '../renewed-lease.js';
 import { sessionExpired } from '../renewed-lease.js';
 import { following, hasCode } from '../waits.js';
@@ -34,7 +33,7 @@ export interface LockOptions {
   readonly signal?: AbortSignal;
 }
 
-const checkOptions = optionsOf<LockOptions>(
+const readOptions = optionsOf<LockOptions>(
   'withLock',
   { ttl: true, waitMs: true, signal: true },
   {
@@ -61,9 +60,8 @@ async function runUnderLock<R>(
   options: LockOptions = {},
 ): Promise<R> {
   if (typeof work !== 'function') throw wrongType('the work under a lock', 'a function', work);
-  checkOptions(options);
+  options = readOptions(options);
   const { ttl = TTL_DEFAULT, waitMs = Number.POSITIVE_INFINITY, signal } = options;
-  if (!isDuration(waitMs)) throw wrongType('waitMs', DURATION, waitMs);
   const origin = new Error();
   const [session, place] = await acquire(client, { name, value, ttl, waitMs, signal, origin });
 

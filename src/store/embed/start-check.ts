@@ -140,6 +140,9 @@ function namesOf(sample: unknown): unknown {
   return Object.fromEntries(Object.entries(sample).map(([name, inner]) => [name, namesOf(inner)]));
 }
 
+/** The options about whose values this process has been warned. */
+const warned = new Set<string>();
+
 function typed(value: unknown, sample: unknown, path: string): unknown {
   const name = path.slice(path.lastIndexOf('.') + 1);
   const refuse = (want: string): never => {
@@ -160,7 +163,7 @@ function typed(value: unknown, sample: unknown, path: string): unknown {
   }
   if (isGroup(sample)) {
     if (!isGroup(value)) return refuse('an object');
-    const given = Object.keys(sample).filter((key) => value[key] !== undefined && value[key] !== null);
+    const given = Object.keys(sample).filter((key) => !isAbsent(value[key], sample[key], key));
     const fields = given.map((key) => [key, typed(value[key], sample[key], path === '' ? key : `${path}.${key}`)]);
     return { ...(name === 'tuning' ? sample : {}), ...Object.fromEntries(fields) };
   }
@@ -175,12 +178,26 @@ function typed(value: unknown, sample: unknown, path: string): unknown {
     return refuse(name.endsWith('Ms') ? 'a number of milliseconds' : 'a number');
   }
   if (typeof sample === 'boolean') {
-    return /^(true|1|false|0)$/.test(String(value)) ? /true|1/.test(String(value)) : refuse('true or false');
+    if (!value || /^(false|0)$/.test(String(value))) return false;
+    return /^(true|1)$/.test(String(value)) || refuse('true or false');
   }
   if (typeof sample === 'function') return typeof value === 'function' ? value : refuse('a function');
   if (value instanceof URL && value.protocol === 'file:') return fileURLToPath(value);
   if (typeof value !== 'string') return refuse(name.endsWith('File') ? 'the path of a file' : 'a string');
   return CHOICES[name]?.includes(value) === false ? refuse(`one of ${CHOICES[name].join(', ')}`) : value;
+}
+
+/** Null and undefined count as absent. So do NaN and empty text for a number or a choice, as an unset variable gives them. */
+function isAbsent(value: unknown, sample: unknown, name: string): boolean {
+  if (value === undefined || value === null) return true;
+  const isUnset = value === '' || Number.isNaN(value);
+  // The default retention could delete files of the backup that were meant to stay.
+  const hasSafeDefault = (typeof sample === 'number' && name !== 'backupRetentionMs') || name in CHOICES;
+  if (!isUnset || !hasSafeDefault) return false;
+  const warning = `startMember: ${name} is ${value === '' ? 'empty' : 'NaN'}, so the default applies`;
+  if (!warned.has(name)) process.emitWarning(warning, { code: 'WARN_INVALID_OPTION' });
+  warned.add(name);
+  return true;
 }
 
 function isGroup(value: unknown): value is Fields {

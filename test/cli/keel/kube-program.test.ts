@@ -182,7 +182,7 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
       '--event-ttl=1m',
       '--request-timeout=5m',
       '--feature-gates=ContainerStopSignals=true,MutatingAdmissionPolicy=true',
-      '--runtime-config=api/all=true',
+      '--runtime-config=api/all=true,batch/v1=false',
       `--etcd-servers=http://127.0.0.1:${client}`,
       `--secure-port=${port}`,
       `--service-account-issuer=https://127.0.0.1:${port}/`,
@@ -193,6 +193,7 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
     await running.until(/export KUBECONFIG/);
     expect(running.stderr).toContain('--request-timeout has no effect here');
     expect(running.stderr).toContain('--runtime-config=api/all=true adds no alpha or beta kinds');
+    expect(running.stderr).toContain('--runtime-config=batch/v1=false has no effect here');
     expect(running.stderr).toContain('--feature-gates=ContainerStopSignals=true has no effect here');
     expect(running.stderr).not.toContain('MutatingAdmissionPolicy=true has no effect');
     const me = makeCertificate({ commonName: 'me', organization: 'system:masters', issuer: ca });
@@ -273,7 +274,6 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
   test.each([
     [['--nope'], 2, 'unknown flag: --nope'],
     [['--oidc-issuer-url=https://login.example.com'], 2, '--oidc-issuer-url is not supported: users log in with'],
-    [['--runtime-config=batch/v1=false'], 2, '--runtime-config=batch/v1=false is not supported'],
     [['--enable-admission-plugins=AlwaysPullImages'], 1, '"AlwaysPullImages" is not supported'],
     [['--secure-port=x'], 2, 'invalid value "x" for flag -secure-port'],
     [['--authorization-mode=ABAC'], 2, 'authorization-mode'],

@@ -60,7 +60,7 @@ test(
     const levels = 'serializable-snapshot, serializable, repeatable-reads, read-committed';
     const calls: [(client: KeelClient) => Promise<unknown>, RegExp][] = [
       [(client) => client.withLock('a', 'work' as never), /the work under a lock .*a function/],
-      [(client) => client.withLock('a', work, { waitMs: null as never }), /waitMs .*not negative/],
+      [(client) => client.withLock('a', work, { waitMs: -1 }), /waitMs .*not negative/],
       [(client) => client.stm(work, { isolation: 'snapshot' as never }), new RegExp(`isolation .*one of ${levels}`)],
       [(client) => client.stm(work, { guard: null as never }), /guard .*lock\.isHeld\(\)/],
     ];
