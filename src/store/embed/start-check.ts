@@ -140,6 +140,9 @@ function namesOf(sample: unknown): unknown {
   return Object.fromEntries(Object.entries(sample).map(([name, inner]) => [name, namesOf(inner)]));
 }
 
+/** Their defaults could delete files of the backup that were meant to stay, or found a second cluster. */
+const NEVER_GUESSED = ['backupRetentionMs', 'initialClusterState'];
+
 /** The options about whose values this process has been warned. */
 const warned = new Set<string>();
 
@@ -191,9 +194,8 @@ function typed(value: unknown, sample: unknown, path: string): unknown {
 function isAbsent(value: unknown, sample: unknown, name: string): boolean {
   if (value === undefined || value === null) return true;
   const isUnset = value === '' || Number.isNaN(value);
-  // The default retention could delete files of the backup that were meant to stay.
-  const hasSafeDefault = (typeof sample === 'number' && name !== 'backupRetentionMs') || name in CHOICES;
-  if (!isUnset || !hasSafeDefault) return false;
+  const isNumberOrChoice = typeof sample === 'number' || name in CHOICES;
+  if (!isUnset || !isNumberOrChoice || NEVER_GUESSED.includes(name)) return false;
   const warning = `startMember: ${name} is ${value === '' ? 'empty' : 'NaN'}, so the default applies`;
   if (!warned.has(name)) process.emitWarning(warning, { code: 'WARN_INVALID_OPTION' });
   warned.add(name);

@@ -29,6 +29,12 @@ test.each([
   expect((refusal as Error).message).toContain(text);
 });
 
+test('NaN and empty text, as unset variables give them, count as absent for a number or a choice', () => {
+  const config = { quotaBackendBytes: Number.NaN, snapshotCount: '', autoCompactionMode: '', preVote: '' };
+  expect(check({ config })).toStrictEqual({ config: { preVote: false } });
+  expect(() => check({ config: { backupRetentionMs: Number.NaN } })).toThrow('must be a number');
+});
+
 test('startMember takes lists, numbers and booleans as the flags write them', () => {
   const config = { snapshotCount: '50', preVote: 'false', name: undefined, tuning: { flushBytes: 1 } };
   expect(check({ listenClientUrls: 'http://a:1, http://b:1', listenPeerUrls: '', ui: null, config })).toStrictEqual({
