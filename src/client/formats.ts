@@ -3,7 +3,7 @@ import type { Bytes } from './bytes.js';
 import { toBuffer } from './bytes.js';
 import { KeelError } from './errors.js';
 import { LITERALS, Rewrite } from './json-rewrite.js';
-import { unknownFields } from './unknown-fields.js';
+import { strandsUnknownField, unknownFields } from './unknown-fields.js';
 
 /** A validator of Zod, Valibot, ArkType or any other library that follows standardschema.dev, version 1. */
 export interface StandardSchema<In = unknown, Out = In> {
@@ -61,8 +61,11 @@ export function json<Out, In>(schema: StandardSchema<In, Out> | undefined): Form
       const seen = await decode(key, stored).then(jsonOf, () => null);
       if (seen === null || seen === old) return written;
       const rewrite = new Rewrite(old, seen, `${written}`);
-      if (rewrite.isAmbiguous) throw invalid(key, `${LOSES_FIELDS}, in an array that has changed: ${PASS_THEM}`);
-      const kept = await unknownFields(rewrite, old, (text) => decode(key, Buffer.from(text)));
+      const read = (text: string) => decode(key, Buffer.from(text));
+      if (await strandsUnknownField(rewrite, old, read)) {
+        throw invalid(key, `${LOSES_FIELDS}, in an array that has changed: ${PASS_THEM}`);
+      }
+      const kept = await unknownFields(rewrite, old, read);
       if (kept === null) throw invalid(key, `${LOSES_FIELDS}, since they do not fit the new value: ${PASS_THEM}`);
       return Buffer.from(rewrite.writtenWith(kept));
     },

@@ -11,22 +11,36 @@ type Fields = { [name: string]: Tagged };
 /** Strings and numbers of a JSON text. */
 export const LITERALS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** A stored field that the program does not write, and did not see under its name and with its value. */
-export interface HiddenField {
+/** A field of the stored value. */
+export interface StoredField {
   readonly name: string;
   /** The object of the stored value that has the field. */
   readonly from: Fields;
+}
+
+/** A stored field that the program does not write, and did not see under its name and with its value. */
+export interface HiddenField extends StoredField {
   /** The object of the written value that would get it. */
   readonly to: Fields;
+}
+
+/** Hidden fields at one path in the elements of an array. They cannot be kept, since nothing tells which element would get them. */
+export interface StrandedFields {
+  /** The array's number, and the names that lead from its elements to the fields. */
+  readonly path: string;
+  readonly fields: StoredField[];
+  /** All objects in that place, if the schema may have filtered out the elements that have the fields. */
+  readonly peers: readonly Fields[];
 }
 
 /** A value that is written back, and the stored fields that it lacks. */
 export class Rewrite {
   readonly hidden: HiddenField[] = [];
-  /** Whether hidden fields lie in an element of an array that has changed: nothing tells which element is its successor. */
-  isAmbiguous = false;
+  /** A field comes before the fields inside it. */
+  readonly stranded: StrandedFields[] = [];
   readonly #stored: Tagged;
   readonly #written: Tagged;
+  #arrays = 0;
 
   /**
    * @param stored the JSON in the store
@@ -46,14 +60,32 @@ export class Rewrite {
     return text;
   }
 
-  /** Returns the stored JSON without a field. */
-  storedWithout({ name, from }: HiddenField): string {
-    return untag(this.#stored, (part) => (part === from ? { ...from, [name]: undefined } : part));
+  /** Returns the stored JSON without these fields. */
+  storedWithout(fields: readonly StoredField[]): string {
+    const copies = new Map<Tagged, Fields>();
+    for (const { name, from } of fields) {
+      const copy = copies.get(from) ?? { ...from };
+      delete copy[name];
+      copies.set(from, copy);
+    }
+    return untag(this.#stored, (part) => copies.get(part) ?? part);
+  }
+
+  /** Returns the stored JSON with a value of another type in a field. */
+  storedWithWrongType({ name, from }: StoredField): string {
+    const wrong = Array.isArray(from[name]) ? true : [];
+    return untag(this.#stored, (part) => (part === from ? { ...from, [name]: wrong } : part));
   }
 
   /** Returns the stored JSON with a copy of a field under another name. */
-  storedWithCopy({ name, from }: HiddenField, copyName: string): string {
+  storedWithCopy({ name, from }: StoredField, copyName: string): string {
     return untag(this.#stored, (part) => (part === from ? { ...from, [`s${copyName}`]: from[name] } : part));
+  }
+
+  /** Returns the stored JSON with a copy of a field in each of these objects that lacks it. */
+  storedWithCopies({ name, from }: StoredField, objects: readonly Fields[]): string {
+    const lacking = new Set<Tagged>(objects.filter((object) => !(name in object)));
+    return untag(this.#stored, (part) => (lacking.has(part) ? { ...(part as Fields), [name]: from[name] } : part));
   }
 
   /** @param known undefined, or of another shape than `old`, where the schema has moved or converted this part */
@@ -61,13 +93,11 @@ export class Rewrite {
     if (isNumber(old) && isNumber(next)) return Number(old.slice(1)) === Number(next.slice(1)) ? old : next;
     if (isFields(old) && isFields(next)) return this.#mergeFields(old, isFields(known) ? known : {}, next);
     if (!Array.isArray(old) || !Array.isArray(next)) return next;
-    if (Array.isArray(known) && known.length === old.length) return this.#mergeLists(old, known, next);
-    // The schema has moved the array, or has changed its length, so its elements cannot be traced.
-    const isFiltered = Array.isArray(known) && known.length < old.length && old.some(isFields);
-    const shown = fieldPaths([...(Array.isArray(known) ? known : []), ...next]);
-    if (isFiltered || (next.length > 0 && [...fieldPaths(old)].some((path) => !shown.has(path))))
-      this.isAmbiguous = true;
-    return next;
+    if (Array.isArray(known) && isInSameOrder(old, known)) return this.#mergeLists(old, known, next);
+    // The schema has moved, filtered or sorted the array, so its elements cannot be traced.
+    const areAllGone = next.length === 0 || (Array.isArray(known) && known.length === 0);
+    if (!areAllGone) this.#strandUntraced(old, Array.isArray(known) ? known : next);
+    return withSpellings(next, spellingsIn(old));
   }
 
   #mergeFields(old: Fields, known: Fields, next: Fields): Fields {
@@ -88,14 +118,37 @@ export class Rewrite {
       if (!places.get(text)?.push(i)) places.set(text, [i]);
     }
     const origins = next.map((element) => places.get(identity(element))?.pop());
-    const left = new Set([...places.values()].flat());
-    const hasNew = next.some((element, i) => origins[i] === undefined && typeof element === 'object');
-    if (hasNew && [...left].some((i) => hidesFields(old[i], known[i]))) this.isAmbiguous = true;
+    const left = [...places.values()].flat();
+    const added = next.filter((_, i) => origins[i] === undefined);
+    if (added.some((element) => typeof element === 'object')) {
+      const shownOf = (i: number) => [known[i] as Tagged, origins[i] === undefined ? (next[i] ?? null) : null];
+      this.#strand(left.flatMap((i) => fieldsNotIn(old[i] as Tagged, shownOf(i))));
+    }
+    const spellings = spellingsIn(left.map((i) => old[i] as Tagged));
     return next.map((element, i) => {
-      // An unmatched element at the same index hides no fields, and only lends its digits to equal numbers.
-      const from = origins[i] ?? (left.has(i) ? i : -1);
-      return this.#merge(old[from], known[from], element);
+      const from = origins[i];
+      return from === undefined ? withSpellings(element, spellings) : this.#merge(old[from], known[from], element);
     });
+  }
+
+  #strandUntraced(old: Tagged[], shown: Tagged[]): void {
+    const fields = fieldsIn(old);
+    const objects = new Map<string, Set<Fields>>();
+    for (const { parent, from } of fields) objects.set(parent, (objects.get(parent) ?? new Set()).add(from));
+    this.#strand(fieldsNotIn(old, shown), objects);
+  }
+
+  /** @param objects the objects of an array that the schema may have filtered, by their path */
+  #strand(fields: readonly FieldAt[], objects?: ReadonlyMap<string, Set<Fields>>): void {
+    const array = this.#arrays++;
+    const groups = new Map<string, StrandedFields>();
+    for (const field of fields) {
+      const path = `${array}${field.path}`;
+      const group = groups.get(path) ?? { path, fields: [], peers: [...(objects?.get(field.parent) ?? [])] };
+      group.fields.push(field);
+      if (!groups.has(path)) this.stranded.push(group);
+      groups.set(path, group);
+    }
   }
 }
 
@@ -108,23 +161,75 @@ function untag(value: Tagged, replace?: (part: Tagged) => unknown): string {
   return tagged.replace(LITERALS, (text) => (text[1] === 'n' ? text.slice(2, -1) : `"${text.slice(2)}`));
 }
 
-/** Collects the paths of all fields in a value, without the indexes of arrays. */
-function fieldPaths(value: Tagged, path = '', paths = new Set<string>()): Set<string> {
-  if (Array.isArray(value)) for (const element of value) fieldPaths(element, path, paths);
-  if (!isFields(value)) return paths;
-  for (const [name, part] of Object.entries(value)) fieldPaths(part, `${path}.${name}`, paths.add(`${path}.${name}`));
-  return paths;
+/** A field with its path and that of its object. Paths leave out the indexes of arrays, and end in a zero byte. */
+interface FieldAt extends StoredField {
+  readonly path: string;
+  readonly parent: string;
+}
+
+function fieldsIn(value: Tagged, parent = '\0', found: FieldAt[] = []): FieldAt[] {
+  if (Array.isArray(value)) for (const element of value) fieldsIn(element, parent, found);
+  if (!isFields(value)) return found;
+  for (const [name, part] of Object.entries(value)) {
+    const path = `${parent}${name}\0`;
+    found.push({ name, from: value, path, parent });
+    fieldsIn(part, path, found);
+  }
+  return found;
+}
+
+/** Returns the fields of a value whose paths are in none of the others. */
+function fieldsNotIn(value: Tagged, others: Tagged[]): FieldAt[] {
+  const paths = new Set(fieldsIn(others).map(({ path }) => path));
+  return fieldsIn(value).filter(({ path }) => !paths.has(path));
+}
+
+/** False if the lengths differ, or if some field has the same values in both arrays, but in another order. */
+function isInSameOrder(old: Tagged[], known: Tagged[]): boolean {
+  if (old.length !== known.length) return false;
+  const after = columnsOf(known);
+  for (const [name, before] of columnsOf(old)) {
+    const now = after.get(name) ?? [];
+    if (`${before}` !== `${now}` && `${before.sort()}` === `${now.sort()}`) return false;
+  }
+  return true;
+}
+
+/** Returns the values of each field in the elements of an array, except objects and arrays. */
+function columnsOf(list: Tagged[]): Map<string, string[]> {
+  const columns = new Map<string, string[]>();
+  for (const [name, value] of list.filter(isFields).flatMap((element) => Object.entries(element))) {
+    if (typeof value === 'object') continue;
+    if (!columns.get(name)?.push(identity(value))) columns.set(name, [identity(value)]);
+  }
+  return columns;
+}
+
+/** Returns how the numbers in a value are written, by their path and value. Null stands for several spellings. */
+function spellingsIn(value: Tagged): Map<string, string | null> {
+  const spellings = new Map<string, string | null>();
+  mapNumbers(value, '', (number, key) => {
+    spellings.set(key, spellings.has(key) && spellings.get(key) !== number ? null : number);
+    return number;
+  });
+  return spellings;
+}
+
+function withSpellings(value: Tagged, spellings: ReadonlyMap<string, string | null>): Tagged {
+  return mapNumbers(value, '', (number, key) => spellings.get(key) ?? number);
+}
+
+function mapNumbers(value: Tagged, path: string, change: (number: string, key: string) => string): Tagged {
+  if (isNumber(value)) return change(value, `${path}\0${Number(value.slice(1))}`);
+  if (Array.isArray(value)) return value.map((element) => mapNumbers(element, path, change));
+  if (!isFields(value)) return value;
+  const entries = Object.entries(value).map(([name, part]) => [name, mapNumbers(part, `${path}\0${name}`, change)]);
+  return Object.fromEntries(entries);
 }
 
 /** A text that is the same for equal values, however their numbers are spelled. */
 function identity(value: Tagged): string {
   return JSON.stringify(value, (_, part) => (isNumber(part) ? Number(part.slice(1)) : part));
-}
-
-function hidesFields(old: Tagged | undefined, known: Tagged | undefined): boolean {
-  if (typeof old !== 'object' || old === null) return false;
-  if (typeof known !== 'object' || known === null) return fieldPaths(old).size > 0;
-  return Object.entries(old).some(([name, value]) => !(name in known) || hidesFields(value, (known as Fields)[name]));
 }
 
 function isNumber(value: Tagged | undefined): value is string {

@@ -53,8 +53,9 @@ test.each<[string, string, (old: any) => unknown, StandardSchema<any, any> | und
 });
 
 const job = v.object({ runs: v.number() });
-const computing = (compute: (job: any) => object, input: any = job) => v.pipe(input, v.transform(compute));
+const computing = (compute: (job: any) => object, input: any = job): any => v.pipe(input, v.transform(compute));
 let counter = 0;
+const byId = (a: any, b: any) => a.id - b.id;
 
 test.each<[string, StandardSchema<any, any>]>([
   ['a default that is a new id', v.object({ runs: v.number(), id: v.optional(v.string(), () => `${Math.random()}`) })],
@@ -110,13 +111,135 @@ test.each<[string, string, unknown, StandardSchema<any, any>]>([
     computing(({ old_ids }) => ({ ids: old_ids }), v.object({ old_ids: list })),
   ],
   [
-    'in an element that the schema filters out',
-    '[{"id":1},{"id":2}]',
+    'in an array that the schema filters',
+    '[{"id":1},{"id":2,"x":1}]',
     [{ id: 2 }],
     computing((all) => all.filter(({ id }: { id: number }) => id > 1), list),
   ],
+  [
+    'in an array that the schema sorts',
+    '[{"id":2,"x":2},{"id":1,"x":1}]',
+    [{ id: 1 }, { id: 2 }],
+    computing((all) => all.sort(byId), list),
+  ],
+  [
+    'that the schema checks but never shows, in a changed element',
+    '[{"id":1,"hash":"a"}]',
+    [{ id: 2 }],
+    v.array(computing(({ id }) => ({ id }), v.object({ id: v.number(), hash: v.optional(v.string()) }))),
+  ],
 ])('a value is refused rather than written without a field %s (T3)', async (_, stored, value, schema) => {
   await expect(updated(stored, () => value, schema)).rejects.toThrow('would lose fields');
+});
+
+const SEAT = { id: v.number(), left_at: v.optional(v.object({ day: v.number() })), note: v.optional(v.string()) };
+const camel = ({ id, left_at, note }: any) => ({ id, leftAt: left_at, note });
+const snake = ({ id, leftAt, left_at = leftAt, note }: any) => ({ id, left_at, note });
+
+/** Ordinary schemas for a list of seats, each with the way from its result back to a list. */
+const LISTS: [string, (seat: any) => StandardSchema<any, any>, (result: any) => any[]][] = [
+  ['only checks', (seat) => v.array(seat), (all) => all],
+  [
+    'filters by a value',
+    (seat) => computing((all) => all.filter(({ id }: any) => id > 2), v.array(seat)),
+    (all) => all,
+  ],
+  [
+    'filters by a field',
+    (seat) => computing((all) => all.filter((one: any) => !one.left_at), v.array(seat)),
+    (all) => all,
+  ],
+  ['keeps the last two', (seat) => computing((all) => all.slice(-2), v.array(seat)), (all) => all],
+  ['sorts', (seat) => computing((all) => all.sort(byId), v.array(seat)), (all) => all],
+  ['renames fields', (seat) => v.array(computing(camel, seat)), (all) => all],
+  ['wraps the list', (seat) => computing((all) => ({ all, at: counter++ }), v.array(seat)), ({ all }) => all],
+  ['makes a Set', (seat) => computing((all) => new Set(all), v.array(seat)), (set) => [...set]],
+  ['makes a Map', (seat) => computing((all) => new Map(all.entries()), v.array(seat)), (map) => [...map.values()]],
+];
+
+const seats = fc.uniqueArray(
+  fc.record(
+    { id: fc.nat(6), left_at: fc.record({ day: fc.nat(3) }), note: fc.constantFrom('a', 'b') },
+    { requiredKeys: ['id'] },
+  ),
+  { selector: ({ id }) => id },
+);
+const changes = fc.constantFrom<(all: any[]) => any[]>(
+  (all) => [...all, { id: 9 }],
+  (all) => all.slice(1),
+  (all) => all.map(({ id }) => ({ id })),
+  (all) => all.map((seat) => ({ ...seat, note: 'new' })).reverse(),
+);
+
+test.each(LISTS)(
+  'a list without unknown fields is written as it is, if the schema %s (T3)',
+  async (_, listOf, toList) => {
+    const kinds = fc.constantFrom(v.object(SEAT), v.looseObject(SEAT), v.strictObject(SEAT));
+    const property = fc.asyncProperty(seats, kinds, changes, async (stored, seat, change) => {
+      let meant = '';
+      const update = (old: unknown) => JSON.parse((meant = JSON.stringify(change(toList(old).map(snake)))));
+      expect(await updated(JSON.stringify(stored), update, listOf(seat))).toBe(meant);
+    });
+    await fc.assert(property, { numRuns: 50 });
+  },
+);
+
+test.each(LISTS)(
+  'no element that stays loses an unknown field or gets that of another, if the schema %s (T3)',
+  async (_, listOf, toList) => {
+    const property = fc.asyncProperty(seats, changes, async (known, change) => {
+      const stored = JSON.stringify(known.map((seat) => ({ ...seat, x: seat.id })));
+      const update = (old: unknown) => change(toList(old).map(snake));
+      const written = await updated(stored, update, listOf(v.object(SEAT))).catch((err) => {
+        expect(err.message).toContain('would lose fields');
+        return '[]';
+      });
+      for (const { id, x } of JSON.parse(written)) expect(x).toBe(id === 9 ? undefined : id);
+    });
+    await fc.assert(property, { numRuns: 50 });
+  },
+);
+
+const manyDays = JSON.stringify(Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`user${i}`, i])));
+const asDate = computing((day) => new Date(day), v.number());
+const optionalNumber = v.optional(v.number());
+
+test.each<[string, string, unknown, StandardSchema<any, any>]>([
+  [
+    'turns a record into a list',
+    '{"a":1,"b":2}',
+    { b: 2 },
+    computing(Object.entries, v.record(v.string(), v.number())),
+  ],
+  ['converts the values of a large record', manyDays, { user1: 1 }, v.record(v.string(), asDate)],
+  [
+    'converts a field that is cleared in many objects',
+    manyDays.replace(/:(\d+)/g, ':{"day":$1}'),
+    JSON.parse(manyDays.replace(/:\d+/g, ':{}')),
+    v.record(v.string(), v.object({ day: v.optional(asDate) })),
+  ],
+  [
+    'prefers one field to an older one',
+    '{"ms":1,"old":2}',
+    {},
+    computing(({ ms, old }) => ({ time: ms ?? old }), v.object({ ms: optionalNumber, old: optionalNumber })),
+  ],
+  [
+    'converts an older version of the value',
+    '{"first":"a","last":"b"}',
+    { name: 'c' },
+    v.union([
+      computing(({ first, last }) => ({ name: first + last }), v.object({ first: v.string(), last: v.string() })),
+      v.object({ name: v.string() }),
+    ]),
+  ],
+])('known fields that the program leaves out are deleted, if the schema %s (T3)', async (_, stored, value, schema) => {
+  expect(JSON.parse(await updated(stored, () => value, schema))).toEqual(value);
+});
+
+test('a list that the schema filters keeps its digits, and needs no field that only filtered elements have (T3)', async () => {
+  const schema = computing((all) => all.slice(1), v.array(v.looseObject({ id: v.number() })));
+  expect(await updated('[{"id":1,"x":{"y":1}},{"id":2.50}]', (old) => old, schema)).toBe('[{"id":2.50}]');
 });
 
 test('a change to an element with unknown fields is refused (T3)', async () => {

@@ -173,7 +173,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     edits: [
       {
         file: 'client/unknown-fields.js',
-        from: 'await search(rewrite.hidden);',
+        from: 'await search(groups);',
         to: 'return [];',
       },
       { file: 'client/unknown-fields.js', from: 'of TRIALS', to: 'of []' },
