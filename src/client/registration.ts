@@ -1,7 +1,9 @@
 import { EventEmitter } from 'node:events';
+import type { TimerHandle } from '../base/util/env.js';
 import type { BasicClient } from './basic-client.js';
 import type { Bytes } from './bytes.js';
 import { toBuffer } from './bytes.js';
+import { GrpcCode } from './core/status.js';
 import { KeelError, timedOut } from './errors.js';
 import type { Format } from './formats.js';
 import { tell, tellStopped } from './listeners.js';
@@ -32,6 +34,13 @@ export interface RegistrationEvents {
   error: [error: KeelError];
 }
 
+/** A call of `update` that waits. */
+interface Update {
+  readonly value: Buffer;
+  resolve(): void;
+  reject(error: unknown): void;
+}
+
 const readOptions = optionsOf<RegisterOptions>(
   'register',
   { ttl: true, signal: true },
@@ -55,6 +64,13 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
   #modRevision = 0;
   /** Ends when the last of the reads and writes has ended, which run one after the other. */
   #queue: Promise<unknown> = Promise.resolve();
+  /** Ends when the value of the last update has been checked. */
+  #checked: Promise<void> = Promise.resolve();
+  /** The updates whose write has not begun, the oldest first. */
+  #updates: Update[] = [];
+  #isUpdating = false;
+  /** Whether the write of `#value` has failed for want of a member, and must be repeated. */
+  #isBehind = false;
   #revoked: Promise<unknown> = Promise.resolve();
 
   /** @internal use Namespace.register */
@@ -90,26 +106,30 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
   }
 
   /**
-   * Changes the value, and keeps the lease. If the store cannot be reached, the call fails, and the registration writes the
-   * new value as soon as it can. After any other error, it keeps the old value.
+   * Changes the value, and keeps the lease. Of several updates that wait, only the newest is written. If the store cannot be
+   * reached, the call fails, and the registration writes its newest value as soon as it can. After any other error, it keeps
+   * the old value.
    * @throws KeelError ERR_CANCELED if the registration has ended
    */
   async update(value: In): Promise<void> {
+    // A schema may be async, so each update waits until those before it have been checked.
     const encoded = this.#encode(value);
-    // A failure is reported below, when its turn has come.
-    encoded.catch(() => {});
-    await this.#inTurn(async () => {
-      const old = this.#value;
-      this.#value = await encoded;
-      try {
-        await this.#write();
-      } catch (err) {
-        // If this fails for good too, the renewals or the watch of the key meet the same error, and report it.
-        if (isTransient(err)) this.#writeAgain().catch(() => {});
-        else this.#value = old;
-        throw err;
-      }
-    });
+    const checked = Promise.allSettled([this.#checked, encoded]).then(() => {});
+    this.#checked = checked;
+    await checked;
+    const bytes = await encoded;
+    const { timeoutMs, core } = this.#client.caller;
+    const { timers } = core.env;
+    let timer = null as TimerHandle | null;
+    try {
+      await new Promise<void>((resolve, reject) => {
+        if (timeoutMs > 0) timer = timers.set(timeoutMs, () => reject(notWritten(timeoutMs)));
+        this.#updates.push({ value: bytes, resolve, reject });
+        void this.#writeUpdates();
+      });
+    } finally {
+      if (timer !== null) timers.clear(timer);
+    }
   }
 
   /** Deletes the key by revoking its lease. Never fails: a lease that is not revoked expires. */
@@ -132,6 +152,44 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
     const done = this.#queue.then(step);
     this.#queue = done.catch(() => {});
     return done;
+  }
+
+  /** Writes until the store has the newest value. A second call leaves that to the one that runs. */
+  async #writeUpdates(): Promise<void> {
+    if (this.#isUpdating) return;
+    this.#isUpdating = true;
+    while (this.#updates.length > 0 || this.#isBehind) {
+      await this.#inTurn(() => this.#writeNewest());
+      // After the registration has ended, the pause fails at once, and so does the next write.
+      if (this.#isBehind) await pause(this.#client.caller, RETRY_MS, this.#stop.signal).catch(() => {});
+    }
+    this.#isUpdating = false;
+  }
+
+  /** Makes one attempt to write the newest value, and gives its outcome to the updates that it stands for. */
+  async #writeNewest(): Promise<void> {
+    const updates = this.#updates.splice(0);
+    const newest = updates.at(-1);
+    const old = this.#value;
+    this.#value = newest?.value ?? old;
+    try {
+      await this.#write();
+      this.#isBehind = false;
+      for (const update of updates) update.resolve();
+    } catch (err) {
+      if (isTransient(err)) {
+        this.#isBehind = true;
+        for (const update of updates) update.reject(err);
+      } else if (newest === undefined) {
+        // The renewals or the watch of the key meet any other lasting error too, and report it.
+        this.#isBehind = hasCode(err, 'ERR_NO_SPACE');
+      } else {
+        // The store may refuse this value alone, so the one before it gets its own attempt.
+        this.#value = old;
+        newest.reject(err);
+        this.#updates = [...updates.slice(0, -1), ...this.#updates];
+      }
+    }
   }
 
   /** @returns the revision of the write */
@@ -222,4 +280,12 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
       await pause(this.#client.caller, RETRY_MS, this.#stop.signal);
     }
   }
+}
+
+function notWritten(timeoutMs: number): KeelError {
+  const message = `the registration's new value was not written within ${timeoutMs} ms; it follows when the store can be reached`;
+  return new KeelError('ERR_DEADLINE_EXCEEDED', message, {
+    grpcCode: GrpcCode.DEADLINE_EXCEEDED,
+    mayHaveHappened: true,
+  });
 }
