@@ -16,7 +16,7 @@ const MEANINGS = {
   ERR_LEASE_LOST: 'A lease was not renewed for its whole TTL.',
   ERR_LOCKED: 'Somebody else held the lock during all of `waitMs`, or when you called `tryLock`.',
   ERR_NOT_FOUND: 'The server does not have what the call names.',
-  ERR_NOT_LOCKED: '`isHeld` was called on a Mutex that is not locked.',
+  ERR_NOT_LOCKED: '`guard` was called on a Mutex that is not locked.',
   ERR_OUT_OF_RANGE: 'A number in the call is outside the range that the server accepts.',
   ERR_PERMISSION_DENIED: 'The user lacks the permission for this call.',
   ERR_RESOURCE_EXHAUSTED:

@@ -1,5 +1,6 @@
 import type { Bytes } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
+import type { GuardOptions } from './guard.js';
 import type { WriteOptions } from './kv.js';
 import { KvService } from './kv.js';
 import { LeaseService } from './lease.js';
@@ -35,7 +36,7 @@ export class BasicClient {
   }
 
   /** Deletes a key or a range. */
-  delete(key: Bytes, options?: DeleteOptions & CallOptions): Promise<DeleteResult> {
+  delete(key: Bytes, options?: DeleteOptions & GuardOptions & CallOptions): Promise<DeleteResult> {
     return this.kv.delete(key, options);
   }
 

@@ -3,18 +3,29 @@ import { wrongType } from './encode.js';
 import { KeelError } from './errors.js';
 import type { Compare } from './ops.js';
 
-/** The option of `put`, `update` and `stm` that makes their write depend on a condition. */
+/** The option of `put`, `delete`, `update` and `stm` that makes their write depend on a condition. */
 export interface GuardOptions {
-  /** A condition such as `lock.isHeld()`. Unless it holds, nothing is written, and the call fails with ERR_GUARD_FAILED. */
+  /** A condition such as `lock.guard()`. Unless it holds, nothing is written, and the call fails with ERR_GUARD_FAILED. */
   readonly guard?: Compare;
 }
 
-export const GUARD_ALIASES = { if: 'guard', compare: 'guard', condition: 'guard', lock: 'guard: lock.isHeld()' };
+/** Conditions as etcd v2, Redis, HTTP and other clients spell them. A write that ignored one would overwrite or delete a key that should stay. */
+const CONDITION_NAMES = [
+  ...['if', 'compare', 'condition', 'prevExist', 'prevValue', 'prevIndex'],
+  ...['ifMatch', 'ifNotExists', 'nx', 'version', 'modRevision'],
+];
+
+/** Returns the aliases that refuse each such condition with this advice. */
+export function conditionAliases(advice: string): Record<string, string> {
+  return Object.fromEntries(CONDITION_NAMES.map((name) => [name, advice]));
+}
+
+export const GUARD_ALIASES = { ...conditionAliases('guard'), lock: 'guard: lock.guard()' };
 
 /** Also refuses null, which a program would pass for a lock that it does not have. */
 export function checkGuard(guard: unknown): void {
   if (guard === undefined || (guard instanceof Object && 'targetUnion' in guard)) return;
-  throw wrongType('guard', 'a condition, such as lock.isHeld()', guard);
+  throw wrongType('guard', 'a condition, such as lock.guard()', guard);
 }
 
 /** The second halves of conditions that take two of etcd's comparisons. */

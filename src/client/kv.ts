@@ -4,7 +4,7 @@ import type { Caller, CallOptions } from './caller.js';
 import { KeelError } from './errors.js';
 import type { GuardOptions } from './guard.js';
 import { checkGuard, GUARD_ALIASES, guardFailed } from './guard.js';
-import type { Compare, DeleteOptions, GetOptions, PutOptions, TxnSpec } from './ops.js';
+import type { DeleteOptions, GetOptions, PutOptions, TxnSpec } from './ops.js';
 import {
   DELETE_ALIASES,
   DELETE_NAMES,
@@ -30,7 +30,7 @@ const { KV } = wire;
 
 /** Options of `put`, for bytes, text and JSON. */
 export interface WriteOptions extends PutOptions, GuardOptions, CallOptions {
-  /** Seconds after which the key is deleted. The key gets a new lease of its own, which nobody renews. */
+  /** Seconds after which the key is deleted. The key gets a new lease of its own, which nobody renews. Attach no other keys to it. */
   readonly ttl?: number;
 }
 
@@ -42,7 +42,12 @@ const readPutOptions = callOptions(
 );
 const readGetOptions = callOptions('get', GET_NAMES, GET_ALIASES);
 const readStreamOptions = callOptions('stream', GET_NAMES, GET_ALIASES);
-const readDeleteOptions = callOptions('delete', DELETE_NAMES, DELETE_ALIASES, CLEAR_RANGE);
+const readDeleteOptions = callOptions(
+  'delete',
+  { ...DELETE_NAMES, guard: true },
+  { ...DELETE_ALIASES, ...GUARD_ALIASES },
+  CLEAR_RANGE,
+);
 const readTxnOptions = callOptions('txn', { idempotent: true });
 const readCompactOptions = callOptions('compact', { physical: true });
 
@@ -59,7 +64,22 @@ export class KvService {
     options = readPutOptions(options);
     checkGuard(options.guard);
     if (options.ttl) return await this.#putWithTtl(key, value, options.ttl, options);
-    if (options.guard) return await this.#putIf(key, value, options.guard, options);
+    const { keyLeases } = this.#caller;
+    const freed = options.lease || options.ignoreLease ? undefined : keyLeases.take(this.#caller, key);
+    const result = await this.#put(key, value, options);
+    keyLeases.release(this.#caller, freed);
+    return result;
+  }
+
+  async #put(key: Bytes, value: Bytes, options: WriteOptions): Promise<PutResult> {
+    if (options.guard) {
+      const { lease = 0n, prevKv = false, ignoreValue = false, ignoreLease = false } = options;
+      const put = Op.put(key, value, { lease, prevKv, ignoreValue, ignoreLease });
+      const { header, responses } = await this.txn({ compare: [options.guard], success: [put] }, callPart(options));
+      const [result] = responses;
+      if (result?.type !== 'put') throw guardFailed();
+      return withJson({ header, prevKv: result.prevKv });
+    }
     const { prefix } = this.#caller;
     const request = wire.encodePutRequest(prefixed(prefix, putRequest(key, value, options)));
     const reply = await this.#caller.call(KV.Put.path, request, wire.PutResponse, 'write', options);
@@ -67,27 +87,49 @@ export class KvService {
   }
 
   async #putWithTtl(key: Bytes, value: Bytes, ttl: number, options: WriteOptions): Promise<PutResult> {
-    const { ttl: _, timeoutMs = this.#caller.timeoutMs, ...rest } = options;
-    if (rest.lease || rest.ignoreLease) {
+    if (options.lease || options.ignoreLease) {
       throw new KeelError('ERR_INVALID_ARGUMENT', 'put: give at most one of ttl, lease and ignoreLease');
     }
     // A key or value of the wrong type is refused before a lease is granted for it.
-    putRequest(key, value, rest);
-    const { clock } = this.#caller.core.env;
+    putRequest(key, value, options);
+    const caller = this.#caller;
+    const { keyLeases } = caller;
+    const { clock } = caller.core.env;
+    const { timeoutMs = caller.timeoutMs } = options;
     const began = clock.now();
-    // The grant is repeated like a read, because a second lease without keys does no harm.
-    const { id } = await this.#caller.ask(wire.Lease.LeaseGrant, { ttl, id: 0n }, 'read', callPart(options));
-    const leftMs = timeoutMs && Math.max(1, timeoutMs - (clock.now() - began));
-    return await this.put(key, value, { ...rest, lease: id, timeoutMs: leftMs });
+    const lease = await keyLeases.grant(caller, key, ttl, callPart(options));
+    const remembered = keyLeases.take(caller, key);
+    const put = (more: PutOptions) => {
+      const leftMs = timeoutMs && Math.max(1, timeoutMs - (clock.now() - began));
+      return this.#put(key, value, { ...options, ...more, lease, timeoutMs: leftMs });
+    };
+    try {
+      const { header, prevKv } = await this.#withPrevious(put);
+      const previous = prevKv && keyLeases.isGrantedFor(caller, key, prevKv.lease) ? prevKv.lease : remembered;
+      keyLeases.release(caller, previous);
+      keyLeases.remember(caller, key, lease);
+      return withJson({ header, prevKv: options.prevKv ? prevKv : null });
+    } catch (err) {
+      if (!(err as KeelError).mayHaveHappened) {
+        keyLeases.release(caller, lease);
+        if (remembered !== undefined) keyLeases.remember(caller, key, remembered);
+      }
+      throw err;
+    }
   }
 
-  async #putIf(key: Bytes, value: Bytes, guard: Compare, options: WriteOptions): Promise<PutResult> {
-    const { lease = 0n, prevKv = false, ignoreValue = false, ignoreLease = false } = options;
-    const put = Op.put(key, value, { lease, prevKv, ignoreValue, ignoreLease });
-    const { header, responses } = await this.txn({ compare: [guard], success: [put] }, callPart(options));
-    const [result] = responses;
-    if (result?.type !== 'put') throw guardFailed();
-    return withJson({ header, prevKv: result.prevKv });
+  /** Asks for the previous value, which names the key's old lease, unless the user may not read it. */
+  async #withPrevious(put: (more: PutOptions) => Promise<PutResult>): Promise<PutResult> {
+    const { keyLeases } = this.#caller;
+    if (!keyLeases.mayReadPrevious) return await put({});
+    try {
+      return await put({ prevKv: true });
+    } catch (err) {
+      if ((err as KeelError).code !== 'ERR_PERMISSION_DENIED') throw err;
+    }
+    const result = await put({});
+    keyLeases.mayReadPrevious = false;
+    return result;
   }
 
   /** Reads one key, or the range that the options name. If no key matches, `kvs` is empty. */
@@ -115,10 +157,26 @@ export class KvService {
   }
 
   /** Deletes one key, or the range that the options name. A missing key is no error. */
-  async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
+  async delete(key: Bytes, options: DeleteOptions & GuardOptions & CallOptions = {}): Promise<DeleteResult> {
     options = readDeleteOptions(options);
+    checkGuard(options.guard);
+    const { keyLeases } = this.#caller;
+    const freed = keyLeases.take(this.#caller, key);
+    const result = await this.#delete(deleteRequest(key, options), options);
+    keyLeases.release(this.#caller, freed);
+    return result;
+  }
+
+  async #delete(range: wire.DeleteRangeRequest, options: GuardOptions & CallOptions): Promise<DeleteResult> {
+    if (options.guard) {
+      const success = [wire.makeRequestOp(wire.OpKind.DELETE_RANGE, range)];
+      const { header, responses } = await this.txn({ compare: [options.guard], success }, callPart(options));
+      const [result] = responses;
+      if (result?.type !== 'delete') throw guardFailed();
+      return withJson({ header, deleted: result.deleted, prevKvs: result.prevKvs });
+    }
     const { prefix } = this.#caller;
-    const request = wire.encodeDeleteRangeRequest(prefixed(prefix, deleteRequest(key, options)));
+    const request = wire.encodeDeleteRangeRequest(prefixed(prefix, range));
     const reply = await this.#caller.call(KV.DeleteRange.path, request, wire.DeleteRangeResponse, 'write', options);
     return toDeleteResult(reply, prefix.length);
   }

@@ -17,7 +17,8 @@ import {
 import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange, toBuffer, toKey } from './bytes.js';
 import { checked, wrongType } from './encode.js';
-import { comparisonsOf } from './guard.js';
+import { KeelError } from './errors.js';
+import { comparisonsOf, conditionAliases } from './guard.js';
 import { GUARD_ALIAS, optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 import { CLEAR_RANGE } from './option-values.js';
 
@@ -96,16 +97,18 @@ export const GET_ALIASES = {
 export const DELETE_NAMES = { ...RANGE_NAMES, prevKv: true } as const;
 export const DELETE_ALIASES = { ...RANGE_ALIASES, withPrevKv: 'prevKv' };
 
+const IN_TXN_ALIASES = { ...GUARD_ALIAS, ...conditionAliases('Txn.if(...)') };
+
 const readPutOptions = optionsOf<PutOptions>('Op.put', PUT_NAMES, {
   ...PUT_ALIASES,
-  ...GUARD_ALIAS,
+  ...IN_TXN_ALIASES,
   ttl: 'lease (see lease.grant)',
 });
 const readGetOptions = optionsOf<GetOptions>('Op.get', GET_NAMES, GET_ALIASES);
 const readDeleteOptions = optionsOf<DeleteOptions>(
   'Op.delete',
   DELETE_NAMES,
-  { ...DELETE_ALIASES, ...GUARD_ALIAS },
+  { ...DELETE_ALIASES, ...IN_TXN_ALIASES },
   CLEAR_RANGE,
 );
 const readRangeOptions = optionsOf<KeyRange>('Compare', RANGE_NAMES, RANGE_ALIASES);
@@ -269,7 +272,19 @@ const SORT_TARGET = {
   value: SortTarget.VALUE,
 };
 
+/** Options with which a read leaves keys out, or a command changes nothing. A delete that ignored one would delete too much. */
+const NARROWING_NAMES = [
+  ...['limit', 'revision', 'countOnly', 'dryRun', 'filter', 'lease'],
+  ...['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'],
+];
+
+/** @throws KeelError */
 export function deleteRequest(key: Bytes, options: DeleteOptions): wire.DeleteRangeRequest {
+  const narrowing = NARROWING_NAMES.find((name) => (options as Record<string, unknown>)[name]);
+  if (narrowing !== undefined) {
+    const message = `delete has no option "${narrowing}": read the keys first, and then delete those that you mean`;
+    throw new KeelError('ERR_INVALID_ARGUMENT', message);
+  }
   const request = makeDeleteRangeRequest();
   const range = resolveRange(key, options);
   request.key = range.key;

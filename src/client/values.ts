@@ -5,6 +5,8 @@ import type { StmOptions, Transaction, UpdateOptions } from './concurrency/stm.j
 import { stm, update } from './concurrency/stm.js';
 import type { Format } from './formats.js';
 import { roundTrip } from './formats.js';
+import type { GuardOptions } from './guard.js';
+import { GUARD_ALIASES } from './guard.js';
 import type { WriteOptions } from './kv.js';
 import { LiveMap } from './live-map.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf, signalOnly } from './option-names.js';
@@ -27,10 +29,17 @@ const readGetOptions = optionsOf<ValueOptions>(
   { ...CALL_NAMES, revision: true, serializable: true },
   { ...CALL_ALIASES, rev: 'revision', prefix: 'entries(prefix)', rangeEnd: 'entries(key, { rangeEnd })' },
 );
-const readDeleteOptions = optionsOf<CallOptions>('delete', CALL_NAMES, {
-  ...CALL_ALIASES,
-  prefix: 'client.delete(key, { prefix: true })',
-});
+const readDeleteOptions = optionsOf<GuardOptions & CallOptions>(
+  'delete',
+  { ...CALL_NAMES, guard: true },
+  {
+    ...CALL_ALIASES,
+    ...GUARD_ALIASES,
+    prefix: 'client.delete(key, { prefix: true })',
+    fromKey: 'client.delete(key, { fromKey: true })',
+    rangeEnd: 'client.delete(key, { rangeEnd })',
+  },
+);
 const readLiveOptions = signalOnly('live');
 
 /**
@@ -61,7 +70,7 @@ export class Values<Out, In = Out> {
   }
 
   /** Deletes a key. @returns whether it was there */
-  async delete(key: Bytes, options?: CallOptions): Promise<boolean> {
+  async delete(key: Bytes, options?: GuardOptions & CallOptions): Promise<boolean> {
     options = readDeleteOptions(options);
     return (await this.#client.delete(key, options)).deleted > 0;
   }

@@ -34,7 +34,7 @@ async function lead({ signal }) {
 async function count(lock) {
   const counter = app.json();
   const next = ((await counter.get('counter')) ?? 0) + 1;
-  await counter.put('counter', next, { guard: lock.isHeld() });
+  await counter.put('counter', next, { guard: lock.guard() });
   console.log(`counts ${next}`);
 }
 

@@ -172,7 +172,7 @@ describeStores('client, three members', (kind) => {
             const mutex = new Mutex(session, 'lock');
             await mutex.lock();
             most = Math.max(most, ++inside);
-            const guarded = await session.client.txn({ compare: [mutex.isHeld()], success: [Op.get(mutex.key!)] });
+            const guarded = await session.client.txn({ compare: [mutex.guard()], success: [Op.get(mutex.key!)] });
             expect(guarded.succeeded).toBe(true);
             await sleep(10);
             inside--;

@@ -65,17 +65,17 @@ test.each<[string, () => Promise<unknown>, string]>([
   [
     'null for a guard',
     () => client.put('a', '', { guard: any(null) }),
-    'guard must be a condition, such as lock.isHeld(), not null',
+    'guard must be a condition, such as lock.guard(), not null',
   ],
   [
     'a function for a guard',
     () => client.update('a', () => '', { guard: any(() => {}) }),
-    'guard must be a condition, such as lock.isHeld(), not a function',
+    'guard must be a condition, such as lock.guard(), not a function',
   ],
   [
     'a guard that it would ignore',
-    () => client.text().delete('a', any({ guard: Compare.exists('b') })),
-    'delete: unknown option "guard". Did you mean txn({ compare, success })?',
+    () => client.lease.revoke(1n, any({ guard: Compare.exists('b') })),
+    'a call: unknown option "guard". Did you mean txn({ compare, success })?',
   ],
 ])('a call with %s rejects with a KeelError that names it', async (_, call, message) => {
   const err = await call().catch((err: unknown) => err);

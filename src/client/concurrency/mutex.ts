@@ -13,7 +13,7 @@ const readLockOptions = signalOnly('lock');
 
 /**
  * A lock for the whole cluster, held as long as its session lives. Tasks that share the session, or the Mutex, exclude
- * each other too. Only transactions with `isHeld()` are protected: other code may run on after the session was lost.
+ * each other too. Only transactions with `guard()` are protected: other code may run on after the session was lost.
  */
 export class Mutex {
   readonly #session: Session<BasicClient>;
@@ -60,9 +60,14 @@ export class Mutex {
    * answers one without any from the local state of a member, which may lag.
    * @throws KeelError ERR_NOT_LOCKED
    */
-  isHeld(): Compare {
+  guard(): Compare {
     if (!this.#place?.header) throw new KeelError('ERR_NOT_LOCKED', 'mutex: not locked');
     return this.#place.guard();
+  }
+
+  /** @deprecated Use `guard()`. This returns the same condition, not a boolean. */
+  isHeld(): Compare {
+    return this.guard();
   }
 
   async #take(options: TakeOptions): Promise<boolean> {

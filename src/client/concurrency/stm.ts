@@ -9,7 +9,7 @@ import type { GuardOptions } from '../guard.js';
 import { checkGuard, GUARD_ALIASES, guardFailed } from '../guard.js';
 import type { LeaseId } from '../ops.js';
 import { Compare, Op } from '../ops.js';
-import { CALL_ALIASES, CALL_NAMES, optionsOf } from '../option-names.js';
+import { CALL_ALIASES, CALL_NAMES, callPart, optionsOf } from '../option-names.js';
 import type { KeyValue } from '../results.js';
 import { hasCode, isTransient, pause } from '../waits.js';
 
@@ -58,7 +58,8 @@ export async function stm<Out, In, R>(
   options: StmOptions = {},
 ): Promise<R> {
   options = readStmOptions(options);
-  const { isolation = 'serializable-snapshot', guard, ...call } = options;
+  const { isolation = 'serializable-snapshot', guard } = options;
+  const call = callPart(options);
   checkGuard(guard);
   if (!ISOLATIONS.includes(isolation)) throw wrongType('isolation', `one of ${ISOLATIONS.join(', ')}`, isolation);
   for (let conflicts = 0; ; conflicts++) {

@@ -20,6 +20,8 @@ export interface HeldLock {
   /** Fencing token: greater than that of every earlier holder of the lock. */
   readonly token: number;
   /** Condition for a transaction, or `guard` of a write, that must only run while the lock is held. */
+  guard(): Compare;
+  /** @deprecated Use `guard()`. This returns the same condition, so `if (lock.isHeld())` is always true: ask `signal.aborted`. */
   isHeld(): Compare;
 }
 
@@ -83,7 +85,8 @@ async function runUnderLock<R>(
     stop.signal.addEventListener('abort', tell);
     // A lock that cannot be watched counts as lost too.
     place.gone(lost.signal).then(lose, lose);
-    const held: HeldLock = { signal: told.signal, token: place.revision, isHeld: () => place.guard() };
+    const guard = () => place.guard();
+    const held: HeldLock = { signal: told.signal, token: place.revision, guard, isHeld: guard };
     const [outcome] = await Promise.allSettled([(async () => work(held))()]);
 
     // A function that kept the process busy, or a pause, has held back the timers and answers that tell of a loss.

@@ -2,7 +2,7 @@ import { TxnRequest } from '../../../src/base/wire/index.js';
 import type { Connection, Dialer, Status } from '../../../src/client/index.js';
 import { GrpcCode } from '../../../src/client/index.js';
 
-export type CallName = 'Txn' | 'Range' | 'LeaseGrant' | 'LeaseRevoke';
+export type CallName = 'Txn' | 'Put' | 'Range' | 'LeaseGrant' | 'LeaseRevoke';
 export type StreamName = 'Watch' | 'LeaseKeepAlive';
 type Answer = readonly [Status, Buffer | null];
 

@@ -223,7 +223,7 @@ describeStores('locks and elections of the client', (kind) => {
       return signal.aborted;
     };
     expect(await client.withLock('limit', whileHeld, { waitMs: 60_000 })).toBe(false);
-    for (const waitMs of [-1, Number.NaN, '5' as never])
+    for (const waitMs of [-1, Number.NaN, '5s' as never])
       expect(await codeOf(attempt(waitMs))).toBe('ERR_INVALID_ARGUMENT');
   });
 

@@ -11,7 +11,7 @@ async function holder(world: World) {
 }
 
 async function holds({ other }: World, mutex: Mutex): Promise<boolean> {
-  return (await other.txn({ compare: [mutex.isHeld()], success: [Op.get('any')] })).succeeded;
+  return (await other.txn({ compare: [mutex.guard()], success: [Op.get('any')] })).succeeded;
 }
 
 test.each(['lock', 'tryLock'] as const)(
@@ -34,7 +34,7 @@ test(
     await mutex.unlock();
     await mutex.unlock();
     expect([mutex.key, await world.queue('a'), line.takeCalls()]).toEqual([null, [], ['Txn']]);
-    expect(() => mutex.isHeld()).toThrow(
+    expect(() => mutex.guard()).toThrow(
       expect.objectContaining({ code: 'ERR_NOT_LOCKED', message: 'mutex: not locked' }),
     );
   }),
@@ -63,7 +63,7 @@ test(
     const thirdCall = track(third.mutex.lock());
     await world.sleep();
     expect([secondCall.state, thirdCall.state, second.mutex.header]).toEqual(['waits', 'waits', null]);
-    expect(() => second.mutex.isHeld()).toThrow('mutex: not locked');
+    expect(() => second.mutex.guard()).toThrow('mutex: not locked');
     third.line.takeCalls();
     await first.mutex.unlock();
     await world.sleep();
@@ -159,7 +159,7 @@ test(
 );
 
 test(
-  'isHeld fails once the key was deleted, even if the key has been written again',
+  'a guard fails once the key was deleted, even if the key has been written again',
   simulated(async (world) => {
     const { mutex, session } = await holder(world);
     await world.other.delete(mutex.key!);

@@ -62,7 +62,7 @@ test(
       [(client) => client.withLock('a', 'work' as never), /the work under a lock .*a function/],
       [(client) => client.withLock('a', work, { waitMs: -1 }), /waitMs .*not negative/],
       [(client) => client.stm(work, { isolation: 'snapshot' as never }), new RegExp(`isolation .*one of ${levels}`)],
-      [(client) => client.stm(work, { guard: null as never }), /guard .*lock\.isHeld\(\)/],
+      [(client) => client.stm(work, { guard: null as never }), /guard .*lock\.guard\(\)/],
     ];
     for (const [call, words] of calls) {
       const { code, message } = await errorOf(call(other));

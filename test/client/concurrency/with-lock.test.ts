@@ -39,10 +39,10 @@ describe('a lock that is kept', () => {
       );
       const lock = await runsUnderLock(client, async (held) => {
         expect(held.token).toBe((await client.leader('a'))?.createRevision);
-        await client.put('k', '', { guard: held.isHeld() });
+        await client.put('k', '', { guard: held.guard() });
         return held;
       });
-      expect((await client.txn({ compare: [lock.isHeld()], success: [Op.get('k')] })).succeeded).toBe(false);
+      expect((await client.txn({ compare: [lock.guard()], success: [Op.get('k')] })).succeeded).toBe(false);
       expect([await world.queue('a'), lock.signal.aborted, losses]).toEqual([[], false, []]);
     }),
   );

@@ -18,12 +18,12 @@ interface Holder {
 }
 
 /** Reads and writes in two steps, so that only the lock keeps increments from being lost. */
-async function increment(run: Run, actor: Actor, isHeld: Compare, between: () => Promise<unknown>): Promise<void> {
+async function increment(run: Run, actor: Actor, guard: Compare, between: () => Promise<unknown>): Promise<void> {
   const { restores, api } = run.stage;
   const old = Number((await actor.client.text().get('app/counter')) ?? 0);
   await between();
   const put = api.Op.put('app/counter', String(old + 1), { prevKv: true });
-  const [result] = (await actor.client.txn({ compare: [isHeld], success: [put] })).responses;
+  const [result] = (await actor.client.txn({ compare: [guard], success: [put] })).responses;
   if (result?.type !== 'put' || restores !== run.stage.restores) return;
   const replaced = Number(result.prevKv?.value ?? 0);
   run.check('L7', replaced === old, () => `a holder read ${old}, and replaced ${replaced}`);
@@ -57,7 +57,7 @@ export const lock: Program = async (run) => {
 
   const work = async (actor: Actor, held: HeldLock, rng: Rng) => {
     const { signal } = held;
-    await increment(run, actor, held.isHeld(), async () => {
+    await increment(run, actor, held.guard(), async () => {
       for (let i = rng.pick([0, 0, 1, 6]); i > 0; i--) {
         await actor.sleep(200);
         await actor.client.get('app/jobs', { signal });
@@ -122,7 +122,7 @@ export const mutex: Program = async (run) => {
     }
     const mutex = new Mutex(sessions.get(actor) as Session, 'app/lock');
     await mutex.lock();
-    await increment(run, actor, mutex.isHeld(), () => actor.sleep(rng.pick([0, 300]))).finally(() => mutex.unlock());
+    await increment(run, actor, mutex.guard(), () => actor.sleep(rng.pick([0, 300]))).finally(() => mutex.unlock());
   };
   const working: Actor[] = [];
   for (const _ of [1, 2]) {
