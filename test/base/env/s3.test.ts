@@ -6,8 +6,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, request } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { pipeline } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
@@ -32,6 +35,7 @@ function open(prefix: string, options: ObjectStoreOptions = {}, silenceMs?: numb
     list: (prefix: string) => promisify<StoredObject[]>((done) => store.list(prefix, done))(),
     page: (page: ListPage) => promisify<StoredObject[]>((done) => store.list('', done, page))(),
     delete: promisify(store.delete.bind(store)),
+    close: () => store.close(),
     upload(name: string) {
       const { write, finish, abort } = store.upload(name);
       return { write: promisify(write), finish: promisify(finish), abort };
@@ -84,6 +88,25 @@ function writeTemporary(text: string): string {
   onTestFinished(() => rmSync(dir, { recursive: true }));
   writeFileSync(join(dir, 'file'), text);
   return join(dir, 'file');
+}
+
+/** Makes a server with a private CA the endpoint. It accepts every request. */
+async function serveTls(): Promise<{ cert: string; port: number }> {
+  const dir = dirname(writeTemporary(''));
+  const key = join(dir, 'key');
+  const cert = join(dir, 'cert');
+  const subject = ['-subj', '/CN=s3', '-addext', 'subjectAltName=IP:127.0.0.1'];
+  const args = ['req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', key, '-out', cert, ...subject];
+  execFileSync('openssl', args, { stdio: 'ignore' });
+  const tls = createTlsServer({ key: readFileSync(key), cert: readFileSync(cert) }, async (req, res) => {
+    await buffer(req);
+    res.end();
+  });
+  await once(tls.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void tls.close().closeAllConnections());
+  const { port } = tls.address() as AddressInfo;
+  vi.stubEnv('AWS_ENDPOINT_URL', `https://127.0.0.1:${port}`);
+  return { cert, port };
 }
 
 function forget(...variables: string[]): void {
@@ -266,22 +289,45 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     expect(urls).toEqual([expect.stringMatching(/^http:\/\/backups\.s3\.test:9000\/p\/a/)]);
   });
 
+  test('every request through HTTP_PROXY is addressed to the proxy, also a large one', async () => {
+    const asked: string[] = [];
+    const proxyUrl = await serve(async (req, res) => {
+      asked.push(`${req.url!.split('?')[0]} ${(await buffer(req)).length}`);
+      res.end();
+    });
+    vi.stubEnv('http_proxy', proxyUrl);
+    vi.stubEnv('AWS_ENDPOINT_URL', 'http://s3.test:9000');
+    const store = open('p');
+    const sizes = [1, 3 * MIB, 1];
+    for (const size of sizes) await store.put('a', Buffer.alloc(size));
+    expect(asked).toEqual(sizes.map((size) => `http://s3.test:9000/backups/p/a ${size}`));
+  });
+
   test('a server with a private CA is trusted by AWS_CA_BUNDLE, and not otherwise', async () => {
-    const dir = dirname(writeTemporary(''));
-    const [key, cert] = [join(dir, 'key'), join(dir, 'cert')];
-    const subject = ['-subj', '/CN=s3', '-addext', 'subjectAltName=IP:127.0.0.1'];
-    execFileSync(
-      'openssl',
-      ['req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', key, '-out', cert, ...subject],
-      { stdio: 'ignore' },
-    );
-    const tls = createTlsServer({ key: readFileSync(key), cert: readFileSync(cert) }, (_, res) => res.end());
-    await once(tls.listen(0, '127.0.0.1'), 'listening');
-    onTestFinished(() => void tls.close().closeAllConnections());
-    vi.stubEnv('AWS_ENDPOINT_URL', `https://127.0.0.1:${(tls.address() as AddressInfo).port}`);
+    const { cert } = await serveTls();
     await expect(open('p').put('a', Buffer.alloc(1))).rejects.toThrow('self-signed certificate');
     vi.stubEnv('AWS_CA_BUNDLE', cert);
     await open('p').put('a', Buffer.alloc(1));
+  });
+
+  test('requests through HTTPS_PROXY share a tunnel, which ends when the store is closed', async () => {
+    const { cert, port } = await serveTls();
+    const tunnels: Duplex[] = [];
+    const proxyServer = createServer().on('connect', (_, from) => {
+      tunnels.push(from);
+      const to = connect(port, '127.0.0.1', () => from.write('HTTP/1.1 200 OK\r\n\r\n'));
+      pipeline(from, to, from, () => from.destroy());
+    });
+    await once(proxyServer.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void proxyServer.close());
+    vi.stubEnv('https_proxy', `127.0.0.1:${(proxyServer.address() as AddressInfo).port}`);
+    forget('no_proxy', 'NO_PROXY');
+    vi.stubEnv('AWS_CA_BUNDLE', cert);
+    const store = open('p');
+    for (const size of [1, 3 * MIB, 1, 1]) await store.put('a', Buffer.alloc(size));
+    expect(tunnels).toHaveLength(1);
+    store.close();
+    await expect.poll(() => tunnels[0]!.destroyed).toBe(true);
   });
 
   test('the server checks the signature', async () => {
@@ -306,6 +352,17 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     await open('profile').put('a', Buffer.alloc(1));
     expect(line.requests[0]!.url).toMatch(/^\/backups\/profile\/a/);
     expect(line.requests[0]!.headers.authorization).toContain('/eu-north-1/s3/');
+  });
+
+  test.each([
+    ['has only settings', ''],
+    ['has other keys', 'aws_access_key_id = other\naws_secret_access_key = other\n'],
+  ])('the keys in the variables are used beside a profile that %s', async (_, keys) => {
+    const line = await proxy();
+    vi.stubEnv('AWS_CONFIG_FILE', writeTemporary(`[profile ops]\nregion = eu-north-1\n${keys}`));
+    vi.stubEnv('AWS_PROFILE', 'ops');
+    await open('beside').put('a', Buffer.alloc(1));
+    expect(line.requests[0]!.headers.authorization).toMatch(new RegExp(`=${ACCESS_KEY}/\\d+/eu-north-1/`));
   });
 
   test('a web identity token is exchanged for credentials', async () => {

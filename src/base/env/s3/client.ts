@@ -1,4 +1,5 @@
 /** The AWS SDK, set up as the AWS command line would be. */
+import { Readable } from 'node:stream';
 import type * as S3 from '@aws-sdk/client-s3';
 import type * as Config from '@smithy/core/config';
 import { makeAgents } from './agents.js';
@@ -8,6 +9,8 @@ export type Sdk = typeof S3;
 
 /** Servers other than Amazon's take this region, and Amazon's redirect from it to the bucket's own. */
 const DEFAULT_REGION = 'us-east-1';
+
+const SLICE_BYTES = 64 << 10;
 
 /** @throws Error that says what to install */
 export async function loadSdk(): Promise<{ sdk: Sdk; config: typeof Config }> {
@@ -26,6 +29,9 @@ export async function makeClient(silenceMs: number): Promise<{ sdk: Sdk; client:
       default: '',
     })();
   const style = await setting('s3.addressing_style');
+  // Such a profile uses the keys in the variables to assume its role.
+  const assumesRole = (await setting('credential_source')) === 'Environment';
+  const credentials = assumesRole ? null : keysInVariables(process.env);
   const agents = await makeAgents(await setting('ca_bundle', 'AWS_CA_BUNDLE'));
   // On Node 20 the SDK would print a notice of many lines into a log of JSON lines.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
@@ -40,6 +46,7 @@ export async function makeClient(silenceMs: number): Promise<{ sdk: Sdk; client:
   const resolveEndpoint = new sdk.S3Client({ region }).config.endpointProvider;
   const client = new sdk.S3Client({
     region,
+    ...(credentials && { credentials }),
     followRegionRedirects: true,
     // Otherwise the SDK reads the credentials file only once in a process.
     ...{ ignoreCache: true },
@@ -52,7 +59,38 @@ export async function makeClient(silenceMs: number): Promise<{ sdk: Sdk; client:
     // Many servers refuse the newer checksums. Uploads carry Content-MD5, and the files have checksums of their own.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
+    // With agents of our own the SDK does not wait for 100 Continue, and the header makes http-proxy-agent send the request's head twice.
+    expectContinueHeader: false,
     requestHandler: { connectionTimeout: silenceMs, socketTimeout: silenceMs, ...agents },
   });
+  sendBodiesInSlices(client);
   return { sdk, client };
+}
+
+/** The command line prefers these keys to those of AWS_PROFILE, whereas the SDK would ignore them. */
+function keysInVariables(env: NodeJS.ProcessEnv) {
+  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = env;
+  if (!env.AWS_PROFILE || !accessKeyId || !secretAccessKey) return null;
+  return { accessKeyId, secretAccessKey, ...(env.AWS_SESSION_TOKEN ? { sessionToken: env.AWS_SESSION_TOKEN } : {}) };
+}
+
+/**
+ * TLS encrypts a write at once, into a copy that the allocator then keeps. The SDK does not retry a request whose body is a stream,
+ * so the body becomes one only in the last step of each attempt.
+ */
+function sendBodiesInSlices(client: S3.S3Client): void {
+  client.middlewareStack.add(
+    (next) => (args) => {
+      const request = args.request as { protocol: string; body?: unknown };
+      const { protocol, body } = request;
+      const isLarge = Buffer.isBuffer(body) && body.length > SLICE_BYTES;
+      if (protocol !== 'https:' || !isLarge) return next(args);
+      return next({ ...args, request: { ...request, body: Readable.from(slicesOf(body)) } });
+    },
+    { step: 'deserialize', priority: 'low' },
+  );
+}
+
+function* slicesOf(bytes: Buffer): Generator<Buffer> {
+  for (let at = 0; at < bytes.length; at += SLICE_BYTES) yield bytes.subarray(at, at + SLICE_BYTES);
 }

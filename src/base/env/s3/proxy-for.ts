@@ -1,0 +1,45 @@
+/** Reads the variables for proxies. NO_PROXY has no standard, so an entry counts if Go, curl or the AWS command line would count it. */
+import { BlockList, isIP } from 'node:net';
+
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/** @returns the URL of the proxy for a request to `target`, or null if the request goes there directly */
+export function proxyFor(target: URL, env: Variables): string | null {
+  const variable = (name: string): string => env[name] || env[name.toUpperCase()] || '';
+  const isSecure = target.protocol === 'https:';
+  const proxy = variable(isSecure ? 'https_proxy' : 'http_proxy') || variable('all_proxy');
+  if (proxy === '') return null;
+  const host = withoutBrackets(target.hostname).replace(/\.$/, '');
+  const port = target.port || (isSecure ? '443' : '80');
+  const exceptions = variable('no_proxy')
+    .toLowerCase()
+    .split(/[,\s]+/);
+  if (exceptions.some((entry) => covers(entry, host, port))) return null;
+  // A proxy without a scheme speaks plain HTTP.
+  return proxy.includes('://') ? proxy : `http://${proxy}`;
+}
+
+/** An entry is `*`, a network such as `10.0.0.0/8`, an address, or a domain with all its hosts. The last two may have a port. */
+function covers(entry: string, host: string, port: string): boolean {
+  const [, name = entry, onlyPort = port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? [];
+  if (name === '' || onlyPort !== port) return false;
+  if (name.startsWith('*')) return host.endsWith(name.slice(1));
+  if (isIP(host) !== 0) return isInNetwork(host, name);
+  const domain = name.replace(/^\.|\.$/g, '');
+  return host === domain || host.endsWith(`.${domain}`);
+}
+
+/** @param network an address, with or without the length of a prefix */
+function isInNetwork(address: string, network: string): boolean {
+  const [family, bitsMax] = isIP(address) === 4 ? (['ipv4', 32] as const) : (['ipv6', 128] as const);
+  const [, written = '', bits = bitsMax] = /^([^/]*)(?:\/(\d+))?$/.exec(network) ?? [];
+  const base = withoutBrackets(written);
+  if (isIP(base) !== isIP(address) || Number(bits) > bitsMax) return false;
+  const list = new BlockList();
+  list.addSubnet(base, Number(bits), family);
+  return list.check(address, family);
+}
+
+function withoutBrackets(host: string): string {
+  return host.replace(/^\[(.*)\]$/, '$1');
+}
