@@ -5,7 +5,7 @@ import { anonymousBytes } from '../../base/env/process-memory.js';
 import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
-import { memoryBudgetOf, memoryShares } from '../../store/embed/memory-budget.js';
+import { backupBytesOf, memoryBudgetOf, memoryShares } from '../../store/embed/memory-budget.js';
 import { outliveReaders } from '../closed-pipes.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import { readConfigFile } from './config-file.js';
@@ -124,7 +124,7 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   try {
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
     const budget = memoryBudgetOf(config.member.memoryBudget);
-    const { garbage, heapGrowth, young } = memoryShares(budget);
+    const { garbage, heapGrowth, young } = memoryShares(budget, backupBytesOf(config.member));
     keepYoungGenerationSmall(young);
     growHeapFreely(heapGrowth);
     collectBuffers(garbage, budget);

@@ -20,6 +20,7 @@ import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from '../rpc/index.js'
 import { DEFAULT_CLIENT_URL } from '../server/config.js';
 import type { Member, MemberConfig } from '../server/index.js';
 import {
+  backupBytesOf,
   ConfigError,
   ETCD_VERSION,
   inspect,
@@ -28,6 +29,7 @@ import {
   memoryShares,
   openMember,
 } from '../server/index.js';
+import { warnOfBackupMemory } from './backup-budget.js';
 import { checkBackup } from './backup-check.js';
 import { discoverCluster } from './discovery.js';
 import { ListenError } from './listen-url.js';
@@ -78,7 +80,7 @@ const DRAIN_MS = 3000;
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
   const options = withLegacyOptions(checkedOptions(given));
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
-  const shares = memoryShares(memoryBudget);
+  const shares = memoryShares(memoryBudget, backupBytesOf(options.config));
   const env = new RealEnv({
     level: { writeBufferSize: shares.levelWriteBuffer, cacheSize: shares.levelCache, scanBytesMax: shares.levelScan },
     inlineSync: options.inlineSync ?? false,
@@ -107,6 +109,7 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     const peerUrls = asked === undefined || peers.urls.length === 0 ? defaults.advertisePeerUrls : peers.urls;
     const config = completeConfig(defaults, { ...options.config, memoryBudget }, clientUrls, peerUrls);
     await checkBackup(config);
+    warnOfBackupMemory(env.log, config);
     logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
     const openDiscovered = async (): Promise<Member> =>
       open(env, { ...config, initialCluster: await discoverCluster(env, config, domain, discoverySrvName) }, peers);

@@ -1,5 +1,6 @@
 export { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../../base/util/versions.js';
 export type * from './api.js';
+export { backupBytesOf } from './backup-memory.js';
 export {
   ConfigError,
   defaultTuning,

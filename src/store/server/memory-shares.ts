@@ -15,10 +15,11 @@ export const MEMORY_BUDGET_MIN = 96 * MiB;
  * base leaves, up to the size that it has without a budget. The fractions add up to more than one, since no load fills
  * all of them at once; maintenance/memory-keeper.ts shrinks the caches when the total comes near the budget.
  * @param budget bytes; 0: none
+ * @param backupBytes memory that a backup adds to the base (backup-memory.ts)
  */
-export function memoryShares(budget = 0) {
+export function memoryShares(budget = 0, backupBytes = 0) {
   // The simulator's budgets are far below the base.
-  const room = budget > 0 ? Math.max(budget - BASE_BYTES, budget / 4) : Number.POSITIVE_INFINITY;
+  const room = budget > 0 ? Math.max(budget - BASE_BYTES - backupBytes, budget / 4) : Number.POSITIVE_INFINITY;
   const share = (divisor: number, max = Number.POSITIVE_INFINITY): number => Math.min(Math.ceil(room / divisor), max);
   return {
     /** The index of the keys, and the leases. They cannot shrink, so the member warns when they outgrow this. */

@@ -1,14 +1,17 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { parseByteSize } from '../../../src/base/util/byte-size.js';
+import type { LogLine } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/log.js';
 import { KeelClient } from '../../../src/client/index.js';
 import { toldOfLimit } from '../../support/memory/limit-files.js';
 import { skipFor } from '../../support/tiers.js';
 import { useMembers } from './members.js';
 
-const { start } = useMembers();
+const { path, start } = useMembers();
 
 test('a size is a number of bytes, or has a unit as in Kubernetes', () => {
   const texts = ['1000', '256MiB', '256Mi', '0.5GiB', '500MB', '2 g', '', 'MiB', '-1', '1e9', '1PiB', '1,5G'];
@@ -50,4 +53,21 @@ test("the default budget is the container's limit, and a given one overrides it"
     console.log(memoryBudgetOf() >> 20, memoryBudgetOf(300 << 20) >> 20);`;
   const args = [...toldOf200, process.execPath, '--input-type=module', '-e', program];
   expect(String(execFileSync(unshare, args))).toBe('200 300\n');
+});
+
+test('a backup takes its memory from the caches, and a budget that is too small for it gets a warning', async () => {
+  const backupEncryptTo = await identityToRecipient(await generateIdentity());
+  const backup = { backupUrl: pathToFileURL(path('backup')).href, backupEncryptTo };
+  const started = async (name: string, config: object) => {
+    const lines: LogLine[] = [];
+    const keel = await start(name, { config, logger: memoryLogger(lines) });
+    const warnings = lines.filter(({ msg }) => msg.includes('memory budget')).map(({ msg }) => msg);
+    return { rowCache: keel.member.memory.shares.rowCache, warnings };
+  };
+  const plain = await started('plain', { memoryBudget: 96 << 20 });
+  const tight = await started('tight', { memoryBudget: 96 << 20, ...backup });
+  const roomy = await started('roomy', { memoryBudget: 128 << 20, ...backup });
+  expect(tight.rowCache).toBeLessThan(plain.rowCache);
+  expect(tight.warnings).toEqual([expect.stringContaining('this backup needs a memory budget of at least 100MiB')]);
+  expect([...plain.warnings, ...roomy.warnings]).toEqual([]);
 });

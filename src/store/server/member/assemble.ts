@@ -1,4 +1,5 @@
 import { Backup } from '../backup/backup.js';
+import { backupBytesOf } from '../backup-memory.js';
 import { requestTimeoutMs } from '../config.js';
 import { damageOf, noteDamage } from '../data-dir/damage.js';
 import { RequestIds } from '../ids.js';
@@ -62,7 +63,7 @@ export function makeMember(opened: MemberParts): Member {
 
   // Requests
   const ids = new RequestIds(opened.memberId, env.clock.wall());
-  const shares = memoryShares(config.memoryBudget);
+  const shares = memoryShares(config.memoryBudget, backupBytesOf(config));
   const proposals = new Proposals(
     { ...tuning, maxPendingBytes: Math.min(tuning.maxPendingBytes, shares.proposals) },
     env.clock,

@@ -8,6 +8,7 @@ import { Raft } from '../../raft/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import { readKeelFile } from '../../storage/backend/index.js';
 import type { Wal, WalOpened } from '../../storage/wal/index.js';
+import { backupBytesOf } from '../backup-memory.js';
 import type { MemberConfig } from '../config.js';
 import { leaseTtlMin } from '../config.js';
 import { storeFolder } from '../data-dir/paths.js';
@@ -36,7 +37,7 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
   const { backend, log, tokens, wasImported, unlock } = opened;
   const { nodeId: memberId, clusterId } = log.metadata;
   const state = yield* loadState(env, config, backend);
-  const shares = memoryShares(config.memoryBudget);
+  const shares = memoryShares(config.memoryBudget, backupBytesOf(config));
   const versions = { version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
   const identity = { clusterId, memberId, ...versions, peerUrls: config.advertisePeerUrls };
   const hub = new NetPeerHub(env, identity, {
@@ -69,7 +70,7 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
 
 function* loadState(env: Env, config: MemberConfig, backend: StoredBackend): Task<ReplicatedState> {
   const { tuning } = config;
-  const shares = memoryShares(config.memoryBudget);
+  const shares = memoryShares(config.memoryBudget, backupBytesOf(config));
   let mvcc: MvccStore | null = null;
   // Runs a slice of compaction, and of the watchers' catching up, each turn.
   const step = (): void => {
@@ -129,7 +130,10 @@ function makeRaft(env: Env, config: MemberConfig, { backend, log, hasPeers }: Op
     preVote: config.preVote,
     maxAppendBytes: tuning.maxAppendBytes,
     maxInflightMessages: tuning.maxInflightMessages,
-    maxInflightBytes: Math.max(tuning.maxAppendBytes, memoryShares(config.memoryBudget).inflight),
+    maxInflightBytes: Math.max(
+      tuning.maxAppendBytes,
+      memoryShares(config.memoryBudget, backupBytesOf(config)).inflight,
+    ),
     maxCommittedBytesPerReady: tuning.maxCommittedBytesPerReady,
     initial: {
       hardState: { ...hardState, term: Math.max(hardState.term, appliedTerm), commit },

@@ -8,6 +8,7 @@ import type { StoredBackend } from '../../storage/backend/index.js';
 import { BackendError, openBackend } from '../../storage/backend/index.js';
 import type { WalOpened, WalOptions, WalPoint } from '../../storage/wal/index.js';
 import { segmentsAmong, Wal, WalError } from '../../storage/wal/index.js';
+import { backupBytesOf } from '../backup-memory.js';
 import type { MemberConfig } from '../config.js';
 import { logFolder, markFile, storeFolder } from '../data-dir/paths.js';
 import { memoryShares } from '../memory-shares.js';
@@ -54,7 +55,7 @@ export class Storage {
   *openStore(): Task<void> {
     const { tuning, memoryBudget, dataDir } = this.#config;
     const { flushIntervalMs: flushMs, largeRowBytes, valueFileBytes } = tuning;
-    const shares = memoryShares(memoryBudget);
+    const shares = memoryShares(memoryBudget, backupBytesOf(this.#config));
     const sizes = { flushBytes: Math.min(tuning.flushBytes, shares.flush), overlayBytesMax: shares.overlay };
     const options = { ...sizes, flushMs, largeRowBytes, valueFileBytes, replayFrom: this.#replayFrom() };
     const backend = yield* wait<StoredBackend>((done) => openBackend(this.#env, storeFolder(dataDir), options, done));
@@ -141,7 +142,7 @@ export class Storage {
 
   #logOptions(): WalOptions {
     const { tuning, maxWals, snapshotCatchUpEntries: keepEntries, memoryBudget, dataDir } = this.#config;
-    const keepBytes = memoryShares(memoryBudget).logForFollowers;
+    const keepBytes = memoryShares(memoryBudget, backupBytesOf(this.#config)).logForFollowers;
     return { segmentBytes: tuning.walSegmentBytes, maxWals, keepEntries, keepBytes, markFile: markFile(dataDir) };
   }
 }

@@ -1,0 +1,18 @@
+import type { Logger } from '../../base/util/log.js';
+import type { MemberConfig } from '../server/index.js';
+import { backupBytesOf, MEMORY_BUDGET_MIN } from '../server/index.js';
+
+/** Warns if the backup does not fit into the memory budget. The member starts all the same, since a small store may never need it all. */
+export function warnOfBackupMemory(log: Logger, config: MemberConfig): void {
+  const { memoryBudget = 0 } = config;
+  const backupBytes = backupBytesOf(config);
+  const needed = MEMORY_BUDGET_MIN + backupBytes;
+  if (memoryBudget === 0 || backupBytes === 0 || memoryBudget >= needed) return;
+  log.warn(
+    `this backup needs a memory budget of at least ${needed >> 20}MiB; raise the memory limit or --memory-budget`,
+    {
+      caller: 'store/embed/backup-budget.ts',
+      'memory-budget': memoryBudget,
+    },
+  );
+}
