@@ -61,10 +61,17 @@ export class Context {
   /** Asks for the password of --user, if it is not given. */
   async askCredentials(): Promise<void> {
     const { flags } = this;
-    const user = flags.string('user');
-    if (user === '' || user.includes(':') || flags.changed('password') || flags.string('auth-jwt-token') !== '') return;
+    if (!this.needsPassword) return;
     const spec = flags.specs.find(({ name }) => name === 'password');
     if (spec !== undefined) flags.set(spec, await askPassword(this.io, 'Password: '));
+  }
+
+  /** Whether --user is given without a password or a token. */
+  get needsPassword(): boolean {
+    const { flags } = this;
+    const user = flags.string('user');
+    const hasSecret = user.includes(':') || flags.changed('password') || flags.string('auth-jwt-token') !== '';
+    return user !== '' && !hasSecret;
   }
 
   get printer(): Printer {

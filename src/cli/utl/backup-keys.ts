@@ -1,4 +1,5 @@
 /** `keelutl backup restore-keys`: writes keys of an earlier state to a running cluster. */
+import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isoTime } from '../../base/util/iso-time.js';
@@ -12,6 +13,7 @@ import type { Context } from '../ctl/context.js';
 import { errorText } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { applyEnv } from '../ctl/globals.js';
+import type { Io } from '../ctl/io.js';
 import { shownName } from '../ctl/printers/columns.js';
 import { withBackup } from './backup.js';
 import { targetOf, withState } from './backup-state.js';
@@ -51,6 +53,10 @@ export async function runRestoreKeys(context: Context, args: string[]): Promise<
     keepsLeases: !flags.bool('without-leases'),
     isDryRun: flags.bool('dry-run'),
   };
+  const keyIsPiped = flags.changed('identity') && flags.strings('identity').includes('-') && io.hidden === undefined;
+  if (keyIsPiped && context.needsPassword) {
+    throw badArgs('--identity - takes all of standard input; give the password as --password or ETCDCTL_PASSWORD');
+  }
   await context.discover();
   await context.askCredentials();
   try {
@@ -58,7 +64,7 @@ export async function runRestoreKeys(context: Context, args: string[]): Promise<
     await context.client.get(Buffer.from(prefix || '\0', 'latin1'), { countOnly: true }).catch((err) => {
       throw new Fail(Exit.ERROR, `cannot read from the cluster at ${context.endpoints.join(',')}: ${errorText(err)}`);
     });
-    const job = { io, target, folder: join(tmpdir(), 'keelutl-'), interrupted: REST };
+    const job = { io, target, folder: join(scratchFolder(io), 'keelutl-'), interrupted: REST };
     await withBackup(context, args[0]!, (backup) =>
       withState(backup, job, async (replica, { revision, time }) => {
         const counts = await restoreAll(context, keysOf(replica, prefix), choices);
@@ -74,6 +80,19 @@ export async function runRestoreKeys(context: Context, args: string[]): Promise<
   } finally {
     await context.close();
   }
+}
+
+/** Returns the temporary folder, or the working directory if that is read-only. In the image, that directory is the data volume. */
+function scratchFolder(io: Io): string {
+  try {
+    accessSync(tmpdir(), constants.W_OK);
+  } catch (err) {
+    // A folder that does not exist is more likely a typing mistake in TMPDIR, and is reported later.
+    if ((err as NodeJS.ErrnoException).code === 'ENOENT') return tmpdir();
+    io.err(`${tmpdir()} is read-only, so the old state is built in ${process.cwd()}; TMPDIR names another folder\n`);
+    return process.cwd();
+  }
+  return tmpdir();
 }
 
 /** Holds one page of names and one value at a time. */

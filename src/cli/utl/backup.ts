@@ -8,6 +8,7 @@ import { rangeText, readCatalogs, runTask, verifyHistory } from '../../store/emb
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
+import type { Io } from '../ctl/io.js';
 import { Json } from '../ctl/printers/json.js';
 import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';
@@ -39,7 +40,8 @@ export async function withBackup(
   const flaw = flawOfBackupUrl(url);
   if (flaw !== null) throw badArgs(`the URL of a backup ${flaw}`);
   const chosen = flags.changed('history') ? flags.string('history') : '';
-  const identities = flags.changed('identity') ? await Promise.all(flags.strings('identity').map(readIdentities)) : [];
+  const keyFiles = new Set(flags.changed('identity') ? flags.strings('identity') : []);
+  const identities = await Promise.all([...keyFiles].map((path) => readIdentities(path, io)));
   let warnedAt = Number.NEGATIVE_INFINITY;
   const onWait = (why: string): void => {
     if (performance.now() - warnedAt < 30_000) return;
@@ -62,16 +64,15 @@ export async function withBackup(
   });
 }
 
-/** Reads a file of age-keygen. Its lines are never quoted in an error. */
-async function readIdentities(path: string): Promise<string[]> {
-  let lines: string[];
+/** Reads a file of age-keygen, or standard input for `-`. Its lines are never quoted in an error. */
+async function readIdentities(path: string, io: Io): Promise<string[]> {
+  let text: string;
   try {
-    lines = readFileSync(path, 'utf8')
-      .split('\n')
-      .map((line) => line.trim());
+    text = String(path === '-' ? await io.readAll() : readFileSync(path));
   } catch (err) {
     throw badArgs(`--identity must name a file with a secret key, and that file cannot be read: ${reason(err)}`);
   }
+  const lines = text.split('\n').map((line) => line.trim());
   const keys = lines.filter((line) => line !== '' && !line.startsWith('#'));
   if (keys.length > 0 && (await findBadIdentity(keys)) < 0) return keys;
   throw badArgs(

@@ -21,7 +21,7 @@ const IDENTITY = flag(
   'identity',
   'strings',
   '',
-  'File with the secret key of an encrypted backup, as age-keygen writes it',
+  'File with the secret key of an encrypted backup, as age-keygen writes it; - for standard input',
   'i',
 );
 

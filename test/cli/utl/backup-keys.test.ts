@@ -1,16 +1,21 @@
 // @module-tag extended
 /** `keelutl backup restore-keys` and `keelctl backup now`, with a real member and an encrypted backup. */
+import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import { brotliDecompressSync } from 'node:zlib';
 import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
 import type { RunningMember } from '../../../src/index.js';
 import { nullLogger, startMember } from '../../../src/index.js';
+import { KEEL_PROGRAM } from '../../support/binaries.js';
 import { runKeelctl } from '../../support/ctl.js';
+import { noNamespace } from '../../support/loopback-only.js';
+import { skipFor } from '../../support/tiers.js';
 import { runKeelutl } from '../../support/utl.js';
 
 const SECRET = 'a value that must not be readable. '.repeat(3000);
@@ -92,6 +97,7 @@ describe('keelutl backup restore-keys', () => {
 
   test.each([
     [['--revision=1'], 128, 'give the keys to restore as --prefix P'],
+    [['--prefix=a', '--revision=1', '--identity=-', '--user=ann'], 128, 'give the password as --password'],
     [['--prefix=a'], 128, 'give the state to restore as --time T or --revision N'],
     [
       ['--prefix=a', '--revision=1'],
@@ -102,6 +108,27 @@ describe('keelutl backup restore-keys', () => {
     await present('');
     expect(await restore(...flags)).toMatchObject({ code, err: expect.stringContaining(text) });
   });
+
+  test(
+    'works as in a pod: with the key on standard input, and a read-only temporary folder',
+    skipFor(noNamespace()),
+    async () => {
+      await client.put('pod/key', 'old');
+      const flags = (await present('pod/')).with(-1, '-');
+      await client.delete('pod/key');
+      const volume = mkdtempSync(join(dir, 'volume-'));
+      const TMPDIR = mkdtempSync(join(dir, 'read-only-'));
+      const keelutl = [process.execPath, join(dirname(KEEL_PROGRAM), 'keelutl.js')];
+      const command = [...keelutl, 'backup', 'restore-keys', url, '--endpoints', keel.clientUrls[0]!, ...flags];
+      const script = 'mount -t tmpfs -o ro none "$TMPDIR" && exec "$@" --command-timeout=60s';
+      const options = { cwd: volume, env: { PATH: process.env.PATH, TMPDIR } };
+      const running = promisify(execFile)('unshare', ['-rm', 'sh', '-c', script, 'sh', ...command], options);
+      running.child.stdin!.end(identity);
+      await running;
+      expect(await stateOf('pod/')).toEqual(['pod/key=old']);
+      expect(readdirSync(volume)).toEqual([]);
+    },
+  );
 
   test('fails if the state has no key with the prefix', async () => {
     expect(await restore(...(await present('none/')))).toMatchObject({
