@@ -4,7 +4,7 @@ import { nearest } from '../../base/util/did-you-mean.js';
 import { own } from '../../base/util/own.js';
 import { readText } from '../../base/util/text-file.js';
 import type { Flag, Note, Parsed } from './flag-set.js';
-import { defaults, FlagError } from './flag-set.js';
+import { defaults, FlagError, variable } from './flag-set.js';
 import type { FlagValue } from './flag-value.js';
 import { parseValue } from './flag-value.js';
 
@@ -77,6 +77,22 @@ export async function readConfigFile(flags: readonly Flag[], path: string): Prom
     }
   }
   return { values, given, notes, file: path };
+}
+
+/**
+ * Warns of each flag and variable that was given beside the file. As in etcd, they have no effect. Their values are left out,
+ * since one may be a secret.
+ */
+export function overriddenByFile(flags: readonly Flag[], line: Parsed, env: NodeJS.ProcessEnv, path: string): Note[] {
+  const settings = flags.filter(({ name }) => name !== 'config-file' && name !== 'version');
+  return settings.flatMap(({ name }) => {
+    const variables = [variable('ETCD', name), variable('KEEL', name)].filter((one) => env[one]);
+    const ignored = line.given.has(name) ? [`--${name}`, ...variables] : variables;
+    return ignored.map((what): Note => {
+      const msg = `${what} is ignored beside --config-file; put the setting into that file`;
+      return { level: 'warn', msg, fields: { path } };
+    });
+  });
 }
 
 /** Lists the settings of a section that has sections of its own, such as `client` and `secure`. */

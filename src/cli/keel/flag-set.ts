@@ -209,6 +209,6 @@ export function withVariables(
 const NOT_FLAGS =
   /^(ETCD_(LOCK_(KEY|REV)|WATCH_(KEY|VALUE|REVISION|EVENT_TYPE)|VERSION)|KEEL_(VERSION|SUPERVISED|TRICKS_OFF|TRANSPORT|CONTAINER|CARRIED|POD|DNS|HOSTS|LOWEST_PORT|TEST|E2E|FC|SIM|BENCH|REPAIR|ATTACK))(_|$)/;
 
-function variable(prefix: string, flag: string): string {
+export function variable(prefix: string, flag: string): string {
   return `${prefix}_${flag.toUpperCase().replaceAll('-', '_')}`;
 }

@@ -8,7 +8,7 @@ import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
 import { backupBytesOf, memoryBudgetOf, memoryShares } from '../../store/embed/memory-budget.js';
 import { outliveReaders } from '../closed-pipes.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
-import { readConfigFile } from './config-file.js';
+import { overriddenByFile, readConfigFile } from './config-file.js';
 import type { Parsed } from './flag-set.js';
 import { FlagError, parseLine, ShadowedError, UsageError, withVariables } from './flag-set.js';
 import { createLogger, toggleDebug } from './logging.js';
@@ -49,9 +49,14 @@ export async function serverCommand(args: readonly string[]): Promise<void> {
 async function settings(line: Parsed, { ETCD_IMPORT_ETCD_DATA, ...env }: NodeJS.ProcessEnv): Promise<Parsed> {
   const file = (line.values.get('config-file') as string) || env.KEEL_CONFIG_FILE || env.ETCD_CONFIG_FILE || '';
   const parsed =
-    file === '' ? withVariables(serverFlags, line, env, ['ETCD', 'KEEL']) : await readConfigFile(serverFlags, file);
+    file === '' ? withVariables(serverFlags, line, env, ['ETCD', 'KEEL']) : await fromFile(file, line, env);
   if (parsed.given.has('import-etcd-data')) return parsed;
   return { ...parsed, ...withVariables(serverFlags, parsed, { ETCD_IMPORT_ETCD_DATA }, ['ETCD']) };
+}
+
+async function fromFile(path: string, line: Parsed, env: NodeJS.ProcessEnv): Promise<Parsed> {
+  const parsed = await readConfigFile(serverFlags, path);
+  return { ...parsed, notes: [...parsed.notes, ...overriddenByFile(serverFlags, line, env, path)] };
 }
 
 /** Prints etcd's four lines; test suites for etcd parse the first. */

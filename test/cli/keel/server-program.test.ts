@@ -170,6 +170,10 @@ describe.skipIf(!keelBuilt())('keel server', () => {
           .split('\n')
           .map((line) => JSON.parse(line));
         expect(lines[0].msg).toMatch(/^loaded server configuration/);
+        expect(lines.filter(({ msg }) => msg.includes('is ignored beside --config-file'))).toMatchObject([
+          { level: 'warn', msg: expect.stringMatching(/^--name /) },
+          { level: 'warn', msg: expect.stringMatching(/^ETCD_NAME /) },
+        ]);
         expect(lines.filter(({ msg }) => msg.startsWith('--max-snapshots has no effect here'))).toHaveLength(1);
         expect(lines.find(({ msg }) => msg === 'starting an etcd server')).toMatchObject({
           name: 'm',
