@@ -56,7 +56,8 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   },
   ERR_WRITE_TOO_LARGE: {
     code: Code.RESOURCE_EXHAUSTED,
-    message: "keel: the write does not fit the member's memory budget: delete or rewrite fewer keys at a time",
+    message:
+      "keel: the write does not fit the member's memory budget: delete or rewrite fewer keys at a time, as `keelctl del --in-parts` does, which is not atomic",
   },
   ERR_LEASE_TOO_LARGE: {
     code: Code.RESOURCE_EXHAUSTED,
@@ -64,8 +65,7 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   },
   ERR_READ_TOO_LARGE: {
     code: Code.RESOURCE_EXHAUSTED,
-    message:
-      "keel: the answer does not fit the member's memory budget: read fewer keys at a time, unsorted and uncompressed",
+    message: "keel: the answer does not fit the member's memory budget: read fewer keys at a time",
   },
   ERR_APPLIED_WITHOUT_ANSWER: {
     code: Code.RESOURCE_EXHAUSTED,

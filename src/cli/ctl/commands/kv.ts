@@ -11,6 +11,7 @@ import { flag } from '../flags.js';
 import type { Io } from '../io.js';
 import * as output from '../printers/kv.js';
 import { bytesOf } from '../raw-text.js';
+import { deleteInParts } from './delete-in-parts.js';
 import { parseLeaseId } from './ids.js';
 import { call, callStream } from './rpc.js';
 
@@ -150,7 +151,10 @@ async function runDel(context: Context, args: string[]): Promise<void> {
     );
     await new Promise((resolve) => setTimeout(resolve, RANGE_WARNING_MS));
   }
-  context.printer.print(output.DELETE_RANGE, await orFail(call(context, wire.KV.DeleteRange, request, 'write')));
+  const reply = context.flags.bool('in-parts')
+    ? deleteInParts(context, request)
+    : call(context, wire.KV.DeleteRange, request, 'write');
+  context.printer.print(output.DELETE_RANGE, await orFail(reply));
 }
 
 async function runCompaction(context: Context, args: string[]): Promise<void> {
@@ -231,6 +235,12 @@ export const DEL: Command = {
     flag('prev-kv', 'bool', 'false', 'return deleted key-value pairs'),
     flag('from-key', 'bool', 'false', 'delete keys that are greater than or equal to the given key using byte compare'),
     flag('range', 'bool', 'false', 'delete range of keys'),
+    flag(
+      'in-parts',
+      'bool',
+      'false',
+      'delete a large range with several requests, and show the progress; this is not atomic',
+    ),
   ],
   run: runDel,
 };

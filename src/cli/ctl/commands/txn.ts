@@ -155,6 +155,7 @@ export async function parseOp(line: string): Promise<wire.RequestOp> {
   }
   if (command === PUT) return wire.makeRequestOp(wire.OpKind.PUT, await putRequest(flags, args, null));
   if (command === GET) return wire.makeRequestOp(wire.OpKind.RANGE, getRequest(flags, args));
+  if (flags.bool('in-parts')) throw badArgs('`--in-parts` cannot be used in a transaction, which is atomic');
   return wire.makeRequestOp(wire.OpKind.DELETE_RANGE, delRequest(flags, args));
 }
 
