@@ -37,6 +37,8 @@ export interface ConnectionHost {
   readonly slab: Slab;
   readonly inflow: Inflow;
   readonly intake: Intake;
+  /** Bytes of whole answers to unary calls that are queued on all connections. */
+  readonly allAnswers: { bytes: number };
   /** Calls `turn` at the end of this turn of the event loop. */
   schedule(connection: Connection): void;
   /** Called with the reason when a client is cut off. */
@@ -72,6 +74,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly wheel: DeadlineWheel;
   readonly handlers: Handlers;
   readonly intake: Intake;
+  readonly allAnswers: { bytes: number };
   readonly peer = new PeerSettings();
   readonly encoder = new HpackEncoder();
   readonly blocks = new ResponseBlocks(this.encoder);
@@ -140,6 +143,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.wheel = host.wheel;
     this.handlers = host.handlers;
     this.intake = host.intake;
+    this.allAnswers = host.allAnswers;
     const now = host.clock.now();
     this.#openedAt = now;
     this.#heardAt = now;

@@ -21,9 +21,18 @@ export interface UnaryCall {
   readonly certificateName: string;
   /** First value of a metadata entry, one character per byte. `name` is in lower case; a `-bin` entry is decoded. */
   metadata(name: string): string | undefined;
+  /** Whether so many answers wait for their clients that the next should be written in parts, or later. */
+  readonly isCrowded: boolean;
   reply(response: Buffer): void;
-  /** Begins to reply with a message of `bytes` bytes. The call must not be over. */
-  replyInParts(bytes: number, listener: Pick<StreamListener, 'onDrain' | 'onClose'>): PartedReply;
+  /**
+   * Begins to reply with a message of `bytes` bytes. The call must not be over.
+   * @param options a compressed message is held whole. gRPC lets each message go without compression
+   */
+  replyInParts(
+    bytes: number,
+    listener: Pick<StreamListener, 'onDrain' | 'onClose'>,
+    options?: { readonly mayCompress: boolean },
+  ): PartedReply;
   refuse(status: Status): void;
 }
 

@@ -40,6 +40,7 @@ export class H2Server implements ConnectionHost {
   readonly handlers: Handlers;
   readonly wheel: DeadlineWheel;
   readonly slab = new Slab();
+  readonly allAnswers = { bytes: 0 };
   readonly inflow: Inflow;
   readonly intake: Intake;
   readonly onCutOff: (cutOff: CutOff) => void;

@@ -9,6 +9,8 @@ import type { Socket } from './socket.js';
 
 /** Bytes of a gRPC message head: a flag and the length. */
 export const MESSAGE_HEAD_BYTES = 5;
+/** Queued bytes above which a paced stream is full. They are few, so that its handler's parts decide what a slow client holds. */
+const PACED_BYTES_MAX = 16 << 10;
 
 /** Connection as its streams see it. */
 export interface StreamOwner {
@@ -26,6 +28,8 @@ export interface StreamOwner {
   /** Queued bytes over all streams that are not paced, and the part of them that answers unary calls. */
   pendingBytes: number;
   answerBytes: number;
+  /** The same part over all connections of the server. */
+  readonly allAnswers: { bytes: number };
   /** Bytes that a stream may have queued now before its handler must wait. */
   readonly streamRoom: number;
   /** Received bytes that nobody has requested, over all streams. */
@@ -158,7 +162,9 @@ export abstract class Stream implements Timed {
     this.pendingBytes += bytes;
     if (this.isPaced) return;
     this.connection.pendingBytes += bytes;
-    if (this.isUnary) this.connection.answerBytes += bytes;
+    if (!this.isUnary) return;
+    this.connection.answerBytes += bytes;
+    this.connection.allAnswers.bytes += bytes;
   }
 
   /** Moves on to the next buffer after the current one was sent. */
@@ -189,17 +195,14 @@ export abstract class Stream implements Timed {
 
   /** Whether the handler may continue to send; if not, `onDrain` follows. */
   protected hasRoom(): boolean {
-    const { connection } = this;
-    if (this.unsentBytes <= (this.isPaced ? connection.limits.streamPendingBytesMax : connection.streamRoom))
-      return true;
+    if (this.unsentBytes <= (this.isPaced ? PACED_BYTES_MAX : this.connection.streamRoom)) return true;
     this.isFull = true;
     return false;
   }
 
   /** Whether a full stream has sent enough for its handler to continue. That is always so once it has sent everything. */
   get hasDrained(): boolean {
-    const { connection } = this;
-    return this.unsentBytes <= (this.isPaced ? connection.limits.streamPendingBytesMax : connection.streamRoom / 4);
+    return this.unsentBytes <= (this.isPaced ? PACED_BYTES_MAX : this.connection.streamRoom / 4);
   }
 
   /** Gives back bytes that `onBytes` reported as unread. */

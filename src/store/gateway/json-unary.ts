@@ -56,10 +56,6 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     return this.#over;
   }
 
-  override get delivery(): UnaryCall['delivery'] {
-    return 'streamed';
-  }
-
   override get remote(): string {
     return this.#call.exchange.remote;
   }

@@ -27,7 +27,7 @@ import { loadKeyspace, Preload } from './load.js';
 import type { StoreTraffic } from './op-counts.js';
 import { OpCounts } from './op-counts.js';
 import { readRange } from './read/blocking.js';
-import type { Reading } from './read/plan.js';
+import type { Reading } from './read/reading.js';
 import { ReadScheduler } from './read/scheduler.js';
 import { readKey } from './read/single-key.js';
 import type { Slices, Turn } from './slices.js';
@@ -165,6 +165,7 @@ export class MvccStore {
   attachments(): Attachments {
     const attachments = this.#attachments;
     this.#attachments = new Map();
+    this.#space.leases = this.#leases;
     return attachments;
   }
 
@@ -191,7 +192,7 @@ export class MvccStore {
     const range = req.revision < 0 ? { ...req, revision: 0 } : req;
     const atOnce =
       refuseRevision(range.revision, space.currentRev, space.compactRev) ??
-      readKey(space, range, space.currentRev, this.#reads);
+      readKey(space, range, space.currentRev, this.#reads, caller);
     if (atOnce !== null) return cb(null, atOnce);
     this.#reads.read(space, { compare: NONE, success: [range], failure: NONE, within: null }, caller, (err, result) => {
       if (err === null && result === null) return this.rangeLater(req, cb, caller);

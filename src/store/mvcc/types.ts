@@ -21,11 +21,13 @@ export interface Caller {
   readonly remote?: string | undefined;
   /**
    * Set by a caller that takes a large answer as `LargeRows`: 'streamed' if it passes each piece on before it asks for
-   * the next, 'buffered' if it keeps them all until it closes them.
+   * the next, 'buffered' if it can do that too, but would rather keep them all. See `LargeRows.mayBeKept`.
    */
   readonly delivery?: 'streamed' | 'buffered' | undefined;
+  /** Set while many answers wait for slow clients. Only a tiny answer is then given whole, and any other needs a share. */
+  readonly isCrowded?: boolean | undefined;
   /**
-   * Set by a caller that wants only the first page of a plain range: at most so many slices of the index, and as many pieces
+   * Set by a caller that wants only the first page of a range in key order: at most so many slices of the index, and as many pieces
    * of their rows. `count` and `more` then speak of these slices, and `next` of what follows them.
    */
   readonly pageSize?: number | undefined;
@@ -39,6 +41,8 @@ export interface LargeRows {
   readonly sizes: readonly number[];
   /** Other clients wait for the memory that this answer holds. */
   readonly isWanted: boolean;
+  /** Whether a 'buffered' caller may keep all rows until it closes them. That needs memory to spare. */
+  readonly mayBeKept?: boolean;
   /** Reads the next rows, all of one range. They may share a large buffer: copy a row to keep it. One call at a time, and none after the last row. */
   next(cb: RowsCallback): void;
   /** Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent. */

@@ -38,6 +38,10 @@ export class AuditedCall extends UnaryCall {
     return this.#call.delivery;
   }
 
+  override get isCrowded(): boolean {
+    return this.#call.isCrowded;
+  }
+
   override get remote(): string | undefined {
     return this.#call.remote;
   }

@@ -20,6 +20,8 @@ export interface AnswerEnv {
 export interface ResponseOutline {
   /** Encoded parts before, between and after the rows of its ranges. */
   readonly frames: readonly Buffer[];
+  /** Whether the transport may hold all of it at once, in order to compress it. */
+  readonly mayBeKept?: boolean;
   /** Encodes it with one empty row in each range, for a transport that has an encoding of its own. */
   sample(): Buffer;
 }
@@ -61,9 +63,14 @@ export abstract class UnaryCall implements CallContext {
     return false;
   }
 
-  /** Overridden, together with `replyInParts`, by a transport that sends a large response as it is read. */
+  /** Overridden by a transport that compresses. One that makes a whole message hands it over, so it is the client's memory. */
   get delivery(): 'streamed' | 'buffered' {
-    return 'buffered';
+    return 'streamed';
+  }
+
+  /** Overridden by a transport that queues whole answers. */
+  get isCrowded(): boolean {
+    return false;
   }
 
   /** First value of a metadata entry; `name` in lower case. */

@@ -131,7 +131,7 @@ function replyInParts(call: UnaryCall, rows: LargeRows, tags: readonly number[],
   for (const frame of outline.frames) bytes += frame.length;
   for (const size of rows.sizes) bytes += size;
   if (call.isOver) rows.close();
-  else answer.start(call.replyInParts(outline, bytes, answer));
+  else answer.start(call.replyInParts({ ...outline, mayBeKept: rows.mayBeKept === true }, bytes, answer));
   return null;
 }
 

@@ -3,21 +3,24 @@ import type { RangeRequest } from '../../base/wire/index.js';
 import {
   decodeKeyValue,
   decodeRequest,
+  encodeChunkOfFields,
   encodeRangeChunk,
+  encodeRows,
   KV,
+  RowTag,
   rowFieldBytes,
   SortOrder,
   SortTarget,
-  stripValue,
   WireError,
 } from '../../base/wire/index.js';
 import type { LargeRows, RangeResult } from '../mvcc/index.js';
-import { assemble, checkRange, fetchLimit, hasFilter } from '../mvcc/index.js';
+import { checkRange, hasFilter } from '../mvcc/index.js';
 import type { CallContext, MemberApi, ServerError } from '../server/index.js';
-import type { StreamCall, StreamHandlers } from './call.js';
+import type { AnswerEnv, PartSink, StreamCall, StreamHandlers } from './call.js';
 import type { Status } from './errors.js';
 import { CHECK_STATUS, Code, NO_REQUEST, OK, statusOf, undecodableInStream } from './errors.js';
 import { headerOf } from './header.js';
+import { LargeAnswer } from './large-answer.js';
 import type { StreamContext } from './route.js';
 
 const SORTED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support custom sort orders' };
@@ -43,16 +46,17 @@ interface OpenPage {
  */
 export class RangeStreamCall implements StreamHandlers, CallContext {
   readonly delivery = 'streamed';
-  pageSize = 1;
+  /** It is undefined for a sorted range, which is read in one go, since pages cannot be sorted one by one. */
+  pageSize: number | undefined = 1;
   isOver = false;
   readonly #member: MemberApi;
   readonly #call: StreamCall;
   readonly #timers: Timers;
+  readonly #env: AnswerEnv;
   /** Rest of the range, with the rest of the limit. */
   #rest!: RangeRequest;
-  #keysOnly = false;
-  /** Request with a sort target and no order. Its range must fit one page, as pages cannot be sorted one by one. */
-  #sorted: RangeRequest | null = null;
+  /** Answer to a sorted range, once it is being sent. */
+  #sorted: LargeAnswer | null = null;
   /** Revision of the store at the first page. */
   #revision = 0;
   /** Keys sent, and keys counted beyond the limit. */
@@ -64,7 +68,8 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   #page: OpenPage | null = null;
   #holdTimer: TimerHandle | null = null;
 
-  constructor(member: MemberApi, call: StreamCall, { timers }: StreamContext) {
+  constructor(member: MemberApi, call: StreamCall, { timers, answerEnv }: StreamContext) {
+    this.#env = answerEnv;
     this.#timers = timers;
     this.#member = member;
     this.#call = call;
@@ -94,11 +99,8 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
       if (!(err instanceof WireError)) throw err;
       return this.#call.end(undecodableInStream(err.message));
     }
-    // The store would hold a page of bare keys whole, and streams only rows as they are stored.
-    this.#keysOnly = request.keysOnly;
-    if (request.sortTarget !== SortTarget.KEY && !request.countOnly) this.#sorted = request;
-    const limit = this.#sorted === null ? request.limit : 0;
-    this.#rest = { ...request, keysOnly: false, sortTarget: SortTarget.KEY, limit };
+    this.#rest = request;
+    if (request.sortTarget !== SortTarget.KEY) this.pageSize = undefined;
     const refused = refusalOf(request);
     if (refused !== null) return this.#call.end(refused);
     this.#member.range(this.#rest, this, this);
@@ -112,27 +114,59 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     if (!this.#awaitsRoom) return;
     this.#awaitsRoom = false;
     this.#stopTimer();
-    if (this.#page === null) this.#member.range(this.#rest, this, this);
+    if (this.#sorted !== null) this.#sorted.onDrain();
+    else if (this.#page === null) this.#member.range(this.#rest, this, this);
     else this.#read(this.#page);
   }
 
   onClose(): void {
     this.isOver = true;
+    this.#sorted?.onClose();
     this.#closePage();
   }
 
   ok(page: RangeResult): void {
     const { large } = page;
     if (this.isOver) return large?.close();
-    if (this.#sorted !== null && (page.more || page.next !== undefined)) {
-      large?.close();
-      return this.#call.end(SORTED);
-    }
     // Only the last chunk has the revision, and a client may leave before it.
     if (this.#revision === 0) this.#call.trace?.served(OK, { revision: page.revision });
+    if (this.pageSize === undefined) return this.#sendSorted(page);
     if (large === undefined) return this.#take(page, page.kvs);
     this.#page = { result: page, rows: large, bytesLeft: large.sizes[0] as number };
     this.#read(this.#page);
+  }
+
+  #sendSorted({ revision, kvs, more, count, large }: RangeResult): void {
+    const call = this.#call;
+    call.trace?.read(count);
+    const end = (): void => {
+      call.send(encodeRangeChunk(headerOf(this.#member, revision), kvs, more, count));
+      call.end(OK);
+    };
+    if (large === undefined) return end();
+    const stream = this;
+    let takenBytes = 0;
+    const sink: PartSink = {
+      get sentBytes() {
+        return call.sentBytes ?? takenBytes;
+      },
+      get hasUnsent() {
+        return stream.#awaitsRoom;
+      },
+      frame: () => {},
+      rows: (fields) => {
+        takenBytes += fields.length;
+        this.#awaitsRoom = !call.send(encodeChunkOfFields(fields));
+        return !this.#awaitsRoom;
+      },
+      end: () => {
+        this.#sorted?.onClose();
+        end();
+      },
+      abort: (status) => call.reset(status),
+    };
+    this.#sorted = new LargeAnswer(this.#env, this.remote, large, (rows) => encodeRows(RowTag.KVS, rows));
+    this.#sorted.start(sink);
   }
 
   #read(page: OpenPage): void {
@@ -166,26 +200,19 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
 
   #take(page: RangeResult, rows: readonly Buffer[]): void {
     this.#call.trace?.read(this.#rest.countOnly ? page.count : rows.length);
-    if (this.#sorted !== null) {
-      const fetched = rows.slice(0, fetchLimit(this.#sorted));
-      const { kvs, more } = assemble(this.#sorted, fetched, page.count, page.revision);
-      this.#call.send(encodeRangeChunk(headerOf(this.#member, page.revision), kvs, more, page.count));
-      return this.#call.end(OK);
-    }
     const rest = this.#rest;
     this.#revision ||= page.revision;
     this.#count += rest.countOnly ? page.count : rows.length;
-    const kvs = this.#keysOnly ? rows.map((row) => stripValue(row)) : rows;
     const key = page.more ? `${decodeKeyValue(rows.at(-1) as Buffer).key}\0` : page.next;
     if (this.#lastRows !== null && page.count > 0) this.#more = true;
     if (key === undefined) {
       this.#call.send(
-        encodeRangeChunk(headerOf(this.#member, this.#revision), this.#lastRows ?? kvs, this.#more, this.#count),
+        encodeRangeChunk(headerOf(this.#member, this.#revision), this.#lastRows ?? rows, this.#more, this.#count),
       );
       return this.#call.end(OK);
     }
     // The rows may share a large buffer, which must not stay while the other keys are counted.
-    if (rest.limit > 0 && rest.limit === rows.length) this.#lastRows = kvs.map((row) => Buffer.from(row));
+    if (rest.limit > 0 && rest.limit === rows.length) this.#lastRows = rows.map((row) => Buffer.from(row));
     this.#rest = {
       ...rest,
       key,
@@ -195,9 +222,9 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
       serializable: true,
     };
     if (this.#page === null && rows.length >= SMALL_ROWS_MIN)
-      this.pageSize = Math.min(10 * this.pageSize, PAGE_CHUNKS_MAX);
+      this.pageSize = Math.min(10 * this.pageSize!, PAGE_CHUNKS_MAX);
     this.#awaitsRoom = true;
-    if (kvs.length === 0 || this.#lastRows !== null || this.#call.send(encodeRangeChunk(null, kvs, false, 0)))
+    if (rows.length === 0 || this.#lastRows !== null || this.#call.send(encodeRangeChunk(null, rows, false, 0)))
       this.onDrain();
     else if (this.#page !== null) this.#holdTimer = this.#timers.set(HOLD_MS, this.#dropPage);
   }

@@ -58,7 +58,7 @@ export function memoryShares(budget = 0, backupBytes = 0) {
     levelScan: share(128, 4 * MiB),
 
     /** All reads in progress. A single one may exceed that, up to the size at which it is refused. */
-    reads: share(12, 256 * MiB),
+    reads: share(8, 256 * MiB),
     oneRead: Math.max(16 * MiB, share(4)),
     /** Unsent answers and events of one connection, and all that the connections of clients hold together. */
     connection: share(96, 8 * MiB),

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { TestStore } from './support/harness.js';
 import { put, range } from './support/requests.js';
 
-test('lists of keys keep no values while they wait for their turn', async () => {
+test('sorts by value keep no values while they wait for their turn', async () => {
   const subject = new TestStore({ valueCacheBytes: 0, readPieceBytes: 600 });
   for (let i = 0; i < 30; i++) subject.apply((store) => store.applyPut(put(`k${i}`, 'v'.repeat(250))));
   subject.flush();
@@ -17,7 +17,8 @@ test('lists of keys keep no values while they wait for their turn', async () => 
       fetched.push(...copies.map(({ buffer }) => new WeakRef(buffer)));
       cb(err, copies);
     });
-  for (let i = 0; i < 20; i++) subject.store.rangeLater(range({ key: 'k', rangeEnd: 'l', keysOnly: true }), () => {});
+  for (let i = 0; i < 20; i++)
+    subject.store.rangeLater(range({ key: 'k', rangeEnd: 'l', sortTarget: 4, keysOnly: true }), () => {});
   subject.loop.run(100);
   // A WeakRef keeps its target until the end of the turn.
   await new Promise(setImmediate);

@@ -89,7 +89,7 @@ describe('the answer to a write', () => {
   });
 
   it.each([false, true])('waits for memory, and is lost only if a compaction passes it then: %s', (compacts) => {
-    const subject = filled({ readMemoryBytes: 50_000 });
+    const subject = filled({ readMemoryBytes: 10_000 });
     let hog: WriteResult = {};
     subject.store.rangeLater(range(ALL), (_err, result) => void (hog = result as WriteResult), {
       delivery: 'streamed',
@@ -102,15 +102,5 @@ describe('the answer to a write', () => {
     hog.large!.close();
     subject.loop.run();
     expect(compacts ? asked.result : prevKeysOf(asked)).toEqual(compacts ? 'compacted' : KEYS);
-  });
-
-  it('is refused if it must be held whole and does not fit, and is sent in pieces otherwise', () => {
-    const results = (['buffered', 'streamed'] as const).map((delivery) => {
-      const subject = filled({ oneReadBytesMax: 100_000 });
-      const asked = begin(subject, deleteAll(subject), { delivery });
-      subject.loop.run();
-      return asked.result;
-    });
-    expect(results).toMatchObject(['no-memory', { deleted: 300, prevKvs: [], large: { sizes: [expect.any(Number)] } }]);
   });
 });

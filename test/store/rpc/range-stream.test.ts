@@ -69,13 +69,18 @@ describe('KV.RangeStream', () => {
     },
   );
 
-  test.each(['k', 'large'])('refuses to sort the prefix %s, which has several chunks', async (prefix) => {
-    await expect(chunksOf(prefix, { prefix: true, sortTarget: 'value' })).rejects.toThrow('custom sort orders');
+  test.each(['k', 'large'])('sorts the prefix %s, which has several chunks, as Range does', async (prefix) => {
+    const options = { prefix: true, sortTarget: 'value' } as const;
+    const chunks = await chunksOf(prefix, options);
+    expect(chunks.length).toBeGreaterThan(1);
+    expect(told({ ...chunks.at(-1)!, kvs: chunks.flatMap(({ kvs }) => kvs) })).toBe(
+      told(await client.get(prefix, options)),
+    );
   });
 
   test('keeps chunks of large values below the 4 MiB that clients take', async () => {
     const sizes = (await chunksOf('large', { prefix: true })).map(({ kvs }) => kvs.length);
-    expect(sizes).toEqual(Array(30).fill(2));
+    expect(sizes).toEqual(Array(60).fill(1));
   });
 
   test.each<GetOptions>([{}, { limit: 7300 }, { keysOnly: true }])(

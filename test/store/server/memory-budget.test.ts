@@ -59,8 +59,8 @@ test('no share of the memory falls as the budget grows, and each is above zero',
 test('the end of the largest lease fits beside all the keys, the reads and the garbage', () => {
   for (const budget of [MEMORY_BUDGET_MIN, 256 << 20, 2 ** 32]) {
     const { keys, oneWrite, reads, garbage } = memoryShares(budget);
-    // The keys may take half of what Node leaves.
-    expect(oneWrite * WRITE_COPIES + reads + garbage).toBeLessThan(keys);
+    // The keys may take half of what Node leaves. Each share is rounded up.
+    expect(oneWrite * WRITE_COPIES + reads + garbage).toBeLessThanOrEqual(keys + WRITE_COPIES + 2);
   }
 });
 

@@ -11,6 +11,8 @@ import { MessageReader } from './message-reader.js';
 import { Texts } from './texts.js';
 
 const EMPTY = Buffer.alloc(0);
+/** Part of the server's memory that whole answers may take before it is crowded. Far beyond it, connections are closed. */
+const CROWDED_PART = 1 / 8;
 
 type PartListener = Parameters<UnaryCall['replyInParts']>[1];
 type UnaryHandler = GrpcHandler & { kind: 'unary' };
@@ -49,6 +51,11 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     return this.#answered || this.finished;
   }
 
+  get isCrowded(): boolean {
+    const { allAnswers, limits } = this.connection;
+    return allAnswers.bytes > limits.serverBytesMax * CROWDED_PART;
+  }
+
   reply(response: Buffer): void {
     if (this.#answered || this.finished) return;
     this.#answered = true;
@@ -57,9 +64,9 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.finish();
   }
 
-  replyInParts(bytes: number, listener: PartListener): PartedReply {
+  replyInParts(bytes: number, listener: PartListener, { mayCompress } = { mayCompress: true }): PartedReply {
     const stream = this;
-    const whole = this.usesGzip ? Buffer.allocUnsafe(bytes) : null;
+    const whole = this.usesGzip && mayCompress ? Buffer.allocUnsafe(bytes) : null;
     let written = 0;
     this.#answered = true;
     this.#listener = listener;

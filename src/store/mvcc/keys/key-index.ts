@@ -14,8 +14,11 @@ export interface HitList {
   readonly length: number;
   /** Number of all keys that exist in the range at the revision, also beyond the limit. */
   count: number;
-  /** @param size bytes of the state's row */
-  add(main: number, sub: number, size: number): void;
+  /**
+   * @param size bytes of the state's row
+   * @param leaf has the state's key at `position`, with its newest revision
+   */
+  add(main: number, sub: number, size: number, leaf: Leaf, position: number): void;
 }
 
 /** Revisions of the states found in a range. */
@@ -391,7 +394,7 @@ export class KeyIndex {
         sub = mark >>> 1;
       }
       hits.count++;
-      if (hits.length < limit) hits.add(main, sub, unit === 0 ? leaf.size(i) : histories.sizeAt(unit));
+      if (hits.length < limit) hits.add(main, sub, unit === 0 ? leaf.size(i) : histories.sizeAt(unit), leaf, i);
     }
   }
 

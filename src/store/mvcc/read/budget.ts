@@ -4,8 +4,8 @@ const CLIENT_PART = 1 / 4;
 const SHARE_PART_MAX = 5 / 8;
 /** Part up to which a share may pass larger shares that wait. */
 const PASSING_PART = 1 / 16;
-/** Part that all loans together may take. */
-const LOANS_PART = 1 / 2;
+/** Part that may be spent on what only makes reads faster. The rest is kept for further clients. */
+const SPARE_PART = 1 / 2;
 
 interface Account {
   readonly name: string;
@@ -68,7 +68,7 @@ export class Budget {
     return true;
   }
 
-  /** Corrects the estimate of a granted share. */
+  /** Sets a granted share to what its read holds now. */
   resize(share: Share, bytes: number): void {
     const change = this.#counted(bytes) - share.bytes;
     share.bytes += change;
@@ -88,9 +88,14 @@ export class Budget {
     this.#grant();
   }
 
+  /** Whether a share may take so many bytes more for the sake of speed. Unlike a loan, they cannot be taken back. */
+  hasSpare(bytes: number): boolean {
+    return this.#used + bytes <= this.#max * SPARE_PART;
+  }
+
   /** Lends memory that no share needs now. Without such memory the loan's value is null from the start. */
   borrow<T>(bytes: number, make: () => T): Loan<T> {
-    if (this.#lent + bytes > Math.min(this.#max - this.#used, this.#max * LOANS_PART)) return { bytes, value: null };
+    if (this.#lent + bytes > Math.min(this.#max - this.#used, this.#max * SPARE_PART)) return { bytes, value: null };
     const loan = { bytes, value: make() };
     this.#loans.add(loan);
     this.#lent += bytes;

@@ -25,6 +25,8 @@ export interface Need {
   readonly planBytes: number;
   /** Bytes of all rows of the answer. */
   readonly rowBytes: number;
+  /** Bytes of the smallest pieces in which the answer can be sent. Default: those of a full piece. */
+  readonly pieceBytes?: number;
 }
 
 /**
@@ -91,6 +93,11 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
 
   // --- called by the scheduler ---
 
+  /** Address of the client's connection; '' if it has none. */
+  get client(): string {
+    return this.caller.remote ?? '';
+  }
+
   get isAbandoned(): boolean {
     return !this.isAnswered && this.caller.isOver === true;
   }
@@ -128,6 +135,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     this.#work = null;
     this.unpin();
     if (this.#share !== null) this.owner.budget.release(this.#share);
+    this.#share = null;
     this.owner.ended(this);
   }
 
@@ -155,21 +163,21 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
       budget.release(this.#share);
     }
     // Room for twice the plan keeps the number of attempts small.
-    this.#share = budget.ask(this.caller.remote ?? '', bytes + (isComplete ? 0 : this.#growthOf(need)), isBrief);
+    this.#share = budget.ask(this.client, bytes + (isComplete ? 0 : this.#growthOf(need)), isBrief);
     return this.#share.isGranted;
   }
 
   #growthOf({ planBytes, rowBytes }: Need): number {
-    return this.caller.delivery === 'streamed' ? planBytes : planBytes + rowBytes;
+    return this.caller.delivery === undefined ? planBytes + rowBytes : planBytes;
   }
 
-  /** Gives back what only the planning has needed. */
-  protected shrink(need: Need): void {
-    if (this.#share !== null) this.owner.budget.resize(this.#share, this.memoryOf(need));
+  /** Sets the share, if there is one, to what the read holds now. */
+  protected resize(bytes: number): void {
+    if (this.#share !== null) this.owner.budget.resize(this.#share, bytes);
   }
 
-  protected memoryOf({ planBytes, rowBytes }: Need): number {
-    const heldMax = this.caller.delivery === 'streamed' ? STREAMED_PIECES * this.owner.limits.readPieceBytes : rowBytes;
+  protected memoryOf({ planBytes, rowBytes, pieceBytes = this.owner.limits.readPieceBytes }: Need): number {
+    const heldMax = this.caller.delivery === undefined ? rowBytes : STREAMED_PIECES * pieceBytes;
     return READ_BYTES + planBytes + Math.min(rowBytes, heldMax);
   }
 

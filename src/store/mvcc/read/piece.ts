@@ -1,13 +1,10 @@
 import { rowFieldBytes } from '../../../base/wire/key-value.js';
-import type { HitList } from '../keys/key-index.js';
 
-/** The unit of work: rows that are fetched and delivered together, as the main, sub and size of each. */
+/** The unit of work: rows that are fetched together, as the main, sub and size of each. */
 export type RowPiece = Float64Array;
 export const STRIDE = 3;
 /** Memory of an array element and a Buffer, in addition to a row's bytes. */
 export const ROW_BYTES = 100;
-/** Memory of a row in a plan. */
-export const PLANNED_ROW_BYTES = STRIDE * Float64Array.BYTES_PER_ELEMENT;
 /** Bytes of rows in one response: gRPC's largest message in etcd, less room for the other fields. */
 export const MESSAGE_BYTES_MAX = 2 ** 31 - (1 << 20);
 
@@ -18,32 +15,32 @@ export interface ReadLimits {
   readonly oneReadBytesMax: number;
   /** Approximate number of keys that one turn looks at, and so of rows in a piece. */
   readonly readSliceKeys: number;
-  /** Bytes of rows from which a piece takes no further row. A read of at most so many bytes is small. */
+  /** Bytes of rows in a piece, unless it has only one. A read of at most so many bytes is small. */
   readonly readPieceBytes: number;
 }
 
-/** Memory that all SliceRows share, since arrays that grow anew for each range cost a tenth of its time. */
-let scratch: Float64Array = new Float64Array(STRIDE);
+export interface StoredRow {
+  readonly main: number;
+  readonly sub: number;
+  readonly storedBytes: number;
+}
 
-/** Rows that the walk of one slice finds. Only the newest instance is valid, so copy them in the same call. */
-export class SliceRows implements HitList {
-  length = 0;
-  count = 0;
-  /** Bytes of the rows as fields of a RangeResponse. */
-  bytes = 0;
+export interface PlannedRow extends StoredRow {
+  /** Size of the row in the answer, which with keys_only lacks the value. */
+  readonly bytes: number;
+  /** The row as the answer has it, if it need not be fetched. */
+  readonly ready: Buffer | null;
+}
 
-  add(main: number, sub: number, size: number): void {
-    const at = this.length++ * STRIDE;
-    if (at === scratch.length) scratch = joinPieces([scratch, scratch]);
-    scratch[at] = main;
-    scratch[at + 1] = sub;
-    scratch[at + 2] = size;
-    this.bytes += rowFieldBytes(size);
+export function pieceOf(rows: readonly StoredRow[]): RowPiece {
+  const piece = new Float64Array(rows.length * STRIDE);
+  let at = 0;
+  for (const { main, sub, storedBytes } of rows) {
+    piece[at++] = main;
+    piece[at++] = sub;
+    piece[at++] = storedBytes;
   }
-
-  copy(): Float64Array {
-    return scratch.slice(0, this.length * STRIDE);
-  }
+  return piece;
 }
 
 /** Cuts the rows of one slice into pieces. */
@@ -56,23 +53,9 @@ export function cutPieces(rows: Float64Array, { readPieceBytes }: ReadLimits): R
   return pieces;
 }
 
-/** Bytes of a piece's rows as fields of a RangeResponse. */
-export function bytesOf(piece: RowPiece): number {
-  let bytes = 0;
-  for (let at = 0; at < piece.length; at += STRIDE) bytes += rowFieldBytes(piece[at + 2]!);
-  return bytes;
-}
-
-/** Copies pieces into one table of rows. */
-export function joinPieces(pieces: readonly RowPiece[]): Float64Array {
-  const rows = new Float64Array(sumOf(pieces, (piece) => piece.length));
-  for (let i = 0, at = 0; i < pieces.length; at += pieces[i++]!.length) rows.set(pieces[i]!, at);
-  return rows;
-}
-
 /** Makes pieces of the rows at these positions of a table, in the order of the positions. */
 export function* gatherPieces(
-  rows: Float64Array,
+  rows: ArrayLike<number>,
   positions: ArrayLike<number>,
   limits: ReadLimits,
 ): Generator<RowPiece> {

@@ -1,115 +1,194 @@
-import type { Compare } from '../../../base/wire/compare.js';
+import { scratchKeyValue } from '../../../base/wire/key-value.js';
 import type { RangeRequest } from '../../../base/wire/range.js';
-import { refuseRevision } from '../check-range.js';
-import type { KeyIndex } from '../keys/key-index.js';
+import { SortTarget } from '../../../base/wire/range.js';
+import type { Keyspace } from '../keyspace.js';
 import { rangeEndOf } from '../keyspace.js';
-import type { LargeRows, RangeResult, ReadRefusal } from '../types.js';
-import type { ReadLimits, RowPiece } from './piece.js';
-import { bytesOf, cutPieces, SliceRows, STRIDE } from './piece.js';
-import { fetchLimit, isPlain } from './select.js';
+import type { Slices } from '../slices.js';
+import type { RangeResult } from '../types.js';
+import type { PlannedRow, ReadLimits } from './piece.js';
+import { Ranking } from './ranking.js';
+import { RowList } from './row-list.js';
+import type { RowSource, Work } from './row-source.js';
+import { fetchLimit, isInKeyOrder, needsDetails, passesFilters, passesModFilter, signOf, sortKeyOf } from './select.js';
+import type { KeyState } from './states.js';
+import { FoundStates } from './states.js';
+import { VALUE_ORDER_ROW_BYTES, ValueOrder } from './value-order.js';
 
 const ALL = Number.POSITIVE_INFINITY;
+const NO_STATES: readonly KeyState[] = [];
 
-/** Read-only transaction. A range is one without comparisons, and so are the rows that the answer to a write needs. */
-export interface Reading {
-  readonly compare: readonly Compare[];
-  readonly success: readonly RangeRequest[];
-  readonly failure: readonly RangeRequest[];
-  /** Set for the answer to a write: range `i` sees the first `subs[i]` changes of revision `main`. */
-  readonly within: { readonly main: number; readonly subs: readonly number[] } | null;
-}
-
-export interface ReadingResult {
-  readonly revision: number;
-  readonly succeeded: boolean;
-  /** Their `kvs` are empty if there is `large`. */
-  readonly ranges: readonly RangeResult[];
-  readonly large?: LargeRows;
-}
-
-/** Revisions of the store at the moment of a read. */
-export interface Revisions {
+export interface PlanOptions {
+  /** If the request names no revision, the plan is of `currentRev` after its first `subs` changes. */
   readonly currentRev: number;
-  readonly compactRev: number;
-}
-
-/** Checks the revisions of a branch's ranges, and begins their plans. */
-export function planBranch(
-  { success, failure, within }: Reading,
-  succeeded: boolean,
-  { currentRev, compactRev }: Revisions,
-  pageSize: number | undefined,
-): RangePlan[] | ReadRefusal {
-  const requests = succeeded ? success : failure;
-  for (const { revision } of requests) {
-    const refusal = refuseRevision(revision, currentRev, compactRev);
-    if (refusal !== null) return refusal;
-  }
-  if (within === null) return requests.map((req) => new RangePlan(req, currentRev, pageSize));
-  if (within.main - 1 < compactRev) return 'compacted';
-  return requests.map((req, i) => new RangePlan(req, within.main, undefined, within.subs[i]));
+  readonly subs?: number | undefined;
+  /** See `Caller.pageSize`. */
+  readonly pageSize?: number | undefined;
+  /** Bytes of the rows without values that the plan may hold, so that they need not be fetched. */
+  readonly readyBytesMax?: number;
 }
 
 /**
- * Rows of a range at a revision, as the index names them. A complete plan no longer needs the index. Unless its rows
- * need a Selection, it knows the size of the answer before any row is read.
+ * The rows of a range's answer, as the index names them. The plan applies the filters, the order and the limit, so it knows
+ * the size of the answer before any value is read. Its owner calls `nextSlice` and `add` until it is complete, and then `sort`.
  */
 export class RangePlan {
   readonly req: RangeRequest;
-  /** Whether the planned rows must still be filtered, sorted or stripped of their values. */
-  needsSelection: boolean;
-  /** Pieces that are not fetched yet. */
-  readonly pieces: RowPiece[] = [];
-  /** Number of all keys in the range, and of the planned rows. */
+  /** Number of all keys in the range. */
   count = 0;
-  rows = 0;
-  /** Bytes of the planned rows as fields of a RangeResponse. */
-  bytes = 0;
   more = false;
+  /** Whether the walk over the index has ended. */
   isComplete = false;
-  /** Key at which the walk continues. In a complete plan it is the first key of the next page, if there is one. */
-  #next: string | undefined;
-  #slicesLeft: number;
-  readonly #pageSize: number;
+  /** Whether some rows of an answer with keys_only are not ready in the plan. */
+  hasDroppedRows = false;
+  readonly #space: Keyspace;
+  readonly #limits: ReadLimits;
   readonly #revision: number;
   readonly #subs: number;
   readonly #limit: number;
+  readonly #readyBytesMax: number;
+  readonly #pageBytes: number;
+  #slicesLeft: number;
+  /** Key at which the walk continues. In a complete plan it is the first key of the next page, if there is one. */
+  #next: string | undefined;
+  /** Number of the keys that have passed the filters, and of those that the walk may still look at. */
+  #passed = 0;
+  #wanted: number;
+  #rows = new RowList();
+  /** Has the rows until they are sorted; null if they are in the order of the answer. */
+  #ranking: Ranking | null = null;
 
-  /** If the request names no revision, the plan is of `currentRev` after its first `subs` changes. */
-  constructor(req: RangeRequest, currentRev: number, pageSize = ALL, subs = ALL) {
+  constructor(space: Keyspace, req: RangeRequest, limits: ReadLimits, options: PlanOptions) {
     this.req = req;
-    this.#revision = req.revision <= 0 ? currentRev : req.revision;
-    this.#subs = req.revision <= 0 ? subs : ALL;
-    this.needsSelection = !isPlain(req);
+    this.#space = space;
+    this.#limits = limits;
+    this.#revision = req.revision <= 0 ? options.currentRev : req.revision;
+    this.#subs = req.revision <= 0 ? (options.subs ?? ALL) : ALL;
+    this.#limit = req.limit > 0 ? req.limit : ALL;
+    this.#readyBytesMax = options.readyBytesMax ?? 0;
+    this.#slicesLeft = options.pageSize ?? ALL;
+    this.#pageBytes = this.#slicesLeft * limits.readPieceBytes;
     this.#next = req.key;
-    this.#slicesLeft = this.#pageSize = pageSize;
-    this.#limit = isPlain(req) && req.limit > 0 ? Math.min(req.limit, fetchLimit(req)) : fetchLimit(req);
+    this.#wanted = fetchLimit(req);
+    if (!isInKeyOrder(req) && !req.countOnly) this.#ranking = new Ranking(this.isByValue ? ALL : this.#limit);
   }
 
-  /** Adds one slice of the range. */
-  walk(index: KeyIndex, limits: ReadLimits): void {
-    const { key, rangeEnd, countOnly } = this.req;
-    const hits = new SliceRows();
+  get isByValue(): boolean {
+    return this.req.sortTarget === SortTarget.VALUE;
+  }
+
+  get needsSort(): boolean {
+    return this.#ranking !== null;
+  }
+
+  /** Rows of the answer that were not taken yet. Before the sort they may be more. */
+  get rows(): RowList {
+    return this.#ranking?.rows ?? this.#rows;
+  }
+
+  /** Bytes of the answer's rows as fields of a RangeResponse. Before the sort it is an upper bound. */
+  get bytes(): number {
+    const { bytes, length, largestBytes } = this.rows;
+    return Math.min(bytes, Math.min(length, this.#limit) * largestBytes);
+  }
+
+  get memoryBytes(): number {
+    if (this.#ranking === null) return this.#rows.memoryBytes;
+    return this.#ranking.memoryBytes + (this.isByValue ? this.rows.length * VALUE_ORDER_ROW_BYTES : 0);
+  }
+
+  /** Walks a slice of the range from a key on, whatever the filters say. @returns its first states, and the key behind it */
+  walkFrom(from: string, statesMax: number): { found: FoundStates; next: string | undefined } {
+    const { key, rangeEnd, keysOnly } = this.req;
+    const found = new FoundStates(this.#space, { withKeys: keysOnly });
     const end = rangeEndOf(rangeEnd) ?? `${key}\0`;
-    const limit = this.#limit - this.rows;
-    this.#next = index.walk(this.#next!, end, this.#revision, limit, limits.readSliceKeys, hits, this.#subs);
-    const { bytes } = hits;
-    const slice = hits.copy();
-    const isOnePiece = bytes > 0 && bytes <= limits.readPieceBytes;
-    for (const piece of isOnePiece ? [slice] : cutPieces(slice, limits)) {
-      if (this.pieces.length >= this.#pageSize) break;
-      this.pieces.push(piece);
-      this.rows += piece.length / STRIDE;
-      this.bytes += isOnePiece ? bytes : bytesOf(piece);
+    const { readSliceKeys } = this.#limits;
+    const next = this.#space.index.walk(from, end, this.#revision, statesMax, readSliceKeys, found, this.#subs);
+    return { found, next };
+  }
+
+  /** Walks the next slice. @returns its states, for `add` */
+  nextSlice(): readonly KeyState[] {
+    const { found, next } = this.walkFrom(this.#next!, this.#wanted);
+    this.#next = next;
+    this.#wanted -= found.length;
+    this.count += found.count;
+    return found.states;
+  }
+
+  /** Picks the states that must learn from their rows before they are added. */
+  lacking(states: readonly KeyState[]): readonly KeyState[] {
+    const { req } = this;
+    if (!needsDetails(req)) return NO_STATES;
+    return states.filter((state) => state.knownFrom === null && passesModFilter(req, state));
+  }
+
+  add(states: readonly KeyState[]): void {
+    const { req } = this;
+    const ranking = this.#ranking;
+    for (const state of states) {
+      if (!passesFilters(req, state)) continue;
+      this.more = ++this.#passed > this.#limit || this.#isPageFull;
+      if (ranking !== null) {
+        const sortKey = signOf(req) * sortKeyOf(req, state, this.#passed);
+        if (ranking.admits(sortKey)) ranking.add(this.#rowOf(state), sortKey);
+      } else if (this.more) {
+        this.#wanted = 0;
+        break;
+      } else {
+        this.#rows.add(this.#rowOf(state));
+      }
     }
-    this.count += hits.count;
-    this.more = !countOnly && this.count > this.rows;
-    this.isComplete = this.#next === undefined || --this.#slicesLeft === 0 || this.pieces.length >= this.#pageSize;
+    this.isComplete = this.#next === undefined || --this.#slicesLeft === 0 || this.#isPageFull;
+  }
+
+  /** Drops the rows that a sort with a limit no longer needs. */
+  *trim(): Slices<void> {
+    if (this.#ranking?.isCrowded) yield* this.#ranking.sort();
+  }
+
+  /** Puts the rows into the order of the answer, unless that is by value. */
+  *sort(): Slices<void> {
+    if (this.#ranking === null) return;
+    yield* this.#ranking.sort();
+    this.#endSort();
+  }
+
+  *sortByValue(source: RowSource): Work<void> {
+    const ranking = this.#ranking;
+    if (ranking === null) return;
+    const { rows, addresses } = ranking;
+    const options = { sign: signOf(this.req), limit: this.#limit };
+    const values = new ValueOrder(rows.length, (position) => rows.at(addresses[position]!), options);
+    yield* values.sort(source);
+    yield* ranking.keep(values.order, this.#limit);
+    this.#endSort();
   }
 
   /** @param revision of the store, for the header */
   result(revision: number, kvs: readonly Buffer[]): RangeResult {
     const result = { revision, kvs, more: this.more, count: this.count };
     return this.#next === undefined ? result : { ...result, next: this.#next };
+  }
+
+  #endSort(): void {
+    this.#rows = this.rows;
+    this.#ranking = null;
+  }
+
+  get #isPageFull(): boolean {
+    return this.#rows.bytes >= this.#pageBytes;
+  }
+
+  /** The result is valid until the next message is encoded. */
+  #rowOf(state: KeyState): PlannedRow {
+    const { main, sub, storedBytes } = state;
+    if (!this.req.keysOnly) return { main, sub, storedBytes, bytes: storedBytes, ready: null };
+    const row = scratchKeyValue(state);
+    // In key order a second walk finds the row again, so a long list need not hold it.
+    const isEasyToFind = this.#ranking === null && state.knownFrom === 'index';
+    const { readPieceBytes } = this.#limits;
+    const isKept = this.rows.bytes < Math.max(readPieceBytes, isEasyToFind ? 0 : this.#readyBytesMax);
+    this.hasDroppedRows ||= !isKept;
+    return { main, sub, storedBytes, bytes: row.length, ready: isKept ? row : null };
   }
 }

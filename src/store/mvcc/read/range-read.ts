@@ -1,31 +1,34 @@
 import type { Compare } from '../../../base/wire/compare.js';
-import { rowFieldBytes, stripValue } from '../../../base/wire/key-value.js';
-import { makeRangeRequest, SortTarget } from '../../../base/wire/range.js';
+import { makeRangeRequest } from '../../../base/wire/range.js';
 import { holdsForNone, holdsForRow } from '../compare.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, ReadAbortReason, ReadCallback, ReadRefusal } from '../types.js';
-import type { Loan } from './budget.js';
+import { KeysOnlyRows } from './keys-only.js';
 import type { Need, ReadOwner } from './large-read.js';
 import { LargeRead } from './large-read.js';
-import { gatherPieces, joinPieces, MESSAGE_BYTES_MAX, PLANNED_ROW_BYTES, ROW_BYTES, STRIDE, sumOf } from './piece.js';
-import type { Reading, ReadingResult, Revisions } from './plan.js';
-import { planBranch, RangePlan } from './plan.js';
+import type { ReadLimits } from './piece.js';
+import { MESSAGE_BYTES_MAX, ROW_BYTES, sumOf } from './piece.js';
+import { RangePlan } from './plan.js';
+import type { Reading, ReadingResult, Revisions } from './reading.js';
+import { planBranch } from './reading.js';
 import type { Work } from './row-source.js';
-import { Selection } from './select.js';
 
 /** A read of more than this part of the cache, or a page of such a list, adds nothing to it. It would evict the rows that are read often. */
 const CACHE_PART = 1 / 8;
-/** Estimated memory of a row in a Selection, and of a row without its value. */
-const SELECTED_ROW_BYTES = 64;
-const KEY_ROW_BYTES = 250;
+/** While memory is short, a piece has this part of the memory of reads, but at least this part of its usual size. */
+const SHORT_PIECE_MEMORY_PART = 1 / 512;
+const SHORT_PIECE_PART_MIN = 1 / 16;
 
 /** Large read of the ranges of a `Reading`. After a wait it begins again, at the revision that is current then. */
 export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
+  /** See `LargeRows.mayBeKept`. */
+  mayBeKept = false;
   readonly #reading: Reading;
   #at!: Revisions;
   #succeeded = true;
-  /** Rows of the answer that were fetched for a Selection, by plan. The last row comes first. */
-  readonly #kept = new Map<RangePlan, Loan<(Buffer | null)[]>>();
+  /** Bytes of the last piece, which the transport may still hold. */
+  #lastPieceBytes = 0;
+  readonly #keysOnly = new Map<RangePlan, KeysOnlyRows>();
 
   constructor(space: Keyspace, reading: Reading, caller: Caller, owner: ReadOwner, cb: ReadCallback<ReadingResult>) {
     super(space, caller, owner, cb);
@@ -42,55 +45,70 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return oldest;
   }
 
-  protected override unpin(): void {
-    super.unpin();
-    for (const loan of this.#kept.values()) this.owner.budget.repay(loan);
-  }
-
   /** Compares, and plans the ranges of the chosen branch. */
   protected *plan(): Work<RangePlan[] | ReadRefusal | ReadAbortReason | null> {
     const { limits } = this.owner;
     this.#succeeded = true;
     for (const compare of this.#reading.compare) if (this.#succeeded) this.#succeeded = yield* this.#holds(compare);
-    const plans = planBranch(this.#reading, this.#succeeded, this.#at, this.caller.pageSize);
+    const options = { succeeded: this.#succeeded, at: this.#at, limits, pageSize: this.caller.pageSize };
+    const plans = planBranch(this.space, this.#reading, options);
     if (typeof plans === 'string') return plans;
     for (const plan of plans) {
       while (!plan.isComplete) {
-        plan.walk(this.space.index, limits);
-        if (sumOf(plans, leastBytesOf) > MESSAGE_BYTES_MAX) return 'too-large';
-        if (this.memoryOf(needOf(plans)) > limits.oneReadBytesMax) return 'no-memory';
+        yield* this.#walk(plan);
+        if (sumOf(plans, certainBytesOf) > MESSAGE_BYTES_MAX) return 'too-large';
+        const need = needOf(plans, limits);
+        if (this.memoryOf(need) > limits.oneReadBytesMax) return 'no-memory';
         if (plans.at(-1)!.isComplete) break;
-        if (!this.maybeHold(needOf(plans), false)) return null;
+        if (!this.maybeHold(need, false)) return null;
         yield;
       }
     }
-    const isSmall = !this.hasShare && this.owner.admitSmall(sumOf(plans, ({ bytes }) => bytes));
-    return isSmall || this.maybeHold(needOf(plans), true) ? plans : null;
+    const need = needOf(plans, limits);
+    const answerBytes = sumOf(plans, ({ bytes }) => bytes);
+    const isSmall = !this.hasShare && this.owner.admitSmall(answerBytes, this.caller);
+    return isSmall || this.maybeHold(need, true) ? plans : null;
+  }
+
+  *#walk(plan: RangePlan): Work<void> {
+    const states = plan.nextSlice();
+    yield* this.source.fetchEach(plan.lacking(states), (row, state) => state.learnFrom(row));
+    plan.add(states);
+    yield* plan.trim();
   }
 
   *#holds(compare: Compare): Work<boolean> {
     const { key, rangeEnd } = compare;
-    const plan = new RangePlan({ ...makeRangeRequest(), key, rangeEnd }, this.#at.currentRev);
+    const req = { ...makeRangeRequest(), key, rangeEnd };
+    const plan = new RangePlan(this.space, req, this.owner.limits, { currentRev: this.#at.currentRev });
     let holds = true;
-    while (holds && !plan.isComplete) {
-      plan.walk(this.space.index, this.owner.limits);
-      do {
-        const piece = plan.pieces.shift();
-        if (piece !== undefined) holds = (yield* this.source.fetch(piece)).every((row) => holdsForRow(compare, row));
-        yield;
-      } while (holds && plan.pieces.length > 0);
+    let from: string | undefined = key;
+    let count = 0;
+    while (holds && from !== undefined) {
+      const { found, next } = plan.walkFrom(from, Number.POSITIVE_INFINITY);
+      yield* this.source.fetchEach(found.states, (row) => {
+        holds &&= holdsForRow(compare, row);
+      });
+      count += found.count;
+      from = next;
+      yield;
     }
-    return plan.count > 0 ? holds : holdsForNone(compare);
+    return count > 0 ? holds : holdsForNone(compare);
   }
 
   protected *deliver(plans: RangePlan[]): Work<void> {
+    const { budget, limits } = this.owner;
     this.source.fillsCache = sumOf(plans, listBytesOf) <= this.space.cache.bytesMax * CACHE_PART;
     for (const plan of plans) {
-      if (plan.needsSelection) yield* this.#select(plan);
+      yield* plan.isByValue ? plan.sortByValue(this.source) : plan.sort();
       this.sizes.push(plan.bytes);
+      if (plan.req.keysOnly) this.#keysOnly.set(plan, new KeysOnlyRows(plan, this.source));
     }
     if (sumOf(this.sizes, Number) > MESSAGE_BYTES_MAX) return this.end(null, 'too-large');
-    this.shrink(needOf(plans));
+    const need = needOf(plans, limits);
+    this.resize(this.memoryOf(need));
+    this.mayBeKept = this.caller.delivery === 'buffered' && budget.hasSpare(need.rowBytes);
+    if (this.mayBeKept) this.resize(this.memoryOf(need) + need.rowBytes);
     const revision = this.#at.currentRev;
     const kvs = plans.map((): Buffer[] => []);
     const result = {
@@ -98,87 +116,63 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
       succeeded: this.#succeeded,
       ranges: plans.map((plan, i) => plan.result(revision, kvs[i]!)),
     };
-    const unsent = (): RangePlan | undefined => plans.find(({ pieces }) => pieces.length > 0);
-    const isDone = (): boolean => unsent() === undefined;
+    const isDone = (): boolean => plans.every(({ rows }) => rows.length === 0);
     if (this.hasShare && this.caller.delivery !== undefined && !isDone())
-      return yield* this.stream(result, () => this.#fetchFirst(unsent()!), isDone);
+      return yield* this.stream(result, () => this.#nextPiece(plans), isDone);
     for (const [i, plan] of plans.entries()) {
-      while (plan.pieces.length > 0) {
-        kvs[i]!.push(...(yield* this.#fetchFirst(plan)));
-        if (plan.pieces.length > 0) yield;
+      while (plan.rows.length > 0) {
+        kvs[i]!.push(...(yield* this.#fetchFirst(plan, limits.readPieceBytes)));
+        if (plan.rows.length > 0) yield;
       }
     }
     this.end(null, result);
   }
 
-  /** Fetches all rows of a range that is filtered, sorted or without values, and plans the rows of its answer instead. */
-  *#select(plan: RangePlan): Work<void> {
+  /** Fetches a full piece if there is memory to spare, and else a short one, so that many slow clients fit the budget. */
+  #nextPiece(plans: readonly RangePlan[]): Work<Buffer[]> {
     const { budget, limits } = this.owner;
-    const planned = joinPieces(plan.pieces);
-    const selection = new Selection(plan.req);
-    const sizes = new Uint32Array(plan.rows);
-    const kept = budget.borrow(rowBytesOf(plan), (): (Buffer | null)[] => []);
-    this.#kept.set(plan, kept);
-    let [at, keptBytes] = [0, 0];
-    // A variable of this generator would keep the last row alive until the read's next turn, and no share counts that.
-    const add = (rows: readonly Buffer[]): void => {
-      for (const row of rows) {
-        const answered = selection.add(row);
-        keptBytes += sizes[at++] = answered?.length ?? 0;
-        kept.value?.push(answered);
-      }
-      // Long keys take more than was estimated.
-      if (keptBytes > kept.bytes) budget.repay(kept);
-    };
-    for (; plan.pieces.length > 0; yield) add(yield* this.source.fetchFirst(plan.pieces));
-    const positions = yield* selection.finish(limits.readSliceKeys);
-    kept.value &&= positions.map((at) => kept.value![at]!).reverse();
-    plan.rows = positions.length;
-    plan.bytes = sumOf(positions, (at) => rowFieldBytes(sizes[at]!));
-    plan.more = selection.more;
-    plan.needsSelection = false;
-    for (const piece of gatherPieces(planned, positions, limits)) {
-      plan.pieces.push(piece);
-      yield;
-    }
+    const plan = plans.find(({ rows }) => rows.length > 0)!;
+    if (this.mayBeKept) return this.#fetchFirst(plan, limits.readPieceBytes);
+    const need = needOf(plans, limits);
+    const wantedBytes = budget.hasSpare(limits.readPieceBytes) ? limits.readPieceBytes : shortPieceBytes(limits);
+    const pieceBytes = Math.min(plan.bytes, Math.max(wantedBytes, plan.rows.largestBytes));
+    const heldBytes = need.planBytes + this.#lastPieceBytes + pieceBytes;
+    this.resize(Math.max(this.memoryOf(need), heldBytes));
+    this.#lastPieceBytes = pieceBytes;
+    return this.#fetchFirst(plan, wantedBytes);
   }
 
-  /** Takes the first piece off a plan. @returns its rows as the answer has them */
-  *#fetchFirst(plan: RangePlan): Work<Buffer[]> {
-    const kept = this.#kept.get(plan)?.value;
-    if (kept) return (kept.splice(-plan.pieces.shift()!.length / STRIDE) as Buffer[]).reverse();
-    const rows = yield* this.source.fetchFirst(plan.pieces);
-    return plan.req.keysOnly ? rows.map((row) => stripValue(row)) : rows;
+  /** Takes the first rows off a plan. @returns them as the answer has them */
+  #fetchFirst(plan: RangePlan, bytesMax: number): Work<Buffer[]> {
+    const keysOnly = this.#keysOnly.get(plan);
+    if (keysOnly === undefined) return this.source.fetchFirst(plan.rows, bytesMax);
+    return keysOnly.make(plan.rows.take(bytesMax, this.owner.limits.readSliceKeys));
   }
 }
 
-function needOf(plans: readonly RangePlan[]): Need {
-  return { planBytes: sumOf(plans, planBytesOf), rowBytes: sumOf(plans, rowBytesOf) };
+function shortPieceBytes({ readPieceBytes, readMemoryBytes }: ReadLimits): number {
+  const wanted = Math.max(readMemoryBytes * SHORT_PIECE_MEMORY_PART, readPieceBytes * SHORT_PIECE_PART_MIN);
+  return Math.min(wanted, readPieceBytes);
 }
 
-/** Estimates the memory of a plan and of its Selection. Only an order by value holds the rows themselves. */
-function planBytesOf(plan: RangePlan): number {
-  if (!plan.needsSelection) return plan.rows * PLANNED_ROW_BYTES;
-  const sorted = plan.req.sortTarget === SortTarget.VALUE ? storedBytesOf(plan) : 0;
-  return plan.rows * (PLANNED_ROW_BYTES + SELECTED_ROW_BYTES) + sorted;
+function needOf(plans: readonly RangePlan[], limits: ReadLimits): Need {
+  let pieceBytes = shortPieceBytes(limits);
+  for (const { rows } of plans) pieceBytes = Math.max(pieceBytes, rows.largestBytes);
+  return { planBytes: sumOf(plans, ({ memoryBytes }) => memoryBytes), rowBytes: sumOf(plans, rowBytesOf), pieceBytes };
 }
 
-function storedBytesOf({ bytes, rows }: RangePlan): number {
-  return bytes + rows * ROW_BYTES;
+/** Memory of a plan's rows if all of them are held at once. */
+function rowBytesOf({ bytes, rows, req }: RangePlan): number {
+  return bytes + ROW_BYTES * (req.limit > 0 ? Math.min(req.limit, rows.length) : rows.length);
 }
 
-/** Estimates the memory of a plan's rows as the answer has them. */
-function rowBytesOf(plan: RangePlan): number {
-  const stored = storedBytesOf(plan);
-  return plan.req.keysOnly && plan.needsSelection ? Math.min(stored, plan.rows * KEY_ROW_BYTES) : stored;
+/** Bytes that the answer has at least. A sort with a limit may still drop the large rows. */
+function certainBytesOf({ needsSort, req, bytes }: RangePlan): number {
+  return needsSort && req.limit > 0 ? 0 : bytes;
 }
 
-/** Bytes that count against the largest message while a Selection may still drop rows or values. */
-function leastBytesOf({ needsSelection, rows, bytes }: RangePlan): number {
-  return needsSelection ? rows * PLANNED_ROW_BYTES : bytes;
-}
-
-/** Estimates the bytes of a range with all its later pages. */
-function listBytesOf(plan: RangePlan): number {
-  return (storedBytesOf(plan) * plan.count) / Math.max(1, plan.rows);
+/** Estimates the stored bytes of a range with all its later pages. The rows of a list of keys are not worth caching. */
+function listBytesOf({ rows, count, req }: RangePlan): number {
+  if (req.keysOnly) return Number.POSITIVE_INFINITY;
+  return (rows.bytes / Math.max(1, rows.length) + ROW_BYTES) * (rows.length === 0 ? 0 : count);
 }

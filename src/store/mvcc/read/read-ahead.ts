@@ -1,8 +1,11 @@
 import type { ReadLimits, RowPiece } from './piece.js';
-import { bytesOf, gatherPieces, joinPieces, STRIDE } from './piece.js';
+import { gatherPieces, STRIDE } from './piece.js';
+import type { RowList } from './row-list.js';
 
 /** Rows that are read ahead at most. Sorting them takes one turn. */
 const ROWS_MAX = 2 ** 17;
+/** Memory of such a row beside its bytes. */
+const AHEAD_ROW_BYTES = 48;
 /** Part of the budget that one read may borrow to read ahead. */
 const AHEAD_PART = 1 / 8;
 /** Pieces from which it pays to read ahead. */
@@ -12,29 +15,32 @@ const SPREAD = 4;
 /** Mean number of rows between two jumps from which they share the store's blocks well enough. */
 const RUN_ROWS = 32;
 
-/** Chooses the first pieces for reading ahead. @returns none unless their rows are small and lie far apart */
-export function piecesToReadAhead(pieces: readonly RowPiece[], limits: ReadLimits): RowPiece[] {
-  if (pieces.length < PIECES_MIN || !isScattered(pieces[0]!, limits)) return [];
-  let [count, rows, bytes] = [0, 0, 0];
-  for (const piece of pieces) {
-    rows += piece.length / STRIDE;
-    bytes += bytesOf(piece);
-    if (rows > ROWS_MAX || bytes > limits.readMemoryBytes * AHEAD_PART) break;
-    count++;
-  }
-  return pieces.slice(0, count);
+/**
+ * Decides how much to read ahead.
+ * @param piece rows that were just taken off the list
+ * @returns the memory for it; 0 unless the list is long, and its rows are small and lie far apart
+ */
+export function bytesToReadAhead(piece: RowPiece, rest: RowList, limits: ReadLimits): number {
+  const { readPieceBytes, readSliceKeys, readMemoryBytes } = limits;
+  const isLong = rest.length * STRIDE >= (PIECES_MIN - 1) * piece.length;
+  // Large rows do not share the blocks of the store.
+  const hasSmallRows = rest.bytes / rest.length <= (4 * readPieceBytes) / readSliceKeys;
+  if (!isLong || !hasSmallRows || !isScattered(piece)) return 0;
+  const rowBytes = rest.bytes / rest.length + AHEAD_ROW_BYTES;
+  return Math.min(Math.min(rest.length, ROWS_MAX) * rowBytes, readMemoryBytes * AHEAD_PART);
 }
 
-function isScattered(piece: RowPiece, { readSliceKeys }: ReadLimits): boolean {
-  let [low, high, subMax] = [Number.POSITIVE_INFINITY, 0, 0];
+function isScattered(piece: RowPiece): boolean {
+  let low = Number.POSITIVE_INFINITY;
+  let high = 0;
+  let subMax = 0;
   for (let at = 0; at < piece.length; at += STRIDE) {
     low = Math.min(low, piece[at]!);
     high = Math.max(high, piece[at]!);
     subMax = Math.max(subMax, piece[at + 1]!);
   }
   const rows = piece.length / STRIDE;
-  // A piece of few rows has large rows, which do not share the blocks of the store.
-  if (rows < readSliceKeys / 4 || (high - low) * (subMax + 1) <= SPREAD * rows) return false;
+  if ((high - low) * (subMax + 1) <= SPREAD * rows) return false;
   // A few keys that were written again widen the span, although nearly all rows lie together.
   let jumps = 0;
   for (let at = STRIDE; at < piece.length; at += STRIDE)
@@ -53,11 +59,16 @@ export class ReadAhead {
   readonly #offsets: Uint32Array;
   /** Positions of the rows in the order of their main revisions. */
   readonly #order: Float64Array;
+  readonly #pieceRows: number;
   #filled = 0;
   #taken = 0;
 
-  constructor(pieces: readonly RowPiece[], limits: ReadLimits) {
-    const rows = joinPieces(pieces);
+  /** Plans to read `piece`, and as many of the first rows of `rest` as fit into `bytes`. */
+  constructor(piece: RowPiece, rest: RowList, bytes: number, limits: ReadLimits) {
+    const rows = Array.from(piece);
+    const fitting = Math.ceil(bytes / (rest.bytes / rest.length + AHEAD_ROW_BYTES));
+    const rowsMax = Math.min(fitting, ROWS_MAX - piece.length / STRIDE);
+    rest.peek(bytes, rowsMax, ({ main, sub, storedBytes }) => rows.push(main, sub, storedBytes));
     const count = rows.length / STRIDE;
     const offsets = (this.#offsets = new Uint32Array(count + 1));
     const order = (this.#order = new Float64Array(count));
@@ -68,12 +79,14 @@ export class ReadAhead {
     }
     order.sort();
     for (let i = 0; i < count; i++) order[i] = order[i]! - Math.floor(order[i]! / ROWS_MAX) * ROWS_MAX;
+    this.#pieceRows = limits.readSliceKeys;
     this.#memory = Buffer.allocUnsafeSlow(offsets[count]!);
     this.toFetch = gatherPieces(rows, order, limits);
   }
 
-  get isUsedUp(): boolean {
-    return this.#taken === this.#order.length;
+  /** Number of the rows that the next piece may have. */
+  get rowsOfNextPiece(): number {
+    return Math.min(this.#order.length - this.#taken, this.#pieceRows);
   }
 
   fill(rows: readonly Buffer[]): void {

@@ -2,9 +2,10 @@ import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Budget, Loan } from './budget.js';
 import { Fetch } from './fetch.js';
-import type { ReadLimits, RowPiece } from './piece.js';
-import { bytesOf, sumOf } from './piece.js';
-import { piecesToReadAhead, ReadAhead } from './read-ahead.js';
+import type { ReadLimits, RowPiece, StoredRow } from './piece.js';
+import { cutPieces, pieceOf } from './piece.js';
+import { bytesToReadAhead, ReadAhead } from './read-ahead.js';
+import type { RowList } from './row-list.js';
 
 /** Work of a read. A plain `yield` lets other work run; after `yield WAIT` a callback makes the read go on. */
 export type Work<T> = Generator<typeof WAIT | undefined, T>;
@@ -48,23 +49,48 @@ export class RowSource {
     return wanted.rows;
   }
 
-  /** Takes the first piece off the list and returns its rows. If they are scattered, it reads the next pieces ahead. */
-  *fetchFirst(pieces: RowPiece[]): Work<Buffer[]> {
-    const { budget, limits } = this.#owner;
-    const chosen = this.#ahead?.value ? [] : piecesToReadAhead(pieces, limits);
-    if (chosen.length > 1) {
-      const loan = (this.#ahead = budget.borrow(sumOf(chosen, bytesOf), () => new ReadAhead(chosen, limits)));
-      for (let piece: RowPiece | undefined; (piece = loan.value?.toFetch.next().value) !== undefined; yield) {
-        const rows = yield* this.fetch(piece);
-        loan.value?.fill(rows);
-      }
+  /** Fetches the rows of at most one slice, and holds only a piece of them at a time. */
+  *fetchEach<T extends StoredRow>(wanted: readonly T[], visit: (row: Buffer, of: T) => void): Work<void> {
+    let at = 0;
+    // A variable of this generator would keep the last rows alive until the read's next turn, and no share counts that.
+    const visitAll = (rows: readonly Buffer[]): void => {
+      for (const row of rows) visit(row, wanted[at++]!);
+    };
+    for (const piece of cutPieces(pieceOf(wanted), this.#owner.limits)) {
+      visitAll(yield* this.fetch(piece));
+      // A plan must end in a step of the store, which then sees that a compaction may begin.
+      yield;
     }
-    const piece = pieces.shift()!;
+  }
+
+  /**
+   * Takes the first rows off a list and fetches them. If they are scattered, it reads the next ones ahead. So a list must be
+   * taken to its end before another is begun.
+   */
+  *fetchFirst(list: RowList, bytesMax = this.#owner.limits.readPieceBytes): Work<Buffer[]> {
+    const { budget, limits } = this.#owner;
+    const piece = pieceOf(list.take(bytesMax, this.#ahead?.value?.rowsOfNextPiece ?? limits.readSliceKeys));
+    if (!this.#ahead?.value) yield* this.#readAhead(piece, list);
     const ahead = this.#ahead?.value;
     if (!ahead) return yield* this.fetch(piece);
     const rows = ahead.take(piece);
-    if (ahead.isUsedUp) budget.repay(this.#ahead);
+    if (ahead.rowsOfNextPiece === 0) budget.repay(this.#ahead);
     return rows;
+  }
+
+  *#readAhead(first: RowPiece, rest: RowList): Work<void> {
+    const { budget, limits } = this.#owner;
+    const bytes = bytesToReadAhead(first, rest, limits);
+    if (bytes === 0) return;
+    const loan = budget.borrow(bytes, () => new ReadAhead(first, rest, bytes, limits));
+    this.#ahead = loan;
+    const fill = (rows: readonly Buffer[]): void => loan.value?.fill(rows);
+    for (;;) {
+      const piece: RowPiece | undefined = loan.value?.toFetch.next().value;
+      if (piece === undefined) return;
+      fill(yield* this.fetch(piece));
+      yield;
+    }
   }
 
   release(): void {

@@ -5,11 +5,13 @@ import type { Caller, ReadCallback } from '../types.js';
 import { Budget } from './budget.js';
 import { Fetch } from './fetch.js';
 import type { LargeRead, ReadOwner } from './large-read.js';
-import type { ReadLimits } from './piece.js';
-import type { RangePlan, Reading, ReadingResult } from './plan.js';
-import { planBranch } from './plan.js';
+import type { PlannedRow, ReadLimits } from './piece.js';
+import { pieceOf } from './piece.js';
+import type { RangePlan } from './plan.js';
 import { LargeRangeRead } from './range-read.js';
-import { assemble } from './select.js';
+import type { Reading, ReadingResult } from './reading.js';
+import { planBranch } from './reading.js';
+import { Turns } from './turns.js';
 
 /** Part of a piece up to which a read is too small to be counted, or to wait: 4 KiB by default. */
 const TINY_PART = 1 / 128;
@@ -17,14 +19,15 @@ const TINY_PART = 1 / 128;
 const SMALL_PART = 1 / 8;
 /** Pieces of large reads that the backend reads at once. The other threads of the pool stay free for small reads and writes. */
 const FETCHES_MAX = 2;
+const ALL = Number.POSITIVE_INFINITY;
 
-/** Runs all reads. A small read is planned and fetched at once; large reads take turns. */
+/** Runs all reads. A small read is planned and fetched at once; large reads take turns, connection by connection. */
 export class ReadScheduler implements ReadOwner {
   readonly limits: ReadLimits;
   readonly budget: Budget;
   readonly #wake: () => void;
   readonly #reads = new Set<LargeRead>();
-  readonly #ready = new Set<LargeRead>();
+  readonly #ready = new Turns<LargeRead>();
   #fetches = 0;
   /** Bytes of the small reads since the last step. After their turn their connections count them. */
   #smallBytes = 0;
@@ -49,11 +52,11 @@ export class ReadScheduler implements ReadOwner {
     read.begin();
   }
 
-  admitSmall(bytes: number): boolean {
+  admitSmall(bytes: number, caller?: Caller): boolean {
     const { readPieceBytes, readMemoryBytes } = this.limits;
     if (bytes <= readPieceBytes * TINY_PART) return true;
     const max = readMemoryBytes * SMALL_PART;
-    if (bytes > readPieceBytes || this.#smallBytes >= max) return false;
+    if (bytes > readPieceBytes || this.#smallBytes >= max || caller?.isCrowded === true) return false;
     this.#smallBytes += bytes;
     if (this.#smallBytes > max / 4) this.#wake();
     return true;
@@ -64,30 +67,34 @@ export class ReadScheduler implements ReadOwner {
       if (compare.rangeEnd !== '' || (needsRows(compare) && !space.isInMemory(compare.key))) return false;
     const succeeded = evaluate(space, reading.compare);
     const revision = space.currentRev;
-    const plans = planBranch(reading, succeeded, space, caller.pageSize);
+    const plans = planBranch(space, reading, { succeeded, at: space, limits: this.limits, pageSize: caller.pageSize });
     if (typeof plans === 'string') {
       cb(null, plans);
       return true;
     }
-    let [keys, bytes] = [0, 0];
+    let keys = 0;
+    let bytes = 0;
     for (const plan of plans) {
-      if (keys > this.limits.readSliceKeys) return false;
-      plan.walk(space.index, this.limits);
-      if (!plan.isComplete) return false;
+      if (keys > this.limits.readSliceKeys || !maybePlanAtOnce(plan)) return false;
       keys += plan.count;
       bytes += plan.bytes;
     }
-    if (!this.admitSmall(bytes)) return false;
+    if (!this.admitSmall(bytes, caller)) return false;
     const wanted = new Fetch(space);
-    for (const plan of plans) for (const piece of plan.pieces) wanted.add(piece);
+    const planned = plans.map(({ rows }) => rows.take(ALL, ALL));
+    for (const [i, { req }] of plans.entries()) if (!req.keysOnly) wanted.add(pieceOf(planned[i]!));
+    const resultOf = (): ReadingResult => {
+      const ranges = plans.map((plan, i) => plan.result(revision, rowsOf(plan, planned[i]!, wanted.rows)));
+      return { revision, succeeded, ranges };
+    };
     if (wanted.isComplete) {
-      cb(null, resultOf(plans, wanted.rows, revision, succeeded));
+      cb(null, resultOf());
       return true;
     }
     this.#smallFetchedBytes += bytes;
     wanted.complete(space.backend, true, (err) => {
       if (space.retired) cb(null, null);
-      else cb(err, err === null ? resultOf(plans, wanted.rows, revision, succeeded) : null);
+      else cb(err, err === null ? resultOf() : null);
     });
     return true;
   }
@@ -100,7 +107,7 @@ export class ReadScheduler implements ReadOwner {
 
   fetching(change: 1 | -1): void {
     this.#fetches += change;
-    if (change < 0 && this.#ready.size > 0) this.#wake();
+    if (change < 0 && !this.#ready.isEmpty) this.#wake();
   }
 
   ended(read: LargeRead): void {
@@ -113,11 +120,9 @@ export class ReadScheduler implements ReadOwner {
   /** Does one slice of one read, in turns. @returns whether to call again */
   step(): boolean {
     this.#smallBytes = this.#smallFetchedBytes;
-    const [read] = this.#ready;
-    if (read === undefined || this.#fetches >= FETCHES_MAX) return false;
-    this.#ready.delete(read);
-    read.step();
-    return this.#ready.size > 0;
+    if (this.#fetches >= FETCHES_MAX) return false;
+    this.#ready.take()?.step();
+    return !this.#ready.isEmpty;
   }
 
   /** Ends the waiting reads whose callers have left. */
@@ -153,13 +158,21 @@ export class ReadScheduler implements ReadOwner {
   }
 }
 
-/** Makes the answer to a small read from the rows of all its plans. */
-function resultOf(plans: readonly RangePlan[], all: Buffer[], revision: number, succeeded: boolean): ReadingResult {
-  const ranges = plans.map((plan) => {
-    const rows = plans.length === 1 ? all : all.splice(0, plan.rows);
-    return plan.needsSelection ? assemble(plan.req, rows, plan.count, revision) : plan.result(revision, rows);
-  });
-  return { revision, succeeded, ranges };
+/** @returns false if the plan needs more than one slice of the index, or any row */
+function maybePlanAtOnce(plan: RangePlan): boolean {
+  const states = plan.nextSlice();
+  if (plan.lacking(states).length > 0) return false;
+  plan.add(states);
+  if (!plan.isComplete || plan.hasDroppedRows) return false;
+  if (!plan.needsSort) return true;
+  if (plan.isByValue) return false;
+  for (const _ of plan.sort());
+  return true;
+}
+
+/** Gives a range of a small read its rows. @param fetched the rows of this range and the later ones, which it takes off */
+function rowsOf({ req }: RangePlan, planned: readonly PlannedRow[], fetched: Buffer[]): Buffer[] {
+  return req.keysOnly ? planned.map(({ ready }) => ready!) : fetched.splice(0, planned.length);
 }
 
 /** Opens one view for those of the reads that have none. The last of them closes it. */

@@ -1,11 +1,11 @@
 import type { RangeRequest } from '../../../base/wire/range.js';
 import type { Keyspace } from '../keyspace.js';
-import type { RangeResult } from '../types.js';
+import type { Caller, RangeResult } from '../types.js';
 import { assemble } from './select.js';
 
 export interface SmallReads {
   /** Decides whether rows of so many bytes may be answered whole, and counts them if so. */
-  admitSmall(bytes: number): boolean;
+  admitSmall(bytes: number, caller?: Caller): boolean;
 }
 
 /**
@@ -13,12 +13,18 @@ export interface SmallReads {
  * @param currentRev newest revision for this reader: one more inside a transaction that has written
  * @returns null if the range needs a plan
  */
-export function readKey(space: Keyspace, req: RangeRequest, currentRev: number, reads: SmallReads): RangeResult | null {
+export function readKey(
+  space: Keyspace,
+  req: RangeRequest,
+  currentRev: number,
+  reads: SmallReads,
+  caller?: Caller,
+): RangeResult | null {
   if (req.rangeEnd !== '') return null;
   const state = space.index.get(req.key)?.at(req.revision <= 0 ? currentRev : req.revision) ?? null;
   if (state === null || req.countOnly) return assemble(req, [], state === null ? 0 : 1, currentRev);
   const row = space.rowInMemory(state.main, state.sub);
-  if (row === null || !reads.admitSmall(row.length)) return null;
+  if (row === null || !reads.admitSmall(row.length, caller)) return null;
   space.cache.set(state.main, state.sub, row);
   return assemble(req, [row], 1, currentRev);
 }

@@ -25,6 +25,10 @@ export class H2Unary extends UnaryCall {
     return this.#call.isOver;
   }
 
+  override get isCrowded(): boolean {
+    return this.#call.isCrowded;
+  }
+
   /** A compressed message must be whole before its length can be sent. */
   override get delivery(): UnaryCall['delivery'] {
     return this.#call.usesGzip ? 'buffered' : 'streamed';
@@ -50,10 +54,11 @@ export class H2Unary extends UnaryCall {
     this.#call.reply(response);
   }
 
-  override replyInParts({ frames }: ResponseOutline, bytes: number, listener: PartListener): PartSink {
+  override replyInParts(outline: ResponseOutline, bytes: number, listener: PartListener): PartSink {
+    const { frames, mayBeKept = false } = outline;
     this.#callMetrics.give(bytes);
     this.#callMetrics.endUnary(Code.OK, this.#startedAt, this, bytes);
-    const reply = this.#call.replyInParts(bytes, listener);
+    const reply = this.#call.replyInParts(bytes, listener, { mayCompress: mayBeKept });
     return {
       get sentBytes() {
         return reply.sentBytes;

@@ -1,0 +1,68 @@
+import { decodeKeyValue, encodeKeyValue, stripValue } from '../../../base/wire/key-value.js';
+import { EMPTY } from '../../../base/wire/reader.js';
+import type { PlannedRow } from './piece.js';
+import type { RangePlan } from './plan.js';
+import type { RowSource, Work } from './row-source.js';
+import { hasFilter, isInKeyOrder } from './select.js';
+
+/** Makes the rows of an answer with keys_only: from the plan if it has them, else from the index, else from the stored rows. */
+export class KeysOnlyRows {
+  readonly #plan: RangePlan;
+  readonly #source: RowSource;
+  /** Key from which the index is walked for the next rows. */
+  #from: string;
+
+  constructor(plan: RangePlan, source: RowSource) {
+    this.#plan = plan;
+    this.#source = source;
+    this.#from = plan.req.key;
+  }
+
+  /** @param planned the next rows of the plan */
+  *make(planned: readonly PlannedRow[]): Work<Buffer[]> {
+    const rows = planned.map(({ ready }) => ready);
+    if (rows.includes(null) && isInKeyOrder(this.#plan.req)) yield* this.#fillFromIndex(planned, rows);
+    const missing = planned.filter((_, at) => rows[at] === null);
+    let at = 0;
+    yield* this.#source.fetchEach(missing, (row, { bytes }) => {
+      at = rows.indexOf(null, at);
+      rows[at] = withoutValue(row, bytes);
+    });
+    return rows as Buffer[];
+  }
+
+  *#fillFromIndex(planned: readonly PlannedRow[], rows: (Buffer | null)[]): Work<void> {
+    let at = 0;
+    // A read gets a view when the index is about to lose its revision.
+    while (this.#source.view === null) {
+      at = this.#fillFromSlice(planned, rows, at);
+      if (at === planned.length) return;
+      yield;
+    }
+  }
+
+  /** @returns the position of the first row that lies behind this slice */
+  #fillFromSlice(planned: readonly PlannedRow[], rows: (Buffer | null)[], first: number): number {
+    const statesMax = hasFilter(this.#plan.req) ? Number.POSITIVE_INFINITY : planned.length - first;
+    const { found, next } = this.#plan.walkFrom(this.#from, statesMax);
+    let at = first;
+    let lastKey: string | null = null;
+    for (const state of found.states) {
+      const wanted = planned[at];
+      if (wanted === undefined) break;
+      lastKey = state.key;
+      if (state.main !== wanted.main || state.sub !== wanted.sub) continue;
+      if (state.knownFrom === 'index') rows[at] ??= encodeKeyValue(state);
+      at++;
+    }
+    this.#from = lastKey === null ? next! : `${lastKey}\0`;
+    return at;
+  }
+}
+
+/** Imported data may name a lease that does not exist. The plan has then counted the row without it, as the lessor knows none. */
+function withoutValue(row: Buffer, plannedBytes: number): Buffer {
+  const stripped = stripValue(row);
+  if (stripped.length === plannedBytes) return stripped;
+  return encodeKeyValue({ ...decodeKeyValue(row), value: EMPTY, lease: 0n });
+}

@@ -1,0 +1,58 @@
+import type { Compare } from '../../../base/wire/compare.js';
+import type { RangeRequest } from '../../../base/wire/range.js';
+import { refuseRevision } from '../check-range.js';
+import type { Keyspace } from '../keyspace.js';
+import type { LargeRows, RangeResult, ReadRefusal } from '../types.js';
+import type { ReadLimits } from './piece.js';
+import { RangePlan } from './plan.js';
+
+/** Read-only transaction. A range is one without comparisons, and so are the rows that the answer to a write needs. */
+export interface Reading {
+  readonly compare: readonly Compare[];
+  readonly success: readonly RangeRequest[];
+  readonly failure: readonly RangeRequest[];
+  /** Set for the answer to a write: range `i` sees the first `subs[i]` changes of revision `main`. */
+  readonly within: { readonly main: number; readonly subs: readonly number[] } | null;
+}
+
+export interface ReadingResult {
+  readonly revision: number;
+  readonly succeeded: boolean;
+  /** Their `kvs` are empty if there is `large`. */
+  readonly ranges: readonly RangeResult[];
+  readonly large?: LargeRows;
+}
+
+/** Revisions of the store at the moment of a read. */
+export interface Revisions {
+  readonly currentRev: number;
+  readonly compactRev: number;
+}
+
+export interface BranchOptions {
+  readonly succeeded: boolean;
+  readonly at: Revisions;
+  readonly limits: ReadLimits;
+  /** See `Caller.pageSize`. */
+  readonly pageSize: number | undefined;
+}
+
+/** Checks the revisions of a branch's ranges, and begins their plans. */
+export function planBranch(
+  space: Keyspace,
+  { success, failure, within }: Reading,
+  { succeeded, at, limits, pageSize }: BranchOptions,
+): RangePlan[] | ReadRefusal {
+  const requests = succeeded ? success : failure;
+  for (const { revision } of requests) {
+    const refusal = refuseRevision(revision, at.currentRev, at.compactRev);
+    if (refusal !== null) return refusal;
+  }
+  if (within !== null && within.main - 1 < at.compactRev) return 'compacted';
+  const currentRev = within?.main ?? at.currentRev;
+  // The ranges of a transaction share the memory for rows that are ready.
+  const readyBytesMax = limits.oneReadBytesMax / 8 / requests.length;
+  return requests.map(
+    (req, i) => new RangePlan(space, req, limits, { currentRev, subs: within?.subs[i], pageSize, readyBytesMax }),
+  );
+}

@@ -1,0 +1,239 @@
+import { describe, expect, test } from 'vitest';
+import type { RangeRequest } from '../../../../src/base/wire/index.js';
+import { decodeKeyValue, SortOrder, SortTarget } from '../../../../src/base/wire/index.js';
+import type { Caller, MvccOptions, RangeResult } from '../../../../src/store/mvcc/index.js';
+import { opPut, opRange, range, txn } from '../support/requests.js';
+import { ObservedStore } from './support/observed-store.js';
+import { Reader, readAll } from './support/reader.js';
+
+const KEYS = 3000;
+const ALL = { key: 'k', rangeEnd: 'l' };
+const DESCEND = { sortOrder: SortOrder.DESCEND };
+const BY_VALUE = { sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND };
+const PIECES = { readPieceBytes: 16_000, readSliceKeys: 100 };
+
+/** Writes the keys in 30 revisions from 2 on, by default in rows of some 270 bytes. */
+function filled(options: MvccOptions = {}, valueAt = (_: number) => 'v'.repeat(250)): ObservedStore {
+  const subject = new ObservedStore({ ...PIECES, ...options });
+  for (let from = 0; from < KEYS; from += 100)
+    subject.write(...Array.from({ length: 100 }, (_, i) => opPut(`k${10_000 + from + i}`, valueAt(from + i))));
+  return subject.toDisk();
+}
+
+const streamed = (remote: string): Caller => ({ remote, delivery: 'streamed' });
+const answered = (readers: readonly Reader[]): number => readers.filter(({ isAnswered }) => isAnswered).length;
+
+function ask(subject: ObservedStore, init: Partial<RangeRequest>, caller = streamed('a')): Reader {
+  return new Reader(subject.store, range({ ...ALL, ...init }), caller);
+}
+
+function read(subject: ObservedStore, init: Partial<RangeRequest>, caller = streamed('a')): RangeResult {
+  const reader = ask(subject, init, caller);
+  readAll(subject, [reader]);
+  return reader.outcome as RangeResult;
+}
+
+/** Lets clients ask for a range, take its first piece if they get one, and stop reading. */
+function freeze(subject: ObservedStore, count: number, init: Partial<RangeRequest> = {}): Reader[] {
+  return Array.from({ length: count }, (_, i) => {
+    const reader = ask(subject, init, streamed(`frozen-${i}`));
+    subject.loop.run();
+    reader.take();
+    subject.loop.run();
+    return reader;
+  });
+}
+
+describe('the rows that a range reads from the disk', () => {
+  test.each<[Partial<RangeRequest>, { kvs: number; fetched: number }]>([
+    [{ keysOnly: true }, { kvs: KEYS, fetched: 0 }],
+    [
+      { keysOnly: true, revision: 21 },
+      { kvs: 2000, fetched: 0 },
+    ],
+    [
+      { keysOnly: true, sortTarget: SortTarget.CREATE, ...DESCEND },
+      { kvs: KEYS, fetched: 0 },
+    ],
+    [
+      { keysOnly: true, key: 'k10005', rangeEnd: '' },
+      { kvs: 1, fetched: 0 },
+    ],
+    [{ countOnly: true }, { kvs: 0, fetched: 0 }],
+    [
+      { limit: 1, ...DESCEND },
+      { kvs: 1, fetched: 1 },
+    ],
+    [
+      { limit: 5, sortTarget: SortTarget.VERSION, ...DESCEND },
+      { kvs: 5, fetched: 5 },
+    ],
+    [{ minModRevision: 31 }, { kvs: 100, fetched: 100 }],
+    [
+      { maxCreateRevision: 20, limit: 7 },
+      { kvs: 7, fetched: 7 },
+    ],
+    [
+      { limit: 2, ...BY_VALUE },
+      { kvs: 2, fetched: KEYS + 2 },
+    ],
+  ])('are those that the index cannot answer for: %j', (init, wanted) => {
+    const subject = filled();
+    expect({ kvs: read(subject, init).kvs.length, fetched: subject.disk.rowsFetched }).toEqual(wanted);
+  });
+
+  test('are few passes for a sort of values that are prefixes of each other', () => {
+    const subject = filled({}, (i) => 'v'.repeat(i));
+    const { kvs } = read(subject, { ...BY_VALUE, ...DESCEND, keysOnly: true });
+    expect(kvs.map((row) => decodeKeyValue(row).key)).toEqual(Array.from({ length: KEYS }, (_, i) => `k${12_999 - i}`));
+    expect(subject.disk.rowsFetched).toBeLessThan(3 * KEYS);
+  });
+
+  test('are fetched in the order of their revisions if they are small and scattered', () => {
+    const subject = new ObservedStore(PIECES);
+    for (let i = 0; i < 1000; i++) subject.write(opPut(`k${(i * 7919) % 1000}`));
+    expect(read(subject.toDisk(), {}).kvs).toHaveLength(1000);
+    const revisions = subject.disk.fetches.flat();
+    expect(revisions).toEqual(revisions.toSorted((a, b) => a - b));
+  });
+});
+
+describe('a range of 800 KB, if one read may hold 150 KB,', () => {
+  test.each<Partial<RangeRequest>>([
+    {},
+    { keysOnly: true },
+    { limit: 1, ...DESCEND },
+    { limit: 10, keysOnly: true, sortTarget: SortTarget.MOD, ...DESCEND },
+    { minModRevision: 31 },
+  ])('is served, also to a client that compresses: %j', (init) => {
+    const subject = filled({ oneReadBytesMax: 150_000, readMemoryBytes: 100_000 });
+    expect(read(subject, init, { delivery: 'buffered' }).count).toBe(KEYS);
+  });
+
+  test('is refused if a transaction asks for it a hundred times', () => {
+    const subject = filled({ oneReadBytesMax: 150_000 });
+    const reader = new Reader(subject.store, txn({ success: new Array(100).fill(opRange(ALL)) }), streamed('a'));
+    subject.loop.run();
+    expect(reader.outcome).toBe('no-memory');
+  });
+});
+
+test('a sort by value needs no memory for the values', () => {
+  const subject = filled({ oneReadBytesMax: 400_000 }, (i) => `${'v'.repeat(2000)}${KEYS - i}`);
+  expect(read(subject, BY_VALUE).kvs).toHaveLength(KEYS);
+});
+
+test('a caller that compresses may keep a whole answer only while there is memory to spare', () => {
+  const subject = filled({ readMemoryBytes: 3_000_000 });
+  const readers = ['a', 'b'].map((remote) => ask(subject, {}, { remote, delivery: 'buffered' }));
+  subject.loop.run();
+  expect(readers.map(({ large }) => large?.mayBeKept)).toEqual([true, false]);
+});
+
+test('an answer beyond the largest message is refused before any row is read', () => {
+  const subject = new ObservedStore();
+  for (let i = 0; i < 20; i++) subject.write(opPut(`k${i}`, 'x'.repeat(1e6)));
+  const reader = new Reader(subject.toDisk().store, txn({ success: new Array(128).fill(opRange(ALL)) }), {});
+  subject.loop.run();
+  expect({ outcome: reader.outcome, fetched: subject.disk.rowsFetched }).toEqual({ outcome: 'too-large', fetched: 0 });
+});
+
+describe('beside clients that have stopped reading', () => {
+  test('a list is served at once, although their full pieces would fill the budget', () => {
+    const subject = filled({ readMemoryBytes: 1 << 20, readPieceBytes: 100_000 });
+    const frozen = freeze(subject, 10, { limit: 1700 });
+    expect(read(subject, {}).kvs).toHaveLength(KEYS);
+    expect(frozen.map(({ large }) => large?.isWanted)).toEqual(new Array(10).fill(false));
+  });
+
+  test('further lists wait once the budget is full, and all are served when the clients read again', () => {
+    const subject = filled({ readMemoryBytes: 300_000 });
+    const frozen = freeze(subject, 20);
+    expect(answered(frozen)).toBeLessThan(10);
+    expect(frozen[0]!.large!.isWanted).toBe(true);
+    readAll(subject, frozen);
+    expect(frozen.map(({ outcome }) => (outcome as RangeResult).kvs.length)).toEqual(new Array(20).fill(KEYS));
+  });
+
+  test.each(['another client', 'frozen-0'])('pages pass the lists that wait, for the client %j', (remote) => {
+    const subject = filled({ readMemoryBytes: 300_000 });
+    freeze(subject, 20);
+    for (let i = 0; i < 3; i++) expect(read(subject, { limit: 120 }, streamed(remote)).kvs).toHaveLength(120);
+  });
+
+  test('a waiting read leaves the queue when its caller is gone', () => {
+    const subject = filled({ readMemoryBytes: 300_000 });
+    freeze(subject, 20);
+    const caller = { ...streamed('late'), isOver: false };
+    const reader = ask(subject, {}, caller);
+    subject.loop.run();
+    caller.isOver = true;
+    subject.store.tick();
+    expect(reader.outcome).toBe('abandoned');
+  });
+});
+
+describe('the many reads of one connection', () => {
+  test('leave memory for the list of another', () => {
+    const subject = filled({ readMemoryBytes: 600_000 });
+    const many = Array.from({ length: 30 }, () => ask(subject, {}));
+    subject.loop.run();
+    expect(read(subject, {}, streamed('b')).kvs).toHaveLength(KEYS);
+    expect(answered(many)).toBeLessThan(30);
+    expect(many.some(({ large }) => large?.isWanted)).toBe(false);
+  });
+
+  test('take turns with the read of another', () => {
+    const subject = filled();
+    const many = Array.from({ length: 100 }, () => ask(subject, { limit: 200 }, { remote: 'flood' }));
+    const other = ask(subject, { limit: 200 }, { remote: 'polite' });
+    while (other.outcome === null) subject.loop.run(1);
+    expect(answered(many)).toBe(0);
+    expect(subject.disk.rowsFetched).toBeLessThan(1000);
+  });
+
+  test('are not all answered whole in one turn, unless they are tiny', () => {
+    const subject = filled({ readMemoryBytes: 800_000, readSliceKeys: 1000, valueCacheBytes: 1 << 26 });
+    const medium = Array.from({ length: 30 }, () => ask(subject, { limit: 40 }));
+    const tiny = ask(subject, { key: 'none', rangeEnd: '' });
+    subject.loop.run();
+    expect(medium.filter(({ large }) => large === null).length).toBeLessThan(20);
+    expect(tiny.outcome).toMatchObject({ count: 0 });
+  });
+});
+
+test('only a tiny answer is given whole while the transport is crowded', () => {
+  const subject = filled({ readSliceKeys: 1000, readPieceBytes: 1 << 19 });
+  const readers = [1, 100].map((limit) => ask(subject, { limit }, { ...streamed('a'), isCrowded: true }));
+  subject.loop.run();
+  expect(readers.map(({ large }) => large === null)).toEqual([true, false]);
+});
+
+describe('an error of the disk', () => {
+  test.each<Partial<RangeRequest>>([{ limit: 2 }, {}, BY_VALUE])('reaches the caller of %j', (init) => {
+    const subject = filled();
+    const failure = subject.disk.fail();
+    expect(read(subject, init)).toBe(failure);
+  });
+});
+
+test('a store that closes tells the answers that are being sent', () => {
+  const subject = filled();
+  const [reader] = freeze(subject, 1);
+  subject.store.close();
+  reader!.take();
+  expect(reader!.outcome).toMatchObject({ code: 'ERR_CLOSED' });
+});
+
+test('a read closes its view of compacted rows with its last fetch', () => {
+  const subject = filled();
+  const { large } = subject.read({}, streamed('a'));
+  subject.write(opPut('k10000')).compact();
+  subject.loop.run();
+  let rows = 0;
+  while (rows < KEYS) {
+    expect(subject.disk.openViews).toBe(1);
+    rows += subject.take(large!, 1)[0]!.length;
+  }
+  expect(subject.disk.openViews).toBe(0);
+});

@@ -1,0 +1,81 @@
+import type { RangeRequest, TxnRequest } from '../../../../../src/base/wire/index.js';
+import { rowFieldBytes } from '../../../../../src/base/wire/index.js';
+import type { Caller, LargeRows, MvccStore, RangeResult, TxnResult } from '../../../../../src/store/mvcc/index.js';
+
+type Result = RangeResult | TxnResult;
+
+/** Client of one range or read-only transaction, which takes a large answer only as far as the test tells it to. */
+export class Reader {
+  /** The answer with all its rows, a refusal or an error; null until the read is over. */
+  outcome: Result | string | Error | null = null;
+  large: LargeRows | null = null;
+  #result: Result | null = null;
+  /** For each range, the rows that were taken and the bytes that are still to come. */
+  #taken: Buffer[][] = [];
+  #bytesLeft: number[] = [];
+  #isTaking = false;
+
+  constructor(store: MvccStore, req: RangeRequest | TxnRequest, caller: Caller) {
+    if ('compare' in req) store.txnLater(req, this.#answered, caller);
+    else store.rangeLater(req, this.#answered, caller);
+  }
+
+  get isAnswered(): boolean {
+    return this.outcome !== null || this.large !== null;
+  }
+
+  readonly #answered = (err: Error | null, result: Result | string | null): void => {
+    if (this.isAnswered) throw new Error('the read has called back twice');
+    if (err !== null || typeof result === 'string' || result?.large === undefined) {
+      this.outcome = err ?? result;
+      return;
+    }
+    this.#result = result;
+    this.large = result.large;
+    this.#bytesLeft = [...result.large.sizes];
+    this.#taken = result.large.sizes.map(() => []);
+  };
+
+  /** Asks for the next piece, if there is one. */
+  take(): void {
+    const { large } = this;
+    if (large === null || this.outcome !== null || this.#isTaking) return;
+    this.#isTaking = true;
+    large.next((err, rows) => {
+      this.#isTaking = false;
+      if (err !== null) return this.#end(err);
+      const at = this.#bytesLeft.findIndex((bytes) => bytes !== 0);
+      for (const row of rows) {
+        this.#taken[at]!.push(Buffer.from(row));
+        this.#bytesLeft[at]! -= rowFieldBytes(row.length);
+      }
+      if (rows.length === 0 || this.#bytesLeft[at]! < 0) throw new Error('the rows do not have the announced size');
+      if (this.#bytesLeft.every((bytes) => bytes === 0)) this.#end(this.#whole());
+    });
+  }
+
+  /** Leaves in the middle of a large answer. */
+  leave(): void {
+    if (this.large !== null && this.outcome === null) this.#end('abandoned');
+  }
+
+  #whole(): Result {
+    const result = this.#result!;
+    if (!('parts' in result)) return { ...result, kvs: this.#taken[0]! };
+    return { ...result, parts: result.parts.map((part, i) => ({ ...part, kvs: this.#taken[i]! })) };
+  }
+
+  #end(outcome: Reader['outcome']): void {
+    this.outcome = outcome;
+    this.large!.close();
+  }
+}
+
+/** Lets the readers take their answers to the end. */
+export function readAll(subject: { readonly loop: { run(): void } }, readers: readonly Reader[]): void {
+  for (let round = 0; readers.some(({ outcome }) => outcome === null); round++) {
+    if (round > 100_000) throw new Error('a read never ends');
+    for (const reader of readers) reader.take();
+    subject.loop.run();
+  }
+}
