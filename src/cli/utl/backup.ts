@@ -88,12 +88,32 @@ export async function runList(context: Context, args: string[]): Promise<void> {
   await withBackup(context, args[0]!, async ({ catalogs }) => {
     printer.print(LIST, catalogs);
     for (const problem of catalogs.flatMap(({ problems }) => problems)) io.err(`Warning: ${problem}\n`);
+    // That a whole history is unencrypted shows in its line.
+    for (const catalog of catalogs) if (catalog.unencryptedFiles < filesOf(catalog)) warnOfUnencrypted(io, catalog);
   });
+}
+
+function filesOf({ snapshots, logFiles }: Catalog): number {
+  return snapshots.length + logFiles;
+}
+
+function warnOfUnencrypted(io: Context['io'], catalog: Catalog): void {
+  const { history, unencryptedFiles, newestUnencrypted: newest } = catalog;
+  if (newest === null) return;
+  io.err(
+    `Warning: ${unencryptedFiles} of the ${filesOf(catalog)} files of history ${history} are unencrypted; ` +
+      `the newest of them has revision ${newest.revision}, of ${isoTime(newest.time)}\n`,
+  );
+}
+
+function summaryText({ snapshots, logFiles, bytes, unencryptedFiles }: Catalog): string {
+  const unencrypted = unencryptedFiles > 0 ? `, unencrypted files: ${unencryptedFiles}` : '';
+  return `snapshots: ${snapshots.length}, log files: ${logFiles}, ${formatBytes(bytes)}${unencrypted}`;
 }
 
 export function listText(catalogs: readonly Catalog[]): string {
   const lines = catalogs.flatMap((catalog) => [
-    `history ${catalog.history} (snapshots: ${catalog.snapshots.length}, log files: ${catalog.logFiles}, ${formatBytes(catalog.bytes)})`,
+    `history ${catalog.history} (${summaryText(catalog)})`,
     ...catalog.ranges.flatMap(({ from, to }, i, ranges) => {
       const before = ranges[i - 1]?.to;
       const gap =
@@ -127,6 +147,7 @@ const LIST: Output<readonly Catalog[]> = {
       snapshots: catalog.snapshots.length,
       logFiles: catalog.logFiles,
       bytes: catalog.bytes,
+      unencryptedFiles: catalog.unencryptedFiles,
       ranges: catalog.ranges.map(rangeFields),
     }));
     return new Json(JSON.stringify(histories));
@@ -150,6 +171,7 @@ export async function runVerify(context: Context, args: string[]): Promise<void>
       const verdict =
         problems.length === 0 ? ' no file is missing or damaged' : problems.map((text) => `\n  ${text}`).join('');
       io.out(`history ${catalog.history}:${verdict}\n${restorableText}\n`);
+      warnOfUnencrypted(io, checked);
       if (unopenedFiles > 0) {
         io.err(
           `Warning: ${unopenedFiles} encrypted files were checked by their checksums alone; give --identity to test the key too\n`,

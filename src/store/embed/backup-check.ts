@@ -1,17 +1,30 @@
 import { findBadRecipient } from '../../base/env/real-packer.js';
 import { loadSdk } from '../../base/env/s3/client.js';
+import type { Logger } from '../../base/util/log.js';
 import { recipientsOf } from '../server/config.js';
 import type { MemberConfig } from '../server/index.js';
 import { ConfigError } from '../server/index.js';
 
-/** Refuses settings with which no upload could ever work, and which only a library can judge. @throws ConfigError */
-export async function checkBackup(config: MemberConfig): Promise<void> {
+/** Public keys whose secret key stays in a device, such as a YubiKey or a TPM. Only a plug-in of age can use that. */
+const HARDWARE_KEY = /^age1tag(pq)?1/;
+
+/**
+ * Refuses settings with which no upload could ever work, and which only a library can judge. Warns of keys that keelutl cannot use.
+ * @throws ConfigError
+ */
+export async function checkBackup(log: Logger, config: MemberConfig): Promise<void> {
   const recipients = recipientsOf(config);
   const bad = recipients.length === 0 ? -1 : await findBadRecipient(recipients);
   if (bad >= 0) {
     // The text is not quoted, since it may be the secret key.
     throw new ConfigError(
       `--backup-encrypt-to: key ${bad + 1} is no public key in the age format, which begins with age1`,
+    );
+  }
+  for (const key of recipients.filter((recipient) => HARDWARE_KEY.test(recipient))) {
+    log.warn(
+      '--backup-encrypt-to has a hardware key, with which keelutl cannot open the backup; it needs a key of age-keygen in the list',
+      { caller: 'store/embed/backup-check.ts', key },
     );
   }
   if (!config.backupUrl.startsWith('s3:')) return;

@@ -108,7 +108,7 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     const clientUrls = ports.filter(({ serves }) => serves === 'all' || serves === 'grpc').map(({ url }) => url);
     const peerUrls = asked === undefined || peers.urls.length === 0 ? defaults.advertisePeerUrls : peers.urls;
     const config = completeConfig(defaults, { ...options.config, memoryBudget }, clientUrls, peerUrls);
-    await checkBackup(config);
+    await checkBackup(env.log, config);
     warnOfBackupMemory(env.log, config);
     logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
     const openDiscovered = async (): Promise<Member> =>

@@ -9,9 +9,13 @@ import { promisify } from 'node:util';
 import { brotliDecompressSync } from 'node:zlib';
 import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { LogLine } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/log.js';
 import { KeelClient } from '../../../src/client/index.js';
 import type { RunningMember } from '../../../src/index.js';
 import { nullLogger, startMember } from '../../../src/index.js';
+import { checkBackup } from '../../../src/store/embed/backup-check.js';
+import { memberDefaults } from '../../../src/store/server/config.js';
 import { KEEL_PROGRAM } from '../../support/binaries.js';
 import { runKeelctl } from '../../support/ctl.js';
 import { noNamespace } from '../../support/loopback-only.js';
@@ -173,6 +177,31 @@ describe('an encrypted backup', () => {
       /^--backup-encrypt-to: key 1 is no public key in the age format, which begins with age1$/,
     );
   });
+});
+
+test('list and verify show the unencrypted files of a member that has lost its key', async () => {
+  const backupUrl = pathToFileURL(join(dir, 'mixed')).href;
+  for (const backupEncryptTo of [await identityToRecipient(identity), '']) {
+    const member = await start({ dataDir: join(dir, 'forgetful'), backupUrl, backupEncryptTo });
+    await member.ready;
+    const { code } = await backupNow(member).finally(() => member.stop());
+    expect(code).toBe(0);
+    const listed = await runKeelutl(['backup', 'list', backupUrl]);
+    const verified = await runKeelutl(['backup', 'verify', backupUrl]);
+    const [{ unencryptedFiles }] = JSON.parse((await runKeelutl(['backup', 'list', backupUrl, '-w', 'json'])).out);
+    const shown = [listed.out, listed.err, verified.err].map((text) => text.includes('unencrypted'));
+    expect([...shown, unencryptedFiles > 0]).toEqual(Array(4).fill(backupEncryptTo === ''));
+  }
+});
+
+test('a hardware key, which keelutl cannot use, gets a warning at the start', async () => {
+  const hardware = 'age1tag1qw7wujwdt6295ylpe7j7cul2weanz40sm2freqmvv3f6fhe258w4c87gdez';
+  const lines: LogLine[] = [];
+  const backupEncryptTo = `${await identityToRecipient(identity)},${hardware}`;
+  await checkBackup(memoryLogger(lines), { ...memberDefaults('m'), backupUrl: url, backupEncryptTo });
+  expect(lines).toMatchObject([
+    { level: 'warn', msg: expect.stringContaining('keelutl cannot'), fields: { key: hardware } },
+  ]);
 });
 
 test('keelctl backup now is refused by a member without a backup', async () => {

@@ -31,6 +31,8 @@ export class Catalog {
   logFiles = 0;
   bytes = 0;
   damagedFiles = 0;
+  unencryptedFiles = 0;
+  newestUnencrypted: BackupFile | null = null;
   readonly #damage: string[] = [];
   readonly #stretches: Stretch[] = [];
 
@@ -44,6 +46,10 @@ export class Catalog {
     this.bytes += file.size;
     if (file.first === 0) this.snapshots.push(file);
     else this.logFiles++;
+    if (!file.isEncrypted) {
+      this.unencryptedFiles++;
+      this.newestUnencrypted = file;
+    }
     if (file.first > 0) this.#extendStretches(file);
     if (damage === undefined) this.#extendRanges(file);
     else if (++this.damagedFiles <= NAMED_FILES_MAX) this.#damage.push(damage);
