@@ -125,6 +125,15 @@ groups:
           summary: 'The backup of {{ $labels.job }} lacks the writes of the last {{ $value | humanizeDuration }}.'
           runbook_url: docs/store/monitoring.md#keelbackupbehind
 
+      - alert: KeelBackupVanished
+        expr: keel_backup_history_vanished{job=~".*keel.*"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has found that the earlier files of the backup are gone.'
+          runbook_url: docs/store/monitoring.md#keelbackupvanished
+
       - alert: KeelClockWrong
         expr: keel_backup_clock_skew_seconds{job=~".*keel.*"} > 0
         for: 10m

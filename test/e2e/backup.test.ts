@@ -183,12 +183,16 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
 
 // The group above runs this file again in a network namespace, where this test need not be repeated.
 if (!isIsolated()) {
-  test('a rolling upgrade from Keel 0.3.0 leaves no gap, and the old files give the same hash as before', {
-    ...needs('keel-0.3.0'),
-    timeout: 400_000,
-  }, async () => {
+  for (const release of ['keel-0.3.0', 'keel-0.4.0'] as const) {
+    test(
+      `a rolling upgrade from ${release} leaves no gap, and the old files give the same hash as before`,
+      { ...needs(release), timeout: 400_000 },
+      () => upgradeFrom(findProgram(release)!),
+    );
+  }
+
+  async function upgradeFrom(old: string): Promise<void> {
     const { dir, url } = backupFolder();
-    const old = findProgram('keel-0.3.0')!;
     const run = async (keelutl: string, ...args: string[]): Promise<string> => {
       const { code, out, err } = await runProgram(process.execPath, { args: [keelutl, ...args] }, 120_000);
       expect(code, err).toBe(0);
@@ -229,7 +233,7 @@ if (!isIsolated()) {
     expect(await run(KEELUTL, 'backup', 'export', url, join(dir, 'last.db'), `--revision=${after}`)).toContain(
       `revision ${after} `,
     );
-  });
+  }
 
   test('after going back to Keel 0.3.0, the backup goes on from a new snapshot, and every revision can be exported', {
     ...needs('keel-0.3.0'),

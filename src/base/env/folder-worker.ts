@@ -103,9 +103,12 @@ export function folderWorker(load: (name: string) => unknown): void {
     fs.fdatasyncSync(file.fd);
     file.unsynced = 0;
     if (!isLast) return;
-    fs.renameSync(file.path, join(root, name));
-    open.delete(part);
-    fs.closeSync(file.fd);
+    if (fs.existsSync(join(root, name))) abort(part);
+    else {
+      fs.renameSync(file.path, join(root, name));
+      open.delete(part);
+      fs.closeSync(file.fd);
+    }
     syncFolder(dirname(join(root, name)));
   };
 

@@ -3,6 +3,9 @@ type IoCallback = (err: Error | null) => void;
 /**
  * The destination of backups: a folder, or a prefix in an S3 bucket. Names are relative to it, and may contain `/`.
  * Callbacks follow the contract of `Env`. A call that fails may still have taken effect.
+ *
+ * An object is written once. A second write of its name changes nothing, and is no error. Some S3 servers refuse that write, and
+ * others replace the object, so one name must always stand for the same bytes.
  */
 export interface ObjectStore {
   /** Stores a small object. Readers see it whole or not at all, and it is durable at the callback, after which `bytes` may change. */

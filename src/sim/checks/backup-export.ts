@@ -17,11 +17,13 @@ import { kvOf } from '../workload/requests.js';
 import { authText } from './auth-model.js';
 
 const TOOL_MS = 600_000;
+/** The machine that the destination sees for keelutl. */
+export const TOOL_MACHINE = 'keelutl';
 
 /** Runs a task as keelutl would, on a machine of its own. @throws the task's error */
 export function runTool<T>(cluster: SimCluster, rng: Rng, make: (store: ObjectStore, env: Env) => Task<T>): T {
   const { engine, net, objects } = cluster;
-  const node = new SimNode(engine, net, rng, { config: memberDefaults('keelutl'), objects });
+  const node = new SimNode(engine, net, rng, { config: memberDefaults(TOOL_MACHINE), objects });
   const env = node.startTool();
   const ends: { err: Error | null; value: T | null }[] = [];
   runTask(make(env.openObjects(''), env), (err, value) => ends.push({ err, value }));

@@ -6,6 +6,7 @@ import type { SimCluster } from '../cluster.js';
 import type { SimNode } from '../node.js';
 import type { Caller } from '../objects.js';
 import { TROUBLES, WALL_START } from '../objects.js';
+import { BackupAccess } from './backup-access.js';
 import { COPY_MACHINE, startCopy } from './backup-copy.js';
 import type { Exported } from './backup-export.js';
 import { exported, runTool } from './backup-export.js';
@@ -33,8 +34,10 @@ export function drawBackupSettings(rng: Rng) {
 }
 
 /**
- * I23: troubles the destination of backups and its clock, and checks that
- * - no deletion takes a state away that is within the retention time, whatever the clocks show, and that old files are deleted;
+ * I23: troubles the destination of backups, its clock and its permissions, and checks that
+ * - no object is overwritten, and the backup also works where the destination refuses that, or deletions, or reads;
+ * - no deletion takes a state away that is within the retention time, whatever the clocks show and whichever snapshots are
+ *   damaged, and that old files are deleted;
  * - after the faults the backup gets the newest write, in one history, and no file is damaged;
  * - exports at random revisions and times, and of the newest state, equal the model, or name the revisions that they cannot tell apart;
  * - a copy of the cluster changes nothing in the original's histories.
@@ -45,6 +48,7 @@ export class Backups {
   readonly #rng: Rng;
   readonly #note: (text: string) => void;
   readonly #states: BackupStates;
+  readonly #access: BackupAccess;
   /** The original's files, in the order in which they were stored. */
   readonly #files = new Map<string, Stored>();
   /** For each error that a wall clock has had, the machines that had it. */
@@ -62,7 +66,9 @@ export class Backups {
       this.#noteClocks();
       return this.#wall;
     });
+    this.#access = new BackupAccess(cluster, rng.split('access'), note);
     cluster.objects.onChange = (name, caller) => this.#changed(name, caller);
+    cluster.objects.onOverwrite = (name, bytes, caller) => this.#overwritten(name, bytes, caller);
   }
 
   get #wall(): number {
@@ -88,7 +94,12 @@ export class Backups {
     return machines.size <= 1 || (!machines.has('') && groups.every(({ size }) => size === 1));
   }
 
-  startTrouble(hasWrongClock = this.#rng.chance(1, 4)): void {
+  startTrouble(): void {
+    this.#access.startTrouble();
+    this.#troubleLater({ hasWrongClock: this.#rng.chance(1, 4) });
+  }
+
+  #troubleLater({ hasWrongClock }: { hasWrongClock: boolean }): void {
     const { engine, objects, nodes } = this.#cluster;
     const rng = this.#rng;
     engine.schedule(rng.between(200, 5000) * 1000, () => {
@@ -105,14 +116,21 @@ export class Backups {
         this.#note(`the clock of the destination is off by ${objects.wallOffsetMs} ms`);
         this.#noteClocks();
       }
-      this.startTrouble(hasWrongClock);
+      this.#troubleLater({ hasWrongClock });
     });
   }
 
   heal(): void {
     this.#isHealed = true;
     this.#noteClocks();
+    this.#access.heal();
     this.#cluster.objects.troubles.clear();
+  }
+
+  /** Two writes of one file of the log may be on their way at once. A real destination is asked to keep the first. */
+  #overwritten(name: string, bytes: Buffer, { machine }: Caller): void {
+    const isRepeatedLog = name.endsWith('.log') && bytes.equals(this.#cluster.objects.objects.get(name) as Buffer);
+    if (!isRepeatedLog) this.#oracle.report(RULE, `${machine} tries to overwrite ${name}`);
   }
 
   #changed(name: string, caller: Caller): void {
@@ -122,15 +140,21 @@ export class Backups {
     const file = storedOf(name);
     if (caller.machine === COPY_MACHINE) {
       if (this.#filesOf(historyOf(name)).length > 0) this.#oracle.report(RULE, `a copy of the cluster ${what}`);
-    } else if (file === null) this.#latePulses += Number(name.endsWith('/pulse') && !caller.isAlive());
-    else if (isStored) this.#files.set(name, file);
-    else this.#deleted(file);
+    } else if (file === null) this.#latePulses += Number(isStored && name.includes('/pulses/') && !caller.isAlive());
+    else if (isStored) this.#stored(file);
+    else this.#deleted(file, caller);
   }
 
-  #deleted({ name, history }: Stored): void {
-    const before = restorable(this.#filesOf(history));
+  #stored(file: Stored): void {
+    this.#files.set(file.name, file);
+    if (file.first === 0) this.#access.maybeDamage(file.name);
+  }
+
+  #deleted({ name, history }: Stored, caller: Caller): void {
+    const files = this.#access.hasRead(caller, history) ? this.#intactFilesOf(history) : this.#filesOf(history);
+    const before = restorable(files);
+    const after = new Set(restorable(files.filter((file) => file.name !== name)));
     this.#files.delete(name);
-    const after = new Set(restorable(this.#filesOf(history)));
     const lost = before.findLast((index) => !after.has(index));
     if (lost === undefined) return;
     // The state was the current one until the next entry. The members count its age on clocks that may run fast.
@@ -145,12 +169,18 @@ export class Backups {
     return [...this.#files.values()].filter((file) => file.history === history);
   }
 
+  #intactFilesOf(history: string | undefined): Stored[] {
+    return this.#filesOf(history).filter(({ name }) => !this.#access.isDamaged(name));
+  }
+
   check(failed: () => boolean): void {
     const { applied } = this.#oracle;
     this.#within(CATCH_UP_MS, failed, () => this.#behind(applied));
+    this.#access.repair();
     if (!failed()) this.#checkExports(failed);
     if (!failed() && this.#rng.chance(1, 3)) this.#checkCopy(failed);
-    if (!failed() && this.#retentionMs < WEEK_MS) this.#checkRetention(failed);
+    const deletes = this.#retentionMs < WEEK_MS && !this.#access.policy.includes('delete');
+    if (!failed() && deletes) this.#checkRetention(failed);
   }
 
   /** Runs until `wrong` returns null, and reports its text if that takes too long. */
@@ -171,8 +201,10 @@ export class Backups {
     const hasLeft = nodes.some((node) => (readHistory(node.disk, node.config.dataDir)?.epoch ?? 1) > 1);
     if (hasLeft && this.#latePulses < 2) return 'the cluster has taken itself for a copy';
     if (this.#history === undefined) return 'the leader has no history';
-    const end = restorable(this.#filesOf(this.#history)).at(-1) ?? 0;
+    const end = restorable(this.#intactFilesOf(this.#history)).at(-1) ?? 0;
     if (end < index) return `the backup ends at entry ${end}, and the log at ${index}`;
+    const misled = nodes.find(({ member }) => member?.metrics().backup?.historyVanished === 1);
+    if (misled !== undefined) return `${misled.name} reports that the history has vanished`;
     const lagging = nodes.find(({ member }) => (member?.metrics().backup?.lagSeconds ?? 0) > 5);
     return lagging === undefined ? null : `${lagging.name} reports a lag`;
   }

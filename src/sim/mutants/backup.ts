@@ -16,7 +16,8 @@ const ALONE = focus(['wall-jump', 'crash'], {
   faultEveryMs: 3000,
 });
 const OFTEN = { ...ALONE, faultEveryMs: 1500 };
-const CUTOFF = 'env.clock.wall() - config.backupRetentionMs';
+const CUTOFF = 'this.#parts.env.clock.wall() - config.backupRetentionMs';
+const LAST_BEFORE_CUTOFF = `folder?.snapshots.findLast(({ file }) => file.time < ${CUTOFF})?.file.index ?? -1`;
 
 export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
@@ -29,7 +30,11 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'backup-gap-without-snapshot',
     breaks: 'no snapshot follows a gap in the log, so that later writes cannot be restored',
     settings: TROUBLED,
-    edits: edit('shipper', 'isResumed: true, gapAt: index', 'isResumed: false'),
+    edits: edit(
+      'writer',
+      'afterSkip(this.#ledger.known, lastMissing)',
+      '{ ...this.#ledger.known, shipped: lastMissing }',
+    ),
   },
   {
     name: 'backup-snapshot-misnamed',
@@ -41,7 +46,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'backup-retention-too-eager',
     breaks: 'all before the newest snapshot is deleted, however recent it is',
     settings: TROUBLED,
-    edits: edit('keeper', 'ages.appliedBefore(config.backupRetentionMs)', 'ages.appliedBefore(0)'),
+    edits: edit('writer', 'ages.appliedBefore(config.backupRetentionMs)', 'ages.appliedBefore(0)'),
   },
   {
     name: 'backup-retention-cuts-log',
@@ -53,20 +58,16 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'backup-retention-by-wall-clock',
     breaks: 'a clock that jumps ahead makes all snapshots old at once',
     settings: OFTEN,
-    edits: edit(
-      'keeper',
-      'ages.appliedBefore(config.backupRetentionMs)',
-      `(snapshots.findLast(({ time }) => time < ${CUTOFF})?.index ?? -1)`,
-    ),
+    edits: edit('writer', 'ages.appliedBefore(config.backupRetentionMs)', `(${LAST_BEFORE_CUTOFF})`),
   },
   {
     name: 'backup-retention-waits-for-wall-clock',
     breaks: 'a snapshot that was written under a clock that was ahead stops retention for years',
     settings: OFTEN,
     edits: edit(
-      'keeper',
-      '(({ index }) => this.#prunedTo < index &&',
-      `(({ index, time }) => time < ${CUTOFF} && this.#prunedTo < index &&`,
+      'writer',
+      'ages.appliedBefore(config.backupRetentionMs)',
+      `Math.min(ages.appliedBefore(config.backupRetentionMs), ${LAST_BEFORE_CUTOFF})`,
     ),
   },
   {
@@ -115,6 +116,26 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'backup-foreign-without-read-index',
     breaks: 'a member that is behind takes the files of its own cluster for those of a copy',
     settings: { ...TROUBLED, faultKinds: ['crash', 'pause'], opsPerSecond: 250 },
-    edits: edit('keeper', 'if (files.some(({ index }) => index > backend.appliedIndex))', 'if (false)'),
+    edits: edit('upkeep', 'if (files.some(({ index }) => index > backend.appliedIndex))', 'if (false)'),
+  },
+  {
+    name: 'backup-overwrites-its-pulse',
+    breaks:
+      'the pulse is one object that is written again and again, so the backup stops where overwrites are forbidden',
+    settings: ALONE,
+    edits: edit(
+      'pulse',
+      "pulseName(this.#history, countdown, env.crypto.randomBytes(4).toString('hex'))",
+      'singlePulseName(this.#history)',
+    ),
+  },
+  {
+    name: 'backup-one-denial-ends-checks',
+    breaks: 'after one denied read all files count as intact, so retention deletes the last good snapshot',
+    settings: { ...ALONE, faultKinds: ['wall-jump'], loadMs: 40_000 },
+    edits: [
+      ...edit('inspect', 'readAccess.denied();', 'this.wasDenied = true;'),
+      ...edit('inspect', '*#readBack(file) {', "*#readBack(file) { if (this.wasDenied) return 'intact';"),
+    ],
   },
 ];

@@ -91,4 +91,8 @@ export interface BackupMetrics {
   readonly failures: number;
   /** Distance of this member's clock from the nearest of its peers' and the destination's; 0 if one agrees with it. */
   readonly clockSkewSeconds?: number;
+  /** Files that this member's last inspection could only check by their size, since it may not read them. */
+  readonly uncheckedFiles?: number;
+  /** 1 for a day after this member has found that the history or its newest snapshot is gone; else 0. */
+  readonly historyVanished?: number;
 }

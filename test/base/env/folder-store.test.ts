@@ -71,6 +71,13 @@ test('an upload is visible only when it is finished, and an aborted one leaves n
   await expect(read('s/kept', 0, 1)).rejects.toMatchObject({ code: 'ENOENT' });
 });
 
+test('an object that exists is not replaced', async () => {
+  const { dir, put, read } = open();
+  for (const text of ['first', 'second']) await put('log/a', Buffer.from(text));
+  expect(String(await read('log/a', 0, 100))).toBe('first');
+  expect(readdirSync(join(dir, 'log/.partial'))).toEqual([]);
+});
+
 test('what a killed member has left half written is removed after an hour', async () => {
   const { dir, put } = open();
   const parts = join(dir, 'log/.partial');

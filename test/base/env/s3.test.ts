@@ -142,7 +142,7 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
       for (const { verb, name, bytes, offset, length, fault } of steps) {
         line.faults = [fault];
         const stored = model.get(name);
-        if (verb === 'put' || verb === 'upload') model.set(name, bytes);
+        if (verb === 'put' || verb === 'upload') model.set(name, stored ?? bytes);
         if (verb === 'put') await store.put(name, bytes);
         else if (verb === 'upload') {
           const upload = store.upload(name);
@@ -210,6 +210,20 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     await store.put('a', Buffer.from('whole'));
     line.faults = Array(4).fill('half an answer');
     expect(String(await store.read('a', 0, 100))).toBe('whole');
+  });
+
+  test.each([400, 501])('a server that answers %d to a conditional write gets plain writes', async (status) => {
+    const conditions: unknown[] = [];
+    const url = await serve(async (req, res) => {
+      await buffer(req);
+      conditions.push(req.headers['if-none-match']);
+      if (req.headers['if-none-match'] === undefined) res.end();
+      else refuse(res, status, 'NotImplemented');
+    });
+    vi.stubEnv('AWS_ENDPOINT_URL', url);
+    const store = open('plain');
+    for (const name of ['a', 'b']) await store.put(name, Buffer.from('x'));
+    expect(conditions).toEqual(['*', undefined, undefined]);
   });
 
   test('a request that meets silence is tried again', async () => {

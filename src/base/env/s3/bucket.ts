@@ -38,6 +38,8 @@ export class S3Bucket {
   readonly #untilClosed = { abortSignal: this.#closed.signal };
   readonly #options: ObjectStoreOptions;
   #hasAnswered = false;
+  /** False once the server has refused a write with If-None-Match, and has taken it without. */
+  #takesConditions = true;
   #refreshed = { at: Number.NEGATIVE_INFINITY, done: Promise.resolve() };
 
   constructor(name: string, sdk: Sdk, client: S3Client, options: ObjectStoreOptions) {
@@ -50,7 +52,9 @@ export class S3Bucket {
 
   async put(key: string, bytes: Buffer): Promise<void> {
     const object = { ...this.#toCreate(key), ...bodyOf(bytes) };
-    await this.#send((client) => client.send(new this.#sdk.PutObjectCommand(object), this.#untilClosed));
+    await this.#create((client, condition) =>
+      client.send(new this.#sdk.PutObjectCommand({ ...object, ...condition }), this.#untilClosed),
+    );
   }
 
   async begin(key: string): Promise<Multipart> {
@@ -73,7 +77,27 @@ export class S3Bucket {
 
   async complete({ key, id, parts }: Multipart): Promise<void> {
     const whole = { ...this.#at(key), UploadId: id, MultipartUpload: { Parts: parts } };
-    await this.#send((client) => client.send(new this.#sdk.CompleteMultipartUploadCommand(whole), this.#untilClosed));
+    await this.#create((client, condition) =>
+      client.send(new this.#sdk.CompleteMultipartUploadCommand({ ...whole, ...condition }), this.#untilClosed),
+    );
+  }
+
+  /** Sends a request that makes an object, on the condition that its name is free. A bucket's policy may demand that condition. */
+  async #create(request: (client: S3Client, condition: { IfNoneMatch?: string }) => Promise<unknown>): Promise<void> {
+    if (this.#takesConditions) {
+      try {
+        await this.#send((client) => request(client, { IfNoneMatch: '*' }));
+        return;
+      } catch (error) {
+        const status = (error as S3Error).$metadata?.httpStatusCode;
+        // The object exists, as when the SDK has repeated a request whose answer was lost.
+        if (status === 412) return;
+        const mayLackConditions = status === 400 || status === 501;
+        if (!mayLackConditions) throw error;
+      }
+    }
+    await this.#send((client) => request(client, {}));
+    this.#takesConditions = false;
   }
 
   async abort({ key, id }: Multipart): Promise<void> {

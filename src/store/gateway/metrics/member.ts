@@ -83,6 +83,16 @@ function backupMetrics(metrics: Metrics, member: MemberApi): void {
     "Distance of this member's clock from the nearest of its peers' and the backup's clocks; 0 if one agrees with it.",
     samples('clockSkewSeconds'),
   );
+  metrics.gauges(
+    'keel_backup_unchecked_files',
+    "Files of the backup that this member's last inspection could only check by their size, since it may not read them.",
+    samples('uncheckedFiles'),
+  );
+  metrics.gauges(
+    'keel_backup_history_vanished',
+    '1 for a day after this member has found that the history or its newest snapshot is gone from the backup; else 0.',
+    samples('historyVanished'),
+  );
   metrics.counters('keel_backup_failures_total', 'Failed uploads and lists of this member.', samples('failures'));
 }
 

@@ -14,13 +14,17 @@ import { isAges } from './ages.js';
 import { Clocks } from './clocks.js';
 import type { ReadBarrier } from './commit-floor.js';
 import { CommitFloor } from './commit-floor.js';
+import { isProgress } from './coverage.js';
+import type { Decision } from './decide.js';
+import { decide } from './decide.js';
+import { Encryption } from './encryption.js';
+import type { Facts, Waiting } from './facts.js';
 import { isHistory } from './history.js';
-import { Lag } from './lag.js';
 import type { BackupFile } from './layout.js';
 import { Ownership } from './ownership.js';
 import type { Status } from './peers.js';
-import { Peers } from './peers.js';
-import { isProgress } from './shipper.js';
+import { keysIn, Peers } from './peers.js';
+import { Report } from './report.js';
 import { Tail } from './tail.js';
 import { Writer } from './writer.js';
 
@@ -46,6 +50,13 @@ const NEXT_ROLES: Readonly<Record<Role, readonly Role[]>> = {
   stopping: [],
 };
 
+const DUTIES: Readonly<Record<Role, Facts['duty']>> = {
+  following: 'none',
+  'standing-in': 'upload',
+  'in-charge': 'all',
+  stopping: 'none',
+};
+
 /** Interval at which a follower asks the leader while entries wait. */
 const ASK_MS = 400;
 /** Time without good news from the leader after which a follower stands in, and the time after which it then takes charge. */
@@ -54,7 +65,7 @@ const TAKE_CHARGE_MS = 10_000;
 /** Longest delay of a member's stop for its last entries. */
 const STOP_MS = 1000;
 
-/** --backup-url: decides what this member does for the backup (DESIGN.md). */
+/** --backup-url: gathers the facts at each tick, has them decided, and lets the writer act (DESIGN.md). */
 export class Backup {
   readonly #parts: BackupParts;
   readonly #env: Env;
@@ -65,12 +76,15 @@ export class Backup {
   readonly #clocks: Clocks;
   readonly #peers: Peers;
   readonly #ownership: Ownership;
-  readonly #lag: Lag;
+  readonly #encryption: Encryption;
+  readonly #report: Report;
   readonly #fileBytes: number;
   readonly #pulseMs: number;
   #role: Role = 'following';
   /** Start of the time that leads to the next role. Good news restart it for a follower, and a failure for one that stands in. */
   #roleSince: number;
+  #vouchedAt: number;
+  #waiting: Waiting | null;
   #wasLeader = false;
   #isTickDeferred = false;
   /** Calls of `snapshot` that wait for a snapshot at their index or later. */
@@ -88,6 +102,8 @@ export class Backup {
       sseKmsKeyId: config.backupS3SseKmsKeyId,
     });
     const clocks = new Clocks(env.clock);
+    const encryption = new Encryption(raft, recipientsOf(config));
+    const report = new Report({ env, log, config, clocks, encryption });
     const pulseMs = config.tuning.backupPulseMs ?? BACKUP_PULSE_MS;
     this.#parts = parts;
     this.#env = env;
@@ -98,22 +114,27 @@ export class Backup {
     this.#fileBytes = tailBytes / 8;
     this.#pulseMs = pulseMs;
     this.#roleSince = env.clock.now();
+    this.#vouchedAt = env.clock.now();
+    this.#waiting = { after: -1, since: env.clock.now() };
     this.#floor = new CommitFloor(env, raft, reads);
-    this.#lag = new Lag({ env, log, config, tail, clocks, pulseMs });
+    this.#encryption = encryption;
+    this.#report = report;
     const heard = (from: bigint, status: Status): void => this.#heard(from, status);
-    this.#peers = new Peers({ ...parts, clocks, heard, status: () => this.#status() });
+    this.#peers = new Peers({ ...parts, clocks, encryption, heard, status: () => this.#status() });
     const onDone = (err: Error | null, foreign: string | null = null): void => this.#callEnded(err, foreign);
     const common = { ...parts, log, store, tail, clocks, pulseMs, onDone };
     const writing = {
       ...common,
       fileBytes: this.#fileBytes,
-      recipients: recipientsOf(config),
+      encryption,
+      report,
+      onVouched: () => this.#vouch(),
       onSnapshot: (file: BackupFile) => this.#snapshotWritten(file),
     };
     this.#ownership = new Ownership({
       ...common,
       askAll: (done) => this.#peers.askAll(done),
-      makeWriter: (history, ages, isNew) => new Writer({ ...writing, ages }, history, isNew),
+      makeWriter: ({ history, ...known }, options) => new Writer({ ...writing, ...known }, history.name, options),
     });
   }
 
@@ -135,33 +156,60 @@ export class Backup {
 
   tick(now: number): void {
     if (this.#role === 'stopping') return;
-    const { raft, backend } = this.#parts;
-    this.#floor.tick(now, backend.appliedIndex);
-    this.#lag.update(this.#ownership.writer);
-    this.#chooseRole(now);
-    const [uploads, isInCharge] = [this.#role !== 'following', this.#role === 'in-charge'];
-    if (raft.isLeader) this.#peers.askAllEvery(this.#pulseMs);
-    else this.#peers.askLeader(this.#askEveryMs);
-    this.#ownership.tick(now, isInCharge);
+    this.#floor.tick(now, this.#parts.backend.appliedIndex);
+    const isBehind = this.#decide().lagMs > 0;
+    this.#chooseRole(now, { isBehind });
+    this.#askPeers({ isBehind });
+    this.#ownership.tick(now, this.#role === 'in-charge');
     const { writer, failure } = this.#ownership;
-    writer?.work(uploads, { isInCharge, wantsSnapshot: this.#requests.length > 0 });
-    if (uploads) this.#lag.warn(writer, writer?.failure ?? failure);
+    const facts = this.#facts();
+    const decision = this.#decide(facts);
+    this.#report.ticked(facts, decision, writer?.failure ?? failure);
+    writer?.act(decision);
   }
 
-  get #askEveryMs(): number {
-    if (this.#role === 'following' && !this.#lag.isBehind) return this.#pulseMs;
-    return this.#tail.bytes >= 2 * this.#fileBytes ? ASK_MS / 8 : ASK_MS;
+  #facts(): Facts {
+    return {
+      now: this.#env.clock.now(),
+      retentionMs: this.#parts.config.backupRetentionMs,
+      pulseMs: this.#pulseMs,
+      duty: DUTIES[this.#role],
+      wantsSnapshot: this.#requests.length > 0,
+      appliedIndex: this.#tail.last.index,
+      oldestUnsentAt: this.#tail.oldest?.appliedAt ?? null,
+      waiting: this.#waiting,
+      vouchedAt: this.#vouchedAt,
+      history: this.#ownership.writer?.facts() ?? null,
+    };
   }
 
-  #chooseRole(now: number): void {
+  #decide(facts = this.#facts()): Decision {
+    const decision = decide(facts);
+    this.#waiting = decision.waiting;
+    return decision;
+  }
+
+  #vouch(): void {
+    this.#vouchedAt = this.#env.clock.now();
+  }
+
+  #askPeers({ isBehind }: { isBehind: boolean }): void {
+    const isFollowing = this.#role === 'following';
+    if (!isFollowing && this.#encryption.keys === null) this.#peers.askAllEvery(ASK_MS);
+    else if (this.#parts.raft.isLeader) this.#peers.askAllEvery(this.#pulseMs);
+    else if (isFollowing && !isBehind) this.#peers.askLeader(this.#pulseMs);
+    else this.#peers.askLeader(this.#tail.bytes >= 2 * this.#fileBytes ? ASK_MS / 8 : ASK_MS);
+  }
+
+  #chooseRole(now: number, { isBehind }: { isBehind: boolean }): void {
     const { raft, backend } = this.#parts;
     // A member that is cut off, or still behind, must not decide on the history or on what is old.
     const isCurrent = raft.leader !== 0n && backend.appliedTerm === raft.term;
     if (this.#wasLeader && !raft.isLeader) this.#become('following');
     this.#wasLeader = raft.isLeader;
     if (this.#role === 'following') {
-      if (raft.isLeader || (this.#lag.isBehind && now - this.#roleSince > STAND_IN_MS)) this.#become('standing-in');
-      else if (!this.#lag.isBehind) this.#roleSince = now;
+      if (raft.isLeader || (isBehind && now - this.#roleSince > STAND_IN_MS)) this.#become('standing-in');
+      else if (!isBehind) this.#roleSince = now;
     }
     if (this.#role === 'following') return;
     if (!isCurrent) this.#become('standing-in');
@@ -174,6 +222,7 @@ export class Backup {
       role === this.#role || NEXT_ROLES[this.#role].includes(role),
       () => `backup: ${this.#role} cannot become ${role}`,
     );
+    if (role !== this.#role) this.#ownership.writer?.upkeep.forget();
     this.#role = role;
     this.#roleSince = this.#env.clock.now();
   }
@@ -189,14 +238,15 @@ export class Backup {
       this.#ownership.beginHistory();
     }
     if (err === null) return this.#tickSoon();
-    this.#lag.failed(err);
+    this.#report.failed(err);
     this.#failRequests(new ServerError('ERR_INTERNAL', `the backup cannot be written: ${err.message}`));
     // When the destination is back, the leader has the first try.
     if (!this.#parts.raft.isLeader && this.#role !== 'following') this.#become('standing-in');
   }
 
   metrics(): BackupMetrics {
-    return this.#lag.metrics(this.#ownership.writer);
+    const uncheckedFiles = this.#role === 'following' ? 0 : (this.#ownership.writer?.upkeep.uncheckedFiles ?? 0);
+    return this.#report.metrics(this.#decide(), uncheckedFiles);
   }
 
   /** Writes a snapshot that has all writes up to now, and answers when it is read back. */
@@ -237,9 +287,7 @@ export class Backup {
     };
     const timer = timers.set(STOP_MS, end);
     this.#whileStopping = () => {
-      const shipper = writer?.shipper;
-      if (shipper?.failure === null && (shipper.progress?.shipped ?? index) < index) shipper.ship(true);
-      if (shipper === undefined || shipper.busySince === null) end();
+      if (!writer?.flush(index)) end();
     };
     this.#whileStopping();
   }
@@ -256,25 +304,34 @@ export class Backup {
     return {
       history: claim.state === 'none' ? null : claim.history,
       url: this.#parts.config.backupUrl,
-      progress: this.#lag.isUnchecked ? null : (writer?.goodProgress ?? null),
+      progress: this.#decide().isVouched ? (writer?.goodProgress ?? null) : null,
       wall: this.#env.clock.wall(),
       doubt: claim.state !== 'doubted' ? 'none' : failure === null ? 'checking' : 'failing',
       ages: claim.state === 'none' ? [] : claim.ages.list(),
       destination: this.#clocks.destination,
+      readAgeMs: claim.state === 'none' ? null : claim.readAccess.readAgeMs,
+      keys: this.#encryption.ownKeys,
+      newestFile: this.#encryption.newestFile,
     };
   }
 
-  #heard(from: bigint, { history, url, progress, doubt = 'none', ages }: Status): void {
-    if (this.#role === 'stopping' || !isHistory(history)) return;
+  #heard(from: bigint, status: Status): void {
+    if (this.#role === 'stopping') return;
     const { raft, config } = this.#parts;
+    const { history, url, progress, doubt = 'none', ages, readAgeMs, newestFile } = status;
+    const isOurLeader = from === raft.leader && url === config.backupUrl;
+    if (isOurLeader && (newestFile === 'encrypted' || newestFile === 'clear')) this.#encryption.saw(newestFile);
+    this.#encryption.heard(from, keysIn(status));
+    if (!isHistory(history)) return;
     this.#ownership.heard(history, doubt === 'none');
     const { claim, writer } = this.#ownership;
-    if (claim.state === 'none' || claim.history.name !== history.name) return;
+    if (claim.state === 'none' || claim.history.name !== history.name || url !== config.backupUrl) return;
     if (isAges(ages)) claim.ages.note(ages);
-    if (from !== raft.leader || url !== config.backupUrl) return;
+    claim.readAccess.note(readAgeMs);
+    if (!isOurLeader) return;
     if (isProgress(progress)) {
-      writer?.shipper.told(progress);
-      this.#lag.vouch(this.#env.clock.now());
+      writer?.told(progress);
+      this.#vouch();
     }
     if (isProgress(progress) || doubt === 'checking') this.#become('following');
   }

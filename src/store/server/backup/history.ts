@@ -51,12 +51,19 @@ export function writeHistory(disk: Disk, dataDir: string, history: History, done
   replace(disk, historyFile(dataDir), lineOf(history), done);
 }
 
+/** What a member knows of the files at one --backup-url. Keel 0.4.0 notes only the ages. */
+export interface Knowledge {
+  readonly url?: string;
+  readonly ages: readonly Age[];
+  /** Time since any member has read a file back; null if none has. */
+  readonly readAgeMs?: number | null;
+}
+
 /** What a member notes while its cluster owns the history. */
-interface Noted {
+interface Noted extends Knowledge {
   readonly name: string;
   /** Identity of the file backup.history, which a copy of the data directory does not share. */
   readonly identity: FileIdentity | null;
-  readonly ages: readonly Age[];
 }
 
 /** How the data directory relates to the one that last owned the history. `unknown`: a reboot and a clone of the disk look alike. */
@@ -75,20 +82,21 @@ export function writeState(
   disk: Disk,
   dataDir: string,
   { name }: History,
-  ages: readonly Age[],
+  knowledge: Knowledge,
   done: IoCallback,
 ): void {
-  const noted: Noted = { name, identity: disk.identify?.(historyFile(dataDir)) ?? null, ages };
+  const noted: Noted = { name, identity: disk.identify?.(historyFile(dataDir)) ?? null, ...knowledge };
   replace(disk, stateFile(dataDir), withSum(JSON.stringify(noted)), done);
 }
 
 /** A missing or damaged file only delays the next upload and the next deletion. */
-export function readState(disk: Disk, dataDir: string, { name }: History): { origin: Origin; ages: readonly Age[] } {
+export function readState(disk: Disk, dataDir: string, { name }: History): Knowledge & { origin: Origin } {
   const text = disk.size(stateFile(dataDir)) < 0 ? '' : disk.read(stateFile(dataDir), 0, 1 << 16).toString();
   const [json = ''] = text.split('\n');
   const noted = json !== '' && withSum(json) === text ? (JSON.parse(json) as Noted) : null;
   if (noted?.name !== name) return { origin: 'unknown', ages: [] };
-  return { origin: originOf(noted.identity, disk.identify?.(historyFile(dataDir)) ?? null), ages: noted.ages };
+  const { name: _, identity, ...knowledge } = noted;
+  return { origin: originOf(identity, disk.identify?.(historyFile(dataDir)) ?? null), ...knowledge };
 }
 
 function originOf(then: FileIdentity | null, now: FileIdentity | null): Origin {

@@ -8,7 +8,7 @@ import type { Entry } from '../../raft/index.js';
  *   v2/HISTORY/log/MARK-FIRST-SIZE-CRC[.resumed].log[.age]      MARK is INDEX-REVISION-EARLIEST-TIME-LINK
  *   v2/HISTORY/snapshots/MARK-RANDOM.snap[.age]
  *   v2/HISTORY/snapshots/MARK-RANDOM-SIZE-CRC.sum
- *   v2/HISTORY/pulse
+ *   v2/HISTORY/pulses/COUNTDOWN-RANDOM
  *
  * INDEX has 16 digits, so that the order of the names is that of the log. Layout 1 is only read. Its names begin with v1, and
  * have no EARLIEST, SIZE or CRC. One history may have files of both layouts.
@@ -85,7 +85,21 @@ export function folderOf(history: string, kind: Kind, layout = LAYOUT_VERSION): 
   return `${historyFolder(history, layout)}${kind}/`;
 }
 
-export function pulseName(history: string): string {
+/** Pulses count down from here, so that the first names of a list are the newest. */
+export const COUNTDOWN_START = 999_999_999_999;
+
+export function pulseName(history: string, countdown: number, random: string): string {
+  return `${historyFolder(history)}pulses/${String(countdown).padStart(12, '0')}-${random}`;
+}
+
+/** @returns null for an object that `pulseName` has not named */
+export function countdownOf(name: string): number | null {
+  const digits = /\/pulses\/(\d{12})-[0-9a-f]{8}$/.exec(name)?.[1];
+  return digits === undefined ? null : Number(digits);
+}
+
+/** Keel 0.4.0 has one pulse, which it writes again and again. */
+export function singlePulseName(history: string): string {
   return `${historyFolder(history)}pulse`;
 }
 

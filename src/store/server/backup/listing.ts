@@ -7,7 +7,7 @@ import { folderOf, indexText, LAYOUT_VERSION, LAYOUTS, parseFile, parseSnapshots
 /** Names in one answer. A directory is read whole for each answer, so they are more than S3's 1,000. */
 const PAGE_NAMES = 10_000;
 
-function listPage(store: ObjectStore, prefix: string, after: string, limit: number): Task<StoredObject[]> {
+export function listPage(store: ObjectStore, prefix: string, after: string, limit: number): Task<StoredObject[]> {
   return wait((done) => store.list(prefix, done, { after, limit }));
 }
 

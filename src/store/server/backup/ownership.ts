@@ -9,6 +9,7 @@ import { Ages } from './ages.js';
 import type { History } from './history.js';
 import { newHistory, readHistory, readState, supersedes, writeHistory, writeState } from './history.js';
 import { isInUse } from './pulse.js';
+import { ReadAccess } from './read-access.js';
 import type { Writer } from './writer.js';
 
 /**
@@ -23,8 +24,15 @@ import type { Writer } from './writer.js';
  */
 export type Claim =
   | { readonly state: 'none' }
-  | { readonly state: 'doubted'; readonly history: History; readonly ages: Ages }
-  | { readonly state: 'owned'; readonly history: History; readonly ages: Ages; readonly writer: Writer };
+  | ({ readonly state: 'doubted' } & KnownHistory)
+  | ({ readonly state: 'owned'; readonly writer: Writer } & KnownHistory);
+
+/** A history, with what the members tell each other about its files and keep over a restart. */
+export interface KnownHistory {
+  readonly history: History;
+  readonly ages: Ages;
+  readonly readAccess: ReadAccess;
+}
 
 export interface OwnershipParts {
   readonly env: Env;
@@ -35,7 +43,7 @@ export interface OwnershipParts {
   readonly pulseMs: number;
   /** Exchanges the status with all peers, which calls `heard`. */
   readonly askAll: (done: () => void) => void;
-  readonly makeWriter: (history: string, ages: Ages, isNew: boolean) => Writer;
+  readonly makeWriter: (known: KnownHistory, options: { isNew: boolean }) => Writer;
   /** Called when an attempt to settle the claim has ended. */
   readonly onDone: (err: Error | null) => void;
 }
@@ -54,13 +62,15 @@ export class Ownership {
   #cancel: (() => void) | null = null;
   #retryAt = 0;
   #savedAt = 0;
+  /** What the data directory has been told of: a snapshot, and a successful read. */
+  #saved = { hasSnapshot: false, hasRead: false };
 
   constructor(parts: OwnershipParts) {
     this.#parts = parts;
     const { env, config, log } = parts;
     const history = readHistory(env.disk, config.dataDir);
     if (history === null) return;
-    const { origin, ages } = readState(env.disk, config.dataDir, history);
+    const { origin, url = config.backupUrl, ages, readAgeMs } = readState(env.disk, config.dataDir, history);
     if (origin === 'copy') {
       log.warn('the data directory is a copy; unless a peer owns its history in the backup, a new history begins', {
         history: history.name,
@@ -68,8 +78,11 @@ export class Ownership {
       return;
     }
     const claim = this.#doubt(history);
-    claim.ages.note(ages);
-    if (origin === 'same') this.#own(false);
+    if (url === config.backupUrl) {
+      claim.ages.note(ages);
+      claim.readAccess.note(readAgeMs);
+    }
+    if (origin === 'same') this.#own({ isNew: false });
   }
 
   get claim(): Claim {
@@ -83,11 +96,18 @@ export class Ownership {
   /** @param isInCharge only such a member settles a claim: one that is cut off would take its own cluster for another */
   tick(now: number, isInCharge: boolean): void {
     if (this.#claim.state === 'owned') {
-      if (now - this.#savedAt >= Math.min(SAVE_EVERY_MS, this.#parts.config.backupRetentionMs / 4)) this.save();
+      if (this.#isSaveDue(now, this.#claim)) this.save();
     } else if (!isInCharge) this.stopSettling();
     else if (this.#cancel === null && now >= this.#retryAt) {
       this.#cancel = runTask(this.#mayKeep(), (err, mayKeep) => this.#settled(err, mayKeep === true));
     }
+  }
+
+  /** The first snapshot and the first read are noted at once. After a crash, they show a vanished history and a passing denial. */
+  #isSaveDue(now: number, { ages, readAccess }: KnownHistory): boolean {
+    if (!this.#saved.hasSnapshot && ages.appliedBefore(0) >= 0) return true;
+    if (!this.#saved.hasRead && readAccess.readAgeMs !== null) return true;
+    return now - this.#savedAt >= Math.min(SAVE_EVERY_MS, this.#parts.config.backupRetentionMs / 4);
   }
 
   /** Finds out whether the cluster may go on with the history that this member knows. A peer's answer may end this at any step. */
@@ -111,7 +131,7 @@ export class Ownership {
     this.#cancel = null;
     this.failure = err;
     if (err !== null) this.#retryAt = this.#parts.env.clock.now() + RETRY_MS;
-    else if (mayKeep) this.#own(false);
+    else if (mayKeep) this.#own({ isNew: false });
     else this.beginHistory();
     this.#parts.onDone(err);
   }
@@ -126,14 +146,15 @@ export class Ownership {
     const { env, clusterId, askAll } = this.#parts;
     const epoch = this.#claim.state === 'none' ? 1 : this.#claim.history.epoch + 1;
     this.#change(newHistory(env, clusterId, epoch));
-    this.#own(true);
+    this.#own({ isNew: true });
     askAll(() => {});
   }
 
   /** Takes what a peer knows. */
   heard(history: History, isOwned: boolean): void {
     if (supersedes(history, this.#claim.state === 'none' ? null : this.#claim.history)) this.#change(history);
-    if (isOwned && this.#claim.state === 'doubted' && this.#claim.history.name === history.name) this.#own(false);
+    if (isOwned && this.#claim.state === 'doubted' && this.#claim.history.name === history.name)
+      this.#own({ isNew: false });
   }
 
   #change(history: History): void {
@@ -146,28 +167,32 @@ export class Ownership {
     const { env, config } = this.#parts;
     this.stopSettling();
     this.writer?.close();
-    this.#claim = { state: 'doubted', history, ages: new Ages(env.clock, config.backupRetentionMs) };
+    const ages = new Ages(env.clock, config.backupRetentionMs);
+    this.#claim = { state: 'doubted', history, ages, readAccess: new ReadAccess(env.clock) };
     return this.#claim;
   }
 
-  #own(isNew: boolean): void {
+  #own(options: { isNew: boolean }): void {
     const { log, config, makeWriter } = this.#parts;
     assert(this.#claim.state === 'doubted', () => `backup: a history is taken in the state ${this.#claim.state}`);
-    const { history, ages } = this.#claim;
+    const { history, ages, readAccess } = this.#claim;
+    const known = { history, ages, readAccess };
     this.stopSettling();
     this.failure = null;
-    this.#claim = { state: 'owned', history, ages, writer: makeWriter(history.name, ages, isNew) };
+    this.#claim = { state: 'owned', ...known, writer: makeWriter(known, options) };
     log.info('backing up', { 'backup-url': config.backupUrl, history: history.name });
     this.save();
   }
 
-  /** Notes in the data directory that it owns the history, and the ages of the snapshots. */
+  /** Notes in the data directory that it owns the history, and what it knows of the files. */
   save(): void {
     const { env, config } = this.#parts;
     const claim = this.#claim;
     if (claim.state !== 'owned') return;
     this.#savedAt = env.clock.now();
-    this.#write((done) => writeState(env.disk, config.dataDir, claim.history, claim.ages.list(), done));
+    const knowledge = { url: config.backupUrl, ages: claim.ages.list(), readAgeMs: claim.readAccess.readAgeMs };
+    this.#saved = { hasSnapshot: knowledge.ages.length > 0, hasRead: knowledge.readAgeMs !== null };
+    this.#write((done) => writeState(env.disk, config.dataDir, claim.history, knowledge, done));
   }
 
   #write(write: (done: IoCallback) => void): void {

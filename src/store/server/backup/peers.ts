@@ -2,10 +2,11 @@ import type { Clock, Timers } from '../../../base/util/env.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Age } from './ages.js';
 import type { Clocks } from './clocks.js';
+import type { Progress } from './coverage.js';
+import type { Encryption, NewestFile, PeerKeys } from './encryption.js';
 import type { History } from './history.js';
-import type { Progress } from './shipper.js';
 
-/** What members tell each other in the peer request `backup`, and in its answer. Keel 0.3.0 lacks the optional fields. */
+/** What members tell each other in the peer request `backup`, and in its answer. Earlier releases lack optional fields. */
 export interface Status {
   readonly history: History | null;
   readonly url: string;
@@ -17,11 +18,23 @@ export interface Status {
   readonly ages?: readonly Age[];
   /** Bounds of the Unix time that the destination shows. */
   readonly destination?: readonly [number, number] | null;
+  /** Time since any member has read a file of the history back; null if none has. */
+  readonly readAgeMs?: number | null;
+  /** The public keys of the member's own --backup-encrypt-to. */
+  readonly keys?: readonly string[];
+  readonly newestFile?: NewestFile;
+}
+
+export function keysIn({ keys, doubt }: Status): PeerKeys {
+  if (Array.isArray(keys) && keys.every((key) => typeof key === 'string')) return keys;
+  // Keel 0.3.0, which tells no doubt, cannot encrypt.
+  return doubt === undefined ? [] : 'untold';
 }
 
 export interface PeersParts extends Pick<MemberParts, 'raft' | 'hub'> {
   readonly env: { readonly clock: Clock; readonly timers: Timers };
   readonly clocks: Clocks;
+  readonly encryption: Encryption;
   readonly status: () => Status;
   readonly heard: (from: bigint, status: Status) => void;
 }
@@ -64,11 +77,12 @@ export class Peers {
   }
 
   #ask(id: bigint, done: () => void): void {
-    const { env, raft, hub, clocks, status, heard } = this.#parts;
+    const { env, raft, hub, clocks, encryption, status, heard } = this.#parts;
     const start = env.clock.now();
     this.#askedAt = start;
-    // An etcd, a Keel before 0.3.0 and a member without the flag answer with an error.
     hub.request(id, 'backup', status(), ANSWER_MS, (err, body) => {
+      // That is the answer of an etcd, a Keel before 0.3.0 and a member without --backup-url.
+      if (err?.code === 'ERR_UNKNOWN_REQUEST') encryption.heard(id, []);
       if (err === null && typeof body === 'object' && body !== null) {
         const { wall, destination } = body as Status;
         if (Number.isFinite(wall)) clocks.read(id, [wall, wall], start);

@@ -21,17 +21,28 @@ export function* deleteBefore(store: ObjectStore, history: string, base: BackupF
 }
 
 /** Deletes the files of a folder whose names begin with a lower index than `end`. */
-function* deleteBelow(store: ObjectStore, folder: string, end: number): Task<number> {
-  const listing = new Listing(store, folder);
+function deleteBelow(store: ObjectStore, folder: string, end: number): Task<number> {
+  return deleteListed(store, new Listing(store, folder), {
+    isOld: (name) => /^\d{16}-[^/]+$/.test(name.slice(folder.length)),
+    endName: folder + indexText(end),
+  });
+}
+
+/**
+ * Deletes the objects of a listing that are old, as far as their names sort before `endName`.
+ * @returns their number
+ */
+export function* deleteListed(
+  store: ObjectStore,
+  listing: Listing,
+  { isOld, endName }: { isOld: (name: string) => boolean; endName?: string },
+): Task<number> {
   const calls: Task<void>[] = [];
   let deleted = 0;
-  for (
-    let file = yield* listing.next();
-    file !== null && file.name < folder + indexText(end);
-    file = yield* listing.next()
-  ) {
+  for (let file = yield* listing.next(); file !== null; file = yield* listing.next()) {
     const { name } = file;
-    if (!/^\d{16}-[^/]+$/.test(name.slice(folder.length))) continue;
+    if (endName !== undefined && name >= endName) break;
+    if (!isOld(name)) continue;
     if (calls.length === DELETES_AT_ONCE) yield* calls.shift() as Task<void>;
     calls.push(begin((done) => store.delete(name, done)));
     deleted++;

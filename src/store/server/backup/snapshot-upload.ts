@@ -5,10 +5,38 @@ import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
 import type { BackendPin, StoredBackend } from '../../storage/backend/index.js';
 import type { SnapshotExport } from '../../storage/snapshot/index.js';
+import { exportSnapshot } from '../../storage/snapshot/index.js';
+import type { Clocks } from './clocks.js';
 import { piecesOf, sourceOf } from './file-bytes.js';
-import { sumName } from './layout.js';
+import { snapshotName, sumName } from './layout.js';
+import type { Pulse } from './pulse.js';
 import { snapshotBytes } from './snapshot-file.js';
 import type { Moment, Tail } from './tail.js';
+
+export interface SnapshotParts {
+  readonly env: Env;
+  readonly store: ObjectStore;
+  readonly backend: StoredBackend;
+  readonly tail: Tail;
+  readonly clocks: Clocks;
+  readonly pulse: Pulse;
+}
+
+/** Writes a snapshot of the store as it is now. @returns the name of its file */
+export function* writeSnapshot(parts: SnapshotParts, history: string, keys: readonly string[]): Task<string> {
+  const { env, backend, tail, clocks, pulse } = parts;
+  const { pin, moment } = yield* pinStore(backend, tail);
+  const source = exportSnapshot(pin, env.timers);
+  try {
+    // The store is pinned first, so that the backup of a new cluster begins before its first write.
+    if (!clocks.knowsDestination) yield* pulse.beat();
+    const name = snapshotName(history, clocks.mark(moment), env.crypto.randomBytes(4).toString('hex'), keys.length > 0);
+    yield* uploadSnapshot({ ...parts, recipients: keys }, source, name);
+    return name;
+  } finally {
+    source.close();
+  }
+}
 
 /** Pins the store. Entries are applied while it is flushed, so the pin's moment is known only afterwards. */
 export function* pinStore(backend: StoredBackend, tail: Tail): Task<{ pin: BackendPin; moment: Moment }> {

@@ -347,3 +347,22 @@ test('steady writes make one file in two seconds', () => {
   }
   expect(world.names('.log').length - before).toBeOneOf([9, 10, 11]);
 });
+
+test.each([
+  ['an idle cluster', false, { put: 260_000, list: 440_000, read: 0, delete: 260_000 }],
+  ['a cluster with steady writes', true, { put: 1_600_000, list: 450_000, read: 1_300_000, delete: 260_000 }],
+])('%s makes the requests that the manual gives for a month, before retention begins', (_, writes, month) => {
+  const world = new World({ size: 1, config: { heartbeatMs: 200, electionMs: 5000 } }).start();
+  world.cluster.run(120_000);
+  const { calls } = world.cluster.objects;
+  const before = { ...calls };
+  const end = world.wall + 600_000;
+  while (world.wall < end) {
+    if (writes) world.put('k');
+    world.cluster.run(1000);
+  }
+  for (const verb of ['put', 'list', 'read', 'delete'] as const) {
+    const inMonth = (calls[verb] - before[verb]) * 6 * 24 * 30;
+    expect(Math.abs(inMonth - month[verb]), verb).toBeLessThanOrEqual(0.1 * month[verb]);
+  }
+});

@@ -25,7 +25,7 @@ function setUp() {
   const member = new Member();
   const { disk } = member;
   const save = (history: History) => member.run(wait((done) => writeHistory(disk, '/data', history, done)));
-  const saveState = () => member.run(wait((done) => writeState(disk, '/data', OURS, [[5, 70]], done)));
+  const saveState = () => member.run(wait((done) => writeState(disk, '/data', OURS, { ages: [[5, 70]] }, done)));
   return { member, disk, save, saveState };
 }
 

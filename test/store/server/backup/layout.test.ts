@@ -29,7 +29,7 @@ test('the names of files are those of the documented layout', () => {
   expect(snapshotName('h', MARK, '0f', false)).toBe(`v2/h/snapshots/${STEM}-0f.snap`);
   expect(snapshotName('h', MARK, '0f', true)).toBe(`v2/h/snapshots/${STEM}-0f.snap.age`);
   expect(sumName(`v2/h/snapshots/${STEM}-0f.snap.age`, sum)).toBe(`v2/h/snapshots/${STEM}-0f-345-000000cd.sum`);
-  expect(pulseName('h')).toBe('v2/h/pulse');
+  expect(pulseName('h', 12, '0f')).toBe('v2/h/pulses/000000000012-0f');
 });
 
 describe('a name is parsed', () => {

@@ -1,17 +1,13 @@
 /** The parts of a member that the backup is given: the leader of three members, which has applied ten entries. */
 import type { Entry } from '../../../../src/base/wire/index.js';
 import type { Refused } from '../../../../src/store/server/api.js';
-import { Ages } from '../../../../src/store/server/backup/ages.js';
-import { Clocks } from '../../../../src/store/server/backup/clocks.js';
-import type { BackupFile } from '../../../../src/store/server/backup/layout.js';
 import type { Status } from '../../../../src/store/server/backup/peers.js';
-import { Tail } from '../../../../src/store/server/backup/tail.js';
 import type { MemberConfig } from '../../../../src/store/server/config.js';
 import { memberDefaults } from '../../../../src/store/server/config.js';
 import type { ServerError } from '../../../../src/store/server/errors.js';
 import { EMPTY_BYTES } from '../../../../src/store/storage/backend/row.js';
 import { put, span } from './files.js';
-import { Machine, START, WALL } from './machine.js';
+import { errorWith, Machine } from './machine.js';
 
 export const URL = 'file:///backup';
 export type Settings = Partial<Omit<MemberConfig, 'tuning'>> & { tuning?: Partial<MemberConfig['tuning']> };
@@ -53,7 +49,7 @@ export class Member extends Machine {
       this.env.timers.set(ms, () => (failure === null ? go() : refused.fail(failure)));
     },
   };
-  /** The requests to peers. A peer without an answer fails, as an etcd does. */
+  /** The requests to peers. A peer without an answer refuses, as an etcd does. */
   readonly hub = {
     sent: [] as { to: bigint; kind: string; body: Status; limitMs: number; at: number }[],
     ms: 0,
@@ -62,7 +58,7 @@ export class Member extends Machine {
       this.hub.sent.push({ to, kind, body, limitMs, at: this.elapsed });
       this.env.timers.set(this.hub.ms, () => {
         const answer = this.hub.answer(to);
-        done(answer === undefined ? new Error('unknown request') : null, answer ?? null);
+        done(answer === undefined ? errorWith('ERR_UNKNOWN_REQUEST') : null, answer ?? null);
       });
     },
   };
@@ -103,26 +99,5 @@ export class Member extends Machine {
 
   setLeader(id: bigint): void {
     Object.assign(this.raft, { leader: id, isLeader: id === this.raft.id });
-  }
-
-  /** Returns what a Writer and its parts need. Each entry from now on goes to the tail. */
-  writerParts({ knowsDestination = true, recipients = [] as string[], fileBytes = 1 << 20 } = {}) {
-    const { env, config } = this;
-    const state = { index: this.backend.appliedIndex, revision: this.mvcc.currentRev };
-    const tail = new Tail(env.clock, this.raft, state, 8 * fileBytes);
-    const clocks = new Clocks(env.clock);
-    if (knowsDestination) clocks.read('destination', [WALL, WALL], START);
-    this.onApplied = (entries) => tail.add(entries, this.mvcc.currentRev, env.clock.now() - 5);
-    /** The arguments of each call of `onDone`, and of `onSnapshot`. */
-    const ends: unknown[][] = [];
-    const snapshots: BackupFile[] = [];
-    return {
-      ...{ env, log: env.log, config, store: this.objects, backend: this.backend as never, reads: this.reads },
-      ...{ tail, clocks, ages: new Ages(env.clock, config.backupRetentionMs), recipients, fileBytes, pulseMs: 10_000 },
-      ends,
-      snapshots,
-      onDone: (...end: unknown[]) => void ends.push(end),
-      onSnapshot: (file: BackupFile) => void snapshots.push(file),
-    };
   }
 }

@@ -17,8 +17,8 @@ function start(member = new Member()) {
   const ownership = new Ownership({
     ...{ env, log: env.log, config, store, clusterId: 0xc1n, pulseMs: 1000 },
     askAll: (done) => env.timers.set(10, done) && asked.count++,
-    makeWriter: (history, _, isNew) => {
-      const writer = { history, isNew, isClosed: false };
+    makeWriter: ({ history }, { isNew }) => {
+      const writer = { history: history.name, isNew, isClosed: false };
       writers.push(writer);
       return { close: () => (writer.isClosed = true) } as never;
     },
@@ -180,12 +180,13 @@ describe('a member that owns a history', () => {
   test.each([
     [86_400_000, 600_000],
     [40_000, 10_000],
-  ])('with a retention of %d ms saves the ages every %d ms', (backupRetentionMs, ms) => {
+  ])('with a retention of %d ms saves the first age at once, and then every %d ms', (backupRetentionMs, ms) => {
     const { member, ownership, tickAfter } = start(new Member({ backupRetentionMs }));
     ownership.heard(OURS, true);
     if (ownership.claim.state === 'owned') ownership.claim.ages.note([[5, 0]]);
+    tickAfter(0, false);
     tickAfter(ms - 1, false);
-    expect(readState(member.disk, '/data', OURS)).toEqual({ origin: 'same', ages: [] });
+    expect(readState(member.disk, '/data', OURS)).toMatchObject({ origin: 'same', ages: [[5, 0]] });
     tickAfter(1, false);
     expect(readState(member.disk, '/data', OURS).ages).toEqual([[5, ms]]);
   });

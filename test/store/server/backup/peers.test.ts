@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Clocks } from '../../../../src/store/server/backup/clocks.js';
+import { Encryption } from '../../../../src/store/server/backup/encryption.js';
 import { Peers } from '../../../../src/store/server/backup/peers.js';
 import { WALL } from './machine.js';
 import { Member } from './member.js';
@@ -10,7 +11,15 @@ function setUp() {
   member.setLeader(2n);
   const clocks = new Clocks(env.clock);
   const heard: unknown[][] = [];
-  const parts = { env, raft, hub, clocks, status: () => 'own status', heard: (...all: unknown[]) => heard.push(all) };
+  const parts = {
+    env,
+    raft,
+    hub,
+    clocks,
+    encryption: new Encryption(raft, []),
+    status: () => 'own status',
+    heard: (...all: unknown[]) => heard.push(all),
+  };
   const peers = new Peers(parts as never);
   /** Asks all peers, of which only `id` answers. */
   const hear = (id: bigint, answer: unknown) => {

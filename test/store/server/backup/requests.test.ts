@@ -11,7 +11,7 @@ describe('the status for peers', () => {
 
   test('of a new member has no history, and none is taken from a peer whose history has no valid name', () => {
     const status = start(new Member()).tell(2n, { history: { name: '..', epoch: 1 } });
-    expect(status).toEqual({
+    expect(status).toMatchObject({
       history: null,
       url: URL,
       progress: null,
@@ -27,7 +27,7 @@ describe('the status for peers', () => {
     tell(3n, { ages: [[5, 70]] });
     const status = tell(3n, { ages: [[6, 0.5]] });
     const known = { history: OURS, url: URL, wall: WALL, doubt: 'none', destination: [WALL, WALL] };
-    expect(status).toEqual({ ...known, progress: progressAt(10), ages: [[5, 70]] });
+    expect(status).toMatchObject({ ...known, progress: progressAt(10), ages: [[5, 70]] });
     expect(member.hub.sent[0]?.body).toMatchObject({ url: URL, history: null });
   });
 

@@ -3,6 +3,7 @@ import { runTask, wait } from '../../../../src/base/util/task.js';
 import { piecesOf } from '../../../../src/store/server/backup/file-bytes.js';
 import { checkSnapshot, readSnapshot, snapshotBytes } from '../../../../src/store/server/backup/snapshot-file.js';
 import { pinStore, uploadSnapshot } from '../../../../src/store/server/backup/snapshot-upload.js';
+import { Tail } from '../../../../src/store/server/backup/tail.js';
 import { SnapshotError } from '../../../../src/store/storage/snapshot/index.js';
 import { framed, snapshot, snapshotChunks } from './files.js';
 import { Machine } from './machine.js';
@@ -62,8 +63,9 @@ describe('a snapshot file', () => {
 describe('the pin for a snapshot', () => {
   function setUp() {
     const member = new Member();
-    const { backend, tail } = member.writerParts();
-    return { member, tail, task: pinStore(backend, tail) };
+    const tail = new Tail(member.env.clock, member.raft, { index: 10, revision: 110 }, 1 << 20);
+    member.onApplied = (entries) => tail.add(entries, member.mvcc.currentRev, 0);
+    return { member, tail, task: pinStore(member.backend as never, tail) };
   }
 
   test('has the moment of the entries that were applied during the flush', () => {

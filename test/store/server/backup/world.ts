@@ -12,6 +12,7 @@ import type { SimNode } from '../../../../src/sim/node.js';
 import type { Trouble } from '../../../../src/sim/objects.js';
 import type { Catalog, Target } from '../../../../src/store/server/backup/index.js';
 import { readCatalogs, runTask } from '../../../../src/store/server/backup/index.js';
+import type { BackupMetrics } from '../../../../src/store/server/metrics.js';
 
 export class World {
   readonly cluster: SimCluster;
@@ -93,6 +94,11 @@ export class World {
   /** First and last revision of each range of the newest history. */
   ranges(catalog = this.catalogs().at(-1)): number[][] {
     return catalog?.ranges.map(({ from, to }) => [from.revision, to.revision]) ?? [];
+  }
+
+  /** The leader's metrics. */
+  metrics(): BackupMetrics {
+    return this.leader.member!.metrics().backup!;
   }
 
   /** The lag that each running member reports. */
