@@ -7,11 +7,11 @@ import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { inspect } from 'node:util';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findProgram, REPO_ROOT } from '../../support/binaries.js';
+import { Cluster } from '../../support/cluster.js';
 import { TESTS_ALL } from '../../support/slow.js';
 import { needs } from '../../support/tiers.js';
-import { oneMember } from '../one-member.js';
 
 const NEWEST_FIRST = ['keel-0.4.0', 'keel-0.3.0', 'keel-0.2.0', 'keel-0.1.0'] as const;
 
@@ -110,7 +110,12 @@ function draw(calls: Record<string, Options>, count: number): Probe[] {
 }
 
 describe('programs of earlier releases', { ...needs(...NEWEST_FIRST), timeout: 900_000 }, () => {
-  const { cluster } = oneMember('keel');
+  let cluster: Cluster;
+  beforeAll(async () => {
+    // With this election timeout, the lease of a `ttl` of 0 outlasts a stall of the machine.
+    cluster = await Cluster.start({ kind: 'keel', size: 1, electionMs: 10_000 });
+  });
+  afterAll(() => cluster?.dispose());
 
   async function run(root: string, probes: readonly Probe[]): Promise<Outcome[]> {
     if (probes.length === 0) return [];
@@ -121,7 +126,7 @@ describe('programs of earlier releases', { ...needs(...NEWEST_FIRST), timeout: 9
     });
     // A call that hangs with an earlier release only drops out of the comparison.
     const limitMs = root === REPO_ROOT ? 60_000 : 3000;
-    child.send({ root, endpoint: cluster().endpoints[0], probes, limitMs });
+    child.send({ root, endpoint: cluster.endpoints[0], probes, limitMs });
     const [outcomes] = await Promise.race([once(child, 'message'), once(child, 'disconnect')]);
     if (outcomes === undefined) throw new Error(`the process with the library in ${root} has ended without an answer`);
     return outcomes;
