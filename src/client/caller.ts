@@ -7,7 +7,6 @@ import { observeCall } from './diagnostics.js';
 import { encode } from './encode.js';
 import { endpointText } from './endpoint.js';
 import { KeelError } from './errors.js';
-import { KeyLeases } from './key-leases.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf } from './option-names.js';
 import { readValues, rulesFor } from './option-values.js';
 import { Shutdown } from './shutdown.js';
@@ -42,8 +41,6 @@ export class Caller {
   keepsStacks: boolean;
   /** @internal of the client and all its namespaces */
   readonly shutdown: Shutdown;
-  /** @internal of the client and all its namespaces */
-  readonly keyLeases: KeyLeases;
   #isForCleanup = false;
 
   constructor(core: ClientCore, timeoutMs: number, parent?: Caller, prefix = '') {
@@ -53,7 +50,6 @@ export class Caller {
     this.keepsStacks = parent?.keepsStacks ?? true;
     this.turns = parent?.turns ?? new Turns();
     this.shutdown = parent?.shutdown ?? new Shutdown(core);
-    this.keyLeases = parent?.keyLeases ?? new KeyLeases();
   }
 
   /** @internal fires when the client is closed */

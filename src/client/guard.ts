@@ -1,12 +1,12 @@
+import type { Compare } from '../base/wire/index.js';
 import { GrpcCode } from './core/status.js';
 import { wrongType } from './encode.js';
 import { KeelError } from './errors.js';
-import type { Compare } from './ops.js';
 
 /** The option of `put`, `delete`, `update` and `stm` that makes their write depend on a condition. */
 export interface GuardOptions {
   /** A condition such as `lock.guard()`. Unless it holds, nothing is written, and the call fails with ERR_GUARD_FAILED. */
-  readonly guard?: Compare;
+  readonly guard?: Readonly<Compare>;
 }
 
 /** Conditions as etcd v2, Redis, HTTP and other clients spell them. A write that ignored one would overwrite or delete a key that should stay. */

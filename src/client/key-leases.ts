@@ -7,8 +7,10 @@ import * as wire from '../base/wire/index.js';
 import type { Bytes } from './bytes.js';
 import { toKey } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
+import type { ClientCore } from './core/client-core.js';
 import { KeelError } from './errors.js';
-import type { LeaseId } from './ops.js';
+import type { LeaseId, PutOptions } from './ops.js';
+import type { PutResult } from './results.js';
 
 const { Lease } = wire;
 
@@ -16,59 +18,92 @@ const { Lease } = wire;
 const REMEMBERED_MAX = 1024;
 const RELEASE_TIMEOUT_MS = 10_000;
 
-/** A client and its namespaces share one. Each method takes the caller in whose namespace the key lies. */
-export class KeyLeases {
+/** What a client and all its namespaces know. */
+interface Shared {
   /** False once a put was allowed only without its previous value, for a user who may write but not read. */
-  mayReadPrevious = true;
-  /** By key, the oldest first. */
-  readonly #remembered = new Map<string, LeaseId>();
+  mayReadPrevious: boolean;
+  /** Leases by their key in the whole keyspace, the oldest first. */
+  readonly remembered: Map<string, LeaseId>;
+}
+
+const sharedOfClients = new WeakMap<ClientCore, Shared>();
+
+/** Grants and releases the leases for the keys of one namespace. */
+export class KeyLeases {
+  readonly #caller: Caller;
+  readonly #shared: Shared;
+
+  constructor(caller: Caller) {
+    this.#caller = caller;
+    this.#shared = sharedOfClients.get(caller.core) ?? { mayReadPrevious: true, remembered: new Map() };
+    sharedOfClients.set(caller.core, this.#shared);
+  }
+
+  /** Asks for the previous value, which names the key's old lease, unless the user may not read it. */
+  async withPrevious(put: (more: PutOptions) => Promise<PutResult>): Promise<PutResult> {
+    if (!this.#shared.mayReadPrevious) return await put({});
+    try {
+      return await put({ prevKv: true });
+    } catch (err) {
+      if ((err as KeelError).code !== 'ERR_PERMISSION_DENIED') throw err;
+    }
+    const result = await put({});
+    this.#shared.mayReadPrevious = false;
+    return result;
+  }
 
   /** Grants a lease whose ID begins with a hash of the key. That tells every client that the lease is no program's own. */
-  async grant(caller: Caller, key: Bytes, ttl: number, options: CallOptions): Promise<LeaseId> {
-    const mark = markOf(caller, key);
+  async grant(key: Bytes, ttl: number, options: CallOptions): Promise<LeaseId> {
+    const mark = markOf(this.#nameOf(key));
     for (;;) {
-      const id = (mark << 32n) | BigInt(caller.core.env.rng.u32());
+      const id = (mark << 32n) | BigInt(this.#caller.core.env.rng.u32());
       try {
         // The grant is repeated like a read, because a second lease without keys does no harm.
-        return (await caller.ask(Lease.LeaseGrant, { ttl, id }, 'read', options)).id;
+        return (await this.#caller.ask(Lease.LeaseGrant, { ttl, id }, 'read', options)).id;
       } catch (err) {
         if (!(err instanceof KeelError && err.code === 'ERR_LEASE_EXIST')) throw err;
       }
     }
   }
 
-  isGrantedFor(caller: Caller, key: Bytes, lease: LeaseId): boolean {
-    return lease !== 0n && lease >> 32n === markOf(caller, key);
+  isGrantedFor(key: Bytes, lease: LeaseId): boolean {
+    return lease !== 0n && lease >> 32n === markOf(this.#nameOf(key));
   }
 
-  remember(caller: Caller, key: Bytes, lease: LeaseId): void {
-    this.#remembered.set(caller.prefix + toKey(key), lease);
-    if (this.#remembered.size > REMEMBERED_MAX) this.#remembered.delete(this.#remembered.keys().next().value as string);
+  remember(key: Bytes, lease: LeaseId): void {
+    const { remembered } = this.#shared;
+    remembered.set(this.#nameOf(key), lease);
+    if (remembered.size > REMEMBERED_MAX) remembered.delete(remembered.keys().next().value as string);
   }
 
   /** Forgets the lease that this client gave a key, and returns it. Call it before the write that frees the lease is sent. */
-  take(caller: Caller, key: Bytes): LeaseId | undefined {
-    if (this.#remembered.size === 0) return undefined;
-    const name = caller.prefix + toKey(key);
-    const lease = this.#remembered.get(name);
-    this.#remembered.delete(name);
+  take(key: Bytes): LeaseId | undefined {
+    const { remembered } = this.#shared;
+    if (remembered.size === 0) return undefined;
+    const name = this.#nameOf(key);
+    const lease = remembered.get(name);
+    remembered.delete(name);
     return lease;
   }
 
   /** Revokes a lease in the background, unless keys are attached to it. If that fails, the lease expires. */
-  release(caller: Caller, id: LeaseId | undefined): void {
+  release(id: LeaseId | undefined): void {
     if (id === undefined) return;
     const options = { timeoutMs: RELEASE_TIMEOUT_MS };
     const revokeIfEmpty = async (last: Caller) => {
       const { ttl, keys } = await last.ask(Lease.LeaseTimeToLive, { id, keys: true }, 'read', options);
       if (ttl > 0 && keys.length === 0) await last.ask(Lease.LeaseRevoke, { id }, 'read', options);
     };
-    caller.cleanUp(revokeIfEmpty).catch(() => {});
+    this.#caller.cleanUp(revokeIfEmpty).catch(() => {});
+  }
+
+  #nameOf(key: Bytes): string {
+    return this.#caller.prefix + toKey(key);
   }
 }
 
 /** Returns 31 bits, so that the ID is positive. */
-function markOf(caller: Caller, key: Bytes): bigint {
-  const hash = createHash('sha256').update(caller.prefix + toKey(key), 'latin1');
+function markOf(name: string): bigint {
+  const hash = createHash('sha256').update(name, 'latin1');
   return BigInt(hash.digest().readUInt32BE(0) >>> 1);
 }

@@ -4,6 +4,7 @@ import type { Caller, CallOptions } from './caller.js';
 import { KeelError } from './errors.js';
 import type { GuardOptions } from './guard.js';
 import { checkGuard, GUARD_ALIASES, guardFailed } from './guard.js';
+import { KeyLeases } from './key-leases.js';
 import type { DeleteOptions, GetOptions, PutOptions, TxnSpec } from './ops.js';
 import {
   DELETE_ALIASES,
@@ -54,9 +55,11 @@ const readCompactOptions = callOptions('compact', { physical: true });
 /** Keys and values. Reads are retried on other members; a write only if it was certainly not executed. */
 export class KvService {
   readonly #caller: Caller;
+  readonly #keyLeases: KeyLeases;
 
   constructor(caller: Caller) {
     this.#caller = caller;
+    this.#keyLeases = new KeyLeases(caller);
   }
 
   /** Sets the value of a key, and creates the key if it does not exist. */
@@ -64,10 +67,9 @@ export class KvService {
     options = readPutOptions(options);
     checkGuard(options.guard);
     if (options.ttl) return await this.#putWithTtl(key, value, options.ttl, options);
-    const { keyLeases } = this.#caller;
-    const freed = options.lease || options.ignoreLease ? undefined : keyLeases.take(this.#caller, key);
+    const freed = options.lease || options.ignoreLease ? undefined : this.#keyLeases.take(key);
     const result = await this.#put(key, value, options);
-    keyLeases.release(this.#caller, freed);
+    this.#keyLeases.release(freed);
     return result;
   }
 
@@ -92,44 +94,28 @@ export class KvService {
     }
     // A key or value of the wrong type is refused before a lease is granted for it.
     putRequest(key, value, options);
-    const caller = this.#caller;
-    const { keyLeases } = caller;
-    const { clock } = caller.core.env;
-    const { timeoutMs = caller.timeoutMs } = options;
+    const { clock } = this.#caller.core.env;
+    const { timeoutMs = this.#caller.timeoutMs } = options;
     const began = clock.now();
-    const lease = await keyLeases.grant(caller, key, ttl, callPart(options));
-    const remembered = keyLeases.take(caller, key);
+    const lease = await this.#keyLeases.grant(key, ttl, callPart(options));
+    const remembered = this.#keyLeases.take(key);
     const put = (more: PutOptions) => {
       const leftMs = timeoutMs && Math.max(1, timeoutMs - (clock.now() - began));
       return this.#put(key, value, { ...options, ...more, lease, timeoutMs: leftMs });
     };
     try {
-      const { header, prevKv } = await this.#withPrevious(put);
-      const previous = prevKv && keyLeases.isGrantedFor(caller, key, prevKv.lease) ? prevKv.lease : remembered;
-      keyLeases.release(caller, previous);
-      keyLeases.remember(caller, key, lease);
+      const { header, prevKv } = await this.#keyLeases.withPrevious(put);
+      const previous = prevKv && this.#keyLeases.isGrantedFor(key, prevKv.lease) ? prevKv.lease : remembered;
+      this.#keyLeases.release(previous);
+      this.#keyLeases.remember(key, lease);
       return withJson({ header, prevKv: options.prevKv ? prevKv : null });
     } catch (err) {
       if (!(err as KeelError).mayHaveHappened) {
-        keyLeases.release(caller, lease);
-        if (remembered !== undefined) keyLeases.remember(caller, key, remembered);
+        this.#keyLeases.release(lease);
+        if (remembered !== undefined) this.#keyLeases.remember(key, remembered);
       }
       throw err;
     }
-  }
-
-  /** Asks for the previous value, which names the key's old lease, unless the user may not read it. */
-  async #withPrevious(put: (more: PutOptions) => Promise<PutResult>): Promise<PutResult> {
-    const { keyLeases } = this.#caller;
-    if (!keyLeases.mayReadPrevious) return await put({});
-    try {
-      return await put({ prevKv: true });
-    } catch (err) {
-      if ((err as KeelError).code !== 'ERR_PERMISSION_DENIED') throw err;
-    }
-    const result = await put({});
-    keyLeases.mayReadPrevious = false;
-    return result;
   }
 
   /** Reads one key, or the range that the options name. If no key matches, `kvs` is empty. */
@@ -160,10 +146,9 @@ export class KvService {
   async delete(key: Bytes, options: DeleteOptions & GuardOptions & CallOptions = {}): Promise<DeleteResult> {
     options = readDeleteOptions(options);
     checkGuard(options.guard);
-    const { keyLeases } = this.#caller;
-    const freed = keyLeases.take(this.#caller, key);
+    const freed = this.#keyLeases.take(key);
     const result = await this.#delete(deleteRequest(key, options), options);
-    keyLeases.release(this.#caller, freed);
+    this.#keyLeases.release(freed);
     return result;
   }
 

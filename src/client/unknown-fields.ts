@@ -30,7 +30,11 @@ export async function strandsUnknownField(rewrite: Rewrite, stored: string, read
     if (filteredOut.some((outer) => path.startsWith(outer))) continue;
     if (++tried > STRANDED_MAX) return true;
     if (await differ(read, stored, rewrite.storedWithout(fields))) continue;
-    if (!(await differ(read, stored, rewrite.storedWithCopies(fields[0] as StoredField, peers)))) return true;
+    const first = fields[0] as StoredField;
+    // A schema may read null as a missing field, but then it still checks the field's type.
+    const areNull = fields.every(({ name, from }) => from[name] === null);
+    if (areNull && !(await fits(read, rewrite.storedWithWrongType(first)))) continue;
+    if (!(await differ(read, stored, rewrite.storedWithCopies(first, peers)))) return true;
     filteredOut.push(path);
   }
   return false;

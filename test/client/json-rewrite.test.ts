@@ -211,6 +211,17 @@ test.each<[string, string, unknown, StandardSchema<any, any>]>([
     { b: 2 },
     computing(Object.entries, v.record(v.string(), v.number())),
   ],
+  [
+    'reads null as a missing field',
+    '[{"id":1,"note":null}]',
+    [{ id: 2 }],
+    v.array(
+      computing(
+        ({ id, note }) => ({ id, note: note ?? undefined }),
+        v.object({ id: v.number(), note: v.nullish(v.string()) }),
+      ),
+    ),
+  ],
   ['converts the values of a large record', manyDays, { user1: 1 }, v.record(v.string(), asDate)],
   [
     'converts a field that is cleared in many objects',

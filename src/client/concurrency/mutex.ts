@@ -65,7 +65,10 @@ export class Mutex {
     return this.#place.guard();
   }
 
-  /** @deprecated Use `guard()`. This returns the same condition, not a boolean. */
+  /**
+   * Old name of `guard()`. It returns a condition, not a boolean.
+   * @deprecated Use `guard()`.
+   */
   isHeld(): Compare {
     return this.guard();
   }

@@ -21,7 +21,10 @@ export interface HeldLock {
   readonly token: number;
   /** Condition for a transaction, or `guard` of a write, that must only run while the lock is held. */
   guard(): Compare;
-  /** @deprecated Use `guard()`. This returns the same condition, so `if (lock.isHeld())` is always true: ask `signal.aborted`. */
+  /**
+   * Old name of `guard()`. It returns a condition, so `if (lock.isHeld())` is always true: ask `signal.aborted` instead.
+   * @deprecated Use `guard()`.
+   */
   isHeld(): Compare;
 }
 
