@@ -77,8 +77,8 @@ export class Clients {
     const begun: Begun[] = [];
     for (const [at, action] of step.entries()) {
       if (step.slice(0, at + 1).some(writes)) await Promise.all(begun.map(({ decided }) => decided));
-      // As in Kubernetes, whoever compacts writes a key first.
-      if (action.rpc === COMPACT) await this.#must('KV/Put', { key: MARKER });
+      // Other clients go on writing, so a compaction also passes revisions that concern none of the watchers.
+      if (action.rpc === COMPACT) await repeat(2, 1, () => this.#must('KV/Put', { key: MARKER }));
       await this.#catchUpMembers();
       begun.push(action.rpc === WATCH ? this.#watch(action) : this.#call(action));
     }

@@ -3,7 +3,8 @@ import type { Finding, Verdict } from './judge.js';
 import { judge } from './judge.js';
 import type { PlayOptions, Server, StepResult } from './stage.js';
 import { Stage } from './stage.js';
-import type { Workload } from './workload.js';
+import type { Action, Workload } from './workload.js';
+import { WATCH, writes } from './workload.js';
 
 interface Played extends Verdict {
   readonly keel: readonly StepResult[];
@@ -43,23 +44,29 @@ export async function compare(workload: Workload, { keel, other, withCosts }: Co
   });
   findings.push(...ofKind('wrong', first.findings));
 
-  const unservedAgain = async (doubts: readonly Finding[], server: Server): Promise<Finding[]> => {
+  const unservedAgain = async (doubts: readonly Finding[], again: Workload, server: Server): Promise<Finding[]> => {
     if (doubts.length === 0) return [];
     const options = { lastStep: lastStepOf(doubts), withCosts: false };
-    return ofKind('unserved', (await withStages(workload, [keel, server], (play) => play(options))).findings);
+    return ofKind('unserved', (await withStages(again, [keel, server], (play) => play(options))).findings);
   };
   const unserved = ofKind('unserved', first.findings);
-  const repeated = await unservedAgain(unserved, other);
+  const repeated = await unservedAgain(unserved, workload, other);
   for (const doubt of unserved) (inStepOf(doubt, repeated) ? findings : unconfirmed).push(doubt);
 
-  // Go lets its heap grow to twice the live data, so etcd may fit into the budget once it is told of it.
-  const mightFit = ({ step }: Finding): boolean =>
-    other.program === undefined && (first.other[step] as StepResult).peakMiB < 2 * workload.budgetMiB;
+  // The other server may fit into the budget without the memory that earlier reads have left, and with a thriftier collector.
   const excused = ofKind('excused', first.findings);
-  const besideFrugal = await unservedAgain(excused.filter(mightFit), { ...other, isFrugal: true });
-  for (const excuse of excused) findings.push(inStepOf(excuse, besideFrugal) ?? excuse);
+  const unexcused = await unservedAgain(excused, withoutOtherReads(workload, excused), { ...other, isFrugal: true });
+  for (const excuse of excused) findings.push(inStepOf(excuse, unexcused) ?? excuse);
 
   return { ...first, findings: findings.sort((a, b) => a.step - b.step), unconfirmed };
+}
+
+function withoutOtherReads(workload: Workload, findings: readonly Finding[]): Workload {
+  const lasts = (action: Action): boolean => writes(action) || action.rpc === WATCH;
+  const steps = workload.steps.map((step, at) =>
+    findings.some((one) => one.step === at + 1) ? step : step.filter(lasts),
+  );
+  return { ...workload, steps };
 }
 
 function ofKind(kind: Finding['kind'], findings: readonly Finding[]): Finding[] {
