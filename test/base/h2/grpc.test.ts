@@ -326,14 +326,35 @@ describe('gzip messages', () => {
     return texts;
   };
 
-  test('work in a unary call and its answer', async () => {
-    client.send(headers(1, request(GZIP)), data(1, packed('squeezed'), true));
+  const allowLargeMessages = (): void => {
+    server = new TestServer({ messageBytesMax: 100_000 });
+    client = server.dial();
+  };
+
+  test.each([
+    { bytes: 0, isCompressed: false },
+    { bytes: 1000, isCompressed: false },
+    { bytes: 2000, isCompressed: true },
+    { bytes: 50_000, isCompressed: true },
+  ])('work in a unary call of $bytes bytes, whose answer is compressed: $isCompressed', async (row) => {
+    allowLargeMessages();
+    const text = 'x'.repeat(row.bytes);
+    client.send(headers(1, request(GZIP)), data(1, packed(text), true));
     await untilEnded(1);
-    expect(server.calls).toEqual(['squeezed']);
-    expect(unpack(client.body(1))).toEqual(['squeezed']);
-    expect(client.body(1)[0]).toBe(1);
+    expect(server.calls).toEqual([text]);
+    expect(unpack(client.body(1))).toEqual([text]);
+    expect(client.body(1)[0]).toBe(Number(row.isCompressed));
     expect(client.log.fields(client.log.of(T.HEADERS, 1)[0]!)['grpc-encoding']).toBe('gzip');
     expect(client.answer(1).code).toBe('0');
+  });
+
+  test('are all answered when many arrive at once', async () => {
+    allowLargeMessages();
+    const ids = Array.from({ length: 40 }, (_, i) => 2 * i + 1);
+    const textOf = (id: number): string => `${id}`.repeat(5000);
+    for (const id of ids) client.sendOnly(headers(id, request(GZIP)), data(id, packed(textOf(id)), true));
+    for (const id of ids) await untilEnded(id);
+    expect(ids.map((id) => unpack(client.body(id))[0])).toEqual(ids.map(textOf));
   });
 
   test('may be mixed with plain ones', async () => {
@@ -343,8 +364,9 @@ describe('gzip messages', () => {
   });
 
   test('keep their order on a stream', async () => {
+    allowLargeMessages();
     client.send(headers(1, request({ ...ECHO_STREAM, ...GZIP })));
-    const texts = Array.from({ length: 20 }, (_, i) => `${i}`.repeat(i % 3 === 0 ? 300 : 3));
+    const texts = Array.from({ length: 20 }, (_, i) => `${i}`.repeat(i % 3 === 0 ? 1100 : i % 4));
     client.send(data(1, Buffer.concat(texts.map((text, i) => (i % 2 === 0 ? packed(text) : message(text)))), true));
     await untilEnded(1);
     expect(server.streams[0]!.messages).toEqual(texts);
@@ -356,6 +378,12 @@ describe('gzip messages', () => {
     [
       'a small message that is huge when decompressed',
       gzipSync(Buffer.alloc(900_000)),
+      '8',
+      'grpc: received message after decompression larger than max 1000',
+    ],
+    [
+      'a huge message that claims to be small',
+      Buffer.concat([gzipSync(Buffer.alloc(900_000)).subarray(0, -4), Buffer.from([9, 0, 0, 0])]),
       '8',
       'grpc: received message after decompression larger than max 1000',
     ],

@@ -6,7 +6,7 @@ import type { RequestHead } from '../request-head.js';
 import { MESSAGE_HEAD_BYTES } from '../stream.js';
 import type { GrpcStreamOwner } from './grpc-stream.js';
 import { GrpcStream } from './grpc-stream.js';
-import { deflate, inflate } from './gzip.js';
+import { deflate, inflate, isWorthDeflating } from './gzip.js';
 import { MessageReader } from './message-reader.js';
 import { Texts } from './texts.js';
 
@@ -53,8 +53,13 @@ export class MessageStream extends GrpcStream implements StreamCall {
 
   send(message: Buffer): boolean {
     if (this.finished || this.#endStatus !== null) return true;
-    if (this.usesGzip) this.#pack(message, false);
-    else this.enqueue(message);
+    if (!this.usesGzip) this.enqueue(message);
+    else if (isWorthDeflating(message)) this.#pack(message, false);
+    else {
+      // The stream's own message heads say "compressed", so a plain message brings its head along.
+      this.beginMessage(message.length);
+      this.sendPart(message);
+    }
     return this.hasRoom();
   }
 

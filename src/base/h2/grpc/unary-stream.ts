@@ -6,7 +6,7 @@ import type { RequestHead } from '../request-head.js';
 import { MESSAGE_HEAD_BYTES } from '../stream.js';
 import type { GrpcStreamOwner } from './grpc-stream.js';
 import { GrpcStream } from './grpc-stream.js';
-import { deflate, inflate } from './gzip.js';
+import { deflate, inflate, isWorthDeflating } from './gzip.js';
 import { MessageReader } from './message-reader.js';
 import { Texts } from './texts.js';
 
@@ -59,7 +59,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
   reply(response: Buffer): void {
     if (this.#answered || this.finished) return;
     this.#answered = true;
-    if (this.usesGzip) return this.#replyPacked(response);
+    if (this.usesGzip && isWorthDeflating(response)) return this.#replyPacked(response);
     this.enqueue(response);
     this.finish();
   }
