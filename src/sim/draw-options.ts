@@ -73,7 +73,9 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   const others = overrides.others ?? options.others;
   // A slow reader's value, or a lister's keys, would alone exceed a small quota.
   const quota = others['slow-readers'] || others.listers ? { quotaBackendBytes: 0 } : {};
-  const reads = others.listers ? drawReadLimits(root.split('read limits')) : {};
+  const reads = others.listers
+    ? drawReadLimits(root.split('read limits'))
+    : drawWatchLimits(root.split('watch limits'));
   const all = { ...options, config: { ...options.config, ...quota }, tuning: { ...options.tuning, ...reads } };
   const losesVolumes =
     overrides.faultKinds?.includes(lostVolume.name) ?? (!calm && root.split('lost volumes').chance(1, 6));
@@ -98,6 +100,16 @@ function rejoining(drawn: SimOptions): Partial<SimOptions> {
 /** Draws no memory budget, or one in which the log in memory, the caches and the intake hold a few entries each. */
 function drawBudget(rng: Rng) {
   return { memoryBudget: rng.chance(1, 4) ? rng.pick([100_000, 400_000, 2_000_000]) : 0 };
+}
+
+/** Draws, for a third of the runs, limits under which a revision of a few events is large, and a few plans fill their memory. */
+function drawWatchLimits(rng: Rng) {
+  if (!rng.chance(1, 3)) return {};
+  return {
+    readMemoryBytes: rng.pick([5000, 256 << 20]),
+    readSliceKeys: rng.pick([1, 4, 30]),
+    readPieceBytes: rng.pick([40, 200, 1000]),
+  };
 }
 
 /** Draws limits under which a list of some hundred keys is a large read, and a few such lists fill the budget. */

@@ -109,10 +109,10 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     edits: [{ file: 'store/mvcc/watch/change-list.js', from: 'this.#bytes > this.#bytesMax', to: 'false' }],
   },
   {
-    name: 'memory-round-holds-large-revision',
+    name: 'memory-catch-up-holds-large-revision',
     breaks: 'a watcher that catches up reads all previous values of a large revision at once',
     ...IN_DRILL,
-    edits: [{ file: 'store/mvcc/watch/watch-round.js', from: 'bytes > this.#limits.revisionBytesMax', to: 'false' }],
+    edits: [{ file: 'store/mvcc/watch/catch-up.js', from: 'bytes > this.#responseLimits.bytes', to: 'false' }],
   },
   {
     name: 'memory-frozen-lists-keep-their-shares',

@@ -46,8 +46,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     settings: focus([], { members: 1, watchers: 8 }),
     edits: [
       {
-        file: 'store/mvcc/watch/watch-hub.js',
-        from: 'return watcher.state === SYNCED && revision >= watcher.startRev && revision + 1 >= watcher.next;',
+        file: 'store/mvcc/watch/watch-stream.js',
+        from: "return watcher.state === 'live' && revision >= watcher.startRev && revision + 1 >= watcher.next;",
         to: 'return true;',
       },
     ],
@@ -61,8 +61,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/mvcc/watch/watch-hub.js',
-        from: 'this.#unsync(watcher, lastSeen + 1);',
-        to: '{ this.#unsync(watcher, 0); watcher.next = Math.max(1, watcher.startRev); }',
+        from: 'this.roster.fallBehind(watcher, lastSeen + 1);',
+        to: '{ this.roster.fallBehind(watcher, 0); watcher.next = Math.max(1, watcher.startRev); }',
       },
     ],
   },
@@ -74,8 +74,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/mvcc/watch/watch-hub.js',
-        from: 'this.#fallBehind(watcher, change.main);',
-        to: 'this.#fallBehind(watcher, change.main + 1);',
+        from: 'this.roster.fallBehind(watcher, main);',
+        to: 'this.roster.fallBehind(watcher, main + 1);',
       },
     ],
   },
@@ -93,14 +93,9 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     settings: focus(['clog', 'isolate'], { watchers: 12 }),
     edits: [
       {
-        file: 'store/mvcc/watch/watch-hub.js',
-        from: 'watcher.state !== SYNCED || !watcher.wants(change)',
-        to: 'watcher.state !== SYNCED || !(watcher.wants(change) || change.main < watcher.next)',
-      },
-      {
-        file: 'store/mvcc/watch/watch-hub.js',
-        from: 'if (!watcher.wants(change))',
-        to: 'if (!(watcher.wants(change) || change.main < watcher.next))',
+        file: 'store/mvcc/watch/watcher.js',
+        from: 'change.main >= this.next &&',
+        to: "(this.state === 'live' || change.main >= this.next) &&",
       },
     ],
   },
@@ -112,8 +107,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/mvcc/watch/watch-hub.js',
-        from: 'else if (watcher.next > this.revision) this.#sync(watcher);',
-        to: 'else if (watcher.next >= this.revision) this.#sync(watcher);',
+        from: 'watcher.next > this.revision ?',
+        to: 'watcher.next >= this.revision ?',
       },
     ],
   },
@@ -126,8 +121,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/mvcc/watch/watch-hub.js',
-        from: 'if (watcher.state === SYNCED) this.#unsync(watcher, lastSeen + 1);',
-        to: 'if (watcher.state === SYNCED) this.#unsync(watcher, lastSeen + 1); else continue;',
+        from: 'this.#catchUp.forget();',
+        to: "for (const watcher of this.roster.late) this.roster.move(watcher, 'cancelled');",
       },
     ],
   },

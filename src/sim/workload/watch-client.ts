@@ -1,7 +1,7 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { WatchCreateRequest } from '../../base/wire/index.js';
 import { decodeEventField, EventType, FilterType } from '../../base/wire/index.js';
-import type { WatchPart } from '../../store/mvcc/types.js';
+import type { LargeRows, WatchPart } from '../../store/mvcc/types.js';
 import type { WatchBatch, WatchRecord } from '../checkers/index.js';
 import { tombstone } from '../checkers/model.js';
 import type { SimTimer } from '../engine.js';
@@ -50,6 +50,9 @@ export class WatchClient {
   /** Number of parts that were sent and not processed yet. */
   #waiting = 0;
   #lastAt = 0;
+  /** Large revision that is being read, and the parts that the member has sent behind it. */
+  #large: LargeRows | null = null;
+  #held: WatchPart[] = [];
   #silence: SimTimer | null = null;
 
   constructor(work: Workload, name: string, rng: Rng) {
@@ -101,8 +104,13 @@ export class WatchClient {
   #leave(stream: Stream): void {
     const node = this.#node;
     const life = this.#life;
+    const large = this.#large;
+    const close = (): void => {
+      stream.close();
+      large?.close();
+    };
     this.#work.port.later(this.#work.port.delayUs(), () => {
-      if (node.lives === life) node.enter(() => stream.close());
+      if (node.lives === life) node.enter(close);
     });
   }
 
@@ -121,6 +129,8 @@ export class WatchClient {
     this.#stream = null;
     this.#record = null;
     this.#waiting = 0;
+    this.#large = null;
+    this.#held = [];
     this.#node = pickNode(this.#work, this.#rng, this.#rng.chance(1, 2) ? this.#node : null);
     const node = this.#node;
     this.#listen(epoch);
@@ -130,7 +140,7 @@ export class WatchClient {
       node.enter((member) => {
         if (epoch !== this.#epoch) return;
         const stream = member.watch.openStream(
-          { send: (part) => this.#sent(epoch, part) },
+          { delivery: 'streamed', send: (part) => this.#sent(epoch, part) },
           { progressIntervalMs: 200 + (epoch % 5) * 500 },
         );
         this.#stream = stream;
@@ -152,7 +162,19 @@ export class WatchClient {
   /** Called within the member when it sends a part. */
   #sent(epoch: number, part: WatchPart): boolean {
     const { port } = this.#work;
-    if (epoch !== this.#epoch) return true;
+    if (epoch !== this.#epoch) {
+      part.large?.close();
+      return true;
+    }
+    if (this.#large !== null) {
+      this.#held.push(part);
+      return false;
+    }
+    if (part.large !== null) {
+      this.#large = part.large;
+      this.#readLarge(epoch, { ...part, fragment: false, large: null }, part.large);
+      return false;
+    }
     this.#waiting++;
     // Pause only once for a response in many parts.
     const paced = this.#slow && !this.#work.stopping && this.#lastAt < port.now + STOP_US_MAX;
@@ -164,6 +186,22 @@ export class WatchClient {
     return this.#waiting < (this.#slow ? 2 : 64);
   }
 
+  /** Reads a large revision piece by piece, and then takes it as one response. @param part has the events so far */
+  #readLarge(epoch: number, part: WatchPart, large: LargeRows): void {
+    large.next((err, piece) => {
+      // Only a member that stops fails such a read, and the connection then ends too.
+      if (err !== null || epoch !== this.#epoch) return;
+      const events = [...part.events, ...piece];
+      const eventBytes = events.reduce((sum, { length }) => sum + length, 0);
+      const longer = { ...part, events, eventBytes };
+      if (eventBytes < (large.sizes[0] as number))
+        return this.#enter(epoch, () => this.#readLarge(epoch, longer, large));
+      large.close();
+      this.#large = null;
+      for (const whole of [longer, ...this.#held.splice(0)]) this.#sent(epoch, whole);
+    });
+  }
+
   /** Draws the µs until a slow client reads the next part. Some pause for long. */
   #pace(): number {
     return this.#rng.chance(1, 12) ? this.#rng.between(1_000_000, STOP_US_MAX) : this.#rng.below(200_000);
@@ -173,7 +211,7 @@ export class WatchClient {
     if (epoch !== this.#epoch) return;
     if (this.#work.port.loses(this.#node)) return this.#reconnect(epoch);
     this.#waiting--;
-    if (this.#waiting === 0) this.#enter(epoch, () => this.#stream?.resume());
+    if (this.#waiting === 0) this.#enter(epoch, () => this.#large === null && this.#stream?.resume());
     this.#listen(epoch);
     this.#take(part, compacted);
     if (part.events.length > 0 && this.#rng.chance(1, 20)) this.askProgress();

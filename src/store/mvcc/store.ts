@@ -107,7 +107,7 @@ export class MvccStore {
     this.#compactor = this.#newCompactor();
     this.#reads = new ReadScheduler(options, () => this.#wake());
     this.#answerRows = new AnswerRows(this.#reads);
-    this.watch = new WatchHub(this.#space, this.#reads, { ...options, wake: () => this.#wake() });
+    this.watch = new WatchHub(this.#space, { ...options, wake: () => this.#wake() });
     this.#txn = new WriteTxn(leases, this.watch.recorded);
     if (this.#compactor.pending) this.#wake();
   }
@@ -434,7 +434,7 @@ export class MvccStore {
       return false;
     }
     // Otherwise a fetch or a read is at work, and its end brings another step.
-    return this.watch.hasPassed(revision) && this.#reads.detachBelow(this.#space, revision);
+    return this.watch.prepareCompaction(revision, this.#txn.putBytes) && this.#reads.detachBelow(this.#space, revision);
   };
 
   #rest(pause: (resume: () => void) => void): void {
@@ -533,7 +533,7 @@ export class MvccStore {
   /** Ends all work in slices. The owner closes open streams. */
   close(): void {
     this.#closed = true;
-    this.watch.suspend();
+    this.watch.close();
     this.#reads.close();
     this.onClose?.();
   }
@@ -589,6 +589,7 @@ function resolve(options: MvccOptions): ResolvedOptions {
     oneReadBytesMax: options.oneReadBytesMax ?? Number.POSITIVE_INFINITY,
     readSliceKeys: options.readSliceKeys ?? 1000,
     readPieceBytes: options.readPieceBytes ?? 512 << 10,
+    watchPlanBytes: options.watchPlanBytes ?? options.readMemoryBytes ?? 256 << 20,
     sliceRows: options.sliceRows ?? 1000,
     txnSliceKeys: options.txnSliceKeys ?? 2000,
     compactionSliceRows: options.compactionSliceRows ?? 1000,

@@ -160,7 +160,9 @@ export interface MvccOptions {
   readonly readSliceKeys?: number;
   /** Bytes of rows that such a read fetches and delivers at a time. Default 512 KiB. */
   readonly readPieceBytes?: number;
-  /** Rows read in one slice by a catch-up of watchers, a hash or a restart. Default 1000. */
+  /** Memory of the plans of watchers that catch up, in bytes. Default: as much as `readMemoryBytes`. */
+  readonly watchPlanBytes?: number;
+  /** Rows read in one slice by a hash or a restart. Default 1000. */
   readonly sliceRows?: number;
   /** Approximate number of keys that a transaction looks at or deletes in one turn. Default 2000. */
   readonly txnSliceKeys?: number;
@@ -205,7 +207,9 @@ export interface WatchPart {
  * Receiver of a watch stream's responses. It must not call back into the stream before `send` has returned. With `delivery` it
  * takes `large` parts, and is full until it has sent such a part.
  */
-export interface WatchSink extends Pick<Caller, 'remote' | 'delivery'> {
+export interface WatchSink extends Pick<Caller, 'delivery'> {
+  /** Bytes that the client has taken, if the sink can tell. They show that the client of a full sink is still reading. */
+  readonly sentBytes?: number | null;
   /**
    * Takes any part. Returns false when full: until `WatchStream.resume` it then gets no events, only answers to create,
    * cancel and progress requests.

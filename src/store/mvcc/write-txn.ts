@@ -1,5 +1,5 @@
 import { assert } from '../../base/util/assert.js';
-import { makeKeyValue, scratchKeyOnly, scratchKeyValue } from '../../base/wire/key-value.js';
+import { encodeDeletedKeyValue, makeKeyValue, scratchKeyOnly, scratchKeyValue } from '../../base/wire/key-value.js';
 import { Bucket } from '../storage/backend/index.js';
 import type { AnswerRows } from './answer-rows.js';
 import type { KeyEntry } from './keys/key-entry.js';
@@ -7,6 +7,7 @@ import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
 import { scratchRevision } from './revision.js';
 import type { LeaseKeeper } from './types.js';
+import { previousOf } from './watch/change.js';
 import type { ChangeList } from './watch/change-list.js';
 
 /** A larger row is not cached for the sake of its next event. It is one read of a value file, which the system caches. */
@@ -72,8 +73,9 @@ export class WriteTxn {
     kv.value = value;
     kv.lease = lease;
     const row = scratchKeyValue(kv);
-    // A created key has no previous state, even if the same transaction deleted it before.
-    const isWantedAsPrevious = this.#changes.add(space, key, row, before);
+    const change = { main, sub, size: row.length, isDelete: false };
+    const previous = previousOf(before, { isDelete: false, isCreatedInRevision: kv.createRevision === main });
+    const isWantedAsPrevious = this.#changes.add(space, key, change, row, previous);
     this.putBytes += row.length;
     space.backend.put(Bucket.key, scratchRevision(main, sub), row, -1);
     space.index.put(key, main, sub, kv.version, kv.createRevision, row.length);
@@ -118,11 +120,15 @@ export class WriteTxn {
     const main = space.currentRev + 1;
     const sub = this.#count++;
     const key = entry.key;
-    if (this.#changes.isRecording) this.#changes.add(space, key, null, entry.at(main - 1));
     const row = scratchKeyOnly(key);
+    const size = row.length;
     space.backend.put(Bucket.key, scratchRevision(main, sub, true), row, -1);
+    if (this.#changes.isRecording) {
+      const previous = previousOf(entry.at(main - 1), { isDelete: true, isCreatedInRevision: entry.created === main });
+      this.#changes.add(space, key, { main, sub, size, isDelete: true }, encodeDeletedKeyValue(key, main), previous);
+    }
     space.cache.delete(entry.main, entry.sub);
-    space.index.put(key, main, sub, 0, 0, row.length);
+    space.index.put(key, main, sub, 0, 0, size);
     this.#leases?.detach(key);
   }
 }

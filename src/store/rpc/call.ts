@@ -27,10 +27,10 @@ export interface ResponseOutline {
 }
 
 /** Transport's end of a large response: the frames of its outline, with the rows of one range between two of them. */
-export interface PartSink extends Progress {
+export interface PartSink<Piece = Buffer> extends Progress {
   frame(index: number): void;
   /** Takes rows as fields of the response. @returns false if the next ones should wait for onDrain */
-  rows(encoded: Buffer): boolean;
+  rows(encoded: Piece): boolean;
   end(): void;
   /** Breaks the response off, so that the client sees an error. */
   abort(status: Status): void;

@@ -1,13 +1,9 @@
-/** Watchers that catch up together get the same list of events, so it is looked at once. */
-const known = new WeakMap<readonly Buffer[], readonly Buffer[]>();
-
 /**
  * Returns the buffers in which a stream queues events: a view of each run of events that are neighbours in memory. The store
  * encodes events one after the other, so runs are long. A buffer for each small event would cost more than the event itself.
  */
 export function partsOf(events: readonly Buffer[]): readonly Buffer[] {
-  const found = events.length === 1 ? events : known.get(events);
-  if (found !== undefined) return found;
+  if (events.length === 1) return events;
   const parts: Buffer[] = [];
   for (let i = 0; i < events.length; ) {
     const first = events[i++] as Buffer;
@@ -17,6 +13,5 @@ export function partsOf(events: readonly Buffer[]): readonly Buffer[] {
       length += next.length;
     parts.push(length === first.length ? first : Buffer.from(buffer, byteOffset, length));
   }
-  known.set(events, parts);
   return parts;
 }

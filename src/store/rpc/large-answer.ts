@@ -8,18 +8,18 @@ import { ReaderProgress } from './reader-progress.js';
 const CHECK_MS = 1000;
 
 /** Encodes the rows of a piece as fields of the response. @param range position of their range in the answer */
-type EncodePiece = (rows: readonly Buffer[], range: number) => Buffer;
+type EncodePiece<Piece> = (rows: readonly Buffer[], range: number) => Piece;
 
 /**
  * Sends a large response piece by piece, and reads the next rows only when the transport has room. It breaks the response off
  * only if the client has stopped reading while others wait for the memory, or has taken nothing for minutes.
  */
-export class LargeAnswer implements PartListener {
+export class LargeAnswer<Piece extends { readonly length: number } = Buffer> implements PartListener {
   readonly #env: AnswerEnv;
   readonly #remote: string | undefined;
   readonly #rows: LargeRows;
-  readonly #encode: EncodePiece;
-  #sink!: PartSink;
+  readonly #encode: EncodePiece<Piece>;
+  #sink!: PartSink<Piece>;
   /** Range that is being sent, and the bytes of its rows that are still to be read. */
   #range = -1;
   #left = 0;
@@ -28,14 +28,14 @@ export class LargeAnswer implements PartListener {
   #timer: TimerHandle | null = null;
   readonly #progress = new ReaderProgress();
 
-  constructor(env: AnswerEnv, remote: string | undefined, rows: LargeRows, encode: EncodePiece) {
+  constructor(env: AnswerEnv, remote: string | undefined, rows: LargeRows, encode: EncodePiece<Piece>) {
     this.#env = env;
     this.#remote = remote;
     this.#rows = rows;
     this.#encode = encode;
   }
 
-  start(sink: PartSink): void {
+  start(sink: PartSink<Piece>): void {
     if (this.#closed) return;
     this.#sink = sink;
     this.#timer = this.#env.timers.set(CHECK_MS, this.#check);

@@ -14,6 +14,12 @@ const COPIES_BYTES_MAX = 4 << 20;
 const PART_BYTES_MIN = 4 << 10;
 const NO_EVENTS: readonly Buffer[] = [];
 
+/** Some events of a large revision, and their bytes. They are not joined, since all watchers share their buffers. */
+interface EventPiece {
+  readonly events: readonly Buffer[];
+  readonly length: number;
+}
+
 /** Encodes and sends the responses of one watch stream. */
 export class WatchSender implements WatchSink {
   readonly delivery = 'streamed';
@@ -23,7 +29,7 @@ export class WatchSender implements WatchSink {
   readonly #onRoom: () => void;
   #hasRoom = true;
   /** Large revision that is being sent, and the responses that must wait for its end. */
-  #large: LargeAnswer | null = null;
+  #large: LargeAnswer<EventPiece> | null = null;
   #held: WatchPart[] = [];
 
   /** @param onRoom called when the sender is no longer full */
@@ -34,8 +40,8 @@ export class WatchSender implements WatchSink {
     this.#onRoom = onRoom;
   }
 
-  get remote(): string | undefined {
-    return this.#call.remote;
+  get sentBytes(): number | null {
+    return this.#call.sentBytes;
   }
 
   get isFull(): boolean {
@@ -68,16 +74,20 @@ export class WatchSender implements WatchSink {
       return;
     }
     this.#call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
+    this.#sendParts(events);
+  }
+
+  #sendParts(events: readonly Buffer[]): void {
     for (const buffer of partsOf(events)) this.#note(this.#call.sendPart(buffer));
   }
 
   /** Sends a revision as the client reads it: as one message, or as a fragment for each piece. */
-  #sendLarge(part: WatchPart, events: LargeRows): void {
+  #sendLarge(part: WatchPart, large: LargeRows): void {
     const call = this.#call;
-    const bytes = events.sizes[0] as number;
+    const bytes = large.sizes[0] as number;
     let taken = 0;
     const sender = this;
-    const sink: PartSink = {
+    const sink: PartSink<EventPiece> = {
       get sentBytes() {
         return call.sentBytes ?? taken;
       },
@@ -87,15 +97,16 @@ export class WatchSender implements WatchSink {
       frame: (index) => {
         if (index === 0 && !part.fragment) call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
       },
-      rows: (piece) => {
-        taken += piece.length;
-        if (!part.fragment) return this.#note(call.sendPart(piece));
-        return this.#note(call.send(this.#encode({ ...part, fragment: taken < bytes }, [piece])));
+      rows: ({ events, length }) => {
+        taken += length;
+        if (part.fragment) this.#sendWhole({ ...part, events, eventBytes: length, fragment: taken < bytes });
+        else this.#sendParts(events);
+        return this.#hasRoom;
       },
       end: () => this.#largeEnded(),
       abort: ({ message }) => call.reset({ code: Code.UNAVAILABLE, message }),
     };
-    this.#large = new LargeAnswer(this.#env, call.remote, events, joined);
+    this.#large = new LargeAnswer(this.#env, call.remote, large, pieceOf);
     this.#large.start(sink);
   }
 
@@ -112,12 +123,11 @@ export class WatchSender implements WatchSink {
     return encodeWatchResponse(headerOf(this.#member, part.revision), part.watchId, part, events);
   }
 
-  #note(hasRoom: boolean): boolean {
+  #note(hasRoom: boolean): void {
     this.#hasRoom &&= hasRoom;
-    return hasRoom;
   }
 }
 
-function joined(events: readonly Buffer[]): Buffer {
-  return events.length === 1 ? (events[0] as Buffer) : Buffer.concat(events);
+function pieceOf(events: readonly Buffer[]): EventPiece {
+  return { events, length: events.reduce((sum, event) => sum + event.length, 0) };
 }

@@ -224,21 +224,22 @@ describe('the owner of a store', () => {
   it('can shrink the row cache and the recent events, and let them grow again', () => {
     const subject = storeAfter('a=1', { valueCacheBytes: 1000, eventLogBytes: 10_000 });
     const stream = subject.store.watch.openStream(new RecordingSink());
-    const [get, scan] = [vi.spyOn(subject.backend, 'get'), vi.spyOn(subject.backend, 'scan')];
-    /** @returns how often two reads of a new row and a replay of its event go to the backend */
-    const readsAt = (scale: number): number[] => {
+    const get = vi.spyOn(subject.backend, 'get');
+    const getMany = vi.spyOn(subject.backend, 'getMany');
+    /** Counts how often a replay of a new row's event, and two reads of that row, go to the backend. */
+    const readsAt = (scale: number): { replay: number; reads: number } => {
       subject.store.scaleCaches(scale);
-      for (const spy of [get, scan]) spy.mockClear();
-      tell(subject, 'a=2');
-      for (let i = 0; i < 2; i++) contentOf(subject);
+      tell(subject, 'a=2').flush();
+      getMany.mockClear();
       stream.create(watch({ key: 'a', startRevision: subject.store.currentRev }));
       subject.loop.run();
-      return [get.mock.calls.length, scan.mock.calls.length];
+      const replay = getMany.mock.calls.length;
+      get.mockClear();
+      for (let i = 0; i < 2; i++) contentOf(subject);
+      return { replay, reads: get.mock.calls.length };
     };
-    expect([readsAt(0.001), readsAt(1)]).toEqual([
-      [2, 1],
-      [1, 0],
-    ]);
+    expect(readsAt(0.001)).toEqual({ replay: 1, reads: 2 });
+    expect(readsAt(1)).toEqual({ replay: 0, reads: 1 });
   });
 });
 
@@ -284,6 +285,7 @@ describe('the options of a store', () => {
     'name the receiver of a failure in the background, which is thrown otherwise: %s',
     (isNamed) => {
       const [subject, onError] = [storeAfter('a'), vi.fn()];
+      subject.flush();
       const store = openedOver(subject, isNamed ? { onError } : {});
       const failure = failReads(subject);
       store.watch.openStream(new RecordingSink()).create(watch({ key: 'a', startRevision: 2 }));

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { check } from '../../support/fc.js';
 import { mutated } from '../../support/mutants.js';
 import type { TestOptions, World } from './support/harness.js';
-import type { Step } from './support/model.js';
+import type { Bounds, Step } from './support/model.js';
 import { anyBounds, anyStep, Model } from './support/model.js';
 import { SimBackendWorld } from './support/sim-backend.js';
 import type { SnapshotStep } from './support/snapshot-model.js';
@@ -12,14 +12,14 @@ import { anySnapshotStep, SnapshotModel } from './support/snapshot-model.js';
 const anyHistory = fc.array(anyStep, { maxLength: 60, size: 'max' });
 const anySnapshotHistory = fc.array(anySnapshotStep, { maxLength: 40, size: 'max' });
 
-function runModel(bounds: TestOptions, steps: readonly Step[], world?: World): void {
+function runModel(bounds: Bounds, steps: readonly Step[], world?: World): void {
   const model = new Model(bounds, world);
   for (const step of steps) model.step(step);
   model.settle();
   model.close();
 }
 
-function runSnapshots(bounds: TestOptions, steps: readonly SnapshotStep[]): void {
+function runSnapshots(bounds: Bounds, steps: readonly SnapshotStep[]): void {
   const model = new SnapshotModel(bounds);
   for (const step of steps) model.step(step);
   model.settle();
@@ -77,9 +77,7 @@ async function opener(mutant: string): Promise<Pick<TestOptions, 'openMvcc'>> {
 }
 
 /** Uses a fixed seed, so that the result does not depend on luck. */
-function expectFound(
-  property: fc.IProperty<[TestOptions, Step[]]> | fc.IProperty<[TestOptions, SnapshotStep[]]>,
-): void {
+function expectFound(property: fc.IProperty<[Bounds, Step[]]> | fc.IProperty<[Bounds, SnapshotStep[]]>): void {
   const details = fc.check(property as fc.IProperty<unknown>, { numRuns: 3000, seed: 1, endOnFailure: true });
   expect(details.failed).toBe(true);
 }

@@ -19,8 +19,3 @@ test('a part ends at a gap, and at an event in other memory', () => {
   const lists = [[a, b, d], [b, a], [a, other[1]!, other[2]!, d], [a], []];
   expect(lists.map((events) => partsOf(events).join('|'))).toEqual(['ab|d', 'b|a', 'a|xy|d', 'a', '']);
 });
-
-test('streams that get the same list of events share its parts', () => {
-  const events = [a, b];
-  expect(partsOf(events)).toBe(partsOf(events));
-});

@@ -1,3 +1,12 @@
+/** A put or a deletion of a key. */
+export interface KeyChange {
+  readonly main: number;
+  readonly sub: number;
+  /** Bytes of its row. */
+  readonly size: number;
+  readonly isDelete: boolean;
+}
+
 /** Numbers per revision in lists: main, mark, size. */
 const STRIDE = 3;
 
@@ -107,6 +116,31 @@ export class Histories {
       if (from < to) spans.push({ from, to });
     }
     return spans;
+  }
+
+  changeAt(unit: number): KeyChange {
+    const mark = this.markAt(unit);
+    return { main: this.mainAt(unit), sub: mark >>> 1, size: this.sizeAt(unit), isDelete: (mark & 1) === 1 };
+  }
+
+  /**
+   * Visits the revisions of a history in their order. It begins with the last one below `main`, if there is one.
+   * @returns false if `visit` has ended the walk by returning false
+   */
+  forEachFrom(history: number, main: number, visit: (change: KeyChange) => boolean): boolean {
+    const first = this.find(history, main - 1);
+    const spans: Span[] = [];
+    for (let block = history; block !== 0; block = this.#word(block, NEXT)) {
+      const from = block + 1 + this.#word(block, FROM);
+      const to = block + 1 + this.#word(block, TO);
+      const hasFirst = from <= first && first < to;
+      spans.push({ from: hasFirst ? first : from, to });
+      if (hasFirst) break;
+    }
+    for (const { from, to } of spans.reverse()) {
+      for (let unit = from; unit < to; unit++) if (!visit(this.changeAt(unit))) return false;
+    }
+    return true;
   }
 
   /** Removes all revisions of a history. */

@@ -8,11 +8,6 @@ export interface State {
   readonly size: number;
 }
 
-/** A put or a deletion of a key. */
-export interface KeyChange extends State {
-  readonly isDelete: boolean;
-}
-
 /**
  * Copy of a key with its history down to the last compaction; later writes do not change it. A worked history of key
  * `a`:
@@ -67,23 +62,8 @@ export class KeyEntry implements State {
   /** State at a revision; null if the key did not exist then or that state is compacted. */
   at(revision: number): State | null {
     if (this.main <= revision) return this.version === 0 ? null : this;
-    const last = this.#lastInHistory(revision, Number.POSITIVE_INFINITY);
+    const unit = this.#histories.find(this.history, revision);
+    const last = unit === 0 ? null : this.#histories.changeAt(unit);
     return last === null || last.isDelete ? null : last;
-  }
-
-  /** Finds the last change in revision `main` among its first `subs`. A transaction may both put and delete a key. */
-  changeIn(main: number, subs = Number.POSITIVE_INFINITY): KeyChange | null {
-    if (this.main < main) return null;
-    if (this.main === main && this.sub < subs) return { main, sub: this.sub, size: this.size, isDelete: !this.isLive };
-    const last = this.#lastInHistory(main, subs);
-    return last?.main === main ? last : null;
-  }
-
-  #lastInHistory(revision: number, subs: number): KeyChange | null {
-    const histories = this.#histories;
-    const unit = histories.find(this.history, revision, subs);
-    if (unit === 0) return null;
-    const mark = histories.markAt(unit);
-    return { main: histories.mainAt(unit), sub: mark >>> 1, size: histories.sizeAt(unit), isDelete: (mark & 1) === 1 };
   }
 }

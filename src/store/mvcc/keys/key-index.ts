@@ -1,4 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
+import type { KeyChange } from './histories.js';
 import { Histories } from './histories.js';
 import { KeyEntry } from './key-entry.js';
 import { LEAF_KEYS_MAX, Leaf } from './leaf.js';
@@ -204,7 +205,7 @@ export class KeyIndex {
     end: string,
     main: number,
     budget: number,
-    visit: (entry: KeyEntry) => boolean,
+    visit: (leaf: Leaf, position: number) => boolean,
   ): string | undefined {
     const first = this.#leafIndex(key);
     for (let index = first, left = budget; index < this.#leaves.length; index++, left--) {
@@ -215,11 +216,25 @@ export class KeyIndex {
       const leaf = this.#leafAt(index);
       const stop = stopOf(leaf, end);
       for (let position = index === first ? from(leaf.search(key)) : 0; position < stop; position++, left--) {
-        if (leaf.main(position) >= main && !visit(this.#entry(leaf, position, leaf.key(position))))
-          return leaf.key(position);
+        if (leaf.main(position) >= main && !visit(leaf, position)) return leaf.key(position);
       }
     }
     return undefined;
+  }
+
+  /** Whether a key of a range has changed in revision `main` or later. */
+  hasChanged(key: string, end: string, main: number): boolean {
+    return this.walkChanged(key, end, main, ALL, () => false) !== undefined;
+  }
+
+  /**
+   * Visits the changes of a key in their order. It begins with the last one below revision `main`, if there is one.
+   * @param visit returns false to end the walk
+   */
+  forEachChange(leaf: Leaf, position: number, main: number, visit: (change: KeyChange) => boolean): void {
+    if (!this.histories.forEachFrom(leaf.history(position), main, visit)) return;
+    const isDelete = leaf.version(position) === 0;
+    visit({ main: leaf.main(position), sub: leaf.sub(position), size: leaf.size(position), isDelete });
   }
 
   /**

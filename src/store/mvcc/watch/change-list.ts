@@ -1,15 +1,16 @@
+import type { KeyChange } from '../keys/histories.js';
 import type { State } from '../keys/key-entry.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Changes } from './change.js';
-import { Change, EventSlabs } from './change.js';
+import { EventSlabs, RecordedChange } from './change.js';
 
 /** Shared; must not be changed. */
-const NO_CHANGES: Change[] = [];
+const NO_CHANGES: RecordedChange[] = [];
 
 /** Records the changes of the open transaction for watchers, unless they are too large to be held at once. */
 export class ChangeList {
-  /** Null: the changes are not recorded, and watchers read them from the store. */
-  #changes: Change[] | null = null;
+  /** Null: the changes are not recorded, and watchers read them from the history. */
+  #changes: RecordedChange[] | null = null;
   /** Memory of the events, which the event log keeps. Short-lived buffers between them would be kept as well. */
   readonly #slabs = new EventSlabs();
   readonly #bytesMax: number;
@@ -40,18 +41,16 @@ export class ChangeList {
 
   /**
    * Adds a change, before the cache has dropped the previous row.
-   * @param row of a put; null for a deletion
+   * @param kv the KeyValue of its event, which is copied
    * @returns whether a watcher wants the key's previous rows
    */
-  add(space: Keyspace, key: string, row: Buffer | null, before: State | null): boolean {
+  add(space: Keyspace, key: string, made: KeyChange, kv: Buffer, previous: State | null): boolean {
     if (this.#changes === null) return false;
-    const change = new Change(key, space.currentRev + 1, row, before, this.#slabs);
-    const isWanted = before !== null && this.#wantsPrevious(key);
-    if (isWanted) {
-      const previous = space.rowInMemory(before.main, before.sub);
-      if (previous === null) change.lacksPrevious = true;
-      else change.setPrevious(previous);
-    }
+    const change = new RecordedChange(key, made, previous, this.#slabs);
+    const isWanted = previous !== null && this.#wantsPrevious(key);
+    const previousRow = isWanted ? space.rowInMemory(previous.main, previous.sub) : null;
+    change.encode(kv, previousRow);
+    change.lacksPrevious = isWanted && previousRow === null;
     this.#bytes += change.bytes + change.lackingBytes;
     // The event log keeps the array. Most transactions have one change, but an array that grows has room for 17.
     if (this.#changes.length === 0) this.#changes = [change];

@@ -1,12 +1,39 @@
-import { EventType, encodeDeletedKeyValue, encodeEventField, rowFieldBytes } from '../../../base/wire/key-value.js';
+import { assert } from '../../../base/util/assert.js';
+import {
+  decodeKeyValue,
+  EventType,
+  encodeDeletedKeyValue,
+  encodeEventField,
+  eventBytes,
+  modRevisionBytes,
+  rowFieldBytes,
+} from '../../../base/wire/key-value.js';
 import { Slab } from '../../../base/wire/slab.js';
-import type { BackendError } from '../../storage/backend/index.js';
+import type { BackendError, BackendView } from '../../storage/backend/index.js';
+import type { KeyChange } from '../keys/histories.js';
 import type { State } from '../keys/key-entry.js';
 import type { Keyspace } from '../keyspace.js';
 import { Fetch } from '../read/fetch.js';
 
 /** Memory of a change and of its buffers' objects. */
 const OBJECT_BYTES = 384;
+
+/**
+ * Decides the previous state of an event (W12). It is the key's state before the revision, however often the revision
+ * changes the key. A put has none if this revision created the key, even after deleting it.
+ */
+export function previousOf(
+  stateBeforeRevision: State | null,
+  change: { readonly isDelete: boolean; readonly isCreatedInRevision: boolean },
+): State | null {
+  return !change.isDelete && change.isCreatedInRevision ? null : stateBeforeRevision;
+}
+
+/** Bytes of an event as a field of a WatchResponse. @param previousBytes size of its previous row; 0: it has none */
+export function eventFieldBytes({ main, size, isDelete }: KeyChange, previousBytes: number): number {
+  if (isDelete) return rowFieldBytes(eventBytes(EventType.DELETE, size + modRevisionBytes(main), previousBytes));
+  return rowFieldBytes(eventBytes(EventType.PUT, size, previousBytes));
+}
 
 /** Memory of events without and with their previous rows. The events of a response are thus neighbours, and are sent as one buffer. */
 export class EventSlabs {
@@ -16,76 +43,98 @@ export class EventSlabs {
 
 /**
  * Change of one key, as watchers see it. It holds its event with the previous row, without it, or in both forms if watchers
- * want both. All watchers share these bytes. A change never reads a row itself.
+ * want both. All watchers share these bytes.
  */
-export class Change {
-  readonly key: string;
+export class Change implements KeyChange {
   readonly main: number;
+  readonly sub: number;
+  readonly size: number;
   readonly isDelete: boolean;
-  /** State that this change replaces; null if the key did not exist. */
-  readonly before: State | null;
-  /** A watcher wants the previous row, and `setPrevious` has not been called yet. */
+  readonly previous: State | null;
+  /** A watcher wants the previous row, and the change does not have it yet. */
   lacksPrevious = false;
   readonly #slabs: EventSlabs;
-  readonly #kvBytes: number;
-  readonly #plainBytes: number;
-  #plain: Buffer | null;
+  #kvBytes = 0;
+  #plain: Buffer | null = null;
   #full: Buffer | null = null;
 
-  /** @param row of a put, which is copied; null for a deletion */
-  constructor(key: string, main: number, row: Buffer | null, before: State | null, slabs: EventSlabs) {
-    const kv = row ?? encodeDeletedKeyValue(key, main);
-    this.key = key;
+  constructor({ main, sub, size, isDelete }: KeyChange, previous: State | null, slabs: EventSlabs) {
     this.main = main;
-    this.isDelete = row === null;
-    this.before = before === null ? null : { main: before.main, sub: before.sub, size: before.size };
+    this.sub = sub;
+    this.size = size;
+    this.isDelete = isDelete;
+    this.previous = previous === null ? null : { main: previous.main, sub: previous.sub, size: previous.size };
     this.#slabs = slabs;
+  }
+
+  get lacksRow(): boolean {
+    return this.#kvBytes === 0;
+  }
+
+  /** Memory that the change holds, or will hold when it has its own row. */
+  get bytes(): number {
+    return OBJECT_BYTES + this.size + (this.#full?.length ?? 0);
+  }
+
+  /** Memory that the previous row will add. */
+  get lackingBytes(): number {
+    return this.lacksPrevious ? this.size + (this.previous as State).size : 0;
+  }
+
+  /** Encodes the event, and keeps only this form of it. The arguments are copied. */
+  encode(kv: Buffer, previousRow: Buffer | null): void {
     this.#kvBytes = kv.length;
-    this.#plain = encodeEventField(this.#type, kv, null, slabs.plain);
-    this.#plainBytes = this.#plain.length;
+    if (previousRow === null) {
+      this.#plain = encodeEventField(this.#type, kv, null, this.#slabs.plain);
+      return;
+    }
+    this.#full = encodeEventField(this.#type, kv, previousRow, this.#slabs.full);
+    this.#plain = null;
+    this.lacksPrevious = false;
+  }
+
+  /** Whether it has the rows for this form of its event. */
+  hasEvent(prevKv: boolean): boolean {
+    return prevKv && this.previous !== null ? this.#full !== null : !this.lacksRow;
+  }
+
+  /** Returns the event as a field of a WatchResponse. */
+  event(prevKv: boolean): Buffer {
+    assert(this.hasEvent(prevKv), 'watch: an event is sent before its rows are read');
+    if (prevKv && this.#full !== null) return this.#full;
+    this.#plain ??= encodeEventField(this.#type, this.kv, null, this.#slabs.plain);
+    return this.#plain;
+  }
+
+  /** The KeyValue within the encoded event. */
+  get kv(): Buffer {
+    if (this.#plain !== null) return this.#plain.subarray(-this.#kvBytes);
+    const full = this.#full as Buffer;
+    const end = full.length - rowFieldBytes((this.previous as State).size);
+    return full.subarray(end - this.#kvBytes, end);
   }
 
   get #type(): number {
     return this.isDelete ? EventType.DELETE : EventType.PUT;
   }
+}
 
-  /** Memory that the change may hold from now on. It counts the event without the previous row, which a watcher may ask for later. */
-  get bytes(): number {
-    return OBJECT_BYTES + this.key.length + this.#plainBytes + (this.#full?.length ?? 0);
+/** Change that a transaction has recorded. Unlike one that is read for a certain range, it needs its key to find its watchers. */
+export class RecordedChange extends Change {
+  readonly key: string;
+
+  constructor(key: string, change: KeyChange, previous: State | null, slabs: EventSlabs) {
+    super(change, previous, slabs);
+    this.key = key;
   }
 
-  /** Memory that the previous row will add. */
-  get lackingBytes(): number {
-    return this.lacksPrevious ? this.#plainBytes + (this.before as State).size : 0;
-  }
-
-  /** Whether the event has a previous state: the key existed, and the revision before this one is not compacted (W12). */
-  hasPrevious(compactRev: number): boolean {
-    return this.before !== null && this.main - 1 >= compactRev;
-  }
-
-  /** Adds the previous row. Call it once: the event without it is dropped, since under Kubernetes no watcher wants that one. */
-  setPrevious(row: Buffer): void {
-    this.#full = encodeEventField(this.#type, (this.#plain as Buffer).subarray(-this.#kvBytes), row, this.#slabs.full);
-    this.#plain = null;
-    this.lacksPrevious = false;
-  }
-
-  /** @returns the event as a field of a WatchResponse; null if it needs a previous row that was never set */
-  event(wantsPrevious: boolean, compactRev: number): Buffer | null {
-    if (wantsPrevious && this.hasPrevious(compactRev)) return this.#full;
-    this.#plain ??= encodeEventField(this.#type, this.#kvOfFull(), null, this.#slabs.plain);
-    return this.#plain;
-  }
-
-  #kvOfFull(): Buffer {
-    const end = (this.#full as Buffer).length - rowFieldBytes((this.before as State).size);
-    return (this.#full as Buffer).subarray(end - this.#kvBytes, end);
+  override get bytes(): number {
+    return super.bytes + this.key.length;
   }
 }
 
 /** Changes of one revision in their order; null if they were not recorded. */
-export type Changes = readonly Change[] | null;
+export type Changes = readonly RecordedChange[] | null;
 
 export function bytesOfChanges(changes: Changes): number {
   let bytes = 0;
@@ -93,16 +142,40 @@ export function bytesOfChanges(changes: Changes): number {
   return bytes;
 }
 
-/** Fetches the previous rows of changes, without blocking. The rows must exist at this call. Always calls back later. */
-export function fetchPrevious(
-  space: Keyspace,
+/**
+ * Gives changes the rows that they lack, without blocking. The rows must exist at this call.
+ * @param view takes the backend's place for rows that a compaction may have deleted
+ * @param cb is called at once if all rows are in memory
+ */
+export function completeChanges(
   changes: readonly Change[],
+  { space, view }: { readonly space: Keyspace; readonly view: Pick<BackendView, 'getMany'> | null },
   cb: (err: BackendError | null) => void,
 ): void {
+  const rows: number[] = [];
+  for (const { main, sub, size, isDelete, previous, lacksRow, lacksPrevious } of changes) {
+    if (lacksRow) rows.push(main, sub, isDelete ? -size : size);
+    if (lacksPrevious && previous !== null) rows.push(previous.main, previous.sub, previous.size);
+  }
   const wanted = new Fetch(space);
-  wanted.add(Float64Array.from(changes.flatMap(({ before }) => [before!.main, before!.sub, before!.size])));
-  wanted.complete(space.backend, false, (err) => {
-    if (err === null) for (const [i, change] of changes.entries()) change.setPrevious(wanted.rows[i]!);
+  wanted.add(new Float64Array(rows));
+  const fetched = (err: BackendError | null): void => {
+    if (err === null) encodeAll(changes, wanted.rows);
     cb(err);
-  });
+  };
+  if (wanted.isComplete) fetched(null);
+  else wanted.complete(view ?? space.backend, false, fetched);
+}
+
+function encodeAll(changes: readonly Change[], rows: readonly Buffer[]): void {
+  let at = 0;
+  for (const change of changes) {
+    const kv = change.lacksRow ? kvOfRow(change, rows[at++] as Buffer) : change.kv;
+    change.encode(kv, change.lacksPrevious ? (rows[at++] as Buffer) : null);
+  }
+}
+
+/** The row of a tombstone has only the key, but its event also names the revision. */
+function kvOfRow({ isDelete, main }: Change, row: Buffer): Buffer {
+  return isDelete ? encodeDeletedKeyValue(decodeKeyValue(row).key, main) : row;
 }

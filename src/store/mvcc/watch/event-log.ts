@@ -1,11 +1,14 @@
 import { assert } from '../../../base/util/assert.js';
 import { RingBuffer } from '../../../base/util/ring-buffer.js';
-import type { Changes } from './change.js';
+import type { Change, Changes } from './change.js';
 import { bytesOfChanges } from './change.js';
+import type { Piece, PieceLimits } from './deliver.js';
+import { PieceSize } from './deliver.js';
+import type { Watcher } from './watcher.js';
 
 /**
- * Changes of the last revisions, without gaps up to the newest. A watcher that is slightly behind, after a list or a
- * moment with a full socket, catches up from here without reading the store.
+ * The first source of events: the changes of the last revisions, without gaps up to the newest that live watchers were sent.
+ * A watcher that is slightly behind, after a list or a moment with a full socket, catches up from here without reading the store.
  */
 export class EventLog {
   readonly #revisionsMax: number;
@@ -22,12 +25,8 @@ export class EventLog {
     this.#first = currentRev + 1;
   }
 
-  get first(): number {
-    return this.#first;
-  }
-
-  get bytes(): number {
-    return this.#bytes;
+  get last(): number {
+    return this.#first + this.#revisions.length - 1;
   }
 
   /** @param changes must not grow any more */
@@ -58,8 +57,32 @@ export class EventLog {
     this.#first = main + 1;
   }
 
-  /** @param main first <= main <= the store's newest */
-  at(main: number): Changes {
-    return this.#revisions.at(main - this.#first);
+  /**
+   * Makes the next piece for a watcher. It ends before a revision that was not recorded, or whose previous rows nobody
+   * wanted when it was applied.
+   * @returns the piece, and the number of changes that were looked at; null if the log cannot serve the watcher's position
+   */
+  pieceFor(watcher: Watcher, limits: PieceLimits): (Piece & { readonly looked: number }) | null {
+    // Of the compact revision a watcher gets only what the compaction leaves, and the history knows what that is.
+    if (watcher.next < this.#first || watcher.next === watcher.compactRev) return null;
+    const { prevKv } = watcher;
+    const changes: Change[] = [];
+    const size = new PieceSize(limits);
+    let looked = 0;
+    let main = watcher.next;
+    for (; main <= this.last && !size.isFull; main++) {
+      const all = this.#revisions.at(main - this.#first);
+      if (all === null) break;
+      looked += all.length;
+      const own = all.filter((change) => watcher.covers(change.key) && watcher.wants(change));
+      if (!own.every((change) => change.hasEvent(prevKv))) break;
+      let bytes = 0;
+      for (const change of own) {
+        changes.push(change);
+        bytes += change.event(prevKv).length;
+      }
+      size.addRevision(own.length, bytes);
+    }
+    return main === watcher.next ? null : { changes, upTo: main - 1, looked };
   }
 }

@@ -2,43 +2,42 @@ import { RingBuffer } from '../../../base/util/ring-buffer.js';
 import type { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Change, Changes } from './change.js';
-import { bytesOfChanges, fetchPrevious } from './change.js';
+import { bytesOfChanges, completeChanges } from './change.js';
 
 interface Applied {
   readonly main: number;
   readonly changes: Changes;
-  /** Compact revision at the apply. A later compaction takes nothing from watchers that keep up. */
-  readonly compactRev: number;
   readonly bytes: number;
 }
 
 export interface LiveReceiver {
   /** Takes the next revision. Its changes have the previous rows that were wanted at its apply. */
-  sendLive(main: number, changes: Changes, compactRev: number): void;
+  sendLive(main: number, changes: Changes): void;
   /** Called after a fetch, when the revisions that waited for it were passed on. */
   fetched(): void;
   failed(err: BackendError): void;
 }
 
 /**
- * Applied revisions on their way to the synced watchers. Most pass at once. One whose previous rows are not in memory waits
+ * Applied revisions on their way to the live watchers. Most pass at once. One whose previous rows are not in memory waits
  * for them, and all later ones wait behind it, so the apply never waits for the disk.
  */
 export class LiveQueue {
   readonly #space: Keyspace;
   readonly #receiver: LiveReceiver;
-  readonly #pieceBytes: number;
+  readonly #fetchBytes: number;
   readonly #waiting = new RingBuffer<Applied>();
   #bytes = 0;
   #isFetching = false;
 
-  constructor(space: Keyspace, receiver: LiveReceiver, pieceBytes: number) {
+  /** @param fetchBytes memory for the previous rows of one fetch, up to the end of a revision */
+  constructor(space: Keyspace, receiver: LiveReceiver, fetchBytes: number) {
     this.#space = space;
     this.#receiver = receiver;
-    this.#pieceBytes = pieceBytes;
+    this.#fetchBytes = fetchBytes;
   }
 
-  /** Memory of the waiting revisions, without the one piece of previous rows that is being fetched. */
+  /** Memory of the waiting revisions, without the previous rows that are being fetched. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -48,10 +47,9 @@ export class LiveQueue {
   }
 
   push(main: number, changes: Changes): void {
-    const { compactRev } = this.#space;
-    if (this.isEmpty && isComplete(changes)) return this.#receiver.sendLive(main, changes, compactRev);
+    if (this.isEmpty && isComplete(changes)) return this.#receiver.sendLive(main, changes);
     const bytes = bytesOfChanges(changes);
-    this.#waiting.push({ main, changes, compactRev, bytes });
+    this.#waiting.push({ main, changes, bytes });
     this.#bytes += bytes;
   }
 
@@ -59,30 +57,30 @@ export class LiveQueue {
   fetch(): void {
     if (this.#isFetching || this.isEmpty) return;
     const lacking: Change[] = [];
-    for (let i = 0, bytes = 0; i < this.#waiting.length && bytes < this.#pieceBytes; i++) {
+    for (let i = 0, bytes = 0; i < this.#waiting.length && bytes < this.#fetchBytes; i++) {
       for (const change of this.#waiting.at(i).changes ?? []) {
         bytes += change.lackingBytes;
         if (change.lacksPrevious) lacking.push(change);
       }
     }
     this.#isFetching = true;
-    fetchPrevious(this.#space, lacking, (err) => {
+    completeChanges(lacking, { space: this.#space, view: null }, (err) => {
       this.#isFetching = false;
       // The queue was cleared, and the store may be closed.
       if (this.isEmpty) return;
       if (err !== null) return this.#receiver.failed(err);
-      for (
-        let next = this.#waiting.peek();
-        next !== undefined && isComplete(next.changes);
-        next = this.#waiting.peek()
-      ) {
-        this.#waiting.shift();
-        this.#bytes -= next.bytes;
-        this.#receiver.sendLive(next.main, next.changes, next.compactRev);
-      }
+      this.#passOn();
       this.fetch();
       this.#receiver.fetched();
     });
+  }
+
+  #passOn(): void {
+    while (!this.isEmpty && isComplete(this.#waiting.at(0).changes)) {
+      const { main, changes, bytes } = this.#waiting.shift() as Applied;
+      this.#bytes -= bytes;
+      this.#receiver.sendLive(main, changes);
+    }
   }
 
   /** Drops the waiting revisions. */

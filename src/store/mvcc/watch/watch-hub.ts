@@ -1,93 +1,81 @@
 import type { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
-import type { ReadScheduler } from '../read/scheduler.js';
 import type { WatchSink, WatchStreamOptions } from '../types.js';
-import type { Change, Changes } from './change.js';
-import { EventSlabs } from './change.js';
+import type { CatchUpHub, CatchUpOptions } from './catch-up.js';
+import { CatchUp } from './catch-up.js';
+import type { Changes, RecordedChange } from './change.js';
 import { ChangeList } from './change-list.js';
+import { Delivery } from './deliver.js';
 import { EventLog } from './event-log.js';
 import type { LiveReceiver } from './live-queue.js';
 import { LiveQueue } from './live-queue.js';
-import type { RevisionEvents } from './revision-read.js';
-import { mayConcern, RevisionRead } from './revision-read.js';
-import {
-  CALM_LOG_BYTES,
-  LIVE_EVENTS_MAX,
-  REPLAY_BYTES,
-  REPLAY_REVISIONS_MAX,
-  REVISION_PIECES_MAX,
-  ROUND_WAIT_MS,
-  ROUND_WATCHERS_MAX,
-  ROUNDS_MAX,
-  STEP_CHANGES,
-} from './watch-limits.js';
-import { compactedPart, ENVELOPE_BYTES, eventsPart, sendFragments } from './watch-part.js';
-import type { RoundHub } from './watch-round.js';
-import { WatchRound } from './watch-round.js';
+import type { PlansOptions } from './plans.js';
+import { Plans } from './plans.js';
+import { Retention } from './retention.js';
+import { Roster } from './roster.js';
 import type { StreamHub } from './watch-stream.js';
 import { WatchStream } from './watch-stream.js';
 import type { Watcher } from './watcher.js';
-import { CLOSED, COMPACTED, SYNCED, UNSYNCED } from './watcher.js';
-import { WatcherIndex } from './watcher-index.js';
 
-export interface WatchHubOptions {
+/** Pieces' worth of changes above which a revision is not recorded, unless the event log is smaller still. */
+const RECORDED_PIECES_MAX = 12;
+/** Events of one revision, over all watchers, that are sent in the turn of its apply. The others follow in steps. */
+const LIVE_EVENTS_MAX = 100_000;
+/** Bytes of the event log while no watcher is late. Events that are dropped this soon cost no full garbage collection. */
+const CALM_LOG_BYTES = 512 << 10;
+/** Interval at which memory and pins are taken from watchers that do not read, ms. */
+const SWEEP_MS = 1000;
+
+export interface WatchHubOptions extends CatchUpOptions, PlansOptions {
   readonly eventLogRevisions: number;
-  readonly eventLogBytes: number;
-  readonly watchFragmentBytes: number;
-  readonly sliceRows: number;
-  readonly readSliceKeys: number;
-  readonly readPieceBytes: number;
-  readonly wake: () => void;
   readonly onError: (err: BackendError) => void;
 }
 
-const TOO_LARGE = 'keel: the events of one revision exceed 2 GiB: watch with fragment, or without prev_kv';
-
 /**
- * All watchers of a member. A synced watcher gets each revision from the live queue. Any other is a cursor
- * (`Watcher.next`) that catches up from the event log, or from the store's rows if the log does not reach back far
- * enough. Slow clients have no queue here: if a sink is full, its watchers become cursors again.
+ * All watchers of a member. A live watcher gets each revision as it leaves the live queue. Any other has only a position
+ * (`Watcher.next`), from which it catches up. So a slow client has no queue here.
  */
-export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
+export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   space: Keyspace;
-  /** Last revision that the synced watchers were sent. It is the store's, unless revisions wait in the live queue. */
-  revision: number;
+  log: EventLog;
+  readonly roster: Roster;
+  readonly plans: Plans;
+  readonly delivery: Delivery;
   /** Changes of the open transaction. */
   readonly recorded: ChangeList;
   /** Called when `isWatched` becomes true. */
   onWatched: (() => void) | null = null;
   readonly #options: WatchHubOptions;
-  readonly #reads: ReadScheduler;
-  /** Bytes of changes, with their previous rows, above which a revision is large. */
-  readonly #revisionBytesMax: number;
-  readonly #synced = new WatcherIndex();
-  /** Watchers with prev_kv, also those that are behind: they will need the rows in the event log. */
-  readonly #wantPrevious = new WatcherIndex();
-  /** Unsynced watchers that are in no round, and whose stream may have room. */
-  readonly #ready = new Set<Watcher>();
-  /** Memory of the events that are read from the store. Among those of the event log, they would live as long as these. */
-  readonly #slabs = new EventSlabs();
-  readonly #rounds = new Set<WatchRound>();
+  readonly #catchUp: CatchUp;
+  readonly #retention: Retention;
   readonly #streams = new Set<WatchStream>();
   /** Streams whose progress request waits for the live queue, with the revision that it must reach. */
   readonly #progressAsked = new Map<WatchStream, number>();
-  #live: LiveQueue;
-  #log: EventLog;
-  /** Number of watchers that are synced or catching up. */
-  #activeCount = 0;
+  #queue: LiveQueue;
   #isCompactionWaiting = false;
+  /** The store has closed, or a read has failed and the member stops. */
+  #hasEnded = false;
   #now = 0;
   #sweptAt = 0;
 
-  constructor(space: Keyspace, reads: ReadScheduler, options: WatchHubOptions) {
+  constructor(space: Keyspace, options: WatchHubOptions) {
+    const { eventLogBytes, readPieceBytes, wake } = options;
     this.space = space;
-    this.revision = space.currentRev;
-    this.#reads = reads;
     this.#options = options;
-    this.#revisionBytesMax = Math.min(options.eventLogBytes, REVISION_PIECES_MAX * options.readPieceBytes);
-    this.recorded = new ChangeList(this.#revisionBytesMax, (key) => this.#wantPrevious.has(key));
-    this.#live = new LiveQueue(space, this, options.readPieceBytes);
-    this.#log = this.#newLog();
+    this.log = this.#newLog();
+    this.#queue = this.#newQueue();
+    this.roster = new Roster({ onBehind: wake, onNotLate: (watcher) => this.plans.dropAll(watcher) });
+    this.plans = new Plans(options, () => this.#memoryFreed());
+    this.delivery = new Delivery(options.watchFragmentBytes);
+    const recordedBytesMax = Math.min(eventLogBytes, RECORDED_PIECES_MAX * readPieceBytes);
+    this.recorded = new ChangeList(recordedBytesMax, (key) => this.roster.wantsPrevious(key));
+    this.#catchUp = new CatchUp(this, options);
+    this.#retention = new Retention(this, wake);
+  }
+
+  /** Last revision that the live watchers were sent. It is the store's, unless revisions wait in the live queue. */
+  get revision(): number {
+    return this.log.last;
   }
 
   get streamCount(): number {
@@ -106,11 +94,13 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
   }
 
   /** Events sent since the start, for metrics. */
-  eventsSent = 0;
+  get eventsSent(): number {
+    return this.delivery.eventsSent;
+  }
 
-  /** Number of watchers that are behind. */
+  /** Number of watchers that are not live, for metrics. */
   get unsyncedCount(): number {
-    return this.watcherCount - this.#synced.size;
+    return this.watcherCount - this.roster.liveCount;
   }
 
   openStream(sink: WatchSink, options: WatchStreamOptions = {}): WatchStream {
@@ -120,103 +110,51 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
     return stream;
   }
 
-  /** Sends due progress notifications, and ends waiting rounds. @param now ms on the monotonic clock; call it about every 100 ms */
-  tick(now: number): void {
-    this.#now = now;
-    for (const stream of this.#streams) stream.tick(now);
-    if (now - this.#sweptAt < ROUND_WAIT_MS) return;
-    this.#sweptAt = now;
-    this.#endWaiting(() => true);
-  }
-
-  /** @returns whether any round has ended */
-  #endWaiting(which: (round: WatchRound) => boolean): boolean {
-    const { size } = this.#rounds;
-    for (const round of this.#rounds) if (round.isWaiting && which(round)) this.roundDone(round, round.abort());
-    return this.#rounds.size < size;
-  }
+  // --- live events ---
 
   /** Takes the recorded changes as those of the store's newest revision. */
   notify(): void {
     const changes = this.recorded.take();
-    if (this.#live.bytes > this.#options.eventLogBytes) return this.#dropLive();
-    if (this.#live.isEmpty && !this.isWatched) {
-      this.revision = this.space.currentRev;
-      return this.#log.skip(this.revision);
-    }
-    this.#live.push(this.space.currentRev, changes);
-    if (!this.#live.isEmpty) this.#options.wake();
+    if (this.#queue.bytes > this.#options.eventLogBytes) return this.#dropQueue();
+    if (this.#queue.isEmpty && !this.isWatched) return this.log.skip(this.space.currentRev);
+    this.#queue.push(this.space.currentRev, changes);
+    if (!this.#queue.isEmpty) this.#options.wake();
   }
 
-  /** Called when the disk cannot keep up with the previous rows. The synced watchers then read from the rows what they miss. */
-  #dropLive(): void {
+  /** Called when the disk cannot keep up with the previous rows. The live watchers then catch up on what they miss. */
+  #dropQueue(): void {
     const missed = this.revision + 1;
-    this.revision = this.space.currentRev;
-    this.#live.clear();
-    this.#log.skip(this.revision);
-    for (const watcher of this.#allSynced(this.revision)) this.#fallBehind(watcher, missed);
+    this.#queue.clear();
+    this.log.skip(this.space.currentRev);
+    this.#leaveBehind(missed);
     this.fetched();
   }
 
-  /** Lists the synced watchers whose start is not above a revision. */
-  #allSynced(main: number): Watcher[] {
-    const all = [...this.#streams].flatMap((stream) => [...stream.watchers.values()]);
-    return all.filter(({ state, next }) => state === SYNCED && next <= main);
-  }
-
-  /** Sends the changes of a revision to the synced watchers, in their order (W4). */
-  sendLive(main: number, changes: Changes, compactRev: number): void {
-    this.revision = main;
-    if (this.#synced.size === this.#activeCount) this.#log.trim(CALM_LOG_BYTES);
-    this.#log.push(main, changes);
-    if (this.#synced.size === 0) return;
-    if (changes === null) {
-      for (const watcher of this.#allSynced(main))
-        if (this.#mayConcern(watcher, main)) this.#divert(watcher, compactRev);
-    } else if (changes.length === 1) this.#sendOne(changes[0] as Change, compactRev);
-    else this.#sendMany(main, changes, compactRev);
-  }
-
-  #sendOne(change: Change, compactRev: number): void {
-    const watchers: Watcher[] = [];
-    this.#synced.match(change.key, watchers);
-    for (const watcher of watchers) {
-      if (watcher.state !== SYNCED || !watcher.wants(change)) continue;
-      const event = change.event(watcher.prevKv, compactRev);
-      if (watcher.stream.full) this.#fallBehind(watcher, change.main);
-      else if (event === null) this.#divert(watcher, compactRev);
-      else this.deliver(watcher, change.main, [event], event.length);
+  /** Sends the changes of a revision to the live watchers, in their order (W4). */
+  sendLive(main: number, changes: Changes): void {
+    if (this.roster.late.size === 0) this.log.trim(CALM_LOG_BYTES);
+    this.log.push(main, changes);
+    if (this.roster.liveCount === 0) return;
+    if (changes === null) return this.#leaveBehind(main);
+    for (const [watcher, own] of this.roster.matchLive(changes, LIVE_EVENTS_MAX)) {
+      // The response to another watcher may have closed the stream.
+      if (watcher.state !== 'live') continue;
+      if (own !== null && canTakeNow(watcher, own)) this.delivery.deliver(watcher, { changes: own, upTo: main });
+      else this.roster.fallBehind(watcher, main);
     }
   }
 
-  #sendMany(main: number, changes: readonly Change[], compactRev: number): void {
-    const touched: Watcher[] = [];
-    const found: Watcher[] = [];
-    let count = 0;
-    for (const change of changes) {
-      found.length = 0;
-      this.#synced.match(change.key, found);
-      for (const watcher of found) {
-        if (!watcher.wants(change)) continue;
-        if (watcher.batch.length === 0) touched.push(watcher);
-        const event = change.event(watcher.prevKv, compactRev);
-        if (event === null) this.#divert(watcher, compactRev);
-        else if (watcher.batch.length > 0 && ++count > LIVE_EVENTS_MAX) this.#fallBehind(watcher, main);
-        else watcher.push(main, event);
-      }
-    }
-    for (const watcher of touched) {
-      const { batch, batchBytes } = watcher;
-      watcher.clearBatch();
-      if (watcher.state !== SYNCED) continue;
-      if (watcher.stream.full) this.#fallBehind(watcher, main);
-      else this.deliver(watcher, main, batch, batchBytes);
+  /** Lets the live watchers catch up on the revisions from this one on, if any of their keys has changed since. */
+  #leaveBehind(main: number): void {
+    for (const watcher of this.#allLive()) {
+      const from = Math.max(main, watcher.next);
+      const isConcerned = from <= this.revision && this.space.index.hasChanged(watcher.key, watcher.walkEnd, from);
+      if (isConcerned) this.roster.fallBehind(watcher, from);
     }
   }
 
-  askProgress(stream: WatchStream): void {
-    if (this.#live.isEmpty) stream.sendProgress();
-    else if (!this.#progressAsked.has(stream)) this.#progressAsked.set(stream, this.space.currentRev);
+  #allLive(): Watcher[] {
+    return [...this.#streams].flatMap(({ watchers }) => [...watchers.values()].filter(({ state }) => state === 'live'));
   }
 
   fetched(): void {
@@ -226,112 +164,24 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
       stream.sendProgress();
     }
     if (this.#isCompactionWaiting) this.#options.wake();
-    this.#isCompactionWaiting = false;
   }
 
-  /** Whether the live queue needs no row that a compaction at this revision deletes. If it does, a wake-up follows. */
-  hasPassed(revision: number): boolean {
-    this.#isCompactionWaiting = this.revision < revision;
-    return !this.#isCompactionWaiting;
+  failed(err: BackendError): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#options.onError(err);
   }
 
-  #mayConcern(watcher: Watcher, main: number): boolean {
-    return mayConcern(this.space, watcher, main, this.#options.readSliceKeys);
-  }
-
-  /** Lets a synced watcher read the revision that is being sent from the store. */
-  #divert(watcher: Watcher, compactRev: number): void {
-    this.#unsync(watcher, this.revision);
-    this.#readRevision(watcher, compactRev);
-  }
-
-  /** Sends an unsynced watcher the large revision at its cursor, and then lets it catch up. */
-  #readRevision(watcher: Watcher, compactRev: number): void {
-    const { stream, next: main } = watcher;
-    if (stream.full) return this.enqueue(watcher);
-    if (!this.#mayConcern(watcher, main)) {
-      watcher.next++;
-      return this.enqueue(watcher);
-    }
-    const pieceBytes = Math.min(this.#options.readPieceBytes, this.#options.watchFragmentBytes - ENVELOPE_BYTES);
-    const how = { compactRev, pieceBytes, slab: this.#slabs.plain };
-    const read = new RevisionRead(this.space, watcher, how, this.#reads, (err, result) => {
-      if (err !== null) return this.failed(err);
-      if (watcher.state === UNSYNCED && result === 'too-large') return stream.cancel(watcher.id, TOO_LARGE);
-      // A read that finds its watcher cancelled or its stream full has no result.
-      if (result !== null && typeof result !== 'string') {
-        watcher.next = main + 1;
-        this.#deliverRead(watcher, main, result);
-      }
-      if (watcher.state === UNSYNCED) this.enqueue(watcher);
-    });
-    this.#reads.add(read);
-  }
-
-  #deliverRead(watcher: Watcher, main: number, { count, bytes, events, large }: RevisionEvents): void {
-    if (large === undefined) return count === 0 ? undefined : this.deliver(watcher, main, events, bytes);
-    watcher.idle = false;
-    this.eventsSent += count;
-    watcher.stream.send({ ...eventsPart(watcher.id, main, events, 0, watcher.fragment), large });
-  }
-
-  /** Sends a response with events, and marks the stream if its sink is full. */
-  deliver(watcher: Watcher, revision: number, events: readonly Buffer[], bytes: number): void {
-    watcher.idle = false;
-    this.eventsSent += events.length;
-    const { stream } = watcher;
-    const fragmentBytes = this.#options.watchFragmentBytes;
-    const room =
-      watcher.fragment && events.length > 1 && bytes + ENVELOPE_BYTES >= fragmentBytes
-        ? sendFragments(stream.sink, watcher.id, revision, events, fragmentBytes)
-        : stream.sink.send(eventsPart(watcher.id, revision, events, bytes, false));
-    if (!room) stream.full = true;
-  }
+  // --- called by the streams ---
 
   start(watcher: Watcher): void {
-    this.#activeCount++;
-    if (watcher.prevKv) this.#wantPrevious.add(watcher);
-    if (watcher.next < this.space.compactRev) this.compacted(watcher);
-    else if (watcher.next > this.revision) this.#sync(watcher);
-    else this.enqueue(watcher);
+    this.roster.add(watcher, watcher.next > this.revision ? 'live' : 'behind');
+    if (watcher.next < watcher.compactRev) this.roster.cancelCompacted(watcher, watcher.compactRev);
   }
 
-  enqueue(watcher: Watcher): void {
-    if (watcher.stream.full) {
-      watcher.stream.blocked.add(watcher);
-      return;
-    }
-    this.#ready.add(watcher);
-    this.#options.wake();
-  }
-
-  resumed(): void {
-    if (this.#rounds.size > 0) this.#options.wake();
-  }
-
-  isCurrent(watcher: Watcher): boolean {
-    const { revision } = this;
-    return watcher.state === SYNCED && revision >= watcher.startRev && revision + 1 >= watcher.next;
-  }
-
-  /** Leaves the id of the watcher taken (W6). */
-  compacted(watcher: Watcher): void {
-    this.remove(watcher);
-    watcher.state = COMPACTED;
-    watcher.stream.send(compactedPart(watcher.id, this.space.compactRev));
-  }
-
-  remove(watcher: Watcher): void {
-    if (watcher.state === SYNCED) this.#synced.delete(watcher);
-    if (watcher.state === SYNCED || watcher.state === UNSYNCED) {
-      this.#activeCount--;
-      if (watcher.prevKv) this.#wantPrevious.delete(watcher);
-    }
-    this.#ready.delete(watcher);
-    watcher.stream.blocked.delete(watcher);
-    // A round that waits for this watcher's stream can end now.
-    if (watcher.state === UNSYNCED) this.resumed();
-    watcher.state = CLOSED;
+  askProgress(stream: WatchStream): void {
+    if (this.#queue.isEmpty) stream.sendProgress();
+    else if (!this.#progressAsked.has(stream)) this.#progressAsked.set(stream, this.space.currentRev);
   }
 
   forget(stream: WatchStream): void {
@@ -339,149 +189,86 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
     this.#progressAsked.delete(stream);
   }
 
-  /** Does one slice of catching up. @returns whether there is more that need not wait for the store */
+  // --- called by the store ---
+
+  /** Does one slice of catching up. @returns whether there is more that need not wait for the disk */
   step(): boolean {
-    this.#live.fetch();
-    let budget = STEP_CHANGES;
-    const distant: Watcher[] = [];
-    for (const watcher of this.#ready) {
-      if (budget <= 0) return true;
-      if (watcher.stream.full) {
-        this.#ready.delete(watcher);
-        watcher.stream.blocked.add(watcher);
-      } else if (watcher.next < this.space.compactRev) {
-        this.compacted(watcher);
-      } else if (watcher.next >= Math.max(this.#log.first, watcher.logFrom)) {
-        this.#ready.delete(watcher);
-        budget -= this.#replay(watcher);
-      } else if (distant.length < ROUND_WATCHERS_MAX) {
-        distant.push(watcher);
-      }
-    }
-    // A waiting round keeps neither its place nor the room in its streams from other watchers. The next step joins them.
-    const isCrowded = this.#rounds.size >= ROUNDS_MAX;
-    if (distant.length > 0 && this.#endWaiting((round) => isCrowded || round.sharesStream(distant))) return true;
-    for (const round of this.#rounds) round.resume();
-    if (distant.length > 0 && this.#rounds.size < ROUNDS_MAX) this.#startRound(distant);
-    return false;
+    if (this.#hasEnded) return false;
+    this.#queue.fetch();
+    return this.#catchUp.step();
   }
 
-  /** Catches up from the event log. @returns the number of changes looked at, plus one */
-  #replay(watcher: Watcher): number {
-    const { compactRev } = this.space;
-    let looked = 1;
-    let changes: Changes = [];
-    while (watcher.next <= this.revision && !watcher.stream.full && looked <= STEP_CHANGES) {
-      const main = watcher.next;
-      changes = this.#log.at(main);
-      if (changes === null) break;
-      looked += changes.length;
-      const wanted = changes.filter((change) => watcher.covers(change.key) && watcher.wants(change));
-      const events = wanted.map((change) => change.event(watcher.prevKv, compactRev));
-      if (events.includes(null)) {
-        // Nobody wanted the previous rows when this revision was applied.
-        watcher.logFrom = this.revision + 1;
-        break;
-      }
-      for (const event of events) watcher.push(main, event as Buffer);
-      watcher.next = main + 1;
-      if (watcher.batchRevs >= REPLAY_REVISIONS_MAX || watcher.batchBytes >= REPLAY_BYTES) this.#flush(watcher, main);
-    }
-    this.#flush(watcher, watcher.next - 1);
-    if (watcher.state !== UNSYNCED) return looked;
-    if (watcher.next > this.revision) this.#sync(watcher);
-    else if (changes === null) this.#readRevision(watcher, compactRev);
-    else this.enqueue(watcher);
-    return looked;
+  /** Sends due progress notifications, and notices clients that do not read. @param now ms on the monotonic clock; call it about every 100 ms */
+  tick(now: number): void {
+    this.#now = now;
+    for (const stream of this.#streams) stream.tick(now);
+    if (now - this.#sweptAt < SWEEP_MS) return;
+    this.#sweptAt = now;
+    this.#retention.sweep(now);
+    this.#catchUp.sweep();
   }
 
-  #flush(watcher: Watcher, upTo: number): void {
-    const { batch, batchBytes } = watcher;
-    if (batch.length === 0) return;
-    watcher.clearBatch();
-    if (watcher.state === UNSYNCED) this.deliver(watcher, upTo, batch, batchBytes);
+  /**
+   * Does one slice of making all watchers independent of what a compaction at this revision deletes.
+   * @param putBytes bytes that were put into the store since the start
+   * @returns whether the compaction may begin; if not, a wake-up follows
+   */
+  prepareCompaction(revision: number, putBytes: number): boolean {
+    const mayBegin = this.revision >= revision && this.#retention.prepare(revision, putBytes);
+    this.#isCompactionWaiting = !mayBegin;
+    return mayBegin;
   }
 
-  #startRound(watchers: Watcher[]): void {
-    for (const watcher of watchers) this.#ready.delete(watcher);
-    const { sliceRows, readPieceBytes } = this.#options;
-    const limits = {
-      to: this.revision,
-      sliceRows,
-      pieceBytes: readPieceBytes,
-      revisionBytesMax: this.#revisionBytesMax,
-    };
-    this.#rounds.add(new WatchRound(this, this.space, watchers, limits, this.#slabs));
+  #memoryFreed(): void {
+    for (const watcher of this.roster.waiting) this.roster.move(watcher, 'behind');
+    if (this.#isCompactionWaiting) this.#options.wake();
   }
 
-  roundDone(round: WatchRound, members: Iterable<Watcher>, largeRev = 0): void {
-    this.#rounds.delete(round);
-    for (const watcher of members) {
-      if (watcher.state !== UNSYNCED) continue;
-      if (watcher.next === largeRev) this.#readRevision(watcher, this.space.compactRev);
-      else this.enqueue(watcher);
-    }
-    this.#options.wake();
-  }
-
-  roundWaits(): void {
-    if (this.#ready.size > 0) this.#options.wake();
-  }
-
-  failed(err: BackendError): void {
-    this.#options.onError(err);
-  }
-
-  /** Stops reading rows before they are replaced or closed. The watchers keep their cursors. */
+  /** Stops reading rows before they are replaced. Large revisions that are being sent go on from a view of the old ones. */
   suspend(): void {
-    this.#live.clear();
-    this.#progressAsked.clear();
-    for (const round of this.#rounds) for (const watcher of round.abort()) this.#ready.add(watcher);
-    this.#rounds.clear();
+    this.#stopReading();
+    this.plans.pinUpTo(Number.POSITIVE_INFINITY, 0);
+    this.plans.stopSharing();
   }
 
   /** Continues with the content of a snapshot. Every watcher resumes after the last revision that it has seen (W9). */
   restored(space: Keyspace): void {
     const lastSeen = this.revision;
-    this.suspend();
     this.space = space;
-    this.revision = space.currentRev;
-    this.#live = new LiveQueue(space, this, this.#options.readPieceBytes);
-    this.#log = this.#newLog();
-    this.#ready.clear();
-    for (const stream of this.#streams) {
-      stream.blocked.clear();
-      for (const watcher of stream.watchers.values()) {
-        if (watcher.state === SYNCED) this.#unsync(watcher, lastSeen + 1);
-        if (watcher.state === UNSYNCED) this.enqueue(watcher);
-      }
-    }
+    this.log = this.#newLog();
+    this.#queue = this.#newQueue();
+    this.#catchUp.forget();
+    for (const watcher of this.#allLive()) this.roster.fallBehind(watcher, lastSeen + 1);
+    for (const watcher of this.roster.late) this.#retention.giveUp(watcher, space.compactRev);
   }
 
-  #sync(watcher: Watcher): void {
-    watcher.next = Math.max(watcher.next, this.revision + 1);
-    watcher.state = SYNCED;
-    this.#synced.add(watcher);
+  close(): void {
+    this.#hasEnded = true;
+    this.#stopReading();
+    this.#catchUp.close();
   }
 
-  /** @param main first revision that the watcher was not sent */
-  #unsync(watcher: Watcher, main: number): void {
-    this.#synced.delete(watcher);
-    watcher.state = UNSYNCED;
-    watcher.next = Math.max(watcher.next, main);
-  }
-
-  #fallBehind(watcher: Watcher, main: number): void {
-    this.#unsync(watcher, main);
-    this.enqueue(watcher);
+  #stopReading(): void {
+    this.#queue.clear();
+    this.#progressAsked.clear();
+    for (const watcher of this.roster.late) this.plans.dropAll(watcher);
   }
 
   resizeLog(bytes: number): void {
-    this.#log.resize(bytes);
+    this.log.resize(bytes);
   }
 
   #newLog(): EventLog {
     const { eventLogRevisions, eventLogBytes } = this.#options;
     return new EventLog(eventLogRevisions, eventLogBytes, this.space.currentRev);
   }
+
+  #newQueue(): LiveQueue {
+    return new LiveQueue(this.space, this, this.#options.readPieceBytes);
+  }
+}
+
+/** A watcher that was created after the apply may want previous rows that nobody wanted then. */
+function canTakeNow({ stream, prevKv }: Watcher, changes: readonly RecordedChange[]): boolean {
+  return !stream.full && changes.every((change) => change.hasEvent(prevKv));
 }

@@ -1,9 +1,10 @@
 import type { WatchCreateRequest, WatchId } from '../../../base/wire/watch.js';
 import type { Keyspace } from '../keyspace.js';
 import type { WatchPart, WatchSink, WatchStreamOptions } from '../types.js';
+import type { Roster } from './roster.js';
 import { canceledPart, createdPart, progressPart, refusedPart } from './watch-part.js';
 import type { WatcherStream } from './watcher.js';
-import { COMPACTED, UNSYNCED, Watcher, watchKeyOf } from './watcher.js';
+import { Watcher, watchKeyOf } from './watcher.js';
 
 const PROGRESS_INTERVAL_MS = 10 * 60_000;
 const PROGRESS_INTERVAL_MIN_MS = 100;
@@ -11,19 +12,13 @@ const PROGRESS_INTERVAL_MIN_MS = 100;
 /** Hub as its streams see it. */
 export interface StreamHub {
   readonly space: Keyspace;
-  /** Last revision that the synced watchers were sent. */
+  /** Last revision that the live watchers were sent. */
   readonly revision: number;
+  readonly roster: Roster;
   /** Starts a new watcher, after its created response. */
   start(watcher: Watcher): void;
-  /** Lets an unsynced watcher catch up. */
-  enqueue(watcher: Watcher): void;
   /** Calls the stream's `sendProgress` once the store's current revision is sent, which may be at once. */
   askProgress(stream: WatchStream): void;
-  /** Whether the watcher was sent everything up to `revision`, and its start is not above that. */
-  isCurrent(watcher: Watcher): boolean;
-  /** Called when a full stream has room again. */
-  resumed(): void;
-  remove(watcher: Watcher): void;
   forget(stream: WatchStream): void;
 }
 
@@ -37,15 +32,20 @@ export class WatchStream implements WatcherStream {
   /** Time of the next progress notification, ms on the monotonic clock. */
   nextProgress: number;
   full = false;
+  stalledMs = 0;
   closed = false;
   readonly #hub: StreamHub;
   #nextId = 0;
+  /** Time of the last tick, and the sink's count of sent bytes then. */
+  #tickedAt: number;
+  #sentBytes = 0;
 
   constructor(hub: StreamHub, sink: WatchSink, options: WatchStreamOptions, now: number) {
     this.#hub = hub;
     this.sink = sink;
     this.progressIntervalMs = Math.max(options.progressIntervalMs ?? PROGRESS_INTERVAL_MS, PROGRESS_INTERVAL_MIN_MS);
     this.nextProgress = now + this.progressIntervalMs;
+    this.#tickedAt = now;
   }
 
   get watcherCount(): number {
@@ -56,7 +56,7 @@ export class WatchStream implements WatcherStream {
   *open(): Generator<{ readonly key: string; readonly backlog: number }> {
     const { currentRev } = this.#hub.space;
     for (const { key, state, next } of this.watchers.values()) {
-      if (state !== COMPACTED) yield { key, backlog: state === UNSYNCED ? Math.max(0, currentRev + 1 - next) : 0 };
+      if (state !== 'cancelled') yield { key, backlog: state === 'live' ? 0 : Math.max(0, currentRev + 1 - next) };
     }
   }
 
@@ -66,19 +66,18 @@ export class WatchStream implements WatcherStream {
    */
   create(req: WatchCreateRequest): WatchId | null {
     if (this.closed) return null;
-    const { currentRev } = this.#hub.space;
+    const { space } = this.#hub;
     const reason = this.#refuse(req);
     if (reason !== null) {
       this.refuse(reason);
       return null;
     }
     const id = req.watchId === 0 ? this.#takeId() : req.watchId;
-    // Start 0 means from the next revision on. Any other start up to the current revision replays (W3).
-    const next = req.startRevision === 0 ? currentRev + 1 : req.startRevision;
-    const watcher = new Watcher(this, id, req, next);
+    this.send(createdPart(id, space.currentRev));
+    if (this.closed) return id;
+    const watcher = new Watcher(this, id, req, space);
     this.watchers.set(id, watcher);
-    this.send(createdPart(id, currentRev));
-    if (!this.closed) this.#hub.start(watcher);
+    this.#hub.start(watcher);
     return id;
   }
 
@@ -91,7 +90,7 @@ export class WatchStream implements WatcherStream {
   cancel(watchId: WatchId, reason = ''): void {
     const watcher = this.watchers.get(watchId);
     if (watcher === undefined) return;
-    this.#hub.remove(watcher);
+    this.#stop(watcher);
     this.watchers.delete(watchId);
     this.send(canceledPart(watchId, this.#hub.space.currentRev, reason));
   }
@@ -103,7 +102,7 @@ export class WatchStream implements WatcherStream {
 
   sendProgress(): void {
     if (this.watchers.size === 0) return;
-    for (const watcher of this.watchers.values()) if (!this.#hub.isCurrent(watcher)) return;
+    for (const watcher of this.watchers.values()) if (!this.#isCurrent(watcher)) return;
     this.send(progressPart(-1, this.#hub.revision));
   }
 
@@ -111,27 +110,37 @@ export class WatchStream implements WatcherStream {
   resume(): void {
     if (this.closed || !this.full) return;
     this.full = false;
-    const blocked = [...this.blocked];
-    this.blocked.clear();
-    for (const watcher of blocked) this.#hub.enqueue(watcher);
-    this.#hub.resumed();
+    this.stalledMs = 0;
+    for (const watcher of this.blocked) this.#hub.roster.move(watcher, 'behind');
   }
 
   close(): void {
     if (this.closed) return;
     this.closed = true;
-    for (const watcher of this.watchers.values()) this.#hub.remove(watcher);
+    for (const watcher of this.watchers.values()) this.#stop(watcher);
     this.watchers.clear();
     this.#hub.forget(this);
   }
 
-  /** Sends progress_notify to every synced watcher that was sent nothing since the last time (W8). */
   tick(now: number): void {
+    if (this.full) this.#measureStall(now - this.#tickedAt);
+    this.#tickedAt = now;
     if (now < this.nextProgress) return;
     this.nextProgress = now + this.progressIntervalMs;
+    this.#notifyProgress();
+  }
+
+  #measureStall(elapsedMs: number): void {
+    const sentBytes = this.sink.sentBytes ?? 0;
+    this.stalledMs = sentBytes === this.#sentBytes ? this.stalledMs + elapsedMs : 0;
+    this.#sentBytes = sentBytes;
+  }
+
+  /** Sends progress_notify to every live watcher that was sent nothing since the last time (W8). */
+  #notifyProgress(): void {
     for (const watcher of this.watchers.values()) {
       if (!watcher.progressNotify) continue;
-      const due = watcher.idle && !this.full && this.#hub.isCurrent(watcher);
+      const due = watcher.idle && !this.full && this.#isCurrent(watcher);
       watcher.idle = true;
       if (due && !this.closed) this.send(progressPart(watcher.id, this.#hub.revision));
     }
@@ -139,6 +148,16 @@ export class WatchStream implements WatcherStream {
 
   send(part: WatchPart): void {
     if (!this.sink.send(part)) this.full = true;
+  }
+
+  /** Whether the watcher was sent everything up to the hub's revision, and its start is not above that. */
+  #isCurrent(watcher: Watcher): boolean {
+    const { revision } = this.#hub;
+    return watcher.state === 'live' && revision >= watcher.startRev && revision + 1 >= watcher.next;
+  }
+
+  #stop(watcher: Watcher): void {
+    if (watcher.state !== 'cancelled') this.#hub.roster.move(watcher, 'cancelled');
   }
 
   #refuse(req: WatchCreateRequest): string | null {

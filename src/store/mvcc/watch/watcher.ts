@@ -2,34 +2,31 @@ import type { WatchCreateRequest, WatchId } from '../../../base/wire/watch.js';
 import { FilterType } from '../../../base/wire/watch.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { WatchPart, WatchSink } from '../types.js';
-import type { Change } from './change.js';
 
 /**
- *                 start > current           caught up
- *    create ------------------> SYNCED <------------------ UNSYNCED
- *       `--------------------------------------------------->^  |
- *          start <= current         stream full, restore ----'  | below the compact revision
- *                                                               v
- *    cancel, close: CLOSED from any                          COMPACTED (registered until cancelled)
+ *    live <----> behind <----> blocked        live      gets each revision as it is applied
+ *                  ^                          behind    takes turns with others to catch up
+ *                  `---------> waiting        blocked   is behind, and its stream is full
+ *                                             waiting   is behind, and there is no memory to plan its events
+ *    cancelled, from any state                cancelled gets nothing any more
  */
-export const SYNCED = 0;
-export const UNSYNCED = 1;
-export const COMPACTED = 2;
-export const CLOSED = 3;
+export type WatcherState = 'live' | 'behind' | 'blocked' | 'waiting' | 'cancelled';
 
-/** Stream of a watcher, as the hub and its rounds see it. */
+/** Stream of a watcher, as the hub sees it. */
 export interface WatcherStream {
   readonly sink: WatchSink;
   /** The sink is full, so that no events are sent. */
-  full: boolean;
-  /** Unsynced watchers that wait for room in the sink. */
+  readonly full: boolean;
+  /** Time for which the sink has been full without its client taking anything, ms. */
+  readonly stalledMs: number;
+  /** Its watchers that are blocked. */
   readonly blocked: Set<Watcher>;
-  /** Sends a control response, to a full sink too: there are no more of them than client requests. */
+  /** Sends a response, to a full sink too. */
   send(part: WatchPart): void;
   cancel(watchId: WatchId, reason: string): void;
 }
 
-/** Cursor and filter of a watch. It holds no events except those of the response that is being built. */
+/** Filter and position of a watch. It holds no events. */
 export class Watcher {
   readonly id: WatchId;
   readonly stream: WatcherStream;
@@ -43,21 +40,21 @@ export class Watcher {
   readonly prevKv: boolean;
   readonly progressNotify: boolean;
   readonly fragment: boolean;
-  state = UNSYNCED;
-  /** No event below this revision is still to be sent. Does not move while the watcher is synced. */
+  /** Only the roster changes it. */
+  state: WatcherState = 'behind';
+  /** No event below this revision is still to be sent. */
   next: number;
-  /** Revision from which the event log has the previous rows that this watcher wants. */
-  logFrom = 0;
+  /** Last compaction that this watcher was not kept through. At first that is the last one before its creation. */
+  compactRev: number;
   /** Nothing was sent since the last progress tick. */
   idle = true;
-  /** Events of the response that is being built. */
-  batch: Buffer[] = [];
-  batchBytes = 0;
-  /** Number of revisions in it, and the last one. */
-  batchRevs = 0;
-  batchLast = 0;
 
-  constructor(stream: WatcherStream, id: WatchId, req: WatchCreateRequest, next: number) {
+  constructor(
+    stream: WatcherStream,
+    id: WatchId,
+    req: WatchCreateRequest,
+    store: { readonly currentRev: number; readonly compactRev: number },
+  ) {
     this.stream = stream;
     this.id = id;
     this.key = watchKeyOf(req);
@@ -68,29 +65,29 @@ export class Watcher {
     this.prevKv = req.prevKv;
     this.progressNotify = req.progressNotify;
     this.fragment = req.fragment;
-    this.next = next;
+    // Start 0 means from the next revision on. Any other start up to the current revision replays (W3).
+    this.next = req.startRevision === 0 ? store.currentRev + 1 : req.startRevision;
+    this.compactRev = store.compactRev;
   }
 
-  wants(change: Pick<Change, 'main' | 'isDelete'>): boolean {
-    return change.main >= this.next && !(change.isDelete ? this.noDelete : this.noPut);
+  /** Range end for a walk over the index, which takes a single key as a range too. */
+  get walkEnd(): string {
+    return this.end ?? `${this.key}\0`;
+  }
+
+  /** Whether its filters let this kind of change pass (W13). */
+  accepts(isDelete: boolean): boolean {
+    return !(isDelete ? this.noDelete : this.noPut);
+  }
+
+  /** Whether it is still to be sent this change of one of its keys. */
+  wants(change: { readonly main: number; readonly isDelete: boolean }): boolean {
+    return change.main >= this.next && this.accepts(change.isDelete);
   }
 
   covers(key: string): boolean {
     if (this.end === undefined) return key === this.key;
     return key >= this.key && (this.end === '' || key < this.end);
-  }
-
-  push(main: number, event: Buffer): void {
-    if (this.batch.length === 0 || main !== this.batchLast) this.batchRevs++;
-    this.batchLast = main;
-    this.batch.push(event);
-    this.batchBytes += event.length;
-  }
-
-  clearBatch(): void {
-    this.batch = [];
-    this.batchBytes = 0;
-    this.batchRevs = 0;
   }
 }
 

@@ -57,8 +57,8 @@ describe('an entry of a checkpoint', () => {
     const [main, sub, version, created, size] = writes.at(-1)!;
     const entry = read(`01 61 ${hex}`).index.get('a')!;
     expect(entry).toMatchObject({ main, sub, version, created, size });
-    expect(writes.map(([main]) => entry.changeIn(main))).toEqual(
-      writes.map(([main, sub, version, , size]) => ({ main, sub, size, isDelete: version === 0 })),
+    expect(writes.map(([main]) => entry.at(main))).toMatchObject(
+      writes.map(([main, sub, version, , size]) => (version === 0 ? null : { main, sub, size })),
     );
   });
 

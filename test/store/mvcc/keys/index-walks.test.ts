@@ -67,19 +67,6 @@ describe('the states that the index finds', () => {
     expect(keys.map((key) => index.entries(key, undefined).length)).toEqual([1, 0, 0, 1]);
     expect(index.entries('', '')).toMatchObject([{ key: '0' }, { key: 'b', main: 5, sub: 2, size: 52, created: 5 }]);
   });
-
-  it.each([
-    ['b', 5, ALL, { main: 5, sub: 2, size: 52, isDelete: false }],
-    ['b', 5, 2, { main: 5, sub: 0, size: 50, isDelete: true }],
-    ['b', 5, 0, null],
-    ['b', 4, ALL, null],
-    ['b', 3, ALL, { main: 3, sub: 1, size: 31, isDelete: false }],
-    ['b', 2, ALL, null],
-    ['b', 6, ALL, null],
-    ['c', 5, ALL, { main: 5, sub: 3, size: 53, isDelete: true }],
-  ])('tell the last change of %s in revision %i among the first %s', (key, main, subs, change) => {
-    expect(threeKeys().get(key)!.changeIn(main, subs)).toEqual(change);
-  });
 });
 
 describe.each([
@@ -171,41 +158,5 @@ describe('whether any key exists', () => {
     const { index } = spaceOf(257);
     for (let n = 0; n < 256; n++) index.put(keyOf(n), 300, n, 0, 0, 7);
     expect(index.someAt(300)).toBe(true);
-  });
-});
-
-describe('a walk over the changed keys', () => {
-  /** Keys 5, 100, 256 and 700 have changed in revision 900 or later. */
-  function walk(from: string, end: string, budget: number, stopAt = ''): [string | undefined, number[]] {
-    const index = fourLeaves(false, (index) => {
-      index.put(keyOf(6), 899, 0, 2, 8, 10);
-      for (const n of [5, 100, 256, 700]) index.put(keyOf(n), n === 100 ? 901 : 900, n, 0, 0, 7);
-    });
-    const visited: number[] = [];
-    const next = index.walkChanged(from, end, 900, budget, ({ key, sub }) => visited.push(sub) > 0 && key !== stopAt);
-    return [next, visited];
-  }
-
-  it.each([
-    ['', '', [5, 100, 256, 700]],
-    [keyOf(5), keyOf(700), [5, 100, 256]],
-    [`${keyOf(5)}+`, keyOf(256), [100]],
-    [keyOf(256), keyOf(257), [256]],
-  ])('from "%s" up to "%s" visits those in the range', (from, end, visited) => {
-    expect(walk(from, end, ALL)).toEqual([undefined, visited]);
-  });
-
-  it('ends at the key that the visitor refuses', () => {
-    expect(walk('', '', ALL, keyOf(100))).toEqual([keyOf(100), [5, 100]]);
-  });
-
-  it('stops before the next leaf once its budget is spent, unless the range ends there', () => {
-    expect(walk('', '', 257)).toEqual([keyOf(256), [5, 100]]);
-    expect(walk('', '', 258)).toEqual([keyOf(512), [5, 100, 256]]);
-    expect(walk('', keyOf(256), 1)).toEqual([undefined, [5, 100]]);
-  });
-
-  it('counts a leaf without changes as one key', () => {
-    expect(fourLeaves(false).walkChanged('', '', 900, 3, () => false)).toBe(keyOf(768));
   });
 });

@@ -9,11 +9,13 @@ import type {
 import { checkTxn } from '../../../../src/store/mvcc/index.js';
 import { Bucket } from '../../../../src/store/storage/backend/index.js';
 import { plainDelete, plainPut, plainRange, plainTxn, same } from './answers.js';
+import { CheckedStream } from './checked-stream.js';
 import type { TestOptions, World } from './harness.js';
 import { TestStore } from './harness.js';
 import { anyDelete, anyPut, anyRange, anyTxn, anyWatch, resolveRevisionOffset, resolveTxn } from './requests.js';
+import type { SocketOptions } from './socket.js';
 import { Twin } from './twin.js';
-import { assertThat, CheckedStream } from './watch-log.js';
+import { assertThat } from './watch-log.js';
 
 /** Step of a history. Revisions in it are distances from the current one (see anyRevisionOffset). */
 export type Step =
@@ -32,12 +34,13 @@ export type Step =
   | { do: 'resume'; stream: number }
   | { do: 'reconnect'; stream: number }
   | { do: 'run'; tasks: number }
+  | { do: 'minute' }
   | { do: 'flush' }
   | { do: 'restart' }
   | { do: 'crash' };
 
 const STREAMS = 3;
-const anyStream = fc.integer({ min: 0, max: STREAMS - 1 });
+export const anyStream = fc.integer({ min: 0, max: STREAMS - 1 });
 const anyId = fc.constantFrom(1n, 2n, 3n, -5n);
 
 export const anyStep: fc.Arbitrary<Step> = fc.oneof(
@@ -56,13 +59,20 @@ export const anyStep: fc.Arbitrary<Step> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ do: fc.constant('resume' as const), stream: anyStream }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('reconnect' as const), stream: anyStream }) },
   { weight: 6, arbitrary: fc.record({ do: fc.constant('run' as const), tasks: fc.integer({ min: 1, max: 6 }) }) },
+  { weight: 1, arbitrary: fc.record({ do: fc.constant('minute' as const) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('flush' as const) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('restart' as const) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('crash' as const) }) },
 );
 
-/** Bounds so small that every slice ends, every cache misses and the log is too short now and then. */
-export const anyBounds: fc.Arbitrary<TestOptions> = fc.record({
+export type Bounds = TestOptions & Omit<SocketOptions, 'defer'>;
+
+/** Bounds so small that every slice ends, every cache misses and every buffer fills now and then. */
+export const anyBounds: fc.Arbitrary<Bounds> = fc.record({
+  bufferBytes: fc.constantFrom(1, 200, 1 << 20),
+  isStreamed: fc.boolean(),
+  eventLogBytes: fc.constantFrom(0, 1500, 16 << 20),
+  watchPlanBytes: fc.constantFrom(1, 6000, 256 << 20, 256 << 20),
   valueCacheBytes: fc.constantFrom(0, 400, 1 << 20),
   eventLogRevisions: fc.constantFrom(0, 1, 3, 4096),
   sliceRows: fc.constantFrom(1, 2, 1000),
@@ -83,7 +93,15 @@ export class Model {
   #durable = 0;
   #streams: CheckedStream[] = [];
 
-  constructor(options: TestOptions = {}, world?: World) {
+  readonly #bounds: Bounds;
+  #now = 0;
+  /** Revisions of the compactions so far. */
+  readonly #compactions: number[] = [];
+  /** Streams whose clients have not read for a minute. */
+  readonly #stopped = new Set<CheckedStream>();
+
+  constructor(options: Bounds = {}, world?: World) {
+    this.#bounds = options;
     this.subject = new TestStore(options, world);
     this.#connectAll();
   }
@@ -124,8 +142,8 @@ export class Model {
       }
       case 'compact': {
         const revision = twin.rev - step.back;
-        // A watcher may be behind while its sink is full or slices wait.
-        for (const stream of this.#streams) stream.compacting(!stream.sink.open || subject.loop.pending > 0);
+        this.#compactions.push(revision);
+        for (const stream of this.#stopped) stream.mayLoseTo(revision);
         const wanted = twin.compact(revision) ?? { revision: twin.rev };
         same(
           subject.apply((store) => store.applyCompact(revision)),
@@ -173,17 +191,20 @@ export class Model {
         this.#stream(step.stream).progress();
         break;
       case 'full':
-        this.#stream(step.stream).sink.open = false;
+        this.#stream(step.stream).sink.freeze();
         break;
       case 'resume':
         this.#resume(this.#stream(step.stream));
         break;
       case 'reconnect':
-        this.#stream(step.stream).stream.close();
+        this.#stream(step.stream).sink.close();
         this.#streams[step.stream] = this.#connect();
         break;
       case 'run':
         subject.loop.run(step.tasks);
+        break;
+      case 'minute':
+        this.#passMinute();
         break;
       case 'flush':
         this.#flush();
@@ -220,7 +241,22 @@ export class Model {
   }
 
   close(): void {
-    for (const stream of this.#streams) stream.stream.close();
+    for (const stream of this.#streams) stream.sink.close();
+  }
+
+  /** Only from now on may a compaction cancel a watcher: if its client is frozen, or if the memory for plans is tiny. */
+  #passMinute(): void {
+    const { loop, store } = this.subject;
+    const hasMemory = (this.#bounds.watchPlanBytes ?? Number.POSITIVE_INFINITY) > 1 << 20;
+    loop.run();
+    for (const stream of this.#streams) {
+      if (hasMemory && !stream.sink.isFrozen) continue;
+      this.#stopped.add(stream);
+      for (const revision of this.#compactions) stream.mayLoseTo(revision);
+    }
+    this.#now += 60_000;
+    store.watch.tick(this.#now);
+    loop.run();
   }
 
   #flush(): void {
@@ -253,8 +289,8 @@ export class Model {
   }
 
   #resume(stream: CheckedStream): void {
-    stream.sink.open = true;
-    stream.stream.resume();
+    this.#stopped.delete(stream);
+    stream.sink.thaw();
   }
 
   #stream(index: number): CheckedStream {
@@ -265,6 +301,7 @@ export class Model {
     return new CheckedStream(
       () => this.subject.store,
       () => this.twin,
+      { ...this.#bounds, defer: this.subject.loop.defer },
     );
   }
 

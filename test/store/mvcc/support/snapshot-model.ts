@@ -6,11 +6,11 @@ import type {
   WatchCreateRequest,
 } from '../../../../src/base/wire/index.js';
 import { checkTxn } from '../../../../src/store/mvcc/index.js';
-import type { TestOptions } from './harness.js';
+import { CheckedStream } from './checked-stream.js';
 import { TestStore } from './harness.js';
+import type { Bounds } from './model.js';
 import { anyDelete, anyPut, anyTxn, anyWatch, resolveRevisionOffset, resolveTxn } from './requests.js';
 import { Twin } from './twin.js';
-import { CheckedStream } from './watch-log.js';
 
 /** Steps that both members apply, and events of the member behind. */
 export type SnapshotStep =
@@ -54,20 +54,19 @@ export class SnapshotModel {
   readonly #missed: ((member: TestStore) => void)[] = [];
   #paused = false;
 
-  constructor(options: TestOptions) {
+  constructor(options: Bounds) {
     this.#leader = new TestStore();
     this.#follower = new TestStore(options);
     this.#stream = new CheckedStream(
       () => this.#follower.store,
       () => this.#twin,
+      { ...options, defer: this.#follower.loop.defer },
     );
   }
 
   step(step: SnapshotStep): void {
     const twin = this.#twin;
     const follower = this.#follower;
-    // A compaction may overtake any watcher here: the leader is ahead.
-    this.#stream.compacting(true);
     switch (step.do) {
       case 'put':
         twin.put(step.req);
@@ -99,10 +98,10 @@ export class SnapshotModel {
         this.#stream.progress();
         break;
       case 'full':
-        this.#stream.sink.open = false;
+        this.#stream.sink.freeze();
         break;
       case 'resume':
-        this.#resume();
+        this.#stream.sink.thaw();
         break;
       case 'run':
         follower.loop.run(step.tasks);
@@ -117,15 +116,16 @@ export class SnapshotModel {
       case 'install':
         this.#paused = false;
         this.#missed.length = 0;
+        // The snapshot lacks what the leader has compacted.
+        this.#stream.mayLoseTo(twin.compactRev);
         follower.restore(this.#leader.snapshot(follower.loop), () => follower.loop.run(step.loading));
         break;
     }
   }
 
   settle(): void {
-    this.#stream.compacting(true);
     for (const entry of this.#missed.splice(0)) entry(this.#follower);
-    this.#resume();
+    this.#stream.sink.thaw();
     this.#follower.loop.run();
     this.#stream.checkComplete();
   }
@@ -134,10 +134,5 @@ export class SnapshotModel {
     entry(this.#leader);
     if (this.#paused) this.#missed.push(entry);
     else entry(this.#follower);
-  }
-
-  #resume(): void {
-    this.#stream.sink.open = true;
-    this.#stream.stream.resume();
   }
 }

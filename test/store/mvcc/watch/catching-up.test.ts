@@ -1,228 +1,209 @@
 import { describe, expect, it } from 'vitest';
-import { FilterType } from '../../../../src/base/wire/index.js';
-import { ALL, numbers } from '../read/support/observed-store.js';
-import { opDel, opPut, watch } from '../support/requests.js';
-import type { Client } from './support/watched-store.js';
-import { WatchedStore } from './support/watched-store.js';
+import type { MvccOptions } from '../../../../src/store/mvcc/index.js';
+import { keyAt, numbers, VALUE } from '../read/support/observed-store.js';
+import { opDel, opPut } from '../support/requests.js';
+import { plainEvent } from '../support/watch-log.js';
+import { bytesOf, WatchedStore } from './support/watched-store.js';
 
-/** Makes a store with an open stream, so that its events enter the event log. */
-function logging(options = {}): WatchedStore {
-  const subject = new WatchedStore(options);
-  subject.open();
-  return subject;
+/** Makes a store whose revision 2 has 200 keys of 100 bytes, on the disk alone. */
+function filled(options: MvccOptions = {}): WatchedStore {
+  return new WatchedStore(options).fill(200).toDisk();
 }
 
-describe('a replay from the event log', () => {
-  it('has the events that the watcher wants, reads no row, and ends synced', () => {
-    const subject = logging().put('k1').write(opPut('other'), opPut('k2'), opDel('k1')).put('other');
-    const client = subject.watch({ startRevision: 2, filters: [FilterType.NODELETE] });
-    expect([client.said(), subject.disk.scans, subject.hub.unsyncedCount]).toEqual([['0 @4 k1@2 k2@3'], [], 0]);
+describe('the rows that late watchers read', () => {
+  it('are those of their own events, however much else the store has changed', () => {
+    const subject = new WatchedStore();
+    for (const n of numbers(0, 600)) subject.put(keyAt(n % 100), VALUE);
+    const client = subject.toDisk().watch({ key: keyAt(7), rangeEnd: keyAt(9), startRevision: 300 });
+    const events = client.events();
+    expect({ events: events.length, rows: subject.disk.rowsFetched }).toEqual({ events: 6, rows: 6 });
   });
 
-  it('sends 1000 revisions at a time, and stops while the stream is full (W5, W10)', () => {
-    const subject = logging().put('k', '', 1001);
-    const client = subject.watch({ startRevision: 2 }).slowDown();
-    expect([client.said(), subject.hub.unsyncedCount]).toEqual([['0 @1001 k@2 (998 more) k@1001'], 1]);
-    expect([client.resume().said(), subject.disk.fetches]).toEqual([['0 @1002 k@1002'], []]);
+  it('are read once for all watchers that need them, even if their ranges and starts differ', () => {
+    const subject = filled().write(opDel('k', 'l')).toDisk();
+    const clients = numbers(0, 30).map((n) => subject.watch({ rangeEnd: `l${n}`, startRevision: 2 + (n % 2) }));
+    const counts = new Set(clients.map((client) => client.events().length));
+    expect({ counts, rows: subject.disk.rowsFetched }).toEqual({ counts: new Set([400, 200]), rows: 400 });
   });
 
-  /** Makes three revisions in the log, the first two of which have events of 1 MiB together, plus `more` bytes. */
-  function twoHalves(more: number): [WatchedStore, Client] {
+  it('do not include those that a filter drops', () => {
+    const subject = filled()
+      .write(opDel(keyAt(5)))
+      .toDisk();
+    expect(subject.watch({ startRevision: 2, filters: [0] }).said()).toEqual(['0 @3 -k005@3']);
+    expect(subject.disk.rowsFetched).toBe(1);
+  });
+
+  it('are none if a full stream has missed only the last revisions', () => {
     const subject = new WatchedStore();
     const client = subject.watch().stall();
-    subject
-      .put('k', 'v'.repeat(2 ** 19 - 21))
-      .put('k', 'v'.repeat(2 ** 19 - 21 + more))
-      .put('k');
-    return [subject, client.resume()];
-  }
-
-  it.each([
-    [0, ['0 @3 k@2 k@3', '0 @4 k@4']],
-    [-1, ['0 @4 k@2 k@3 k@4']],
-  ])('ends a response once it has 1 MiB: %i bytes more', (more, said) => {
-    const [subject, client] = twoHalves(more);
-    expect([client.said(), subject.disk.scans]).toEqual([said, []]);
+    subject.put('k', 'x'.repeat(100_000), 20).toDisk();
+    const events = client.resume().events();
+    expect({ events: events.length, rows: subject.disk.rowsFetched }).toEqual({ events: 20, rows: 0 });
   });
 
-  it('ends if one of its responses closes the stream', () => {
-    const [subject, client] = twoHalves(0);
-    client.sink.onPart = () => client.stream.close();
-    expect([client.said(), subject.hub.unsyncedCount]).toEqual([['0 @3 k@2 k@3'], 0]);
+  it('are read without blocking, and a piece at a time', () => {
+    const subject = filled({ readPieceBytes: 1000 });
+    for (const n of numbers(0, 200)) subject.write(opDel(keyAt(n)));
+    const events = subject.toDisk().watch({ startRevision: 3, prevKv: true }).events();
+    expect(events.map((event) => plainEvent(event).prev)).toEqual(new Array(200).fill(VALUE));
+    expect(subject.disk.blockingReads).toBe(0);
+    expect(Math.max(...subject.disk.fetches.map(({ length }) => length))).toBeLessThan(50);
   });
 
-  it('does not begin if the stream has filled since the create', () => {
-    const subject = logging().put('k');
-    const client = subject.watch({ startRevision: 2 }).stall();
-    expect(client.said()).toEqual([]);
-    expect(client.resume().said()).toEqual(['0 @2 k@2']);
-  });
-
-  it('goes on from the rows if nobody wanted the previous values at the apply', () => {
-    const subject = logging().put('k', 'one').put('k', 'two').put('k');
-    const client = subject.watch({ startRevision: 2, prevKv: true });
-    expect([client.said(), subject.disk.scans]).toEqual([['0 @2 k@2', '0 @4 k@3<one k@4<two'], [[3, 5]]]);
-  });
-
-  it('goes on from the rows if only the newest revision lacks its previous value', () => {
-    const subject = logging().put('k', 'one').put('k');
-    expect(subject.watch({ startRevision: 3, prevKv: true }).said()).toEqual(['0 @3 k@3<one']);
-  });
-
-  it('looks at 20,000 changes in one step, and each watcher counts as one more', () => {
-    const subject = logging().fill(199, '');
-    const client = subject.open();
-    for (let i = 0; i < 101; i++) client.stream.create(watch({ key: 'k000', startRevision: 2 }));
-    expect([subject.hub.step(), subject.hub.unsyncedCount]).toEqual([true, 1]);
-    expect([subject.hub.step(), subject.hub.unsyncedCount]).toEqual([false, 0]);
-  });
-});
-
-describe('the event log of a store', () => {
-  const needsRows = (subject: WatchedStore, startRevision: number): boolean => {
-    subject.disk.scans = [];
-    subject.watch({ startRevision }).said();
-    return subject.disk.scans.length > 0;
-  };
-
-  it('begins with the first stream', () => {
-    const subject = new WatchedStore().put('k');
-    subject.open();
-    subject.put('k');
-    expect([2, 3].map((start) => needsRows(subject, start))).toEqual([true, false]);
-  });
-
-  it('shrinks with the other caches', () => {
-    const subject = logging({ eventLogBytes: 1000 }).put('k', '', 2);
-    subject.store.scaleCaches(0.5);
-    expect([2, 3].map((start) => needsRows(subject, start))).toEqual([true, false]);
-  });
-
-  it.each<[string, (subject: WatchedStore) => void, boolean]>([
-    ['no watcher is behind', () => {}, true],
-    ['a watcher is behind', (subject) => subject.watch().stall(), false],
-    ['a synced watcher has left', (subject) => subject.watch().stream.close(), true],
-    ['a watcher has left while it was behind', (subject) => subject.watch({ startRevision: 3 }).stream.close(), true],
-    ['a compacted watcher has left', (subject) => subject.watch({ startRevision: 2 }).stream.close(), true],
-  ])('keeps more than 512 KiB only for a watcher that needs them: %s', (_, prepare, isTrimmed) => {
-    const subject = new WatchedStore().put('k', '', 2);
-    subject.compact(3);
-    subject.watch({ key: 'other', rangeEnd: '' });
-    prepare(subject);
-    subject.put('k', 'v'.repeat(300 << 10), 2).put('k');
-    expect([4, 5].map((start) => needsRows(subject, start))).toEqual([isTrimmed, false]);
-  });
-});
-
-describe('the rounds of a hub', () => {
-  /** The revisions from 2 to 10 are only in the rows, of which a slice has three. */
-  const distant = (): WatchedStore => new WatchedStore({ sliceRows: 3 }).put('k', '', 9);
-
-  /** Opens streams one after the other, each with a watcher that is far behind and a client that reads slowly. */
-  function slowClients(subject: WatchedStore, count: number): Client[] {
-    return numbers(0, count).map(() => {
-      const client = subject.watch({ startRevision: 2 }).slowDown();
-      subject.loop.run();
-      return client;
-    });
-  }
-
-  it.each([
-    [512, 1],
-    [513, 2],
-  ])('serve %i watchers with %i passes', (count, passes) => {
-    const subject = new WatchedStore().put('k');
-    const client = subject.open();
-    for (let i = 0; i < count; i++) client.stream.create(watch({ ...ALL, startRevision: 2 }));
-    subject.loop.run();
-    expect([subject.hub.eventsSent, subject.disk.scans.length]).toEqual([count, passes]);
-  });
-
-  it('are at most four, and a further watcher gets its round as soon as they wait for their clients', () => {
-    const subject = distant();
-    subject.disk.hold();
-    const clients = slowClients(subject, 5);
-    expect(subject.disk.scans).toHaveLength(4);
-    subject.disk.release();
-    expect(clients.map((client) => client.said())).toEqual(new Array(5).fill(['0 @3 k@2 k@3']));
-  });
-
-  it('keep their cursors while they wait and no other watcher needs their place', () => {
-    const subject = distant();
-    slowClients(subject, 4);
-    subject.store.step();
-    expect(subject.disk.openCursors.size).toBe(4);
-    subject.watch({ startRevision: 2 });
-    expect([subject.hub.step(), subject.disk.openCursors.size]).toEqual([true, 0]);
-  });
-
-  it('cost no step when they begin to wait', () => {
-    const subject = distant();
-    const client = subject.watch({ startRevision: 2 }).slowDown();
-    subject.loop.run(2);
-    expect([client.saidAtOnce(), subject.loop.pending]).toEqual([['0 @3 k@2 k@3'], 0]);
-  });
-
-  it('end once a second if they wait, and go on if they read', () => {
-    const subject = distant();
-    subject.hub.tick(5000);
-    slowClients(subject, 1);
-    subject.disk.hold();
-    slowClients(subject, 1);
-    const cursors = [5999, 6000].map((now) => {
-      subject.hub.tick(now);
-      return subject.disk.openCursors.size;
-    });
-    expect(cursors).toEqual([2, 1]);
-  });
-
-  it('end at once when the watcher for which they wait is cancelled', () => {
-    const subject = distant();
-    const [client] = slowClients(subject, 1);
-    client!.stream.cancel(0);
-    subject.loop.run();
-    expect(subject.disk.openCursors.size).toBe(0);
-  });
-
-  it('are not woken by streams that have nothing to do with them', () => {
-    const subject = distant();
-    subject.open().stall().resume();
-    expect(subject.loop.pending).toBe(0);
-    slowClients(subject, 1);
-    subject.watch().resume().stream.close();
-    expect(subject.loop.pending).toBe(0);
-  });
-
-  it('do not begin for a watcher whose stream has filled since the create', () => {
-    const subject = distant();
-    subject.watch({ startRevision: 2 }).stall().said();
-    expect(subject.disk.scans).toEqual([]);
-  });
-
-  it('stop the member if the rows cannot be read', () => {
-    const subject = distant();
+  it('stop the member if they cannot be read', () => {
+    const subject = filled();
     const failure = subject.disk.fail();
-    expect([subject.watch({ startRevision: 2 }).said(), subject.errors]).toEqual([[], [failure]]);
-  });
-
-  it('close their cursors with the store', () => {
-    const subject = distant();
-    slowClients(subject, 1);
-    subject.store.close();
-    expect(subject.disk.openCursors.size).toBe(0);
+    const said = subject.watch({ startRevision: 2 }).said();
+    expect({ said, errors: subject.errors }).toEqual({ said: [], errors: [failure] });
   });
 });
 
-describe('the installation of a snapshot (W9)', () => {
-  it('repeats neither the events of a synced watcher nor the cancellation of a compacted one', () => {
-    const subject = new WatchedStore().put('k', '', 2);
-    subject.compact(3);
-    const client = subject.watch().watch({ startRevision: 2 });
-    subject.put('k', '', 2);
-    expect(client.said()).toEqual(['1 @0 canceled compacted 3', '0 @4 k@4', '0 @5 k@5']);
-    const ahead = new WatchedStore().put('k', '', 5);
-    ahead.compact(3);
-    subject.restore(ahead.snapshot(subject.loop));
-    expect(client.said()).toEqual(['0 @6 k@6']);
+it('the responses of a replay end with the revision that fills their megabyte (W5)', () => {
+  const subject = new WatchedStore().put('k', 'x'.repeat(300_000), 9);
+  const client = subject.watch({ startRevision: 2 });
+  expect(client.said()).toEqual(['0 @5 k@2 k@3 k@4 k@5', '0 @9 k@6 k@7 k@8 k@9', '0 @10 k@10']);
+});
+
+it('a watcher that is slightly behind does not wait for the end of a long replay', () => {
+  const subject = new WatchedStore({ readPieceBytes: 100 }).put('k', VALUE, 100).put('kz').toDisk();
+  const client = subject.watch({ startRevision: 2 }).watch({ key: 'kz', startRevision: 2 });
+  expect(client.said().indexOf('1 @102 kz@102')).toBeLessThan(3);
+});
+
+it('a revision with many events for many watchers is sent over several turns', () => {
+  const subject = filled();
+  const clients = numbers(0, 600).map(() => subject.watch());
+  subject.write(opDel('k', 'l'));
+  expect(clients.filter(({ sink }) => sink.parts.length === 0).length).toBeGreaterThan(50);
+  expect(new Set(clients.map((client) => client.events().length))).toEqual(new Set([200]));
+});
+
+describe('a large revision', () => {
+  const small = { readPieceBytes: 1000 };
+
+  it('comes in pieces that fit into a read and into a fragment, and all watchers share their bytes', () => {
+    const subject = filled({ ...small, watchFragmentBytes: 900 });
+    const sockets = [subject.connect({ prevKv: true }), subject.connect({ prevKv: true, fragment: true })];
+    subject.write(opDel('k', 'l')).loop.run();
+    const [first, second] = sockets.map(({ pieces }) => pieces.flat());
+    expect(Math.max(...sockets[0]!.pieces.map(bytesOf))).toBeLessThan(900);
+    expect(first!.filter((event, i) => event === second![i])).toHaveLength(200);
+    expect(subject.hub.eventsSent).toBe(400);
+  });
+
+  it('is read only as fast as the client takes it', () => {
+    const subject = filled(small);
+    const socket = subject.connect({ prevKv: true });
+    socket.freeze();
+    subject.write(opDel('k', 'l')).loop.run();
+    socket.read();
+    subject.loop.run();
+    expect(subject.disk.rowsFetched).toBe(socket.pieces[0]!.length);
+  });
+
+  it('leaves the watchers of other keys live', () => {
+    const subject = filled(small);
+    subject
+      .watch()
+      .watch({ key: keyAt(5), rangeEnd: '' })
+      .watch({ key: 'a', rangeEnd: 'k' });
+    subject.write(opDel('k', 'l'));
+    expect(subject.hub.unsyncedCount).toBe(2);
+  });
+
+  it('counts as a response, so that no progress is notified in that interval (W8)', () => {
+    const subject = filled(small);
+    const client = subject.open({ delivery: 'streamed' }, { progressIntervalMs: 100 }).watch({ progressNotify: true });
+    subject.write(opDel('k', 'l')).loop.run();
+    subject.hub.tick(100);
+    expect(client.said()).toEqual(['0 @3 large']);
+  });
+
+  it('is sent to its end from the old rows if a snapshot is installed meanwhile (W9)', () => {
+    const subject = filled(small);
+    const snapshot = filled().write(opDel('k', 'l')).put('k').snapshot(subject.loop);
+    const socket = subject.connect({ prevKv: true });
+    socket.freeze();
+    subject.write(opDel('k', 'l')).loop.run();
+    subject.restore(snapshot);
+    socket.thaw();
+    subject.loop.run();
+    const seen = { large: socket.pieces.flat().length, later: socket.events.length, views: subject.disk.openViews };
+    expect(seen).toEqual({ large: 200, later: 1, views: 0 });
+  });
+
+  it('ends with an error, and keeps no view open, when the store closes', () => {
+    const subject = filled(small);
+    const client = subject.open({ delivery: 'streamed' }).watch();
+    subject.write(opDel('k', 'l')).compact();
+    subject.loop.run();
+    subject.store.close();
+    expect(() => subject.take(client.sink.parts[0]!.large!, 1)).toThrow('closed');
+    expect(subject.disk.openViews).toBe(0);
+  });
+
+  it('cancels a watcher for which it exceeds the largest message, and names the way out', () => {
+    const subject = new WatchedStore({ readPieceBytes: 10 });
+    const client = subject.open({ delivery: 'streamed' }).watch();
+    // The index claims the size of this row, which is never read.
+    subject.fill(3).space.index.put('khuge', 2, 3, 1, 2, 2 ** 31 - 1000);
+    expect(client.said()).toEqual([expect.stringMatching(/canceled .*2 GiB: watch with fragment, or without prev_kv/)]);
+  });
+});
+
+describe('a live revision whose previous rows are on the disk', () => {
+  it('is sent after their fetch, and later revisions and progress wait behind it (W4, W7)', () => {
+    const subject = filled();
+    const client = subject.watch({ prevKv: true });
+    subject.write(opPut('knew'), opDel('k001')).put('knext');
+    client.stream.progress();
+    expect(client.saidAtOnce()).toEqual([]);
+    expect(client.said()).toEqual(['0 @3 knew@3 -k001@3<vvv', '0 @4 knext@4', '-1 @4']);
+    expect(subject.disk.blockingReads).toBe(0);
+  });
+
+  it('needs no fetch if no open watcher of that key wants them', () => {
+    const subject = filled();
+    const client = subject.watch({ prevKv: true }).watch().watch({ key: 'k001', rangeEnd: '', prevKv: true });
+    client.stream.cancel(0);
+    subject.put('k000');
+    expect(client.saidAtOnce()).toEqual(['0 @2 canceled', '1 @3 k000@3']);
+  });
+
+  it('holds back a progress notification that would be below the creation of its watcher (W8)', () => {
+    const subject = filled();
+    subject.watch({ prevKv: true });
+    const late = subject.put('k000').open({}, { progressIntervalMs: 100 }).watch({ progressNotify: true });
+    subject.hub.tick(100);
+    expect(late.said()).toEqual([]);
+    subject.hub.tick(200);
+    expect(late.said()).toEqual(['0 @3']);
+  });
+
+  it('does not let more revisions wait than fit into the event log while the disk hangs', () => {
+    const subject = filled({ eventLogBytes: 5000 });
+    const client = subject.watch({ prevKv: true });
+    subject.disk.hold();
+    for (const n of numbers(0, 50)) subject.put(keyAt(n), VALUE);
+    expect(subject.hub.unsyncedCount).toBe(1);
+    subject.disk.release();
+    expect(client.events()).toHaveLength(50);
+  });
+
+  it('stops the member if the fetch fails, unless the store has closed', () => {
+    const errorsOf = ({ isClosed }: { isClosed: boolean }): number => {
+      const subject = filled();
+      subject.watch({ prevKv: true });
+      subject.put('k000').loop.run(1);
+      if (isClosed) subject.store.close();
+      subject.disk.fail();
+      subject.loop.run();
+      return subject.errors.length;
+    };
+    expect({ open: errorsOf({ isClosed: false }), closed: errorsOf({ isClosed: true }) }).toEqual({
+      open: 1,
+      closed: 0,
+    });
   });
 });

@@ -191,7 +191,7 @@ describe('a revision for a watcher (W4)', () => {
 describe('a watch replay (W5)', () => {
   for (const eventLogRevisions of [0, 100_000]) {
     it(`has at most 1000 revisions per response (${eventLogRevisions ? 'from the log' : 'from the rows'})`, () => {
-      const bench = new Bench({ eventLogRevisions, sliceRows: 5000 });
+      const bench = new Bench({ eventLogRevisions });
       for (let i = 0; i < 2100; i++) bench.put('a', '');
       bench.create({ key: 'a', startRevision: 2 });
       bench.loop.run();
@@ -201,28 +201,6 @@ describe('a watch replay (W5)', () => {
       expect(parts.map((part) => part.revision)).toEqual([1001, 2001, 2101]);
     });
   }
-
-  it('keeps a revision together even if its rows span several slices', () => {
-    const bench = new Bench({ eventLogRevisions: 0, sliceRows: 2 });
-    bench.apply((store) => store.applyTxn(txn({ success: ['a', 'b', 'c', 'd', 'e'].map((key) => opPut(key, '')) })));
-    bench.put('a', '2');
-    bench.put('a', '3');
-    bench.put('a', '4');
-    bench.create({ key: 'a', rangeEnd: 'z', startRevision: 1 });
-    expect(bench.said().slice(1)).toEqual([
-      '0 @2 put a=@2 put b=@2 put c=@2 put d=@2 put e=@2',
-      '0 @5 put a=2@3 put a=3@4 put a=4@5',
-    ]);
-  });
-
-  it('serves many watchers with one pass over the rows', () => {
-    const bench = new Bench({ eventLogRevisions: 0 });
-    for (let i = 0; i < 20; i++) bench.put(`k${i % 4}`, `${i}`);
-    for (let k = 0; k < 4; k++) bench.create({ key: `k${k}`, startRevision: 2 + k });
-    const events = bench.said().slice(4);
-    expect(events).toHaveLength(4);
-    for (let k = 0; k < 4; k++) expect(events[k]).toMatch(new RegExp(`^${k} @21 (put k${k}=\\d+@\\d+ ?){5}$`));
-  });
 });
 
 describe('a compaction below watchers (W6)', () => {
@@ -240,37 +218,10 @@ describe('a compaction below watchers (W6)', () => {
     bench.stream.progress();
     expect(bench.said()).toEqual(['2 @5 created', '0 @5 canceled', '-1 @5']);
   });
-
-  it('cancels a watcher that lags behind it, and no other', () => {
-    const bench = new Bench();
-    const other = new RecordingSink();
-    bench.store.watch.openStream(other).create(watch({ key: 'a' }));
-    bench.create({ key: 'a' });
-    bench.sink.open = false;
-    for (const value of ['1', '2', '3']) bench.put('a', value);
-    bench.compact(4);
-    bench.sink.open = true;
-    bench.stream.resume();
-    // The response that filled the sink was taken; revisions 3 and 4 are lost.
-    expect(bench.said()).toEqual(['0 @1 created', '0 @2 put a=1@2', '0 @0 canceled compacted 4']);
-    expect(other.take().map(show)).toEqual(['0 @1 created', '0 @2 put a=1@2', '0 @3 put a=2@3', '0 @4 put a=3@4']);
-  });
-
-  it('cancels a watcher in the middle of a pass over the rows', () => {
-    const bench = new Bench({ eventLogRevisions: 0, sliceRows: 1 });
-    for (let i = 0; i < 10; i++) bench.put('a', `${i}`);
-    bench.create({ key: 'a', startRevision: 2 });
-    bench.loop.run(4);
-    const before = bench.sink.take().map(show);
-    bench.compact(10);
-    expect(bench.said()).toEqual(['0 @0 canceled compacted 10']);
-    expect(before.length).toBeGreaterThan(1);
-    expect(before.length).toBeLessThan(9);
-  });
 });
 
 describe('a watch progress request (W7)', () => {
-  it('is answered when all watchers are synced, and not without a watcher', () => {
+  it('is answered when all watchers are live, and not without a watcher', () => {
     const bench = new Bench();
     bench.stream.progress();
     bench.create({ key: 'a' });
@@ -431,69 +382,6 @@ describe('a full watch stream (W10)', () => {
   });
 });
 
-describe('a round whose streams are full', () => {
-  /** Revisions 2 to 10 of the key a, and a sink that is full after each response. Slices have three rows. */
-  function behind(): Bench {
-    const bench = new Bench({ eventLogRevisions: 0, sliceRows: 3 });
-    for (let i = 2; i <= 10; i++) bench.put('a', `${i}`);
-    bench.create({ key: 'a', startRevision: 2 });
-    bench.sink.open = false;
-    return bench;
-  }
-
-  function next(bench: Bench): string[] {
-    bench.stream.resume();
-    return bench.said();
-  }
-
-  it('goes on with the same cursor', () => {
-    const bench = behind();
-    const scan = vi.spyOn(bench.backend, 'scan');
-    expect(bench.said()).toEqual(['0 @10 created', '0 @3 put a=2@2 put a=3@3']);
-    expect(next(bench)).toEqual(['0 @6 put a=4@4 put a=5@5 put a=6@6']);
-    expect(next(bench)).toEqual(['0 @10 put a=7@7 put a=8@8 put a=9@9 put a=10@10']);
-    expect(scan).toHaveBeenCalledTimes(1);
-  });
-
-  it('gives up its cursor after a second, and loses no event', () => {
-    const bench = behind();
-    const scan = vi.spyOn(bench.backend, 'scan');
-    bench.said();
-    const close = vi.spyOn(scan.mock.results[0]!.value, 'close');
-    bench.store.watch.tick(1000);
-    expect(close).toHaveBeenCalled();
-    expect(next(bench)).toEqual(['0 @5 put a=4@4 put a=5@5']);
-  });
-
-  it('ends a watcher only if a compaction has passed what it was sent', () => {
-    const bench = behind();
-    bench.said();
-    bench.compact(4);
-    expect(next(bench)).toEqual(['0 @6 put a=4@4 put a=5@5 put a=6@6']);
-    bench.compact(8);
-    expect(next(bench)).toEqual(['0 @0 canceled compacted 8']);
-  });
-
-  it('does not keep other watchers from catching up', () => {
-    const bench = behind();
-    const sinks = Array.from({ length: 6 }, () => new RecordingSink());
-    for (const sink of sinks) {
-      bench.store.watch.openStream(sink).create(watch({ key: 'a', startRevision: 2 }));
-      sink.open = false;
-      bench.loop.run();
-    }
-    expect(sinks.map((sink) => sink.take().length)).toEqual([2, 2, 2, 2, 2, 2]);
-  });
-
-  it('shares a stream with a watcher that is further behind', () => {
-    const bench = behind();
-    bench.said();
-    bench.create({ key: 'a', startRevision: 2 });
-    bench.said();
-    expect(next(bench)).toEqual(['1 @3 put a=2@2 put a=3@3']);
-  });
-});
-
 describe('watch fragments (W11)', () => {
   it('are split between events, in order, all but the last marked', () => {
     const bench = new Bench({ watchFragmentBytes: 150 });
@@ -616,33 +504,20 @@ describe('the memory of recent events', () => {
     for (let i = 0; i < 20; i++) bench.put('a', VALUE);
   }
 
-  /** Lets watchers catch up. @returns the number of their events, and whether those came from the store */
-  function caughtUp(bench: Bench): { events: number; isScanned: boolean } {
-    const scan = vi.spyOn(bench.backend, 'scan').mockClear();
-    bench.loop.run();
-    return { events: bench.sink.take().flatMap(({ events }) => events).length, isScanned: scan.mock.calls.length > 0 };
-  }
-
-  it('keeps only the last events while every watcher is current, also after others have left', () => {
+  it('keeps only the last events while every watcher is live, also after others have left', () => {
     const bench = new Bench();
     bench.create({ key: 'b' });
     bench.create({ key: 'b', startRevision: 1, watchId: 7 });
     bench.stream.cancel(7);
     fill(bench);
+    bench.flush();
+    const getMany = vi.spyOn(bench.backend, 'getMany');
     bench.create({ key: 'a', startRevision: 19 });
-    expect(caughtUp(bench)).toEqual({ events: 3, isScanned: false });
+    bench.loop.run();
+    expect(getMany).not.toHaveBeenCalled();
     bench.create({ key: 'a', startRevision: 2 });
-    expect(caughtUp(bench)).toEqual({ events: 20, isScanned: true });
-  });
-
-  it('keeps what a watcher has missed while its stream was full', () => {
-    const bench = new Bench();
-    bench.create({ key: 'a' });
-    bench.sink.open = false;
-    fill(bench);
-    bench.sink.open = true;
-    bench.stream.resume();
-    expect(caughtUp(bench)).toEqual({ events: 20, isScanned: false });
+    bench.loop.run();
+    expect(getMany).toHaveBeenCalled();
   });
 
   it.each([

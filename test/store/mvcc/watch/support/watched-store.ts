@@ -7,29 +7,29 @@ import type {
   WatchStream,
   WatchStreamOptions,
 } from '../../../../../src/store/mvcc/index.js';
-import { Watcher } from '../../../../../src/store/mvcc/watch/watcher.js';
 import { ALL, ObservedStore } from '../../read/support/observed-store.js';
 import { put, watch } from '../../support/requests.js';
+import { Socket } from '../../support/socket.js';
 import { plainEvent, RecordingSink } from '../../support/watch-log.js';
 
-type Receiver = Pick<WatchSink, 'remote' | 'delivery'>;
+type Receiver = Pick<WatchSink, 'delivery' | 'sentBytes'>;
 
 export const bytesOf = (events: readonly Buffer[]): number => events.reduce((sum, { length }) => sum + length, 0);
 
 /** Writes a put as `key@revision` and a deletion as `-key@revision`. A `<` adds the first letters of the previous value. */
-export function showEvent(event: Buffer): string {
+function showEvent(event: Buffer): string {
   const { type, key, mod, prev } = plainEvent(event);
   return `${type === 'put' ? '' : '-'}${key}@${mod}${prev === null ? '' : `<${prev.slice(0, 3)}`}`;
 }
 
 /** Writes the events of a response, or only the first and the last if there are many. */
-export function showEvents(events: readonly Buffer[]): string[] {
+function showEvents(events: readonly Buffer[]): string[] {
   if (events.length <= 10) return events.map(showEvent);
   return [showEvent(events[0]!), `(${events.length - 2} more)`, showEvent(events.at(-1)!)];
 }
 
 /** Writes a response as its watch id, the revision of its header, and what else it has. */
-export function show(part: WatchPart): string {
+function show(part: WatchPart): string {
   if (part.eventBytes !== bytesOf(part.events)) throw new Error('a response has other bytes than it claims');
   const words = [`${part.watchId}`, `@${part.revision}`, ...showEvents(part.events)];
   if (part.created) words.push('created');
@@ -39,14 +39,6 @@ export function show(part: WatchPart): string {
   if (part.large !== null) words.push('large');
   if (part.fragment) words.push('fragment');
   return words.join(' ');
-}
-
-/** Makes an unsynced watcher outside any hub, on a stream of its own. By default it watches all keys from revision 2. */
-export function loneWatcher(init: Partial<WatchCreateRequest> = {}, receiver: Receiver = {}): Watcher {
-  const sink = Object.assign(new RecordingSink(), receiver);
-  const stream = { sink, full: false, blocked: new Set<Watcher>(), send: () => {}, cancel: () => {} };
-  const req = watch({ ...ALL, startRevision: 2, ...init });
-  return new Watcher(stream, req.watchId, req, req.startRevision);
 }
 
 /** A watch stream with the responses that it was sent. */
@@ -97,6 +89,12 @@ export class Client {
     this.#subject.loop.run();
     return this.saidAtOnce();
   }
+
+  /** Returns the events since the last call, once the loop is at rest. */
+  events(): Buffer[] {
+    this.#subject.loop.run();
+    return this.sink.take().flatMap(({ events }) => events);
+  }
 }
 
 export class WatchedStore extends ObservedStore {
@@ -120,6 +118,13 @@ export class WatchedStore extends ObservedStore {
   /** Opens a stream with one watcher. */
   watch(init: Partial<WatchCreateRequest> = {}): Client {
     return this.open().watch(init);
+  }
+
+  /** Opens a stream with one watcher, whose client reads large revisions piece by piece. */
+  connect(init: Partial<WatchCreateRequest> = {}): Socket {
+    const socket = new Socket(this.hub, { defer: this.loop.defer, isStreamed: true });
+    socket.stream.create(watch({ ...ALL, ...init }));
+    return socket;
   }
 
   /** Puts a key, each time in a revision of its own. */
