@@ -1,5 +1,6 @@
 import type { Histogram } from '../../base/util/histogram.js';
 import type { Message, SnapshotMeta } from '../raft/index.js';
+import type { Lineage } from './lineage.js';
 
 /**
  * Sends raft messages, forwarded proposals, small requests and snapshots to other members. Uses only `Env.net` and
@@ -132,4 +133,6 @@ export interface PeerIdentity {
   readonly minClusterVersion: string;
   /** Our own peer URLs, for members that do not know us yet (etcd: X-PeerURLs). Default none. */
   readonly peerUrls?: readonly string[];
+  /** Tells this cluster from other recoveries with the same IDs. */
+  readonly lineage?: Lineage;
 }

@@ -2,6 +2,8 @@ import { hex, parseHex } from '../../base/util/hex.js';
 import { compareVersions } from '../../base/util/versions.js';
 import type { PeerIdentity } from './api.js';
 import { packr, unpack } from './envelope.js';
+import type { Stamp } from './lineage.js';
+import { isStamp } from './lineage.js';
 
 /** Version of the frame protocol. A peer with another one is refused. */
 export const PEER_PROTOCOL = 1;
@@ -18,6 +20,8 @@ export interface Hello {
   readonly purpose: Purpose;
   /** Peer URLs of the dialer; may be empty. */
   readonly peerUrls: readonly string[];
+  /** The stamps of the dialer's lineage. A Keel before 0.5.0 sends none. */
+  readonly stamps: readonly Stamp[];
 }
 
 /** `link`: raft messages, proposals and requests. `snapshot`: one snapshot. `ask`: requests of a non-member. */
@@ -47,6 +51,7 @@ export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose
     minClusterVersion,
     purpose,
     peerUrls,
+    identity.lineage?.stamps ?? [],
     // An etcd reads up to here, and answers at once that this is no HTTP.
     '\n',
   ];
@@ -57,7 +62,7 @@ export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose
 export function decodeHello(payload: Buffer): Hello | null {
   const fields = unpackArray(payload, 7);
   if (fields === null) return null;
-  const [protocol, cluster, from, to, version, minClusterVersion, purpose, peerUrls] = fields;
+  const [protocol, cluster, from, to, version, minClusterVersion, purpose, peerUrls, stamps] = fields;
   const ids = [cluster, from, to].map((id) => (typeof id === 'string' ? parseHex(id) : undefined));
   if (typeof protocol !== 'number' || ids.includes(undefined)) return null;
   if (typeof version !== 'string' || typeof minClusterVersion !== 'string') return null;
@@ -71,6 +76,7 @@ export function decodeHello(payload: Buffer): Hello | null {
     minClusterVersion,
     purpose,
     peerUrls: Array.isArray(peerUrls) ? peerUrls.filter((url) => typeof url === 'string') : [],
+    stamps: Array.isArray(stamps) ? stamps.filter(isStamp) : [],
   };
 }
 
@@ -99,8 +105,18 @@ export function checkHello(
       message: `member ID mismatch: this is member ${hex(identity.memberId)}, not ${hex(hello.to)}`,
     };
   }
-  if (removed(hello.from)) {
+  const disputed = identity.lineage?.disputed(hello.stamps) ?? [];
+  // A removal ends the dialer, so it must not hit a member of another restore that only has the same ID.
+  if (removed(hello.from) && !disputed.includes(hex(hello.from))) {
     return { code: 'ERR_REMOVED', message: `member ${hex(hello.from)} has been removed from the cluster` };
+  }
+  if (disputed.length > 0) {
+    return {
+      code: 'ERR_CLUSTER_MISMATCH',
+      message:
+        `cluster ID mismatch: the IDs are equal, but member ${disputed[0]} was restored or forced twice, and these two members ` +
+        'belong to different attempts; keep the members of one attempt, and replace the others ("A member is dead" in the runbook)',
+    };
   }
   return null;
 }

@@ -143,6 +143,7 @@ export class Inbound {
     this.#hello = hello;
     this.#isMember = hello?.purpose !== 'ask';
     if (this.#isMember) this.#reader.bytesMax = FRAME_BYTES_MAX;
+    if (this.#isMember) this.#owner.identity.lineage?.learn(hello?.stamps ?? []);
     if (hello?.purpose === 'snapshot') {
       this.#sink = this.#owner.handlers.onSnapshot(hello.from);
       if (this.#sink === null) return this.close();

@@ -14,5 +14,6 @@ export type {
 } from './api.js';
 export { ask } from './ask.js';
 export { NetPeerHub } from './hub.js';
+export { Lineage, type Stamp } from './lineage.js';
 export { type LinkTimes, linkTimes, linkTimesFor } from './link.js';
 export { ANONYMOUS, type WaitingHandlers, WaitingPort } from './waiting-port.js';

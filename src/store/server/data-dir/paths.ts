@@ -42,6 +42,7 @@ export type Note =
   | 'wal.replacing'
   | 'volume.id'
   | 'founders'
+  | 'stamps'
   | 'forced';
 
 export const notePath = (dataDir: string, note: Note): string => `${dataDir}/member/${note}`;

@@ -12,6 +12,7 @@ import { backupBytesOf } from '../backup-memory.js';
 import type { MemberConfig } from '../config.js';
 import { leaseTtlMin } from '../config.js';
 import { storeFolder } from '../data-dir/paths.js';
+import { openLineage } from '../data-dir/stamps.js';
 import { findCheckpoint } from '../maintenance/checkpoint-file.js';
 import { IndexCheckpoint } from '../maintenance/index-checkpoint.js';
 import { memoryShares } from '../memory-shares.js';
@@ -39,7 +40,8 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
   const state = yield* loadState(env, config, backend);
   const shares = memoryShares(config.memoryBudget, backupBytesOf(config));
   const versions = { version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
-  const identity = { clusterId, memberId, ...versions, peerUrls: config.advertisePeerUrls };
+  const lineage = openLineage(env.disk, config.dataDir);
+  const identity = { clusterId, memberId, ...versions, peerUrls: config.advertisePeerUrls, lineage };
   const hub = new NetPeerHub(env, identity, {
     ...linkTimesFor(config.electionMs),
     pendingBytesMax: Math.min(config.tuning.peerPendingBytesMax, shares.peerQueue),

@@ -18,6 +18,7 @@ import { bestEffort } from '../data-dir/damage.js';
 import { unfinishedWork } from '../data-dir/inspect.js';
 import { lockDataDir, makeMemberFolder, noteLogFolder, readMarker, setNote, writeMarker } from '../data-dir/markers.js';
 import * as paths from '../data-dir/paths.js';
+import { stampAnew } from '../data-dir/stamps.js';
 import { clusterIdOf } from '../ids.js';
 import { walSnapshot } from '../replication/wal-snapshot.js';
 import { confStateJson } from '../state/conf-changes.js';
@@ -64,7 +65,8 @@ const SCHEDULED_COMPACT = Buffer.from('scheduledCompactRev');
  * term 1 and applied.
  *
  * Every member must be restored from the same file with the same initial cluster. The cluster id is a hash of both: members
- * restored from other files, or not restored at all, have another id and cannot join with different keys.
+ * restored from other files, or not restored at all, have another id and cannot join with different keys. A second restore of
+ * the same file repeats the id, and only the directory's stamp tells it from the first (src/store/peer/lineage.ts).
  *
  * Reads the whole file once to check it before writing rows, which blocks. The store gets its name last, when all is durable.
  */
@@ -73,7 +75,8 @@ export function restoreMember(env: Env, options: RestoreOptions, reader: BboltRe
 }
 
 function* restore(env: Env, options: RestoreOptions, database: BboltReader): Task<Restored> {
-  const [{ disk }, { dataDir }] = [env, options];
+  const { disk } = env;
+  const { dataDir } = options;
   const takeBack = beginRestore(env, dataDir, options.walDir);
   let plan: Plan;
   try {
@@ -83,12 +86,15 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
     throw err;
   }
   const unlock = lockDataDir(disk, options);
-  const [making, log, mark] = [paths.restoreFolder(dataDir), paths.logFolder(options), paths.markFile(dataDir)];
+  const making = paths.restoreFolder(dataDir);
+  const log = paths.logFolder(options);
+  const mark = paths.markFile(dataDir);
   const empty = (): void => {
     disk.removeTree(`${making}/keel`);
     for (const { name } of segmentsAmong(disk.list(log))) disk.unlink(`${log}/${name}`);
     disk.removeTree(mark);
     setNote(disk, dataDir, 'wal.path', null);
+    setNote(disk, dataDir, 'stamps', null);
   };
   try {
     // Another restore may have finished before this one got the lock.
@@ -97,6 +103,7 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
     const clusterId = yield* writeStore(env, `${making}/keel`, plan, database);
     yield* writeLog(Wal.create(disk, log, { nodeId: plan.memberId, clusterId }, { markFile: mark }), plan);
     noteLogFolder(disk, options);
+    stampAnew(env, dataDir, plan.memberId);
     disk.rename(`${making}/keel`, paths.storeFolder(dataDir));
     disk.fsyncDir(paths.memberFolder(dataDir));
     disk.removeTree(making);
@@ -167,7 +174,9 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
 export function beginRestore(env: Pick<Env, 'disk'>, dataDir: string, walDir = ''): () => void {
   const { disk } = env;
   mustBeEmpty(env, dataDir, walDir);
-  const [making, member, snap] = [paths.restoreFolder(dataDir), paths.memberFolder(dataDir), paths.snapFolder(dataDir)];
+  const making = paths.restoreFolder(dataDir);
+  const member = paths.memberFolder(dataDir);
+  const snap = paths.snapFolder(dataDir);
   const created = [snap, member, making, dataDir].filter((dir) => !disk.isDirectory(dir));
   disk.mkdirp(making);
   makeMemberFolder(disk, dataDir);
@@ -183,7 +192,8 @@ export function beginRestore(env: Pick<Env, 'disk'>, dataDir: string, walDir = '
  */
 export function mustBeEmpty({ disk }: Pick<Env, 'disk'>, dataDir: string, walDir = ''): void {
   if (disk.size(dataDir) >= 0 && !disk.isDirectory(dataDir)) throw notEmpty(dataDir);
-  const [member, log] = [paths.memberFolder(dataDir), paths.logFolder({ dataDir })];
+  const member = paths.memberFolder(dataDir);
+  const log = paths.logFolder({ dataDir });
   // A restore that was interrupted before it wrote its log may simply be repeated.
   const isRepeated = unfinishedWork(disk, dataDir) === 'restore';
   const snap =
@@ -208,7 +218,8 @@ function notEmpty(dataDir: string): ConfigError {
 
 /** @returns the cluster's id, which depends on the file's hash, as its status shows it */
 function* writeStore(env: Env, dir: string, plan: Plan, database: BboltReader): Task<bigint> {
-  let [hash, written] = [0, 0];
+  let hash = 0;
+  let written = 0;
   const clusterId = (): bigint =>
     clusterIdOf([...plan.members.map(({ id }) => id), BigInt(hash), BigInt(plan.revision)]);
   yield* buildStore(env, dir, {

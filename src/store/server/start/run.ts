@@ -7,6 +7,7 @@ import type { Task } from '../../../base/util/task.js';
 import { runTask, wait } from '../../../base/util/task.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import { makeTokens } from '../../auth/index.js';
+import { readHistory } from '../backup/history.js';
 import type { MemberConfig } from '../config.js';
 import { ConfigError, joinTimeoutMs, validate } from '../config.js';
 import type { Damage, DamagedPart } from '../data-dir/damage.js';
@@ -14,6 +15,7 @@ import { acceptCopy, DamageError, damageOf, setAside } from '../data-dir/damage.
 import { inspect, inspectRemains } from '../data-dir/inspect.js';
 import { lockDataDir, noteLogFolder, readMarker, readNote, setNote, writeMarker } from '../data-dir/markers.js';
 import { logFolder, memberFolder, snapFolder } from '../data-dir/paths.js';
+import { stampAnew } from '../data-dir/stamps.js';
 import type { Member } from '../member/member.js';
 import { openParts } from '../member/open.js';
 import { asListed, bootstrapNew, findOwn, forceNewCluster } from './bootstrap.js';
@@ -21,6 +23,7 @@ import { decide, followsAnother, keepsPeerUrl } from './decide.js';
 import { foundingOf, listedUrls } from './decide-empty.js';
 import type { Action, Facts } from './facts.js';
 import { importEtcdData } from './import/index.js';
+import { reportLaterWrites } from './later-writes.js';
 import { Storage } from './storage.js';
 import { Survey } from './survey.js';
 
@@ -59,7 +62,8 @@ class Start {
   }
 
   *run(): Task<Member> {
-    const [env, config] = [this.#env, this.#config];
+    const env = this.#env;
+    const config = this.#config;
     validate(config);
     const tokens = makeTokens(config.authToken, config.authTokenTtlMs, env);
     try {
@@ -89,7 +93,8 @@ class Start {
   }
 
   #inspect(): Facts {
-    const [{ disk }, config] = [this.#env, this.#config];
+    const { disk } = this.#env;
+    const config = this.#config;
     const files = inspect(disk, config);
     const { store, log } = this.#storage.facts();
     const reason = 'the log is gone (is its disk mounted?)';
@@ -103,7 +108,9 @@ class Start {
   }
 
   *#act(action: Exclude<Action, { kind: 'serve' }>, facts: Facts): Task<void> {
-    const [env, config, storage] = [this.#env, this.#config, this.#storage];
+    const env = this.#env;
+    const config = this.#config;
+    const storage = this.#storage;
     switch (action.kind) {
       case 'import':
         return yield* importEtcdData(env, config);
@@ -141,15 +148,31 @@ class Start {
         return yield* storage.append(hardState, entries);
       }
       case 'force':
-        yield* forceNewCluster(env, config, storage);
-        return setNote(env.disk, config.dataDir, 'forced', config.name);
+        return yield* this.#force();
       default:
         unreachable(action);
     }
   }
 
+  *#force(): Task<void> {
+    const env = this.#env;
+    const storage = this.#storage;
+    const { backupUrl, dataDir, name } = this.#config;
+    const { metadata, entries } = storage.log;
+    // The report comes first, since a start that is interrupted after the change would not know the old end of the log.
+    if (backupUrl !== '') {
+      const history = readHistory(env.disk, dataDir)?.name ?? null;
+      const { appliedIndex } = storage.backend;
+      yield* reportLaterWrites(env, backupUrl, { clusterId: metadata.clusterId, history, appliedIndex, entries });
+    }
+    yield* forceNewCluster(env, this.#config, storage);
+    stampAnew(env, dataDir, metadata.nodeId);
+    setNote(env.disk, dataDir, 'forced', name);
+  }
+
   *#beginSurvey({ store, log }: Facts): Task<void> {
-    const [env, config] = [this.#env, this.#config];
+    const env = this.#env;
+    const config = this.#config;
     const { dataDir, initialCluster, electionMs } = config;
     const survey = new Survey(env, config);
     this.#survey = survey;
@@ -179,19 +202,23 @@ class Start {
     // A marker without a store would look like a directory whose data was deleted.
     this.#env.disk.fsyncDir(memberFolder(this.#config.dataDir));
     setNote(this.#env.disk, this.#config.dataDir, 'founders', founders.join(' ') || null);
+    setNote(this.#env.disk, this.#config.dataDir, 'stamps', null);
     this.#mark();
     this.#storage.createLog(owner);
   }
 
   /** Records that Keel has run here, and whether it had --force-new-cluster. */
   #mark(): void {
-    const [{ disk }, { dataDir, forceNewCluster: hasFlag, name }] = [this.#env, this.#config];
+    const { disk } = this.#env;
+    const { dataDir, forceNewCluster: hasFlag, name } = this.#config;
     if (readMarker(disk, dataDir) === null) writeMarker(disk, snapFolder(dataDir), 'own');
     setNote(disk, dataDir, 'forced', hasFlag ? name : null);
   }
 
   #handOver({ files, store }: Facts, { ignoresForce }: { readonly ignoresForce?: string }) {
-    const [{ disk }, config, { backend, log }] = [this.#env, this.#config, this.#storage];
+    const { disk } = this.#env;
+    const config = this.#config;
+    const { backend, log } = this.#storage;
     assert(this.#unlock !== null, () => 'a member must not serve without the lock');
     this.#mark();
     noteLogFolder(disk, config);

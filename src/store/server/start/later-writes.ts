@@ -1,0 +1,105 @@
+/** After --force-new-cluster: tells the operator if the backup has writes that only the lost members had. */
+import { AssertionError } from '../../../base/util/assert.js';
+import type { Env } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import { isoTime } from '../../../base/util/iso-time.js';
+import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
+import { runTask, wait } from '../../../base/util/task.js';
+import type { Entry } from '../../raft/index.js';
+import type { BackupFile } from '../backup/layout.js';
+import { linkOf, linksDiffer } from '../backup/layout.js';
+import { LogListing, listHistories, listSnapshots } from '../backup/listing.js';
+
+/** What the member had before it was forced. */
+export interface Survivor {
+  readonly clusterId: bigint;
+  /** Name of the history that its cluster wrote to; null if it does not know one. */
+  readonly history: string | null;
+  readonly appliedIndex: number;
+  /** The entries after that index. Their end may never have been committed. */
+  readonly entries: readonly Entry[];
+}
+
+/** What the names of a history's files have shown so far. */
+interface Comparison {
+  readonly history: string;
+  /** The highest revision that the survivor is known to have; 0 if no file tells. */
+  sharedRevision: number;
+  /** The newest file that ends in an entry which the survivor lacks. */
+  later: BackupFile | null;
+}
+
+/** Longest delay of the start. The cluster is down, so a destination that hangs must not keep it down. */
+const PATIENCE_MS = 10_000;
+/** Entries before the survivor's applied index at which the listing begins, so that it has a file with the survivor's revision. */
+const LOOK_BACK_ENTRIES = 500;
+const WAY_OUT = 'see "The quorum is lost" in the runbook';
+
+/** Reads only the names of files, so it needs no key. A failure of the destination is a warning too. */
+export function* reportLaterWrites(env: Env, url: string, survivor: Survivor): Task<void> {
+  const log = env.log.with({ caller: 'store/server/start/later-writes.ts' });
+  const store = env.openObjects(url);
+  const comparisons: Comparison[] = [];
+  try {
+    yield* withinPatience(env, compareHistories(store, survivor, comparisons));
+  } catch (err) {
+    if (err instanceof AssertionError) throw err;
+    log.warn(`cannot tell whether the backup has writes that this member lacks; ${WAY_OUT}`, {
+      error: (err as Error).message,
+    });
+  } finally {
+    store.close();
+  }
+  for (const { history, sharedRevision, later } of comparisons) {
+    if (later === null) continue;
+    const fields = { history, 'backup-revision': later.revision, 'backup-time': isoTime(later.time) };
+    if (later.revision === sharedRevision) {
+      log.info('the backup has later entries that change no key: elections, or changes of leases or users', fields);
+      continue;
+    }
+    log.warn(`the backup has later writes, which the forced cluster lacks; to get them back, ${WAY_OUT}`, {
+      ...fields,
+      command: `keelutl backup export ${url} backup.db --history ${history}`,
+    });
+  }
+}
+
+function withinPatience({ timers }: Env, task: Task<void>): Task<void> {
+  return wait((done) => {
+    const timer = timers.set(PATIENCE_MS, () => {
+      cancel();
+      done(new Error(`the backup was not listed within ${PATIENCE_MS / 1000} s`));
+    });
+    const cancel = runTask(task, (err) => {
+      timers.clear(timer);
+      done(err);
+    });
+  });
+}
+
+/** Fills `comparisons` as it goes, so that a listing that is cut short still tells what it has found. */
+function* compareHistories(store: ObjectStore, survivor: Survivor, comparisons: Comparison[]): Task<void> {
+  const ofCluster = (yield* listHistories(store)).filter((name) => name.includes(`-${hex(survivor.clusterId)}-`));
+  // The cluster may have begun another history while this member was down. Names sort by their beginning in time.
+  const first = survivor.history ?? ofCluster.at(-1) ?? '';
+  for (const history of ofCluster.filter((name) => name >= first)) {
+    const comparison: Comparison = { history, sharedRevision: 0, later: null };
+    comparisons.push(comparison);
+    for (const file of yield* listSnapshots(store, history)) compare(comparison, file, survivor);
+    const logs = new LogListing(store, history, Math.max(0, survivor.appliedIndex - LOOK_BACK_ENTRIES));
+    for (let file = yield* logs.next(); file !== null; file = yield* logs.next()) compare(comparison, file, survivor);
+  }
+}
+
+function compare(comparison: Comparison, file: BackupFile, survivor: Survivor): void {
+  if (hasLastEntry(survivor, file)) comparison.sharedRevision = Math.max(comparison.sharedRevision, file.revision);
+  else if (file.index > (comparison.later?.index ?? 0)) comparison.later = file;
+}
+
+/** A leader that was cut off may have a longer log than the backup, with other entries at the same indexes. */
+function hasLastEntry({ appliedIndex, entries }: Survivor, file: BackupFile): boolean {
+  if (file.index <= appliedIndex) return true;
+  const entry = entries[file.index - appliedIndex - 1];
+  return entry !== undefined && !linksDiffer(linkOf(entry), file.link);
+}
