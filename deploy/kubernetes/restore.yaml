@@ -1,4 +1,5 @@
-# A pod with the volume of keel-0, in which you restore a snapshot while the members are stopped. See docs/store/runbook.md.
+# A pod with one member's volume, in which you move or restore data while the members are stopped. The commands in
+# docs/store/runbook.md replace the name of the claim.
 apiVersion: v1
 kind: Pod
 metadata:

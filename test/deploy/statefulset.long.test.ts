@@ -286,19 +286,21 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
       expect([undefined, lost]).not.toContain(found);
     });
 
-    /** Runs the commands of a section of the runbook, which deletes the volumes of keel-1 and keel-2. */
-    async function followRunbook(heading: string, isLeftOut = (_line: string) => false): Promise<void> {
+    /** Runs the runbook's functions for a StatefulSet, and then the last commands of one section. */
+    async function followRunbook(heading: string, { keepsFlag = false } = {}): Promise<void> {
       const page = readFileSync(join(REPO_ROOT, 'docs/store/runbook.md'), 'utf8');
-      const commands = /```text\n(.*?)```/s
-        .exec(page.slice(page.indexOf(`## ${heading}`)))![1]!
+      const blocksIn = (text: string) => [...text.matchAll(/```text\n(.*?)```/gs)].map(([, block]) => block!);
+      const functions = blocksIn(page).find((block) => block.startsWith('stop_all()'));
+      const section = page.split('\n## ').find((text) => text.startsWith(heading))!;
+      const commands = `${functions}${blocksIn(section).at(-1)}`
+        .replace(/kubectl .* ETCD_FORCE_NEW_CLUSTER-$/m, (line) => (keepsFlag ? 'true' : line))
         .replaceAll('-n store', `-n ${namespace}`)
         .replace(/http(:\S+)\.store\./, `${namespace === 'tls' ? 'https' : 'http'}$1.${namespace}.`)
         .replace('deploy/', `${DEPLOY}/`);
-      const first = await hostOf('keel-0');
-      for (const host of cluster.nodes) if (host !== first) await addVolume(host);
-      const lines = commands.split('\n').filter((line) => !isLeftOut(line));
-      await cluster.control.sh(`set -e; cd ${cluster.dir}\n${lines.join('\n')}`, 600_000);
+      await cluster.control.sh(`cd ${cluster.dir}\n${commands}`, 600_000);
       await allReady();
+      for (const pod of ['keel-0', 'keel-1', 'keel-2'])
+        expect(await kubectl(`exec ${pod} -- ls`)).toContain('data.before-');
     }
 
     async function expectOneCluster(value: string): Promise<void> {
@@ -311,7 +313,7 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
 
     test('gets its quorum back by the runbook, and survives a restart of all members with the flag left on', async () => {
       await etcdctl('keel-0', 'put secret forced');
-      await followRunbook('A StatefulSet has lost its quorum', (line) => line.endsWith('ETCD_FORCE_NEW_CLUSTER-'));
+      await followRunbook('A StatefulSet has lost its quorum', { keepsFlag: true });
       const ids = await members();
       await Promise.all(cluster.nodes.map((host) => host.sh('kill -9 $(pidof etcd)')));
       const restarts = async () => (await pods()).map(({ status }) => status.containerStatuses[0].restartCount > 0);

@@ -4,12 +4,13 @@ import { expect, test } from 'vitest';
 import { LONG_PAGES, stepsOf } from '../support/docs.js';
 import { run } from '../support/docs-shell.js';
 import { needs } from '../support/tiers.js';
+import { withRepeats } from './runbook-repeats.js';
 
 for (const [page, needed] of LONG_PAGES) {
   const options = { ...needs(...needed), timeout: 300_000 };
   test(`the commands of ${page} do what it says`, options, async () => {
     const steps = stepsOf(page);
     expect(steps.length).toBeGreaterThan(3);
-    await run(steps);
+    await run(page === 'docs/store/runbook.md' ? withRepeats(steps) : steps);
   });
 }
