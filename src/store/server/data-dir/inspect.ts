@@ -131,6 +131,8 @@ export function unfinishedWork(disk: Disk, dataDir: string): Files['unfinished']
 export interface Remains {
   /** The log is intact and has every entry, so that it can rebuild the store. */
   readonly isLogComplete: boolean;
+  /** The mark is readable, and says that the log was created but never written to. */
+  readonly isLogUnwritten: boolean;
   /** Whether the log names other voters; null if too little of it is left to tell. */
   readonly logHasPeers: boolean | null;
   /** A repair has set a log aside here, which only a member with peers does. */
@@ -152,6 +154,7 @@ export function inspectRemains(disk: Disk, folders: Folders, applied: number): R
   const namesPeers = members.some(([id, { isLearner }]) => id !== owner?.nodeId && !isLearner);
   return {
     isLogComplete: Wal.isComplete(disk, log, mark),
+    isLogUnwritten: readMark(disk, log, mark) !== null && Wal.promise(disk, log, mark) === null,
     logHasPeers: owner !== null && (namesPeers || isWhole) ? namesPeers : null,
     hadPeers: disk
       .list(member)

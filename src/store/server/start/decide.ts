@@ -4,11 +4,12 @@ import { assert } from '../../../base/util/assert.js';
 import { hex } from '../../../base/util/hex.js';
 import { compareVersions, ETCD_VERSION } from '../../../base/util/versions.js';
 import type { Metadata } from '../../../base/wire/index.js';
-import type { Damage, DamagedPart } from '../data-dir/damage.js';
+import type { Damage } from '../data-dir/damage.js';
 import type { Files, Remains } from '../data-dir/inspect.js';
-import { logFolder, memberFolder, notePath, snapFolder } from '../data-dir/paths.js';
+import { notePath } from '../data-dir/paths.js';
 import { decideEmpty, foundingOf } from './decide-empty.js';
 import type { Decision, Facts, Flags, KnownMember, LogFacts, StoreFacts } from './facts.js';
+import * as refuse from './refusals.js';
 
 export function decide(facts: Facts, flags: Flags): Decision {
   const { files, store, log, damage } = facts;
@@ -25,7 +26,7 @@ export function decide(facts: Facts, flags: Flags): Decision {
   if (damage !== null) return decideRepair(facts, damage, flags);
   if (!hadLog) {
     if (store === null || store.applied === 0) return decideEmpty(facts, flags);
-    return `${logFolder(flags)} is missing, but the store beside it is at index ${store.applied}; put it back, or save what the store holds (keelutl snapshot save --data-dir)`;
+    return refuse.storeWithoutLog(store.applied, flags);
   }
   assert(store !== null && files.hasLog, () => 'a missing log or store was not reported as damage');
   return log === null ? { kind: 'open-log' } : decideOpened(facts, store, log, flags);
@@ -33,27 +34,18 @@ export function decide(facts: Facts, flags: Flags): Decision {
 
 /** Finds out whose directory it is, and whether another program has left its work unfinished. */
 export function decideByFiles(files: Files, flags: Flags): Decision | null {
-  const { dataDir, walDir } = flags;
-  if (files.unfinished === 'restore') {
-    return `${dataDir} holds a restore that did not finish (member.restoring); unless it is still running, empty ${dataDir}${walDir ? ` and ${walDir}` : ''} and run "keelutl snapshot restore" again`;
-  }
-  if (files.etcd === 'used' && (files.hasOwnFiles || files.unfinished === 'import')) {
-    const member = memberFolder(dataDir);
-    const names = ['keel', 'wal.synced', ...(files.unfinished === 'import' ? ['importing'] : [])];
-    const keels = [...names.map((name) => `${member}/${name}`), ...files.kept];
-    return `${dataDir} holds the data of both Keel and etcd, and is left as it is: etcd has run on it, or its files were copied there (${snapFolder(dataDir)}). To go on with etcd's data, move ${keels.join(', ')} elsewhere, and start with --import-etcd-data. To go on with Keel's, run "keelutl snapshot save FILE --data-dir ${dataDir}", and restore that file into a new directory`;
-  }
+  if (files.unfinished === 'restore') return refuse.unfinishedRestore(flags);
+  const keelHasWritten = files.hasOwnFiles || files.unfinished === 'import';
+  if (files.etcd === 'used' && keelHasWritten) return refuse.usedByBoth(files, flags);
   // An import that has begun to move files is finished even without the flag, since etcd cannot start any more.
   if (files.unfinished === 'import') return { kind: 'import' };
   const isKeels = files.hasOwnFiles || files.marker !== null;
-  if (!isKeels && flags.importEtcdData && (files.etcd !== 'none' || (files.hasLog && files.walDir === null))) {
-    if (files.kept.length === 0) return { kind: 'import' };
-    return `cannot import etcd's data directory ${dataDir}, which is left as it is: an earlier import has left etcd's files in ${files.kept.join(' and ')}; put them back in place, or move them out if etcd runs without them`;
+  const mayBeEtcds = files.etcd !== 'none' || (files.hasLog && files.walDir === null);
+  if (!isKeels && flags.importEtcdData && mayBeEtcds) {
+    return files.kept.length === 0 ? { kind: 'import' } : refuse.importedBefore(files, flags);
   }
-  if (!isKeels && files.etcd !== 'none') {
-    return `${dataDir} holds a database of etcd (member/snap/db), and is left as it is; add --import-etcd-data to convert it and go on as the same member, or make a new cluster from a snapshot of that etcd (keelutl snapshot restore)`;
-  }
-  return files.differs === null ? null : `${notePath(dataDir, 'state.differs')}: ${files.differs}`;
+  if (!isKeels && files.etcd !== 'none') return refuse.belongsToEtcd(flags);
+  return files.differs === null ? null : refuse.stateDiffers(files.differs, flags);
 }
 
 /**
@@ -61,80 +53,60 @@ export function decideByFiles(files: Files, flags: Flags): Decision | null {
  * repair would then drop acknowledged entries, or move the log of another member aside.
  */
 function checkLogFolder(files: Files, flags: Flags): Decision | null {
-  const [{ dataDir }, dir] = [flags, logFolder(flags)];
   const { walDir, owner, logOwner, promise } = files;
-  if (logOwner !== null && owner !== null && nameOf(logOwner) !== nameOf(owner))
-    return refuseLog(logOwner, owner, flags);
+  if (logOwner !== null && owner !== null && !isSameMember(logOwner, owner))
+    return refuse.logOfAnother(logOwner, owner, flags);
   if (walDir === null) return null;
-  if (walDir.isInStore) return `--wal-dir=${dir} is within the store; give the log a folder of its own`;
-  if (files.hasLog) {
-    if (owner !== null) return null;
-    return `${dir} holds ${logOwner === null ? 'a log' : `the log of ${nameOf(logOwner)}`}, but ${dataDir} has no data; correct --data-dir or --wal-dir, or for a new member give two empty folders`;
-  }
-  if (walDir.isLeftThere) {
-    return `the log of ${dataDir} is in ${walDir.last}, not in ${dir}; give --wal-dir=${walDir.last}, or move its *.wal files while the member is stopped`;
-  }
-  if (promise === null || files.noted?.part === 'log' || files.unfinished === 'repair') return null;
-  return `${dir} holds no log, and that of ${dataDir} was last in ${walDir.last}; mount its disk, or correct --wal-dir. If the log is lost, create the empty file ${notePath(dataDir, 'log.damaged')} to have it rebuilt from the peers`;
+  if (walDir.isInStore) return refuse.logInStore(flags);
+  if (files.hasLog) return owner === null ? refuse.logWithoutData(logOwner, flags) : null;
+  if (walDir.isLeftThere) return refuse.logElsewhere(walDir.last, flags);
+  const isGivenUp = files.noted?.part === 'log' || files.unfinished === 'repair';
+  return promise === null || isGivenUp ? null : refuse.logDiskMissing(walDir.last, flags);
 }
 
 function checkStore({ files, store }: Facts, flags: Flags): Decision | null {
   const logOwner = files.logOwner ?? files.promise?.metadata;
-  if (store?.owner && logOwner && nameOf(store.owner) !== nameOf(logOwner))
-    return refuseLog(logOwner, store.owner, flags);
+  if (store?.owner && logOwner && !isSameMember(store.owner, logOwner))
+    return refuse.logOfAnother(logOwner, store.owner, flags);
   // This build may not know all entries of a cluster with a newer version.
   if (!store?.version || compareVersions(store.version, ETCD_VERSION) <= 0) return null;
-  return `invalid downgrade; server version is lower than determined cluster version: ${ETCD_VERSION} < ${store.version}; start the newer release, and lower the cluster's version first (keelctl downgrade enable)`;
+  return refuse.newerCluster(store.version);
 }
 
-function refuseLog(found: Metadata, own: Metadata, flags: Flags): Decision {
-  return `${logFolder(flags)} holds the log of ${nameOf(found)}, but ${flags.dataDir} belongs to ${nameOf(own)}; correct --wal-dir, or put this member's own log back`;
+function isSameMember(a: Metadata, b: Metadata): boolean {
+  return a.nodeId === b.nodeId && a.clusterId === b.clusterId;
 }
-
-function nameOf({ nodeId, clusterId }: Metadata): string {
-  return `member ${hex(nodeId)} of cluster ${hex(clusterId)}`;
-}
-
-const STOP =
-  'it was left as it is (--on-disk-damage=stop); start the member without that flag to have it set aside and repaired';
-const AGAIN =
-  'and what took its place is damaged too: is the disk failing? Replace it, and then this member (keelctl member remove, member add)';
-const VOTE =
-  'and wal.synced cannot be read, so that nobody knows what this member has voted for: remove it from the cluster (keelctl member remove), and only when that is done empty its data folder and add it again';
-
-/** How a member without peers gets its data back. The store has the log's entries up to its last flush. */
-const WAY_OUT: Readonly<Record<DamagedPart, string>> = {
-  log: 'save what its store holds (keelutl snapshot save --data-dir) and restore that into a new folder (keelutl snapshot restore)',
-  store:
-    'save what is intact (keelutl snapshot save --data-dir --skip-damaged) and restore that, or restore its last backup into a new folder (keelutl snapshot restore)',
-};
 
 function decideRepair(facts: Facts, damage: Damage & Remains, flags: Flags): Decision {
   const { files, store, repaired } = facts;
   const stop = (why: string): Decision => ({ kind: 'give-up', damage, why });
-  if (flags.onDiskDamage === 'stop') return stop(STOP);
-  // The store counts even if the log has added voters since: with a new log after this store, the member would elect itself.
-  const known = followsAnother(files) || (store?.hasPeers ?? damage.logHasPeers ?? (damage.hadPeers || null));
+  if (flags.onDiskDamage === 'stop') return stop(refuse.REPAIR_IS_OFF);
+  const evidence = peerEvidence(facts, damage);
   // The flags are a last resort: the first member of a cluster that has grown names itself alone in --initial-cluster, for good.
-  const hasPeers = known ?? flags.initialCluster.length > 1;
+  const hasPeers = evidence === 'unknown' ? flags.initialCluster.length > 1 : evidence === 'peers';
   const forces = wantsForce(files, flags);
   // A member with peers must not start from a copy: they count on its vote, and on the entries that it has acknowledged.
-  const isAlone = known === false && files.logOwner !== null && damage.logHasPeers !== true;
+  const isAlone = evidence === 'alone' && files.logOwner !== null && damage.logHasPeers !== true;
   if (files.noted === null && damage.endOfCopy !== null && (isAlone || forces)) return { kind: 'accept-copy' };
   const isLogGone = files.noted === null && damage.part === 'log' && !files.hasLog && files.promise !== null;
   if (isLogGone && hasPeers) return { kind: 'replace-log' };
-  if (repaired.includes(damage.part)) return stop(AGAIN);
+  if (repaired.includes(damage.part)) return stop(refuse.DAMAGED_AGAIN);
   if (damage.part === 'store' && damage.isLogComplete) return { kind: 'set-aside', damage, parts: ['store'] };
-  if (forces || !hasPeers) {
-    const why =
-      known === null && !forces
-        ? '--initial-cluster names no peers to repair it from; if it has some, name them there; else'
-        : 'a cluster of one voter has no peers to repair it from:';
-    return stop(`${why} ${WAY_OUT[damage.part]}, and keep this one`);
-  }
-  if (files.promise !== null)
-    return { kind: 'set-aside', damage, parts: damage.part === 'log' ? ['log'] : ['store', 'log'] };
-  return stop(VOTE);
+  const hasNothing = damage.isLogUnwritten && store?.applied === 0;
+  if (hasNothing) return stop(refuse.damagedBeforeFirstEntry(flags));
+  if (forces) return stop(refuse.onlyVoter(damage.part));
+  if (!hasPeers) return stop(evidence === 'unknown' ? refuse.noPeersNamed(damage.part) : refuse.onlyVoter(damage.part));
+  if (files.promise === null) return stop(refuse.VOTE_IS_LOST);
+  return { kind: 'set-aside', damage, parts: damage.part === 'log' ? ['log'] : ['store', 'log'] };
+}
+
+/** Says what the damaged directory tells about other voters. The first source that knows decides. */
+function peerEvidence({ files, store }: Facts, remains: Remains): 'peers' | 'alone' | 'unknown' {
+  if (followsAnother(files)) return 'peers';
+  // The store counts even if the log has added voters since: with a new log after this store, the member would elect itself.
+  if (store !== null && store.hasPeers !== null) return store.hasPeers ? 'peers' : 'alone';
+  if (remains.logHasPeers !== null) return remains.logHasPeers ? 'peers' : 'alone';
+  return remains.hadPeers ? 'peers' : 'unknown';
 }
 
 /** Whether the member's last term was another member's. A single voter elects itself in every term but the first. */
@@ -151,11 +123,9 @@ function decideOpened({ files, heard }: Facts, store: StoreFacts, log: LogFacts,
   const { owner } = log;
   if (log.isBlank && flags.initialClusterState === 'new') {
     const founding = foundingOf(flags, files.founders);
-    if (nameOf(founding) === nameOf(owner)) return { kind: 'found', founders: files.founders, term: 1 };
+    if (isSameMember(founding, owner)) return { kind: 'found', founders: files.founders, term: 1 };
     // A member that has rejoined keeps --initial-cluster-state=new, and its log is empty until the leader fills it.
-    if (!flags.autoRejoin) {
-      return `${flags.dataDir} belongs to ${nameOf(owner)}, whose first start did not finish; give the --initial-* flags of that start, or empty it: it holds no data yet`;
-    }
+    if (!flags.autoRejoin) return refuse.foundedWithOtherFlags(owner, flags);
   }
   if (!wantsForce(files, flags)) {
     const mistaken = log.isAlone ? null : mistakenMember(owner, store.members, flags);
@@ -174,7 +144,7 @@ function decideOpened({ files, heard }: Facts, store: StoreFacts, log: LogFacts,
     if (heard === null || heard.peers.some(({ isPending }) => isPending)) return { kind: 'ask' };
   }
   if (log.hasServed) return { kind: 'force' };
-  return `--force-new-cluster: ${flags.dataDir} has no entries of a cluster that has served, since it is new, restored or being repaired; remove the flag. For a cluster of one from a snapshot, restore it with an --initial-cluster of one member (keelutl snapshot restore)`;
+  return refuse.nothingToForce(flags);
 }
 
 /**
@@ -186,7 +156,7 @@ export function mistakenMember(owner: Metadata, members: readonly KnownMember[],
   if (own === undefined || own.name === '' || own.name === flags.name) return null;
   const isNameTaken = members.some(({ name }) => name === flags.name);
   if (!isNameTaken && (own.clientUrls.length === 0 || keepsPeerUrl(own, flags))) return null;
-  return `${flags.dataDir} belongs to member "${own.name}" (${hex(own.id)} of cluster ${hex(owner.clusterId)}), not "${flags.name}"; correct --data-dir or --name. If the other members are lost for good, start it once with --force-new-cluster`;
+  return refuse.flagsOfAnother(own, owner, flags);
 }
 
 export function keepsPeerUrl(own: KnownMember, { advertisePeerUrls }: Flags): boolean {

@@ -15,7 +15,7 @@ interface Case {
 }
 
 const WHERE = { file: 'file', offset: 7, reason: 'reason' };
-const NO_REMAINS = { isLogComplete: false, logHasPeers: null, hadPeers: false, endOfCopy: null };
+const NO_REMAINS = { isLogComplete: false, isLogUnwritten: false, logHasPeers: null, hadPeers: false, endOfCopy: null };
 
 /** Decides on a damaged log, unless the case names the store. @returns the action, and its parts or its reason */
 function repair({ files, hasPeers, damage: more, flags, repaired = [] }: Case): string {

@@ -218,6 +218,7 @@ const anyDamage = anyOf<Omit<NonNullable<Facts['damage']>, 'file' | 'offset' | '
   part: () => (facts.files.noted ? [facts.files.noted.part] : facts.store === null ? ['store'] : ['store', 'log']),
   isLogComplete: () => (facts.files.hasLog ? [false, true] : [false]),
   logHasPeers: () => (facts.files.logOwner ? [null, false, true] : [null]),
+  isLogUnwritten: () => (facts.files.owner && !facts.files.promise ? [false, true] : [false]),
   hadPeers: EITHER,
   endOfCopy: () => (facts.files.hasLog ? [null, 9] : [null]),
 }) as () => NonNullable<Facts['damage']>;

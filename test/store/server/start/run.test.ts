@@ -247,6 +247,17 @@ describe('a start that meets damage', () => {
     expect(() => open(host)).toThrow('what took its place is damaged too');
   });
 
+  test.each(['abc', 'a'])('tells a founder of %s whose log has no entry yet that it may begin anew', (names) => {
+    const flags = { initialCluster: clusterOf(names) };
+    const host = new Host();
+    Wal.create(host.disk, LOG_DIR, OWN, { markFile: MARK, segmentBytes: 4096 });
+    host.disk.flipBit(SEGMENT, 30, 0);
+    expect(() => open(host, flags)).toThrow(/^damaged log: .* it has no data yet: empty \/d, and start it again$/);
+    host.restart();
+    host.disk.removeTree('/d');
+    expect(open(host, flags).inside.raft.lastIndex).toBeGreaterThanOrEqual(names.length);
+  });
+
   test('replaces a damaged log, and withholds its vote', () => {
     const host = served();
     host.disk.flipBit(SEGMENT, 100, 0);

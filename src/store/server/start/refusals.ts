@@ -1,0 +1,166 @@
+/** The texts with which `decide` refuses a start. Each says what was found, and which command helps. */
+import { hex } from '../../../base/util/hex.js';
+import { ETCD_VERSION } from '../../../base/util/versions.js';
+import type { Metadata } from '../../../base/wire/index.js';
+import type { DamagedPart } from '../data-dir/damage.js';
+import type { Files } from '../data-dir/inspect.js';
+import { logFolder, memberFolder, notePath, snapFolder } from '../data-dir/paths.js';
+import type { Flags, KnownMember } from './facts.js';
+
+function nameOf({ nodeId, clusterId }: Metadata): string {
+  return `member ${hex(nodeId)} of cluster ${hex(clusterId)}`;
+}
+
+// Whose directory it is, and work that was left unfinished.
+
+export function unfinishedRestore({ dataDir, walDir }: Flags): string {
+  const folders = walDir ? `${dataDir} and ${walDir}` : dataDir;
+  return (
+    `${dataDir} holds a restore that did not finish (member.restoring); ` +
+    `unless it is still running, empty ${folders} and run "keelutl snapshot restore" again`
+  );
+}
+
+export function usedByBoth(files: Files, { dataDir }: Flags): string {
+  const names = ['keel', 'wal.synced', ...(files.unfinished === 'import' ? ['importing'] : [])];
+  const keels = [...names.map((name) => `${memberFolder(dataDir)}/${name}`), ...files.kept];
+  return (
+    `${dataDir} holds the data of both Keel and etcd, and is left as it is: ` +
+    `etcd has run on it, or its files were copied there (${snapFolder(dataDir)}). ` +
+    `To go on with etcd's data, move ${keels.join(', ')} elsewhere, and start with --import-etcd-data. ` +
+    `To go on with Keel's, run "keelutl snapshot save FILE --data-dir ${dataDir}", ` +
+    'and restore that file into a new directory'
+  );
+}
+
+export function importedBefore({ kept }: Files, { dataDir }: Flags): string {
+  return (
+    `cannot import etcd's data directory ${dataDir}, which is left as it is: ` +
+    `an earlier import has left etcd's files in ${kept.join(' and ')}; ` +
+    'put them back in place, or move them out if etcd runs without them'
+  );
+}
+
+export function belongsToEtcd({ dataDir }: Flags): string {
+  return (
+    `${dataDir} holds a database of etcd (member/snap/db), and is left as it is; ` +
+    'add --import-etcd-data to convert it and go on as the same member, ' +
+    'or make a new cluster from a snapshot of that etcd (keelutl snapshot restore)'
+  );
+}
+
+/** @param noted the member's own words when it stopped, which name the way out */
+export function stateDiffers(noted: string, { dataDir }: Flags): string {
+  return `${notePath(dataDir, 'state.differs')}: ${noted}`;
+}
+
+// A log and a store that do not belong together.
+
+export function logOfAnother(found: Metadata, own: Metadata, flags: Flags): string {
+  return (
+    `${logFolder(flags)} holds the log of ${nameOf(found)}, but ${flags.dataDir} belongs to ${nameOf(own)}; ` +
+    "correct --wal-dir, or put this member's own log back"
+  );
+}
+
+export function logInStore(flags: Flags): string {
+  return `--wal-dir=${logFolder(flags)} is within the store; give the log a folder of its own`;
+}
+
+export function logWithoutData(logOwner: Metadata | null, flags: Flags): string {
+  const log = logOwner === null ? 'a log' : `the log of ${nameOf(logOwner)}`;
+  return (
+    `${logFolder(flags)} holds ${log}, but ${flags.dataDir} has no data; ` +
+    'correct --data-dir or --wal-dir, or for a new member give two empty folders'
+  );
+}
+
+export function logElsewhere(last: string, flags: Flags): string {
+  return (
+    `the log of ${flags.dataDir} is in ${last}, not in ${logFolder(flags)}; ` +
+    `give --wal-dir=${last}, or move its *.wal files while the member is stopped`
+  );
+}
+
+export function logDiskMissing(last: string, flags: Flags): string {
+  const note = notePath(flags.dataDir, 'log.damaged');
+  return (
+    `${logFolder(flags)} holds no log, and that of ${flags.dataDir} was last in ${last}; ` +
+    'mount its disk, or correct --wal-dir. ' +
+    `If the log is lost, create the empty file ${note} to have it rebuilt from the peers`
+  );
+}
+
+export function storeWithoutLog(applied: number, flags: Flags): string {
+  return (
+    `${logFolder(flags)} is missing, but the store beside it is at index ${applied}; ` +
+    'put it back, or save what the store holds (keelutl snapshot save --data-dir)'
+  );
+}
+
+// Flags or a release that do not fit the directory.
+
+export function newerCluster(version: string): string {
+  return (
+    `invalid downgrade; server version is lower than determined cluster version: ${ETCD_VERSION} < ${version}; ` +
+    "start the newer release, and lower the cluster's version first (keelctl downgrade enable)"
+  );
+}
+
+export function foundedWithOtherFlags(owner: Metadata, { dataDir }: Flags): string {
+  return (
+    `${dataDir} belongs to ${nameOf(owner)}, whose first start did not finish; ` +
+    'give the --initial-* flags of that start, or empty it: it holds no data yet'
+  );
+}
+
+export function nothingToForce({ dataDir }: Flags): string {
+  return (
+    `--force-new-cluster: ${dataDir} has no entries of a cluster that has served, ` +
+    'since it is new, restored or being repaired; remove the flag. For a cluster of one from a snapshot, ' +
+    'restore it with an --initial-cluster of one member (keelutl snapshot restore)'
+  );
+}
+
+export function flagsOfAnother(own: KnownMember, { clusterId }: Metadata, { dataDir, name }: Flags): string {
+  return (
+    `${dataDir} belongs to member "${own.name}" (${hex(own.id)} of cluster ${hex(clusterId)}), not "${name}"; ` +
+    'correct --data-dir or --name. If the other members are lost for good, start it once with --force-new-cluster'
+  );
+}
+
+// Damage that is not repaired. These texts follow the description of the damage.
+
+export const REPAIR_IS_OFF =
+  'it was left as it is (--on-disk-damage=stop); start the member without that flag to have it set aside and repaired';
+
+export const DAMAGED_AGAIN =
+  'and what took its place is damaged too: is the disk failing? ' +
+  'Replace it, and then this member (keelctl member remove, member add)';
+
+export const VOTE_IS_LOST =
+  'and wal.synced cannot be read, so that nobody knows what this member has voted for: remove it from the cluster ' +
+  '(keelctl member remove), and only when that is done empty its data folder and add it again';
+
+export function damagedBeforeFirstEntry({ dataDir, walDir }: Flags): string {
+  const folders = walDir ? `${dataDir} and ${walDir}` : dataDir;
+  return `the member's first start ended before it wrote an entry, so it has no data yet: empty ${folders}, and start it again`;
+}
+
+/** How a member without peers gets its data back. The store has the log's entries up to its last flush. */
+const RESCUE: Readonly<Record<DamagedPart, string>> = {
+  log:
+    'save what its store holds (keelutl snapshot save --data-dir) ' +
+    'and restore that into a new folder (keelutl snapshot restore), and keep this one',
+  store:
+    'save what is intact (keelutl snapshot save --data-dir --skip-damaged) and restore that, ' +
+    'or restore its last backup into a new folder (keelutl snapshot restore), and keep this one',
+};
+
+export function noPeersNamed(part: DamagedPart): string {
+  return `--initial-cluster names no peers to repair it from; if it has some, name them there; else ${RESCUE[part]}`;
+}
+
+export function onlyVoter(part: DamagedPart): string {
+  return `a cluster of one voter has no peers to repair it from: ${RESCUE[part]}`;
+}
