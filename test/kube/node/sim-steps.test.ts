@@ -4,6 +4,7 @@ import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import { rulesOf } from '../../../src/kube/node/sim/rules.js';
 import { SimContainer } from '../../../src/kube/node/sim/sim-container.js';
 import { runSimulated } from '../../../src/kube/node/sim/sim-session.js';
+import { HandClock } from '../../support/hand-clock.js';
 import { podOf } from './pod-of.js';
 
 test.each([
@@ -14,6 +15,51 @@ test.each([
   const spec = { name: 'c', command: ['wget', 'web:80'], resources: {} };
   const { runMs, exitCode } = rulesOf(podOf([spec], { restartPolicy }), spec, 'main');
   expect([runMs === null ? 'runs on' : 'ends', exitCode]).toEqual([end, 0]);
+});
+
+/** Runs a container for a simulated week. */
+async function weekOf(command: string[], restartPolicy = 'Always') {
+  const env = [
+    { name: 'PAUSE', value: '7' },
+    { name: 'SECRET', valueFrom: {} },
+  ];
+  const spec = { name: 'c', command, env, resources: {} };
+  const pod = podOf([spec], { restartPolicy });
+  const clock = new HandClock();
+  const run = new SimContainer('x', clock, () => rulesOf(pod, spec, 'main'), 0, clock.now());
+  await clock.pass(7 * 86_400_000);
+  if (!run.isOver) return 'keeps running';
+  const { exitCode, startedAt, finishedAt } = await run.exited;
+  return `exits with ${exitCode} after ${Math.floor((finishedAt - startedAt) / 1000)} s`;
+}
+
+test.each([
+  ['sleep 365d', 'keeps running'],
+  ['sleep 1d 2h', 'exits with 0 after 93600 s'],
+  ['sleep 1m30s', 'exits with 0 after 90 s'],
+  ['sleep $PAUSE', 'exits with 0 after 7 s'],
+  ['sleep "$(PAUSE)m"; exit $PAUSE', 'exits with 7 after 420 s'],
+  ['sleep $SECRET', 'keeps running'],
+  ['sleep $((60 * 60))', 'keeps running'],
+  ['exit $SECRET', 'keeps running'],
+  ['sleep 5 >/dev/null 2>&1 # wait; exit 1', 'exits with 0 after 5 s'],
+  ['sleep 5 & wait $!', 'exits with 0 after 5 s'],
+  ['echo up & tail -f /dev/null', 'keeps running'],
+  ['true | tail -f /dev/null', 'keeps running'],
+  ['echo "a; exit 1" &&\n sleep 5', 'exits with 0 after 5 s'],
+  ['false || sleep 5', 'exits with 0 after 5 s'],
+  ['false; sleep 5', 'exits with 0 after 5 s'],
+  ['false && sleep 5', 'exits with 1 after 0 s'],
+])('a simulated container with the script %j %s', async (script, outcome) => {
+  expect(await weekOf(['sh', '-c', script])).toBe(outcome);
+});
+
+test('a simulated shell with -e stops at the first command that fails', async () => {
+  expect(await weekOf(['sh', '-ec', 'false || true; sleep 1; false; sleep 5'])).toBe('exits with 1 after 1 s');
+});
+
+test('in a pod that is not restarted, a sleep of an unknown time takes a moment', async () => {
+  expect(await weekOf(['sh', '-c', 'sleep $SECRET; exit 3'], 'Never')).toBe('exits with 3 after 1 s');
 });
 
 /** Behind the pause nobody hears of an exception but the process. */

@@ -5,7 +5,7 @@
 import type { Container, Pod } from '../../api/api-types.js';
 import { parseQuantity, quantityMillis, quantityValue } from '../../api/quantity.js';
 import type { ContainerRole } from '../runtime.js';
-import type { SimStep } from './sim-command.js';
+import type { SimStep, Surroundings } from './sim-command.js';
 import { durationMs, stepsOf } from './sim-command.js';
 
 export const SIM_PREFIX = 'sim.keel/';
@@ -58,7 +58,8 @@ export function rulesOf(pod: Pod, container: Container, role: ContainerRole): Si
   const exitCode = text('exit-code') === undefined ? undefined : Number(text('exit-code')) | 0;
   const crashes = text('crash') === 'true' || tag === 'crash';
   const { command = [], args = [] } = container;
-  if (!parsed.has(container)) parsed.set(container, stepsOf([...command, ...args]));
+  if (!parsed.has(container))
+    parsed.set(container, stepsOf([...command, ...args], surroundingsOf(pod, container, role)));
   const steps = parsed.get(container) ?? null;
   const run = ms('run-for') ?? (crashes ? CRASH_RUN_MS : exitCode !== undefined ? CRASH_RUN_MS : undefined);
   const usual = steps !== null ? null : usualRun(pod, role);
@@ -90,6 +91,11 @@ export function setsReadiness(pod: Pod, container: Container): boolean {
       annotations[`${SIM_PREFIX}${rule}`] !== undefined ||
       annotations[`${SIM_PREFIX}${rule}.${container.name}`] !== undefined,
   );
+}
+
+function surroundingsOf(pod: Pod, { env = [] }: Container, role: ContainerRole): Surroundings {
+  const variables = new Map(env.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
+  return { variables, unknownMs: usualRun(pod, role) ?? Number.POSITIVE_INFINITY };
 }
 
 /** Default run time: containers that are not to be restarted end, all others run on. */
