@@ -9,6 +9,7 @@ import { isLoopback, parseIpv4Range } from '../apiserver/kinds/index.js';
 import type { JoinSettings } from '../controllers/joining/kubeadm-objects.js';
 import type { ApiClientOptions } from '../kit/index.js';
 import { PodNetwork, processName } from '../node/index.js';
+import { REAL_CLOCK, sleep } from '../util/clock.js';
 import { claimRange } from './address-ranges.js';
 import { dnsIp } from './addresses.js';
 import { startControllerThread } from './controller-thread.js';
@@ -42,11 +43,18 @@ export interface ComponentOptions {
 
 export type RunningComponents = Pick<RunningKube, 'dns' | 'ingress' | 'stop'>;
 
+/** Longest wait of a start for its Nodes, which a webhook may hold up. */
+const REGISTER_MS = 10_000;
+
 /** @throws KubeConfigError if a port is not available; nothing is left running then */
 export async function startComponents(beside: ComponentOptions): Promise<RunningComponents> {
   const names = await namesOf(beside);
   const controllers = controllersOf(beside);
   const nodes = await nodesOf(beside, names, controllers !== undefined);
+  // Tests list the nodes as soon as the server is healthy.
+  const waiting = new AbortController();
+  await Promise.race([nodes?.registered, sleep(REAL_CLOCK, REGISTER_MS, waiting.signal)]);
+  waiting.abort();
   return {
     ...given({ dns: names?.dns }),
     ingress: names?.ingress ?? [],

@@ -82,8 +82,13 @@ export async function checkProcessNode(clusterCidr: string, images: string | und
   }
 }
 
-/** @returns a handle that stops the nodes */
-export function startLocalNodes(options: LocalNodesOptions): { stop(): Promise<void> } {
+export interface RunningLocalNodes {
+  /** Resolves when each node has registered its Node, or has failed to. */
+  readonly registered: Promise<unknown>;
+  stop(): Promise<void>;
+}
+
+export function startLocalNodes(options: LocalNodesOptions): RunningLocalNodes {
   const { client: how, log, count, agents, sim, machine } = options;
   const client = new HttpApiClient({ userAgent: 'kubelet', maxSockets: 32, ...how });
   const events = new HttpApiClient({ userAgent: 'kubelet', maxSockets: EVENT_SOCKETS, ...how });
@@ -109,6 +114,7 @@ export function startLocalNodes(options: LocalNodesOptions): { stop(): Promise<v
   // A process node offers its own StorageClass, whose volumes are folders of this machine.
   const withdraw = count > 0 && machine === undefined ? offerStorageClass(context) : () => {};
   return {
+    registered: Promise.all([...running.kubelets.values(), ...ownKubelets.values()].map((one) => one.registered())),
     async stop() {
       agents.close();
       withdraw();

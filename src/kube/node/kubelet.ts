@@ -100,6 +100,11 @@ export class Kubelet {
     return this.#heartbeat.held;
   }
 
+  /** Resolves when the first attempt after start() to register the Node has ended. */
+  registered(): Promise<void> {
+    return this.#heartbeat.settled();
+  }
+
   start(): void {
     const pods = this.#context.informers.of(PODS);
     pods.addIndex(BY_NODE, (pod) => (pod.spec.nodeName ? [pod.spec.nodeName] : []));

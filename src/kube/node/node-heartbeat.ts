@@ -59,6 +59,11 @@ export class NodeHeartbeat {
     return this.#held;
   }
 
+  /** Resolves when the heartbeat in flight has ended, well or not. The first one registers the Node. */
+  settled(): Promise<void> {
+    return this.#turn;
+  }
+
   start(): void {
     this.#beat();
   }
