@@ -3,7 +3,7 @@
  * the server only over HTTP, as a user's program does. The implementations are in this folder; tests pass others.
  */
 
-import type { JsonObject, KubeObject, ListMeta } from '../api/object.js';
+import type { KubeObject, ListMeta } from '../api/object.js';
 import type { KubeClock } from '../util/clock.js';
 import type { WorkQueue } from '../util/work-queue.js';
 
@@ -54,7 +54,7 @@ export interface WatchEventFromServer<T extends KubeObject = KubeObject> {
 
 /**
  * Client of one resource. Calls reject with an ApiStatusError if the server refuses, with another Error if it cannot be
- * reached.
+ * reached. A write rejects with a TypeError if its arguments could reach more objects than they name.
  */
 export interface ResourceClient<T extends KubeObject = KubeObject> {
   readonly gvr: Gvr<T>;
@@ -70,12 +70,13 @@ export interface ResourceClient<T extends KubeObject = KubeObject> {
     namespace: string,
     name: string,
     kind: PatchKind,
-    body: JsonObject | readonly JsonObject[],
+    body: object,
     options?: { readonly subresource?: string; readonly fieldManager?: string; readonly force?: boolean },
   ): Promise<T>;
   /** POST to a subresource: `binding`, `eviction`, `token`. */
-  post(namespace: string, name: string, subresource: string, body: JsonObject): Promise<KubeObject>;
+  post(namespace: string, name: string, subresource: string, body: object): Promise<KubeObject>;
   delete(namespace: string, name: string, query?: DeleteQuery): Promise<T>;
+  /** Deletes the objects that the selectors match. Without a selector, it deletes all. */
   deleteCollection(namespace: string, query?: DeleteQuery & ListQuery): Promise<void>;
   /** Watches until aborted. Resolves when the server ends the watch cleanly, rejects if it breaks. */
   watch(
@@ -119,13 +120,18 @@ export interface Informer<T extends KubeObject = KubeObject> {
   readonly gvr: Gvr<T>;
   /** True once the first list has been stored and passed to all handlers. */
   readonly synced: boolean;
+  /** True from a failed list or watch until a watch works again. Changes may be missing meanwhile. */
+  readonly stale?: boolean;
   whenSynced(): Promise<void>;
   get(namespace: string, name: string): T | undefined;
   /** Lists one namespace, or all if it is '' or absent. */
   list(namespace?: string): T[];
   /** @param index a name given to addIndex */
   byIndex(index: string, value: string): T[];
-  /** Adds an index, before or after the start. `of` returns the values under which an object is found. */
+  /**
+   * Adds an index, before or after the start. `of` returns the values under which an object is found. If it throws, the
+   * error is logged and the index leaves that object out.
+   */
   addIndex(name: string, of: (object: T) => readonly string[]): void;
   /** Adds a handler. It receives all objects already known as added. @returns a function that removes the handler */
   onChange(handler: InformerHandler<T>): () => void;

@@ -68,7 +68,7 @@ async function adopt<C extends KubeObject>(
   const { namespace = '', name = '', uid } = child.metadata;
   try {
     const body = { metadata: { uid: uid ?? '', ownerReferences: [{ ...ref }] } };
-    return await client.patch(namespace, name, 'strategic', body as never);
+    return await client.patch(namespace, name, 'strategic', body);
   } catch (err) {
     if (gone(err)) return null;
     throw err;
@@ -79,7 +79,7 @@ async function release(client: ResourceClient, child: KubeObject, owner: string)
   const { namespace = '', name = '', uid } = child.metadata;
   try {
     const body = { metadata: { uid: uid ?? '', ownerReferences: [{ $patch: 'delete', uid: owner }] } };
-    await client.patch(namespace, name, 'strategic', body as never);
+    await client.patch(namespace, name, 'strategic', body);
   } catch (err) {
     if (!gone(err)) throw err;
   }

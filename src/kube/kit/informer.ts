@@ -1,14 +1,7 @@
-import { given } from '../../base/util/given.js';
 import type { KubeObject } from '../api/object.js';
-import { sleep } from '../util/clock.js';
-import type { Gvr, Informer, InformerHandler, KubeClock, Logger, ResourceClient, WatchEventFromServer } from './api.js';
-import { ApiStatusError, isExpired } from './api-status-error.js';
-
-const BACKOFF_MIN_MS = 100;
-const BACKOFF_MAX_MS = 30_000;
-const PAGE = 500;
-/** Seconds after which the server is asked to end a watch; jitter adds up to as much again. */
-const WATCH_S = 300;
+import { stackOf } from '../util/thrown.js';
+import type { Gvr, Informer, InformerHandler, KubeClock, Logger, ResourceClient } from './api.js';
+import { Reflector } from './reflector.js';
 
 export interface InformerOptions<T extends KubeObject = KubeObject> {
   readonly client: ResourceClient<T>;
@@ -23,11 +16,16 @@ export interface InformerOptions<T extends KubeObject = KubeObject> {
   readonly fieldSelector?: string;
   /** Interval in ms at which handlers receive all objects again. Default 0: never. */
   readonly resyncMs?: number;
+  /** Silence in ms after which a watch is continued on another connection. Default 75,000. */
+  readonly quietMs?: number;
 }
 
 interface Index<T> {
   readonly of: (object: T) => readonly string[];
+  /** Keys of the objects, by value. */
   readonly keys: Map<string, Set<string>>;
+  /** Values by key, as `of` gave them. A second call might give others, or throw. */
+  readonly values: Map<string, readonly string[]>;
 }
 
 /** Returns `namespace/name`, or the name alone for cluster-scoped objects. */
@@ -41,13 +39,7 @@ export function splitKey(key: string): { namespace: string; name: string } {
   return slash < 0 ? { namespace: '', name: key } : { namespace: key.slice(0, slash), name: key.slice(slash + 1) };
 }
 
-/**
- * Local copy of a resource, kept by list and watch.
- *
- *   listing --> watching --ended or broken--> watching from the last version seen
- *      ^            `--410 Gone--> listing again; objects missing from it were deleted, in an unknown final state
- *      `--failed: after a growing backoff
- */
+/** Local copy of a resource, kept by list and watch, with its indexes and handlers. */
 export class ListWatchInformer<T extends KubeObject = KubeObject> implements Informer<T> {
   readonly gvr: Gvr<T>;
   readonly #options: InformerOptions<T>;
@@ -55,8 +47,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
   readonly #indexes = new Map<string, Index<T>>();
   readonly #handlers = new Set<InformerHandler<T>>();
   readonly #stopping = new AbortController();
-  #namespace = '';
-  #version = '';
+  readonly #reflector: Reflector<T>;
   #synced = false;
   #whenSynced: (() => void)[] = [];
   #running: Promise<void> | null = null;
@@ -65,6 +56,12 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
   constructor(options: InformerOptions<T>) {
     this.#options = options;
     this.gvr = options.client.gvr;
+    const copy = {
+      replace: (objects: readonly T[]) => this.#replace(objects),
+      put: (object: T) => this.#put(object),
+      remove: (object: T) => this.#remove(object, { finalStateUnknown: false }),
+    };
+    this.#reflector = new Reflector(options, copy, this.#stopping.signal);
     this.addIndex('namespace', (object) => [object.metadata.namespace ?? '']);
     this.addIndex('owner', (object) =>
       (object.metadata.ownerReferences ?? []).filter((ref) => ref.controller === true).map((ref) => ref.uid),
@@ -75,14 +72,18 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
     return this.#synced;
   }
 
+  get stale(): boolean {
+    return this.#reflector.isStale;
+  }
+
   /** Last version seen. */
   get resourceVersion(): string {
-    return this.#version;
+    return this.#reflector.version;
   }
 
   start(): void {
     if (this.#running !== null) return;
-    this.#running = this.#run();
+    this.#running = this.#reflector.run();
     this.#armResync();
   }
 
@@ -114,9 +115,9 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
 
   addIndex(name: string, of: (object: T) => readonly string[]): void {
     if (this.#indexes.has(name)) return;
-    const index: Index<T> = { of, keys: new Map() };
+    const index: Index<T> = { of, keys: new Map(), values: new Map() };
     this.#indexes.set(name, index);
-    for (const [key, object] of this.#objects) enter(index, key, object);
+    for (const [key, object] of this.#objects) this.#enter(name, index, key, object);
   }
 
   onChange(handler: InformerHandler<T>): () => void {
@@ -125,127 +126,59 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
     return () => void this.#handlers.delete(handler);
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#stopping;
-    let failures = 0;
-    while (!signal.aborted) {
-      try {
-        if (this.#version === '') await this.#list();
-        if (!signal.aborted) await this.#watch();
-        failures = 0;
-      } catch (err) {
-        if (signal.aborted) return;
-        if (isExpired(err)) {
-          // Expired: list again, at once the first time. Repeated expiry backs off.
-          this.#version = '';
-          if (failures++ === 0) continue;
-        } else {
-          failures++;
-          this.#options.log.warn('the list or watch was lost', {
-            resource: this.gvr.plural,
-            error: (err as Error).message,
-          });
-        }
-        const base = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** Math.min(failures - 1, 20));
-        await sleep(this.#options.clock, base * (1 + this.#options.random()), signal);
-      }
-    }
-  }
-
-  async #list(): Promise<void> {
-    const { client, namespace: wanted = '', isNamespaced, labelSelector, fieldSelector } = this.#options;
-    const namespace = wanted === '' || isNamespaced === undefined || (await isNamespaced()) ? wanted : '';
-    this.#namespace = namespace;
-    const selection = given({ labelSelector, fieldSelector });
-    const seen = new Map<string, T>();
-    let page = await client.list(namespace, { ...selection, limit: PAGE });
-    for (;;) {
-      for (const object of page.items) seen.set(keyOf(object), object);
-      if (page.metadata.continue === undefined || page.metadata.continue === '') break;
-      page = await client.list(namespace, { ...selection, limit: PAGE, continue: page.metadata.continue });
-    }
-    if (this.#stopping.signal.aborted) return;
+  /** Takes a new list. Objects that are missing from it were deleted, in an unknown final state. */
+  #replace(objects: readonly T[]): void {
+    const listed = new Map(objects.map((object) => [keyOf(object), object]));
     for (const [key, object] of [...this.#objects]) {
-      const now = seen.get(key);
+      const now = listed.get(key);
       // Deleted, or replaced by an object of the same name.
-      if (now === undefined || now.metadata.uid !== object.metadata.uid) this.#remove(key, object, true);
+      const isGone = now === undefined || now.metadata.uid !== object.metadata.uid;
+      if (isGone) this.#remove(object, { finalStateUnknown: true });
     }
-    for (const object of seen.values()) this.#put(object);
-    this.#version = page.metadata.resourceVersion;
-    if (this.#synced) return;
+    for (const object of listed.values()) this.#put(object);
     this.#synced = true;
     for (const wake of this.#whenSynced.splice(0)) wake();
-  }
-
-  async #watch(): Promise<void> {
-    const { client, labelSelector, fieldSelector, random } = this.#options;
-    const query = {
-      ...given({ labelSelector, fieldSelector }),
-      resourceVersion: this.#version,
-      allowWatchBookmarks: true,
-      timeoutSeconds: Math.round(WATCH_S * (1 + random())),
-    };
-    const { signal } = this.#stopping;
-    let gone: Error | null = null;
-    const ending = new AbortController();
-    const abort = () => ending.abort();
-    signal.addEventListener('abort', abort, { once: true });
-    try {
-      await client.watch(
-        this.#namespace,
-        query,
-        (event) => {
-          if (ending.signal.aborted) return;
-          gone = this.#event(event);
-          if (gone !== null) ending.abort();
-        },
-        ending.signal,
-      );
-    } finally {
-      signal.removeEventListener('abort', abort);
-    }
-    if (gone !== null) throw gone;
-  }
-
-  /** @returns the error that ends the watch, or null */
-  #event({ type, object }: WatchEventFromServer<T>): Error | null {
-    if (type === 'ERROR') {
-      const status = object as unknown as { message?: string };
-      // After any ERROR event the position is lost, as after 410: list again.
-      return new ApiStatusError(410, 'Expired', status.message ?? 'the watch failed');
-    }
-    if (type === 'ADDED' || type === 'MODIFIED') this.#put(object);
-    else if (type === 'DELETED') this.#remove(keyOf(object), object, false);
-    this.#version = object.metadata.resourceVersion ?? this.#version;
-    return null;
   }
 
   #put(object: T): void {
     const key = keyOf(object);
     const old = this.#objects.get(key);
     if (old !== undefined && old.metadata.resourceVersion === object.metadata.resourceVersion) return;
-    if (old !== undefined) for (const index of this.#indexes.values()) leave(index, key, old);
+    for (const index of this.#indexes.values()) leave(index, key);
     this.#objects.set(key, object);
-    for (const index of this.#indexes.values()) enter(index, key, object);
+    for (const [name, index] of this.#indexes) this.#enter(name, index, key, object);
     for (const handler of [...this.#handlers])
       this.#runHandler(() => (old === undefined ? handler.add?.(object) : handler.update?.(old, object)));
   }
 
-  #remove(key: string, last: T, unknown: boolean): void {
-    const old = this.#objects.get(key);
-    if (old === undefined) return;
-    for (const index of this.#indexes.values()) leave(index, key, old);
-    this.#objects.delete(key);
-    for (const handler of [...this.#handlers]) this.#runHandler(() => handler.delete?.(last, unknown));
+  #remove(last: T, { finalStateUnknown }: { finalStateUnknown: boolean }): void {
+    const key = keyOf(last);
+    if (!this.#objects.delete(key)) return;
+    for (const index of this.#indexes.values()) leave(index, key);
+    for (const handler of [...this.#handlers]) this.#runHandler(() => handler.delete?.(last, finalStateUnknown));
   }
 
-  /** Runs a handler. An exception is logged, so that the other handlers still run. */
-  #runHandler(call: () => void): void {
+  #enter(name: string, index: Index<T>, key: string, object: T): void {
     try {
-      call();
+      enter(index, key, [...index.of(object)]);
     } catch (err) {
-      this.#options.log.error('a handler failed', { resource: this.gvr.plural, error: (err as Error).stack });
+      const fields = { resource: this.gvr.plural, index: name, key, error: stackOf(err) };
+      this.#options.log.error('an index failed, and leaves the object out', fields);
     }
+  }
+
+  /** Runs a handler. An exception or a rejection is logged, so that the other handlers still run. */
+  #runHandler(call: () => unknown): void {
+    try {
+      const result = call();
+      if (result instanceof Promise) result.catch((err) => this.#handlerFailed(err));
+    } catch (err) {
+      this.#handlerFailed(err);
+    }
+  }
+
+  #handlerFailed(err: unknown): void {
+    this.#options.log.error('a handler failed', { resource: this.gvr.plural, error: stackOf(err) });
   }
 
   #armResync(): void {
@@ -259,18 +192,20 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
   }
 }
 
-function enter<T>(index: Index<T>, key: string, object: T): void {
-  for (const value of index.of(object)) {
+function enter<T>(index: Index<T>, key: string, values: readonly string[]): void {
+  if (values.length > 0) index.values.set(key, values);
+  for (const value of values) {
     let keys = index.keys.get(value);
     if (keys === undefined) index.keys.set(value, (keys = new Set()));
     keys.add(key);
   }
 }
 
-function leave<T>(index: Index<T>, key: string, object: T): void {
-  for (const value of index.of(object)) {
+function leave<T>(index: Index<T>, key: string): void {
+  for (const value of index.values.get(key) ?? []) {
     const keys = index.keys.get(value);
     keys?.delete(key);
     if (keys?.size === 0) index.keys.delete(value);
   }
+  index.values.delete(key);
 }

@@ -1,8 +1,10 @@
-import type { KubeObject } from '../api/object.js';
+import { randomUUID } from 'node:crypto';
 import { sleep } from '../util/clock.js';
+import { messageOf } from '../util/thrown.js';
 import type { ApiClient, KubeClock, Logger } from './api.js';
-import { isAlreadyExists, isConflict, orNull } from './api-status-error.js';
-import { LEASES } from './resources.js';
+import { LeaseLock } from './lease-lock.js';
+
+export { microTime } from './lease-lock.js';
 
 export const LOST = 'the lease was lost';
 
@@ -15,7 +17,7 @@ export interface LeaderElectionOptions {
   readonly name: string;
   /** Unique name of this replica: `host_uuid`. */
   readonly identity: string;
-  /** Time without a change of the Lease after which another replica may take it. Default 15,000 ms. */
+  /** Time without a renewal by this replica after which another may take the Lease. Default 15,000 ms. */
   readonly leaseMs?: number;
   /** Time without a renewal after which a leader steps down. Less than leaseMs. Default 10,000 ms. */
   readonly renewDeadlineMs?: number;
@@ -28,32 +30,46 @@ export interface LeaderElectionOptions {
   readonly lead: (signal: AbortSignal) => Promise<void>;
 }
 
+/** A time in which this replica leads. */
+interface Term {
+  /** On the clock's `elapsed()`. Each renewal moves it. */
+  endsAt: number;
+  /** Aborts at `endsAt`, or when another replica has the Lease. */
+  readonly lost: AbortController;
+}
+
 /**
  * Elects one of several replicas as leader, by a Lease. Clocks of different machines are never compared: a Lease counts
- * as expired when it has not changed for leaseMs of local time. A leader without a renewal for renewDeadlineMs stops
- * before that (client-go's leader election).
+ * as expired when it has not changed for the duration that it states, in local time. A leader without a renewal for
+ * renewDeadlineMs stops before that (client-go's leader election).
  */
 export class LeaderElection {
   readonly #options: LeaderElectionOptions;
-  readonly #leaseMs: number;
+  readonly #lock: LeaseLock;
+  readonly #identity: string;
   readonly #renewMs: number;
   readonly #retryMs: number;
   readonly #stopping = new AbortController();
-  #observed: { record: string; at: number } | null = null;
-  #lease: KubeObject | null = null;
   #running: Promise<void> | null = null;
-  #leading = false;
+  #term: Term | null = null;
 
   constructor(options: LeaderElectionOptions) {
     this.#options = options;
-    this.#leaseMs = options.leaseMs ?? 15_000;
-    this.#renewMs = options.renewDeadlineMs ?? 10_000;
-    this.#retryMs = options.retryMs ?? 2_000;
-    if (this.#renewMs >= this.#leaseMs) throw new TypeError('renewDeadlineMs must be less than leaseMs');
+    const leaseMs = millisecondsOr(options.leaseMs, 15_000);
+    this.#renewMs = millisecondsOr(options.renewDeadlineMs, 10_000);
+    this.#retryMs = millisecondsOr(options.retryMs, 2_000);
+    if (this.#renewMs >= leaseMs) throw new TypeError('renewDeadlineMs must be less than leaseMs');
+    // A Lease without a holder is free, so replicas without an identity would all lead.
+    this.#identity = options.identity || randomUUID();
+    if (!options.identity) {
+      options.log.warn('the election has no identity, and uses a random one', { lease: options.name });
+    }
+    this.#lock = new LeaseLock({ ...options, identity: this.#identity, leaseMs });
   }
 
   get leading(): boolean {
-    return this.#leading;
+    // The clock is asked, because the timer that ends a term is late in a process that was paused.
+    return this.#term !== null && !this.#stopping.signal.aborted && this.#lasts(this.#term);
   }
 
   /** Runs until stopped: waits for the Lease, leads, and waits again after losing it. */
@@ -71,107 +87,93 @@ export class LeaderElection {
     const { clock } = this.#options;
     const { signal } = this.#stopping;
     while (!signal.aborted) {
-      const asked = clock.elapsed();
-      if (await this.#attempt()) await this.#lead(asked);
-      if (!signal.aborted) await sleep(clock, this.#retryMs * 1.1, signal);
+      // A term counts from the request, since other replicas may see the Lease long before our answer arrives.
+      const term = { endsAt: clock.elapsed() + this.#renewMs, lost: new AbortController() };
+      const isOurs = (await this.#within(this.#renewMs, this.#lock.claim())) === 'ours';
+      if (isOurs && !signal.aborted && this.#lasts(term)) await this.#lead(term);
+      if (isOurs && signal.aborted) await this.#within(this.#renewMs, this.#lock.release());
+      await sleep(clock, this.#retryMs * 1.1, signal);
     }
   }
 
-  /**
-   * @param renewedAt when the Lease was requested, not answered: other replicas may see it before our answer arrives
-   */
-  async #lead(renewedAt: number): Promise<void> {
-    const { clock, log, lead, identity, name } = this.#options;
+  /** Resolves when the term and the work have both ended. */
+  async #lead(term: Term): Promise<void> {
+    const { log, name } = this.#options;
+    const fields = { lease: name, identity: this.#identity };
+    const stopping = this.#stopping.signal;
     const ending = new AbortController();
-    this.#leading = true;
-    log.info('leads', { lease: name, identity });
-    const work = lead(ending.signal).catch((err) => log.error('the work of the leader failed', { error: String(err) }));
-    let over = false;
-    void work.then(() => {
-      over = true;
+    const onStop = () => ending.abort();
+    stopping.addEventListener('abort', onStop, { once: true });
+    term.lost.signal.addEventListener('abort', () => ending.abort(LOST), { once: true });
+    this.#term = term;
+    log.info('leads', fields);
+    let isWorking = true;
+    const work = this.#work(ending.signal).then(() => {
+      isWorking = false;
     });
-    while (!this.#stopping.signal.aborted && !over && clock.elapsed() - renewedAt < this.#renewMs) {
-      await sleep(clock, this.#retryMs, this.#stopping.signal);
-      if (this.#stopping.signal.aborted) break;
-      const asked = clock.elapsed();
-      const answer = await Promise.race([
-        this.#attempt(),
-        sleep(clock, Math.max(0, renewedAt + this.#renewMs - asked)).then(() => null),
-      ]);
-      if (answer === true) renewedAt = asked;
-      else if (answer === null || this.#heldByAnother()) break;
-    }
-    this.#leading = false;
-    ending.abort(this.#stopping.signal.aborted ? undefined : LOST);
-    log.info('leads no more', { lease: name, identity });
+    // After a stop the Lease is still renewed, so that no other replica begins while the work winds down.
+    void whenAborted(ending.signal)
+      .then(() => work)
+      .then(() => term.lost.abort());
+    void this.#renew(term, () => isWorking);
+    await this.#expire(term);
+    stopping.removeEventListener('abort', onStop);
+    this.#term = null;
+    log.info('leads no more', fields);
     await work;
-    if (this.#stopping.signal.aborted) await this.#release();
   }
 
-  #heldByAnother(): boolean {
-    const holder = this.#lease?.spec?.holderIdentity;
-    return holder !== undefined && holder !== '' && holder !== this.#options.identity;
-  }
-
-  /** @returns whether the server confirmed the Lease as ours; false also if it could not be reached */
-  async #attempt(): Promise<boolean> {
-    const { client, clock, namespace, name, identity, log } = this.#options;
-    const leases = client.resource(LEASES);
-    const now = microTime(clock.now());
+  async #work(signal: AbortSignal): Promise<void> {
     try {
-      const seconds = Math.ceil(this.#leaseMs / 1000);
-      const lease = await orNull(leases.get(namespace, name));
-      if (lease === null) {
-        const spec = { holderIdentity: identity, leaseDurationSeconds: seconds, acquireTime: now, renewTime: now };
-        const metadata = { name, namespace };
-        const object = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata };
-        this.#lease = await leases.create(namespace, { ...object, spec: { ...spec, leaseTransitions: 0 } });
-        return true;
-      }
-      this.#lease = lease;
-      const holder: string = lease.spec?.holderIdentity ?? '';
-      const record = JSON.stringify(lease.spec);
-      if (this.#observed?.record !== record) this.#observed = { record, at: clock.elapsed() };
-      const ours = holder === identity;
-      if (!ours && holder !== '' && clock.elapsed() - this.#observed.at < this.#leaseMs) return false;
-      const transitions: number = lease.spec?.leaseTransitions ?? 0;
-      const spec = {
-        ...lease.spec,
-        holderIdentity: identity,
-        leaseDurationSeconds: seconds,
-        acquireTime: ours ? lease.spec.acquireTime : now,
-        renewTime: now,
-        leaseTransitions: ours ? transitions : transitions + 1,
-      };
-      // Sent with its resourceVersion: if two replicas try at once, one gets a conflict.
-      this.#lease = await leases.update(namespace, { ...lease, spec });
-      return true;
+      await this.#options.lead(signal);
     } catch (err) {
-      if (!isConflict(err) && !isAlreadyExists(err)) {
-        log.warn('the lease could not be asked for', { lease: name, error: (err as Error).message });
-      }
-      return false;
+      this.#options.log.error('the work of the leader failed', { error: messageOf(err) });
     }
   }
 
-  async #release(): Promise<void> {
-    const { client, namespace, name, identity, clock } = this.#options;
-    try {
-      const leases = client.resource(LEASES);
-      const lease = await leases.get(namespace, name);
-      if (lease.spec?.holderIdentity !== identity) return;
-      const now = microTime(clock.now());
-      await leases.update(namespace, {
-        ...lease,
-        spec: { ...lease.spec, holderIdentity: '', leaseDurationSeconds: 1, renewTime: now },
+  /** Renews the Lease until the term is over, and ends the term if there is no more work. */
+  async #renew(term: Term, isWorking: () => boolean): Promise<void> {
+    const { clock } = this.#options;
+    for (;;) {
+      await sleep(clock, Math.min(this.#retryMs, this.#renewMs / 2), term.lost.signal);
+      if (!isWorking() || !this.#lasts(term)) return term.lost.abort();
+      const endsAt = clock.elapsed() + this.#renewMs;
+      const renewal = this.#lock.claim().then((outcome) => {
+        if (outcome === 'taken') term.lost.abort();
+        if (outcome === 'ours' && this.#lasts(term)) term.endsAt = Math.max(term.endsAt, endsAt);
       });
-    } catch {
-      // Not released: the Lease expires by itself.
+      // One silent connection must not cost the term, so the next attempt does not wait for it. A late answer counts.
+      await this.#within(this.#renewMs / 4, renewal);
     }
+  }
+
+  /** Resolves when the term is over. */
+  async #expire(term: Term): Promise<void> {
+    const { clock } = this.#options;
+    while (this.#lasts(term)) await sleep(clock, term.endsAt - clock.elapsed(), term.lost.signal);
+    term.lost.abort();
+  }
+
+  #lasts(term: Term): boolean {
+    return !term.lost.signal.aborted && this.#options.clock.elapsed() < term.endsAt;
+  }
+
+  /** @returns undefined if the call has not ended after `ms` */
+  async #within<T>(ms: number, call: Promise<T>): Promise<T | undefined> {
+    const ended = new AbortController();
+    const result = await Promise.race([call, sleep(this.#options.clock, ms, ended.signal).then(() => undefined)]);
+    ended.abort();
+    return result;
   }
 }
 
-/** Formats a time for Kubernetes' MicroTime: RFC 3339 with six decimals. */
-export function microTime(ms: number): string {
-  return new Date(ms).toISOString().replace('Z', '000Z');
+/** Times often come from the environment: as text, or as NaN for a variable that is not set. */
+function millisecondsOr(value: number | undefined, usual: number): number {
+  const ms = Number(value ?? usual);
+  return Number.isNaN(ms) ? usual : ms;
+}
+
+function whenAborted(signal: AbortSignal): Promise<unknown> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
 }

@@ -111,8 +111,11 @@ export function runController(context: ControllerContext, parts: ControllerParts
       isStopped = true;
       clearInterval(alive);
       for (const off of unfollow) off();
-      stop?.();
-      await queue.shutDown();
+      try {
+        stop?.();
+      } finally {
+        await queue.shutDown();
+      }
     },
   };
 }

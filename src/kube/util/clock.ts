@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/util/log.js';
+import { stackOf } from './thrown.js';
 
 /** Time in milliseconds. Tests pass a simulated clock. */
 export interface KubeClock {
@@ -28,7 +29,7 @@ export function guardedClock(log: Pick<Logger, 'error'>): KubeClock {
     try {
       fn();
     } catch (err) {
-      log.error('a timer failed', { error: (err as Error).stack });
+      log.error('a timer failed', { error: stackOf(err) });
     }
   };
   return { ...REAL_CLOCK, setTimeout: (fn, ms) => REAL_CLOCK.setTimeout(guarded(fn), ms) };

@@ -1,4 +1,5 @@
 import type { KubeClock } from './clock.js';
+import { messageOf } from './thrown.js';
 
 /**
  * Queue of keys. A key is queued once, is never processed by two workers, and is processed again if added meanwhile.
@@ -156,7 +157,7 @@ export class KeyQueue implements WorkQueue {
       if (this.retries(key) <= failures) this.forget(key);
     } catch (err) {
       if (!this.#stopped) {
-        this.#log.warn('will try again', { queue: this.name, key, error: (err as Error).message });
+        this.#log.warn('will try again', { queue: this.name, key, error: messageOf(err) });
         this.addRateLimited(key);
       }
     } finally {

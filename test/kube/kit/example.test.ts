@@ -1,7 +1,7 @@
 // @module-tag extended
 /** The program of docs/kubernetes/controllers.md, as it stands there, against a control plane. */
 import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -38,6 +38,19 @@ afterAll(async () => {
   for (const child of children) child.kill('SIGKILL');
   client?.close();
   await plane?.stop();
+});
+
+test.skipIf(lacking)('the examples of the page compile as TypeScript under strict', () => {
+  const blocks = blocksOf('docs/kubernetes/controllers.md').filter(({ language }) => ['js', 'ts'].includes(language));
+  // The later examples continue the first.
+  const page = blocks.map(({ text }) => text).join('\n');
+  const file = join(plane.dir, 'page.mts');
+  writeFileSync(file, page.replaceAll("'keel/kube'", JSON.stringify(KIT)));
+  const tsc = join(REPO_ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
+  const options = '--strict --noEmit --skipLibCheck --target es2022 --module nodenext --types node --ignoreConfig';
+  const typeRoots = ['--typeRoots', join(REPO_ROOT, 'node_modules', '@types')];
+  const { stdout, status } = spawnSync(process.execPath, [tsc, ...options.split(' '), ...typeRoots, file]);
+  expect({ blocks: blocks.length, errors: String(stdout), status }).toEqual({ blocks: 2, errors: '', status: 0 });
 });
 
 test.skipIf(lacking)(

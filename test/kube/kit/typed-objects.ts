@@ -9,7 +9,15 @@ import type {
   KubeObject,
   ResourceClient,
 } from '../../../src/kube/kit/index.js';
-import { DEPLOYMENTS, HttpApiClient, keyOf, ListWatchInformer, PODS, SERVICES } from '../../../src/kube/kit/index.js';
+import {
+  controllerRef,
+  DEPLOYMENTS,
+  HttpApiClient,
+  keyOf,
+  ListWatchInformer,
+  PODS,
+  SERVICES,
+} from '../../../src/kube/kit/index.js';
 
 declare const client: ApiClient;
 declare const informers: Informers;
@@ -30,6 +38,11 @@ export async function known(): Promise<void> {
   deployment.spec.replica;
   // @ts-expect-error may be missing
   deployment.status.conditions.length;
+
+  const patch = { metadata: { ownerReferences: [controllerRef(deployment)] }, spec: deployment.spec };
+  await client.resource(DEPLOYMENTS).patch('default', 'web', 'merge', patch);
+  await client.resource(DEPLOYMENTS).patch('default', 'web', 'json', [{ op: 'add', path: '/spec', value: patch.spec }]);
+  await client.resource(PODS).post('default', 'web', 'eviction', { metadata: deployment.metadata });
 
   const pods = informers.of(PODS);
   pods.addIndex('node', (pod) => [pod.spec.nodeName ?? '']);

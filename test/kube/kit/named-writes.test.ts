@@ -1,0 +1,118 @@
+// @module-tag extended
+/** No write reaches more objects than its arguments name. */
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import type { Loose } from '../../../src/kube/api/object.js';
+import { fromKubeconfig, HttpApiClient, NAMESPACES, NODES, SECRETS } from '../../../src/kube/kit/index.js';
+import { Plane } from '../support/plane.js';
+
+/** `undefined`, `null` and `status` are what a careless path would name. */
+const NAMES = ['5', 'a', 'null', 'status', 'undefined'];
+let plane: Plane;
+let client: HttpApiClient;
+/** Untyped, as in a JavaScript program. */
+let secrets: Loose;
+
+beforeAll(async () => {
+  plane = await Plane.start('embedded', { controllers: [] });
+  client = new HttpApiClient(fromKubeconfig(plane.kube.kubeconfig));
+  secrets = client.resource(SECRETS);
+  await client.resource(NODES).create('', { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n' } });
+});
+afterAll(async () => {
+  client?.close();
+  await plane?.stop();
+});
+beforeEach(async () => {
+  const present = await left();
+  for (const name of NAMES.filter((one) => !present.includes(one))) {
+    await secrets.create('default', { apiVersion: 'v1', kind: 'Secret', metadata: { name, labels: { app: name } } });
+  }
+});
+
+async function left(): Promise<string[]> {
+  return (await client.resource(SECRETS).list('default')).items.map(({ metadata }) => metadata.name ?? '');
+}
+
+async function expectRefused(calls: (() => Promise<unknown>)[]): Promise<void> {
+  const state = () =>
+    Promise.all([SECRETS, NODES, NAMESPACES].map(async (gvr) => (await client.resource(gvr).list('')).items));
+  const before = await state();
+  for (const call of calls) await expect(call(), String(call)).rejects.toThrow(TypeError);
+  expect(await state()).toEqual(before);
+}
+
+const LABEL = { metadata: { labels: { touched: 'yes' } } };
+
+test.each([[undefined], [null], [''], ['.'], ['..'], ['a/..'], ['default/secrets'], [Number.NaN], [[]], [{}]])(
+  'a write to the name %j is refused',
+  (name: Loose) =>
+    expectRefused([
+      () => secrets.delete('default', name),
+      () => client.resource(NODES).delete('', name),
+      () => client.resource(NAMESPACES).delete('', name),
+      () => secrets.patch('default', name, 'merge', LABEL, { subresource: 'status' }),
+      () => secrets.update('default', { apiVersion: 'v1', kind: 'Secret', metadata: { name } }, 'status'),
+      () => secrets.post('default', name, 'eviction', {}),
+    ]),
+);
+
+test.each([undefined, null, '..', 'default/secrets/a'])('a write to the namespace %j is refused', (namespace) =>
+  expectRefused([() => secrets.delete(namespace, 'a'), () => secrets.deleteCollection(namespace)]),
+);
+
+test('a plural or a subresource cannot lead to another object', () =>
+  expectRefused([
+    () => client.resource({ ...SECRETS, plural: '' }).deleteCollection('default'),
+    () => secrets.patch('default', 'a', 'merge', LABEL, { subresource: '../5' }),
+  ]));
+
+test.each([
+  [{ labelselector: 'app=a' }],
+  [{ label_selector: 'app=a' }],
+  [{ selector: 'app=a' }],
+  [{ app: 'a' }],
+  [{ lableSelector: undefined }],
+  [{ labelSelector: undefined }],
+  [{ labelSelector: '' }],
+  [{ labelSelector: [] }],
+  [{ labelSelector: ' ', fieldSelector: ',' }],
+  [{ labelSelector: 'app', feildSelector: 'metadata.name=a' }],
+  [{ labelSelector: 'app', name: 'a' }],
+  [{ labelSelector: 'app', dryrun: 'All' }],
+  ['app=a'],
+  [['a']],
+  [new URLSearchParams('labelSelector=a')],
+  [Promise.resolve({ labelSelector: 'app=a' })],
+])('deleteCollection refuses the options %o', (options) =>
+  expectRefused([() => secrets.deleteCollection('default', options)]),
+);
+
+test('a misspelt option that would narrow a write is refused', () =>
+  expectRefused([
+    () => secrets.delete('default', 'a', { precondition: { uid: 'other' } }),
+    () => secrets.delete('default', 'a', { preconditions: { UID: 'other' } }),
+    () => secrets.delete('default', 'a', { uid: 'other' }),
+    () => secrets.delete('default', 'a', { resourceVersion: '1' }),
+    () => secrets.delete('default', 'a', { propagation: 'Orphan' }),
+    () => secrets.delete('default', 'a', 'Orphan'),
+    () => secrets.patch('default', 'a', 'merge', LABEL, { subResource: 'status' }),
+    () => secrets.patch('default', 'a', 'merge', LABEL, 'status'),
+  ]));
+
+test.each([['All'], [['All']]])('a delete with dryRun %j deletes nothing', async (dryRun) => {
+  await secrets.deleteCollection('default', { dryRun });
+  await secrets.delete('default', 'a', { dryRun });
+  expect(await left()).toEqual(NAMES);
+});
+
+test('harmless oddities still delete what they name', async () => {
+  await secrets.delete('default', 5, false);
+  await secrets.delete('default', 'null', { reason: 'unused', preconditions: undefined });
+  await secrets.deleteCollection('default', { labelSelector: 'app=a', fieldSelector: undefined, comment: 'unused' });
+  expect(await left()).toEqual(['status', 'undefined']);
+});
+
+test.each([[undefined], [{}], [{ gracePeriodSeconds: 0 }]])('deleteCollection with %j deletes all', async (options) => {
+  await secrets.deleteCollection('default', options);
+  expect(await left()).toEqual([]);
+});
