@@ -65,6 +65,7 @@ jobs:
           - sim -- --seeds 2000
           - sim:mutants
           - test:faults -- --seconds 1800
+          - test:kube-faults -- --runs 1000
           - test:memory-mixes
           - mutate -- src/store/raft src/store/storage/wal src/store/storage/backend src/store/mvcc --sample 200
           - mutate -- src/store/server src/client/concurrency --sample 100
