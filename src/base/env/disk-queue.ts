@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import type { SyncCallback } from '../util/env.js';
+import { fileNames } from '../util/file-names.js';
 import { RingBuffer } from '../util/ring-buffer.js';
 import type { DiskReport, DiskRunner, DiskShared } from './disk-runner.js';
 import {
@@ -16,7 +17,6 @@ import {
   WANT,
 } from './disk-runner.js';
 import { diskWorker } from './disk-worker.js';
-import { fileNames } from './file-names.js';
 import type { InlinePolicy } from './inline-policy.js';
 import { threadProgram } from './thread-program.js';
 

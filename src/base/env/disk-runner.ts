@@ -1,5 +1,5 @@
 import type * as Fs from 'node:fs';
-import type { FileNames } from './file-names.js';
+import type { FileNames } from '../util/file-names.js';
 
 /**
  * Memory shared by the main thread and the disk's worker. `slots` is a ring of SLOT_COUNT operations of SLOT_WIDTH numbers,

@@ -1,7 +1,7 @@
 import type * as Fs from 'node:fs';
 import type * as Threads from 'node:worker_threads';
+import type { fileNames } from '../util/file-names.js';
 import type { DiskShared, diskRunner } from './disk-runner.js';
-import type { fileNames } from './file-names.js';
 
 /**
  * Program of a disk's worker: a thread of its own, so that other work in libuv's pool does not delay a WAL write. Started from

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import type { IoCallback } from '../util/env.js';
-import { fileNames } from './file-names.js';
+import { fileNames } from '../util/file-names.js';
 
 /** A folder that is kept open, so that its syncs need no new descriptor. */
 export class OpenFolder {

@@ -2,10 +2,10 @@ import * as fs from 'node:fs';
 import { hostname, uptime } from 'node:os';
 import { dirname } from 'node:path';
 import type { BulkFile, Disk, DiskFile, FileIdentity, IoCallback, LockMode, Unlock } from '../util/env.js';
+import { fileNames } from '../util/file-names.js';
 import { RealBulkFile } from './bulk-file.js';
 import { DiskQueue } from './disk-queue.js';
 import { lockFile } from './file-lock.js';
-import { fileNames } from './file-names.js';
 import type { InlinePolicy } from './inline-policy.js';
 import { RealFile } from './real-file.js';
 

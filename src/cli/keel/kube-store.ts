@@ -1,6 +1,6 @@
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonLogger } from '../../base/env/json-logger.js';
+import { makeFolderDurably } from '../../base/util/durable-file.js';
 import type { MemberConfig, RunningMember } from '../../index.js';
 import { startMember } from '../../index.js';
 import type { StorePki } from '../../kube/app/index.js';
@@ -26,7 +26,7 @@ export async function startEmbeddedStore(
   log: JsonLogger,
 ): Promise<EmbeddedStore> {
   const dir = join(dataDir, 'etcd');
-  mkdirSync(dir, { recursive: true, mode: 0o700 });
+  makeFolderDurably(dir);
   const pki = /^https:/.test(url) ? storePki(dataDir, [url]) : null;
   const member = await startMember({
     config: { ...backup, name: 'kube', dataDir: dir },

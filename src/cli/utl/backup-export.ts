@@ -1,9 +1,9 @@
-import { existsSync, renameSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { renameDurably } from '../../base/util/durable-file.js';
 import { isoTime } from '../../base/util/iso-time.js';
 import type { SnapshotFile } from '../../index.js';
 import { openClientSnapshot } from '../../store/embed/offline.js';
-import { fsyncIfAllowed } from '../../store/storage/wal/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
@@ -23,7 +23,7 @@ export async function runExport(context: Context, args: string[]): Promise<void>
   mustNotExist(path);
   await withBackup(context, url, (backup) =>
     withState(backup, job, async (replica, { revision, time }, dir) => {
-      const { timers, disk } = backup.env;
+      const { timers } = backup.env;
       const file = await done<SnapshotFile>((cb) =>
         openClientSnapshot(replica.backend, timers, { ok: (made) => cb(null, made), fail: (err) => cb(err, null) }),
       );
@@ -34,8 +34,7 @@ export async function runExport(context: Context, args: string[]): Promise<void>
         progress.clear();
       });
       mustNotExist(path);
-      renameSync(join(dir, 'snapshot'), path);
-      fsyncIfAllowed(disk, dirname(path));
+      renameDurably(join(dir, 'snapshot'), path);
       io.out(`Snapshot of revision ${revision} (${isoTime(time)}) saved at ${path}\n`);
     }),
   );

@@ -1,4 +1,5 @@
-import { closeSync, fsyncSync, openSync, renameSync, unlinkSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
+import { renameDurably } from '../../base/util/durable-file.js';
 import { Sha256 } from '../../base/util/sha.js';
 import type { SnapshotFile } from '../../index.js';
 import { openPinSnapshot } from '../../store/embed/offline.js';
@@ -74,7 +75,7 @@ export async function writeSnapshotFile(path: string, file: SnapshotFile, progre
     unlinkSync(part);
     throw err;
   }
-  renameSync(part, path);
+  renameDurably(part, path);
 }
 
 function writeAll(fd: number, bytes: Buffer): void {

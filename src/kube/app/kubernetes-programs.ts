@@ -3,13 +3,14 @@ import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { KeyAndCertificate } from '../../base/pki/certificate.js';
+import { writeDurably } from '../../base/util/durable-file.js';
 import { KUBERNETES_VERSION } from '../api/types/version.js';
 import { ChildProgram } from './child-program.js';
 import { controllersFor, KEPT_CONTROLLERS, selectControllers } from './controllers.js';
 import { kubeconfig } from './kubeconfig.js';
 import type { KubeOptions } from './options.js';
 import { KubeConfigError } from './options.js';
-import { loadOrCreateCertificate, validity, writeSecret } from './pki.js';
+import { loadOrCreateCertificate, validity } from './pki.js';
 
 const MANAGER = 'kube-controller-manager';
 const SCHEDULER = 'kube-scheduler';
@@ -98,6 +99,6 @@ function writeKubeconfig({ dataDir, serverCert }: KubeOptions, { server, ca }: P
     ...validity(now, 'ca'),
   });
   const file = resolve(dataDir, `${program}.kubeconfig`);
-  writeSecret(file, kubeconfig({ server, ca: serverCert ?? ca.cert, ...identity }));
+  writeDurably(file, kubeconfig({ server, ca: serverCert ?? ca.cert, ...identity }));
   return file;
 }

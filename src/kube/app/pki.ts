@@ -3,12 +3,13 @@
  * are kubeadm's.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { CertificateSpec, KeyAndCertificate } from '../../base/pki/certificate.js';
 import { makeCertificate, parseCertificate } from '../../base/pki/certificate.js';
 import { checkHost } from '../../base/pki/x509/hosts.js';
 import { Trust } from '../../base/pki/x509/trust.js';
+import { makeFolderDurably, renameDurably, writeDurably } from '../../base/util/durable-file.js';
 import { newTokenKey } from '../apiserver/authn/index.js';
 import { KUBELET_CLIENT } from '../apiserver/authz/index.js';
 import { KubeConfigError } from './options.js';
@@ -47,14 +48,16 @@ export interface PkiOptions {
 export function openPki(options: PkiOptions): Pki {
   const { dir } = options;
   if (existsSync(dir)) return loadOrCreatePki(options);
-  mkdirSync(dirname(dir), { recursive: true, mode: 0o700 });
+  makeFolderDurably(dirname(dir));
   // Several processes may start at once: the first complete folder is used by all.
   const own = mkdtempSync(`${dir}.`);
   const made = loadOrCreatePki({ ...options, dir: own });
   try {
-    renameSync(own, dir);
+    renameDurably(own, dir);
     return made;
   } catch (err) {
+    // If it was the sync that failed, the folder has its name already.
+    if (!existsSync(own)) throw err;
     rmSync(own, { recursive: true });
     if (!existsSync(dir)) throw err;
     return loadOrCreatePki(options);
@@ -115,8 +118,9 @@ export function loadOrCreateCertificate(
     if (isReusable(found, spec, now)) return found;
   }
   const made = makeCertificate(spec);
-  writeSecret(keyFile, made.key);
-  writeSecret(certFile, made.cert);
+  // The certificate goes last: a CA that has one is never made again.
+  writeDurably(keyFile, made.key);
+  writeDurably(certFile, made.cert);
   return made;
 }
 
@@ -124,7 +128,7 @@ export function loadOrCreateCertificate(
 function loadAuthority(certFile: string, keyFile: string, now: number): KeyAndCertificate {
   try {
     // Other certificates are appended to this text.
-    const issuer = { cert: readFileSync(certFile, 'utf8').replace(/\n?$/, '\n'), key: readFileSync(keyFile, 'utf8') };
+    const issuer = { cert: readFilled(certFile).replace(/\n?$/, '\n'), key: readFilled(keyFile) };
     if (!isPair(issuer)) throw new Error('the key belongs to another certificate');
     // A CA from a machine whose clock is ahead will soon be valid.
     const from = Math.max(now, parseCertificate(issuer.cert).notBefore);
@@ -135,6 +139,12 @@ function loadAuthority(certFile: string, keyFile: string, now: number): KeyAndCe
     const way = 'replace both files, or remove both to get a new CA';
     throw new KubeConfigError(`the CA in ${certFile} and ${keyFile} cannot sign: ${(err as Error).message}; ${way}`);
   }
+}
+
+function readFilled(file: string): string {
+  const text = readFileSync(file, 'utf8');
+  if (text.trim() === '') throw new Error(`${file} is empty`);
+  return text;
 }
 
 function isPair({ cert, key }: KeyAndCertificate): boolean {
@@ -162,13 +172,21 @@ function loadOrCreateTokenKey(dir: string): string {
   const file = join(dir, 'sa.key');
   if (existsSync(file)) return readFileSync(file, 'utf8');
   const key = newTokenKey();
-  writeSecret(file, key);
+  writeDurably(file, key);
   return key;
 }
 
-/** Writes the file atomically, readable by its owner alone. */
-export function writeSecret(file: string, text: string): void {
-  const beside = `${file}.${process.pid}.new`;
-  writeFileSync(beside, text, { mode: 0o600 });
-  renameSync(beside, file);
+/**
+ * Returns the folder's key for tokens. It is checked only here, since a server that is given another key can do without it.
+ * @throws KubeConfigError if it is empty or broken
+ */
+export function usableTokenKey({ tokenKey }: Pki, dir: string): string {
+  try {
+    createPrivateKey(tokenKey);
+    return tokenKey;
+  } catch (err) {
+    const fault = tokenKey.trim() === '' ? 'is empty' : `holds no private key (${(err as Error).message})`;
+    const way = 'restore it, or remove it to get a new key, which makes all tokens of service accounts invalid';
+    throw new KubeConfigError(`${join(dir, 'sa.key')} ${fault}; ${way}`);
+  }
 }

@@ -1,8 +1,8 @@
 /** Puts a control plane together and starts it. */
 
-import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
+import { makeFolderDurably, writeDurably } from '../../base/util/durable-file.js';
 import { given } from '../../base/util/given.js';
 import type { Logger } from '../../base/util/log.js';
 import type { KeelClient } from '../../client/index.js';
@@ -51,7 +51,7 @@ import { checkKubernetesPrograms, startKubernetesPrograms } from './kubernetes-p
 import { checkProcessNode, LocalAgents } from './nodes.js';
 import type { KubeOptions, RunningKube } from './options.js';
 import { KubeConfigError } from './options.js';
-import { openPki, writeSecret } from './pki.js';
+import { openPki, usableTokenKey } from './pki.js';
 import { TimedClient } from './timed-client.js';
 
 const GRACE_MS = 5000;
@@ -89,7 +89,7 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
   checkKubeletAccess(options);
   const encryptionOf = encryptionIn(options);
   await checkKubernetesPrograms(options);
-  mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+  makeFolderDurably(dataDir);
   const steps: Parameters<OnClose>[0][] = [];
   const onClose: OnClose = (step) => void steps.push(step);
   const close = async (): Promise<void> => {
@@ -117,7 +117,7 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
     const url = `https://${options.externalHostname ?? localHost(site.bindAddress)}:${api.port}`;
     const file = resolve(options.kubeconfig ?? join(dataDir, 'admin.kubeconfig'));
     const { pki } = site;
-    writeSecret(file, kubeconfig({ server: url, ca: options.serverCert ?? pki.ca.cert, ...pki.admin }));
+    writeDurably(file, kubeconfig({ server: url, ca: options.serverCert ?? pki.ca.cert, ...pki.admin }));
     const beside = await startComponents({
       options,
       client: { server: url, connect: () => api.server.connect(ADMIN) },
@@ -238,7 +238,8 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   onClose(() => rbac?.stop());
   const roles = rbac === null ? null : new RbacAuthorizer(rbac);
   const authorizer = roles === null ? ALWAYS : new NodeAuthorizer(cached, roles);
-  const tokenKeys = await TokenKeys.of(options.tokenKey ?? site.pki.tokenKey, options.acceptedTokenKeys);
+  const tokenKey = options.tokenKey ?? usableTokenKey(site.pki, join(options.dataDir, 'pki'));
+  const tokenKeys = await TokenKeys.of(tokenKey, options.acceptedTokenKeys);
   const tokens = { keys: tokenKeys, issuer, ...given({ audiences, tokenFile, bootstrapTokens }) };
   const authentication = makeAuthentication({ ...tokens, objects, anonymous });
 

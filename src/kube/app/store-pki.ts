@@ -1,6 +1,6 @@
 /** Certificates for a store that requires them of its clients. File names are those of kubeadm's `etcd/`. */
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeFolderDurably } from '../../base/util/durable-file.js';
 import type { PkiOptions } from './pki.js';
 import { loadOrCreateCertificate, validity } from './pki.js';
 
@@ -24,7 +24,7 @@ export interface KeyFiles {
  */
 export function openStorePki(options: PkiOptions): StorePki {
   const { dir, now, hosts } = options;
-  mkdirSync(dir, { recursive: true, mode: 0o700 });
+  makeFolderDurably(dir);
   const ca = loadOrCreateCertificate(options, 'ca', { commonName: 'etcd-ca', isCa: true, ...validity(now, 'ca') });
   const leaf = { issuer: ca, ...validity(now, 'leaf') };
   loadOrCreateCertificate(options, 'server', { ...leaf, commonName: 'keel', hosts, usages: ['server', 'client'] });

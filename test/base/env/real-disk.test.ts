@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { diskRunner } from '../../../src/base/env/disk-runner.js';
 import { diskWorker } from '../../../src/base/env/disk-worker.js';
-import { fileNames } from '../../../src/base/env/file-names.js';
 import { InlinePolicy } from '../../../src/base/env/inline-policy.js';
 import { RealDisk } from '../../../src/base/env/real-disk.js';
 import { threadProgram } from '../../../src/base/env/thread-program.js';
 import type { DiskFile } from '../../../src/base/util/env.js';
+import { fileNames } from '../../../src/base/util/file-names.js';
 import { Rng } from '../../../src/base/util/rng.js';
 
 const isWindows = process.platform === 'win32';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Pki } from '../../../src/kube/app/pki.js';
-import { openPki } from '../../../src/kube/app/pki.js';
+import { openPki, usableTokenKey } from '../../../src/kube/app/pki.js';
 import type { Spec } from '../../support/certificate-chains.js';
 import { ca, keyId, makeChain, notCa } from '../../support/certificate-chains.js';
 
@@ -67,6 +67,19 @@ test.each<[string, Spec, (file: string) => void]>([
   expect(open).toThrow(`the CA in ${file}.crt`);
   expect(readFileSync(`${file}.crt`, 'utf8')).toBe(cert);
 });
+
+test.each(['ca.crt', 'ca.key', 'front-proxy-ca.key', 'sa.key'])(
+  'an empty or broken %s is named in the error',
+  (name) => {
+    open();
+    const { dir } = options();
+    const start = () => usableTokenKey(open(), dir);
+    writeFileSync(join(dir, name), '');
+    expect(start).toThrow(`${join(dir, name)} is empty`);
+    writeFileSync(join(dir, name), '\0'.repeat(200));
+    expect(start).toThrow(join(dir, name));
+  },
+);
 
 test('a certificate that does not match its key is reissued', () => {
   const before = open();

@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { makeCertificate } from '../../pki/certificate.js';
+import { makeFolderDurably, writeDurably } from '../../util/durable-file.js';
 import type { Logger } from '../../util/log.js';
 import type { TlsSettings } from './settings.js';
 import { TlsError } from './settings.js';
@@ -41,10 +42,10 @@ export function selfSigned(given: TlsSettings, { dir, hosts, years, log }: SelfS
     usages: ['server'],
     notAfter,
   });
-  mkdirSync(dir, { recursive: true, mode: 0o700 });
-  writeFileSync(certFile, cert, { mode: 0o644 });
+  makeFolderDurably(dir);
+  writeDurably(certFile, cert, { mode: 0o644 });
   log.info('created cert file', { path: certFile });
-  writeFileSync(keyFile, key, { mode: 0o600 });
+  writeDurably(keyFile, key);
   log.info('created key file', { path: keyFile });
   return settings;
 }

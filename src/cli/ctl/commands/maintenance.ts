@@ -1,6 +1,7 @@
-import { closeSync, fsyncSync, openSync, renameSync, unlinkSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { formatDurationMs } from '../../../base/go/duration.js';
 import { parseInteger } from '../../../base/go/strconv.js';
+import { renameDurably } from '../../../base/util/durable-file.js';
 import { setLongTimeout } from '../../../base/util/timeout.js';
 import * as wire from '../../../base/wire/index.js';
 import type { Command } from '../command.js';
@@ -133,7 +134,7 @@ async function runSnapshotSave(context: Context, args: string[]): Promise<void> 
 
 function rename(part: string, path: string): void {
   try {
-    renameSync(part, path);
+    renameDurably(part, path);
   } catch (err) {
     const code = (err as NodeJS.ErrnoException).code;
     // Go checks for a folder before it calls the system, and reports another error.
