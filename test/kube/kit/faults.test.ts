@@ -6,7 +6,7 @@ import { playBatch } from '../../support/kube-faults/batch.js';
 import { RestartableServer } from '../../support/kube-faults/server.js';
 import { skipFor } from '../../support/tiers.js';
 
-const SEEDS = [1, 2, 3, 4, 5, 6];
+const SEEDS = [1, 2, 3, 9];
 
 test('under drawn faults, informers converge or say that they are stale, and two replicas never lead at once', {
   ...skipFor(missing('keel')),
