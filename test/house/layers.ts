@@ -21,7 +21,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'replication',
     'data-dir',
     'state',
-    'api+config+errors+ids+memory-shares+metrics',
+    'api+backup-memory+config+errors+ids+memory-shares+metrics',
   ],
   kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
   'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],

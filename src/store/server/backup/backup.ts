@@ -5,6 +5,7 @@ import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { PeerAnswer } from '../../peer/index.js';
 import type { Entry } from '../../raft/index.js';
 import type { BackupSnapshot, Completion } from '../api.js';
+import { backupBytesOf } from '../backup-memory.js';
 import { BACKUP_PULSE_MS, recipientsOf } from '../config.js';
 import { refusal, ServerError } from '../errors.js';
 import { memoryShares } from '../memory-shares.js';
@@ -95,7 +96,8 @@ export class Backup {
   constructor(parts: BackupParts) {
     const { env, config, raft, backend, mvcc, reads } = parts;
     const log = env.log.with({ caller: 'store/server/backup/backup.ts' });
-    const tailBytes = Math.min(config.tuning.backupTailBytes, memoryShares(config.memoryBudget).backupTail);
+    const shares = memoryShares(config.memoryBudget, backupBytesOf(config));
+    const tailBytes = Math.min(config.tuning.backupTailBytes, shares.backupTail);
     const tail = new Tail(env.clock, raft, { index: backend.appliedIndex, revision: mvcc.currentRev }, tailBytes);
     const store = env.openObjects(config.backupUrl, {
       sse: config.backupS3Sse,
