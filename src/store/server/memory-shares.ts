@@ -4,9 +4,6 @@ const MiB = 1 << 20;
 /** Memory of a busy member that no setting changes: Node, compiled code, the young generation and the disk's thread. */
 const BASE_BYTES = 56 * MiB;
 
-/** Memory of a row until it is flushed, as a multiple of its size. It is in the overlay, a growing batch and LevelDB's write buffer. */
-export const WRITE_COPIES = 5;
-
 /** Smallest budget in which a member can work. */
 export const MEMORY_BUDGET_MIN = 96 * MiB;
 
@@ -39,7 +36,9 @@ export function memoryShares(budget = 0, backupBytes = 0) {
     intake: share(48, 32 * MiB),
     proposals: share(8, 128 * MiB),
     /** Rows that one request may write beyond its own bytes. This much fits beside full shares of keys, reads and garbage. */
-    oneWrite: share(4 * WRITE_COPIES),
+    oneWrite: share(4),
+    /** The end of a lease, if the keys leave room for it now. It still fits beside the garbage once they fill their share. */
+    leaseEnd: share(8 / 3),
     /** Entries that a follower holds in memory before it takes no more from its leader. */
     backlog: share(8, 256 * MiB),
     /** Entries that a leader sends to one follower ahead of its answers, and all that may be queued for a peer. */

@@ -13,7 +13,6 @@ import type { SimNode } from '../../../src/sim/node.js';
 import { MessageKind } from '../../../src/store/raft/index.js';
 import type { Member } from '../../../src/store/server/index.js';
 import { MEMORY_BUDGET_MIN, memoryShares } from '../../../src/store/server/index.js';
-import { WRITE_COPIES } from '../../../src/store/server/memory-shares.js';
 import { PeerInbox } from '../../../src/store/server/replication/peer-inbox.js';
 import { NO_DEADLINE, Serving } from './requests/members-support.js';
 
@@ -56,11 +55,12 @@ test('no share of the memory falls as the budget grows, and each is above zero',
   }
 });
 
-test('the end of the largest lease fits beside all the keys, the reads and the garbage', () => {
+test('beside all the keys, a delete fits with the reads and the garbage, and the end of a lease with the garbage', () => {
   for (const budget of [MEMORY_BUDGET_MIN, 256 << 20, 2 ** 32]) {
-    const { keys, oneWrite, reads, garbage } = memoryShares(budget);
-    // The keys may take half of what Node leaves. Each share is rounded up.
-    expect(oneWrite * WRITE_COPIES + reads + garbage).toBeLessThanOrEqual(keys + WRITE_COPIES + 2);
+    const { keys, oneWrite, leaseEnd, reads, garbage } = memoryShares(budget);
+    // The keys may take half of what Node leaves.
+    expect(oneWrite + reads + garbage).toBeLessThanOrEqual(keys);
+    expect(leaseEnd + garbage).toBeLessThanOrEqual(keys);
   }
 });
 
@@ -134,7 +134,7 @@ describe('a member with a memory budget', () => {
       return cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
     };
     cluster.run(1000);
-    const fitting = Math.floor(memberOf(cluster.lead).memory.writeBytesMax / 10_100);
+    const fitting = Math.floor(memberOf(cluster.lead).memory.writeBytesMax / (5 * 10_100));
     expect(keep(fitting)).toBe('ok');
     const { commitIndex } = raftOf(cluster.lead);
     expect(keep(fitting + 1)).toBe('ERR_WRITE_TOO_LARGE');
@@ -171,7 +171,7 @@ describe('a member with a memory budget', () => {
       const txn = TxnRequest.make({ failure: [makeRequestOp(OpKind.TXN, inner)] });
       return cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
     };
-    const full = Math.ceil(SHARES.oneWrite / 1060);
+    const full = Math.ceil(SHARES.leaseEnd / 4160);
     for (let i = 0; i < full; i++) expect(put(i, 1n)).toBe('ok');
     expect([put(full, 1n), putInTxn(full, 1n)]).toEqual(['ERR_LEASE_TOO_LARGE', 'ERR_LEASE_TOO_LARGE']);
     expect([put(0, 1n), put(full, 2n), putInTxn(full, 2n)]).toEqual(['ok', 'ok', 'ok']);

@@ -1,6 +1,5 @@
 import type { Logger } from '../../../base/util/log.js';
 import type { MemoryShares } from '../memory-shares.js';
-import { WRITE_COPIES } from '../memory-shares.js';
 
 const CHECK_MS = 250;
 /** Checks from one count of the keys' memory to the next. A count visits every leaf of the index. */
@@ -50,9 +49,14 @@ export class MemoryKeeper {
     return this.#parts.mvcc.indexBytes + this.#parts.lessor.bytes;
   }
 
-  /** Bytes of the rows that one request may write now. It may use the room that the keys leave. */
+  /** Memory for the rows that one request may write now. It may use the room that the keys leave. */
   get writeBytesMax(): number {
-    return this.shares.oneWrite + Math.max(0, this.shares.keys - this.#keysBytes) / WRITE_COPIES;
+    return this.shares.oneWrite + Math.max(0, this.shares.keys - this.#keysBytes);
+  }
+
+  /** The same for the end of a lease, before which the keys may grow. */
+  get leaseEndBytesMax(): number {
+    return Math.min(this.writeBytesMax, this.shares.leaseEnd);
   }
 
   /** Limits by which a server makes further writes wait in their sockets; null without a budget. */

@@ -53,7 +53,7 @@ import { RangeRead, TxnRead } from '../requests/range-read.js';
 import { TimedRead } from '../requests/read-times.js';
 import type { ReadRequests } from '../requests/reads.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
-import { deleteBytes, leaseEndBytes, txnBytes, txnLeaseEndBytes } from '../requests/write-size.js';
+import { alwaysFittingBytes, deleteBytes, leaseEndBytes, txnBytes, txnLeaseEndBytes } from '../requests/write-size.js';
 import { AlarmAction } from '../state/alarms.js';
 import type { Applier } from '../state/applier.js';
 import { memberFromWire } from '../state/member-record.js';
@@ -211,12 +211,11 @@ export class Member implements MemberApi, MemberEvents {
 
   /** This is decided before the proposal, since every member must apply what is in the log, and again after each restart. */
   #fits(writtenBytes: number): boolean {
-    return writtenBytes <= Math.max(this.memory.writeBytesMax, 2 * this.config.maxRequestBytes);
+    return writtenBytes <= Math.max(this.memory.writeBytesMax, alwaysFittingBytes(this.config.maxRequestBytes));
   }
 
-  /** Until a lease ends, the keys may take all their room. */
   #fitsLater(writtenBytes: number): boolean {
-    return writtenBytes <= Math.max(this.memory.shares.oneWrite, 2 * this.config.maxRequestBytes);
+    return writtenBytes <= Math.max(this.memory.leaseEndBytesMax, alwaysFittingBytes(this.config.maxRequestBytes));
   }
 
   compact(_req: CompactionRequest, raw: Buffer, ctx: CallContext, done: Completion<{ revision: number }>): void {

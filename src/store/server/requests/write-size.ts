@@ -1,5 +1,5 @@
 /**
- * Bytes of the rows that a request writes without having them in it. Such a request is tiny in the log, but nothing of an entry
+ * Memory of the rows that a request writes without having them in it. Such a request is tiny in the log, but nothing of an entry
  * can be flushed before all of it is applied, so every member must hold its rows in memory.
  */
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../base/wire/index.js';
@@ -20,11 +20,22 @@ export interface LeaseSizes {
   measureKeys(id: bigint): KeysSize;
 }
 
-/** Memory of a tombstone beside its key. */
-const TOMBSTONE_BYTES = 60;
+/**
+ * A row is in the overlay, a growing batch and LevelDB's write buffer at once. Deletes of keys of 12, 77 and 1,000 bytes were
+ * measured to raise a member's peak by 203, 393 and 3,618 bytes for each key. These numbers give 208, 468 and 4,160.
+ */
+const TOMBSTONE_BYTES = 160;
+const KEY_COPIES = 4;
+/** A value that is kept is also read first. */
+const VALUE_COPIES = 5;
+
+/** Memory of the writes that every member takes, however small its budget is: twice that of the largest request. */
+export function alwaysFittingBytes(maxRequestBytes: number): number {
+  return 2 * VALUE_COPIES * maxRequestBytes;
+}
 
 function tombstoneBytes({ count, bytes }: KeysSize): number {
-  return bytes + count * TOMBSTONE_BYTES;
+  return KEY_COPIES * bytes + TOMBSTONE_BYTES * count;
 }
 
 export function deleteBytes({ key, rangeEnd }: DeleteRangeRequest, store: StoredSizes): number {
@@ -33,7 +44,7 @@ export function deleteBytes({ key, rangeEnd }: DeleteRangeRequest, store: Stored
 
 /**
  * The end of a lease deletes all its keys in one entry, and cannot be refused. So a put that adds a key to a lease answers for it.
- * @returns the bytes that the end of that lease would write before this put; 0 if the put adds no key to a lease
+ * @returns the memory that the end of that lease would need before this put; 0 if the put adds no key to a lease
  */
 export function leaseEndBytes({ key, lease }: PutRequest, leases: LeaseSizes): number {
   return lease === 0n || leases.leaseOf(key) === lease ? 0 : tombstoneBytes(leases.measureKeys(lease));
@@ -63,7 +74,7 @@ function branchBytes(ops: readonly RequestOp[], store: StoredSizes): number {
   for (const { kind, request } of ops) {
     if (kind === OpKind.TXN) bytes += txnBytes(request, store);
     else if (kind === OpKind.DELETE_RANGE) bytes += deleteBytes(request, store);
-    else if (kind === OpKind.PUT && request.ignoreValue) bytes += store.rowBytes(request.key);
+    else if (kind === OpKind.PUT && request.ignoreValue) bytes += VALUE_COPIES * store.rowBytes(request.key);
   }
   return bytes;
 }
