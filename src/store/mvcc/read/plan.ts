@@ -143,25 +143,21 @@ export class RangePlan {
 
   /** Drops the rows that a sort with a limit no longer needs. */
   *trim(): Slices<void> {
-    if (this.#ranking?.isCrowded) yield* this.#ranking.sort();
+    if (this.#ranking?.isCrowded) this.#ranking = yield* this.#ranking.trimmed();
   }
 
   /** Puts the rows into the order of the answer, unless that is by value. */
   *sort(): Slices<void> {
-    if (this.#ranking === null) return;
-    yield* this.#ranking.sort();
-    this.#endSort();
+    const ranking = this.#ranking;
+    if (ranking !== null) yield* this.#endSort(ranking, yield* ranking.order());
   }
 
   *sortByValue(source: RowSource): Work<void> {
     const ranking = this.#ranking;
     if (ranking === null) return;
-    const { rows, addresses } = ranking;
-    const options = { sign: signOf(this.req), limit: this.#limit };
-    const values = new ValueOrder(rows.length, (position) => rows.at(addresses[position]!), options);
+    const values = new ValueOrder(ranking, { sign: signOf(this.req), limit: this.#limit });
     yield* values.sort(source);
-    yield* ranking.keep(values.order, this.#limit);
-    this.#endSort();
+    yield* this.#endSort(ranking, values.order);
   }
 
   /** @param revision of the store, for the header */
@@ -170,8 +166,8 @@ export class RangePlan {
     return this.#next === undefined ? result : { ...result, next: this.#next };
   }
 
-  #endSort(): void {
-    this.#rows = this.rows;
+  *#endSort(ranking: Ranking, order: Uint32Array): Slices<void> {
+    this.#rows = yield* ranking.listOf(order.subarray(0, this.#limit));
     this.#ranking = null;
   }
 

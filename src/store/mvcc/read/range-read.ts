@@ -15,6 +15,8 @@ import type { Work } from './row-source.js';
 
 /** A read of more than this part of the cache, or a page of such a list, adds nothing to it. It would evict the rows that are read often. */
 const CACHE_PART = 1 / 8;
+/** The same for a sort by value, which reads its rows a second time. */
+const SORTED_CACHE_PART = 3 / 4;
 /** While memory is short, a piece has this part of the memory of reads, but at least this part of its usual size. */
 const SHORT_PIECE_MEMORY_PART = 1 / 512;
 const SHORT_PIECE_PART_MIN = 1 / 16;
@@ -98,7 +100,9 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
 
   protected *deliver(plans: RangePlan[]): Work<void> {
     const { budget, limits } = this.owner;
-    this.source.fillsCache = sumOf(plans, listBytesOf) <= this.space.cache.bytesMax * CACHE_PART;
+    const readsTwice = plans.some(({ isByValue, req }) => isByValue && req.limit <= 0);
+    const cachedBytesMax = this.space.cache.bytesMax * (readsTwice ? SORTED_CACHE_PART : CACHE_PART);
+    this.source.fillsCache = sumOf(plans, listBytesOf) <= cachedBytesMax;
     for (const plan of plans) {
       yield* plan.isByValue ? plan.sortByValue(this.source) : plan.sort();
       this.sizes.push(plan.bytes);

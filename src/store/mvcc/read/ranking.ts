@@ -3,8 +3,12 @@ import type { Slices } from '../slices.js';
 import type { PlannedRow } from './piece.js';
 import { RowList } from './row-list.js';
 
-/** Memory of a row's address, sort key and two positions in a merge sort, with the slack of growing arrays. */
-const RANKED_ROW_BYTES = 40;
+/** Numbers of an entry: the address of its row, and its sort key. */
+const NUMBERS = 2;
+/** Entries in a table. Tables are never copied, as a single one would be whenever it grows. */
+const TABLE_ENTRIES = 512;
+/** Memory of an entry, and of its two positions in a merge sort. */
+const RANKED_ROW_BYTES = NUMBERS * Float64Array.BYTES_PER_ELEMENT + 2 * Uint32Array.BYTES_PER_ELEMENT;
 /** Rows beyond twice the limit that are collected before the worst are dropped. */
 const SLACK_ROWS = 1000;
 /** Rows that are copied in one turn. */
@@ -12,13 +16,14 @@ const COPY_ROWS = 16_000;
 
 /** Sorts rows by a number. With a limit it holds about twice that many rows, however many it is given. */
 export class Ranking {
-  rows = new RowList();
-  /** Addresses of the rows, in the order of their arrival, and their sort keys. */
-  addresses: number[] = [];
-  #sortKeys: number[] = [];
+  /** The rows in the order of their arrival. */
+  readonly rows = new RowList();
+  readonly #tables: Float64Array[] = [];
   readonly #limit: number;
   /** Sort key from which a new row cannot be among the first. */
   #cutOff = Number.POSITIVE_INFINITY;
+  /** Whether each row belongs before all earlier ones, as in a descending order of keys. */
+  #isReversed = true;
 
   constructor(limit: number) {
     this.#limit = limit;
@@ -38,29 +43,62 @@ export class Ranking {
   }
 
   add(row: PlannedRow, sortKey: number): void {
-    this.addresses.push(this.rows.add(row));
-    this.#sortKeys.push(sortKey);
+    const position = this.rows.length;
+    const at = (position % TABLE_ENTRIES) * NUMBERS;
+    if (at === 0) this.#tables.push(new Float64Array(TABLE_ENTRIES * NUMBERS));
+    const table = this.#tables[this.#tables.length - 1]!;
+    table[at] = this.rows.add(row);
+    table[at + 1] = sortKey;
+    this.#isReversed &&= position === 0 || sortKey < this.#sortKeyAt(position - 1);
   }
 
-  /** Sorts `rows`, and drops those beyond the limit. Rows with equal sort keys stay in the order of their arrival. */
-  *sort(): Slices<void> {
-    const sortKeys = this.#sortKeys;
-    const positions = sortKeys.map((_, position) => position);
-    const order = yield* sortInSlices(positions, (a, b) => sortKeys[a]! - sortKeys[b]!);
-    if (order.length >= this.#limit) this.#cutOff = sortKeys[order[this.#limit - 1]!]!;
-    yield* this.keep(order, this.#limit);
+  rowAt(position: number): PlannedRow {
+    return this.rows.at(this.#numberAt(position, 0));
   }
 
-  /** Keeps the first `count` of the rows at these positions, in that order. */
-  *keep(order: readonly number[], count: number): Slices<void> {
-    const { rows, addresses } = this;
-    const sortKeys = this.#sortKeys;
-    this.rows = new RowList();
-    this.addresses = [];
-    this.#sortKeys = [];
-    for (let i = 0; i < Math.min(count, order.length); i++) {
-      if (i > 0 && i % COPY_ROWS === 0) yield;
-      this.add(rows.at(addresses[order[i]!]!), sortKeys[order[i]!]!);
-    }
+  /** @returns the positions of the rows in the order of their sort keys, and of their arrival where those are equal */
+  *order(): Slices<Uint32Array> {
+    const positions = positionsOf(this.rows.length);
+    if (this.#isReversed) return positions.reverse();
+    return yield* sortInSlices(positions, (a: number, b: number) => this.#sortKeyAt(a) - this.#sortKeyAt(b));
+  }
+
+  /** Makes a ranking of only those rows that are within the limit. */
+  *trimmed(): Slices<Ranking> {
+    const kept = new Ranking(this.#limit);
+    const order = (yield* this.order()).subarray(0, this.#limit);
+    kept.#cutOff = this.#sortKeyAt(order[order.length - 1]!);
+    // Rows with equal sort keys keep their order, and a reversed ranking stays so.
+    if (this.#isReversed) order.reverse();
+    yield* visitInSlices(order, (position) => kept.add(this.rowAt(position), this.#sortKeyAt(position)));
+    return kept;
+  }
+
+  /** Lists the rows at these positions. */
+  *listOf(positions: Uint32Array): Slices<RowList> {
+    const list = new RowList();
+    yield* visitInSlices(positions, (position) => list.add(this.rowAt(position)));
+    return list;
+  }
+
+  #sortKeyAt(position: number): number {
+    return this.#numberAt(position, 1);
+  }
+
+  #numberAt(position: number, number: number): number {
+    return this.#tables[Math.floor(position / TABLE_ENTRIES)]![(position % TABLE_ENTRIES) * NUMBERS + number]!;
+  }
+}
+
+export function positionsOf(count: number): Uint32Array {
+  const positions = new Uint32Array(count);
+  for (let position = 0; position < count; position++) positions[position] = position;
+  return positions;
+}
+
+function* visitInSlices(positions: Uint32Array, visit: (position: number) => void): Slices<void> {
+  for (let from = 0; from < positions.length; from += COPY_ROWS) {
+    if (from > 0) yield;
+    positions.subarray(from, from + COPY_ROWS).forEach(visit);
   }
 }

@@ -1,6 +1,7 @@
 import { decodeKeyValue } from '../../../base/wire/key-value.js';
 import { sortInSlices } from '../slice-sort.js';
-import type { PlannedRow } from './piece.js';
+import type { Ranking } from './ranking.js';
+import { positionsOf } from './ranking.js';
 import { RowList } from './row-list.js';
 import type { RowSource, Work } from './row-source.js';
 
@@ -36,15 +37,16 @@ interface Group {
  */
 export class ValueOrder {
   /** Positions of the rows. After `sort`, the first `limit` of them are in the order of the answer. */
-  readonly order: number[];
-  readonly #rowAt: (position: number) => PlannedRow;
+  readonly order: Uint32Array;
+  readonly #ranking: Ranking;
   readonly #sortKeys: Float64Array;
   readonly #sign: 1 | -1;
   readonly #limit: number;
 
-  constructor(count: number, rowAt: (position: number) => PlannedRow, options: { sign: 1 | -1; limit: number }) {
-    this.order = Array.from({ length: count }, (_, position) => position);
-    this.#rowAt = rowAt;
+  constructor(ranking: Ranking, options: { readonly sign: 1 | -1; readonly limit: number }) {
+    const count = ranking.rows.length;
+    this.order = positionsOf(count);
+    this.#ranking = ranking;
     this.#sortKeys = new Float64Array(count * NUMBERS);
     this.#sign = options.sign;
     this.#limit = options.limit;
@@ -78,7 +80,7 @@ export class ValueOrder {
       order[middle] = order[from]!;
       order[from] = pivot;
       for (let at = from; at < to; at++) {
-        const { main, sub, storedBytes } = this.#rowAt(order[at]!);
+        const { main, sub, storedBytes } = this.#ranking.rowAt(order[at]!);
         rows.add({ main, sub, storedBytes, bytes: storedBytes, ready: null });
         if (rows.length % TURN_ROWS === 0) yield;
       }
@@ -116,8 +118,11 @@ export class ValueOrder {
 
   /** Rows with equal values stay in key order. */
   *#sortGroup({ from, to }: Group): Work<void> {
-    const sorted = yield* sortInSlices(this.order.slice(from, to), (a, b) => this.#sign * this.#compare(a, b) || a - b);
-    for (let at = from; at < to; at++) this.order[at] = sorted[at - from]!;
+    const sorted = yield* sortInSlices(
+      this.order.subarray(from, to),
+      (a, b) => this.#sign * this.#compare(a, b) || a - b,
+    );
+    this.order.set(sorted, from);
   }
 
   #findTies(group: Group, tied: Group[]): void {
