@@ -37,7 +37,7 @@ export interface ConnectionHost {
   readonly slab: Slab;
   readonly inflow: Inflow;
   readonly intake: Intake;
-  /** Bytes of whole answers to unary calls that are queued on all connections. */
+  /** Bytes of whole answers and of chunks of answers that are queued on all connections. */
   readonly allAnswers: { bytes: number };
   /** Calls `turn` at the end of this turn of the event loop. */
   schedule(connection: Connection): void;
@@ -134,6 +134,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #movedBefore = 0;
   /** Time of the write that filled the socket. */
   #filledAt = 0;
+  /** Bytes of answers in that write, which count in `allAnswers` until the socket has drained. */
+  #filledAnswerBytes = 0;
 
   constructor(host: ConnectionHost, socket: Socket) {
     this.#host = host;
@@ -262,6 +264,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   onDrain(): void {
     if (this.#state === 'closed') return;
+    this.#countFilled(0);
     const now = this.clock.now();
     if (now - this.#filledAt >= SLOW_WRITE_MS) {
       this.sender.slowDown();
@@ -282,6 +285,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   onClose(): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
+    this.#countFilled(0);
     this.#disposeStreams();
     this.#host.closed(this);
   }
@@ -507,12 +511,20 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     const { slab } = this.#host;
     slab.begin();
     if (!stays) sender.gatherControl(slab);
+    const queuedAnswerBytes = this.allAnswers.bytes;
     sender.gather(slab);
     const { bytes } = slab;
     if (bytes === 0) return;
     this.#movedBytes += bytes;
     slab.done(this.#socket.write(slab.chunks()));
-    if (this.#socket.full) this.#filledAt = this.clock.now();
+    if (!this.#socket.full) return;
+    this.#filledAt = this.clock.now();
+    this.#countFilled(this.#filledAnswerBytes + Math.max(0, queuedAnswerBytes - this.allAnswers.bytes));
+  }
+
+  #countFilled(answerBytes: number): void {
+    this.allAnswers.bytes += answerBytes - this.#filledAnswerBytes;
+    this.#filledAnswerBytes = answerBytes;
   }
 
   /** Lets blocked handlers send again. */

@@ -56,6 +56,12 @@ export interface StreamCall {
   /** Whether `send` compresses its messages. */
   readonly usesGzip: boolean;
   metadata(name: string): string | undefined;
+  /**
+   * Set before the first message if the messages are chunks of one answer. The stream is then full after each large chunk, and
+   * its chunks count for `isCrowded` as the answers to unary calls do.
+   */
+  isChunkedAnswer: boolean;
+  readonly isCrowded: boolean;
   /** Requests one message: one `onMessage` or `onHalfClose` follows, never within this call. */
   read(): void;
   /** Always takes the message. Returns false when full: then wait for `onDrain`. */

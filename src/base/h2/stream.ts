@@ -11,6 +11,8 @@ import type { Socket } from './socket.js';
 export const MESSAGE_HEAD_BYTES = 5;
 /** Queued bytes above which a paced stream is full. They are few, so that its handler's parts decide what a slow client holds. */
 const PACED_BYTES_MAX = 16 << 10;
+/** Part of the server's memory that queued answers may take before it is crowded. Far beyond it, connections are closed. */
+const CROWDED_PART = 1 / 8;
 
 /** Connection as its streams see it. */
 export interface StreamOwner {
@@ -28,7 +30,7 @@ export interface StreamOwner {
   /** Queued bytes over all streams that are not paced, and the part of them that answers unary calls. */
   pendingBytes: number;
   answerBytes: number;
-  /** The same part over all connections of the server. */
+  /** That part and the chunks of answers, over all connections of the server. */
   readonly allAnswers: { bytes: number };
   /** Bytes that a stream may have queued now before its handler must wait. */
   readonly streamRoom: number;
@@ -96,6 +98,8 @@ export abstract class Stream implements Timed {
   isQueued = false;
   /** The stream's handler bounds the queued bytes, so they are no part of connection.pendingBytes and hold up no other call. */
   isPaced = false;
+  /** See `StreamCall.isChunkedAnswer`. */
+  isChunkedAnswer = false;
   /** The listener waits for `onDrain`. */
   isFull = false;
   /** The request waits for room in the server, so its window is not renewed (intake.ts). */
@@ -162,9 +166,13 @@ export abstract class Stream implements Timed {
     this.pendingBytes += bytes;
     if (this.isPaced) return;
     this.connection.pendingBytes += bytes;
-    if (!this.isUnary) return;
-    this.connection.answerBytes += bytes;
-    this.connection.allAnswers.bytes += bytes;
+    if (this.isUnary) this.connection.answerBytes += bytes;
+    if (this.isUnary || this.isChunkedAnswer) this.connection.allAnswers.bytes += bytes;
+  }
+
+  get isCrowded(): boolean {
+    const { allAnswers, limits } = this.connection;
+    return allAnswers.bytes > limits.serverBytesMax * CROWDED_PART;
   }
 
   /** Moves on to the next buffer after the current one was sent. */
@@ -193,16 +201,20 @@ export abstract class Stream implements Timed {
     return this.pendingBytes;
   }
 
+  get #queuesLittle(): boolean {
+    return this.isPaced || this.isChunkedAnswer;
+  }
+
   /** Whether the handler may continue to send; if not, `onDrain` follows. */
   protected hasRoom(): boolean {
-    if (this.unsentBytes <= (this.isPaced ? PACED_BYTES_MAX : this.connection.streamRoom)) return true;
+    if (this.unsentBytes <= (this.#queuesLittle ? PACED_BYTES_MAX : this.connection.streamRoom)) return true;
     this.isFull = true;
     return false;
   }
 
   /** Whether a full stream has sent enough for its handler to continue. That is always so once it has sent everything. */
   get hasDrained(): boolean {
-    return this.unsentBytes <= (this.isPaced ? PACED_BYTES_MAX : this.connection.streamRoom / 4);
+    return this.unsentBytes <= (this.#queuesLittle ? PACED_BYTES_MAX : this.connection.streamRoom / 4);
   }
 
   /** Gives back bytes that `onBytes` reported as unread. */

@@ -67,7 +67,7 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     name: 'h2-unread-stream-stops-calls',
     breaks: 'a watch that is not read holds up the unary calls on its connection',
     ...IN_DRILL,
-    edits: [{ file: 'base/h2/stream.js', from: 'if (!this.isUnary) return;', to: '' }],
+    edits: [{ file: 'base/h2/stream.js', from: 'if (this.isUnary) this.connection', to: 'this.connection' }],
   },
   {
     name: 'lease-renewals-one-at-a-time',

@@ -24,7 +24,7 @@ export interface Caller {
    * the next, 'buffered' if it can do that too, but would rather keep them all. See `LargeRows.mayBeKept`.
    */
   readonly delivery?: 'streamed' | 'buffered' | undefined;
-  /** Set while many answers wait for slow clients. Only a tiny answer is then given whole, and any other needs a share. */
+  /** Set while many answers wait for slow clients. Only a tiny answer is then given whole, and any other in short pieces. */
   readonly isCrowded?: boolean | undefined;
   /**
    * Set by a caller that wants only the first page of a range in key order: at most so many slices of the index, and as many pieces

@@ -68,7 +68,7 @@ export abstract class UnaryCall implements CallContext {
     return 'streamed';
   }
 
-  /** Overridden by a transport that queues whole answers. */
+  /** Whether many answers wait for slow clients. Overridden by a transport that queues them. */
   get isCrowded(): boolean {
     return false;
   }
@@ -225,6 +225,14 @@ export abstract class StreamCall implements CallContext {
 
   /** Whether a message loses nothing if it is sent in parts: they are not copied, and `send` would not compress it. */
   get takesParts(): boolean {
+    return false;
+  }
+
+  /** Declares that the messages are chunks of one answer, which the transport then counts for `isCrowded`. */
+  beginChunks(): void {}
+
+  /** See `UnaryCall.isCrowded`. */
+  get isCrowded(): boolean {
     return false;
   }
 

@@ -73,10 +73,15 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     this.#timers = timers;
     this.#member = member;
     this.#call = call;
+    call.beginChunks();
   }
 
   get deadline(): number {
     return this.#call.deadline;
+  }
+
+  get isCrowded(): boolean {
+    return this.#call.isCrowded;
   }
 
   get token(): string | undefined {

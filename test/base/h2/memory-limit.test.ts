@@ -93,6 +93,19 @@ test('clients that read are closed above twice the total bound', () => {
   expect(goaways(clients)).toEqual([false, false, true]);
 });
 
+test.each([true, false])('unread messages crowd the server only if they are chunks of an answer: %s', (isChunked) => {
+  const [clients, server] = connect(2, { serverBytesMax: 800_000 });
+  for (const client of clients) client.send(headers(1, request({ ':path': '/t.T/Stream' })));
+  const [unread, other] = server.streams.map(({ call }) => call);
+  unread!.isChunkedAnswer = isChunked;
+  unread!.send(Buffer.alloc(200_000));
+  server.time.settle();
+  expect(other!.isCrowded).toBe(isChunked);
+  unread!.reset();
+  server.time.settle();
+  expect(other!.isCrowded).toBe(false);
+});
+
 test('a reply in several pieces is one message', () => {
   const server = new TestServer();
   const client = server.dial();

@@ -17,7 +17,7 @@ function open(limit: number, hasRoom: boolean) {
   const timers: (() => void)[] = [];
   let openPages = 0;
   const member = { clusterId: 1n, memberId: 1n, raftTerm: 1, range: (request: RangeRequest) => asked.push(request) };
-  const call = { send: (message: Buffer) => sent.push(message) > 0 && hasRoom, end: () => {} };
+  const call = { send: (message: Buffer) => sent.push(message) > 0 && hasRoom, end: () => {}, beginChunks: () => {} };
   const context = { audit: null, timers: { set: (_: number, fn: () => void) => timers.push(fn), clear: () => {} } };
   const stream = new RangeStreamCall(member as never, call as never, context as never);
   stream.onMessage(encodeRangeRequest({ ...makeRangeRequest(), key: 'a', rangeEnd: 'z', limit }));

@@ -11,8 +11,6 @@ import { MessageReader } from './message-reader.js';
 import { Texts } from './texts.js';
 
 const EMPTY = Buffer.alloc(0);
-/** Part of the server's memory that whole answers may take before it is crowded. Far beyond it, connections are closed. */
-const CROWDED_PART = 1 / 8;
 
 type PartListener = Parameters<UnaryCall['replyInParts']>[1];
 type UnaryHandler = GrpcHandler & { kind: 'unary' };
@@ -49,11 +47,6 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
 
   get isOver(): boolean {
     return this.#answered || this.finished;
-  }
-
-  get isCrowded(): boolean {
-    const { allAnswers, limits } = this.connection;
-    return allAnswers.bytes > limits.serverBytesMax * CROWDED_PART;
   }
 
   reply(response: Buffer): void {

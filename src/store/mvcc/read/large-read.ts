@@ -25,12 +25,12 @@ export interface Need {
   readonly planBytes: number;
   /** Bytes of all rows of the answer. */
   readonly rowBytes: number;
-  /** Bytes of the smallest pieces in which the answer can be sent. Default: those of a full piece. */
-  readonly pieceBytes?: number;
+  /** Bytes of the smallest pieces in which the answer can be sent. */
+  readonly pieceBytes: number;
 }
 
 /**
- * Read that takes several turns: of ranges (range-read.ts) or of a revision's events (watch/revision-read.ts).
+ * The life of a read that takes several turns, and its share of the budget. range-read.ts says what it reads.
  *
  *   pin --> plan --> deliver, piece by piece
  *    ^        | no room in the budget
@@ -176,7 +176,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     if (this.#share !== null) this.owner.budget.resize(this.#share, bytes);
   }
 
-  protected memoryOf({ planBytes, rowBytes, pieceBytes = this.owner.limits.readPieceBytes }: Need): number {
+  protected memoryOf({ planBytes, rowBytes, pieceBytes }: Need): number {
     const heldMax = this.caller.delivery === undefined ? rowBytes : STREAMED_PIECES * pieceBytes;
     return READ_BYTES + planBytes + Math.min(rowBytes, heldMax);
   }

@@ -138,7 +138,8 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     const plan = plans.find(({ rows }) => rows.length > 0)!;
     if (this.mayBeKept) return this.#fetchFirst(plan, limits.readPieceBytes);
     const need = needOf(plans, limits);
-    const wantedBytes = budget.hasSpare(limits.readPieceBytes) ? limits.readPieceBytes : shortPieceBytes(limits);
+    const hasRoom = budget.hasSpare(limits.readPieceBytes) && this.caller.isCrowded !== true;
+    const wantedBytes = hasRoom ? limits.readPieceBytes : shortPieceBytes(limits);
     const pieceBytes = Math.min(plan.bytes, Math.max(wantedBytes, plan.rows.largestBytes));
     const heldBytes = need.planBytes + this.#lastPieceBytes + pieceBytes;
     this.resize(Math.max(this.memoryOf(need), heldBytes));

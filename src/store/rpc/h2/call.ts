@@ -129,6 +129,14 @@ export class H2Stream extends StreamCall implements StreamListener {
     return this.#call.sendPart(part);
   }
 
+  override beginChunks(): void {
+    this.#call.isChunkedAnswer = true;
+  }
+
+  override get isCrowded(): boolean {
+    return this.#call.isCrowded;
+  }
+
   override get takesParts(): boolean {
     return !this.#call.usesGzip;
   }
