@@ -6,6 +6,7 @@ import { holdMaps } from '../leveldb/memory-maps.js';
 import { middleKey } from '../leveldb/middle-key.js';
 import { markTables } from '../leveldb/table-marks.js';
 import { verifyTables } from '../leveldb/tables.js';
+import { forgetUnfinishedStore } from '../leveldb/unfinished-store.js';
 import type {
   CompactOptions,
   IoCallback,
@@ -36,7 +37,7 @@ export interface LevelOptions {
   /** Cache of uncompressed blocks for point reads. */
   readonly cacheSize: number;
   readonly maxFileSize: number;
-  /** Large, because a restart and a lagging watcher scan the history. */
+  /** Large, because a restart and a late watcher read neighbouring rows. */
   readonly blockSize: number;
   /** Maximum size of the rows that one `next` of a scan returns. */
   readonly scanBytesMax: number;
@@ -88,6 +89,7 @@ export class LevelStores implements KvStores {
       const unlock = lockFile(`${dir}/LOCK`, 'shared');
       if (unlock === null) throw Object.assign(new Error(`${dir}/LOCK is locked`), { code: 'ERR_LOCKED' });
       try {
+        if (create) forgetUnfinishedStore(dir);
         if (usesTrick('level-check')) await verifyTables(dir);
         if (rewind !== undefined) rewindLogs(dir, rewind);
       } finally {

@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Env } from '../../../../src/base/util/env.js';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
@@ -125,5 +125,22 @@ test('prints how many rows per second LevelDB takes', async () => {
       `scanned in ${scanned.toFixed(0)} ms (${((scanned * 1000) / N).toFixed(1)} us a row); longest turn ${worst.toFixed(0)} ms`,
   );
   await done((cb) => backend.close(cb));
+  temp.remove();
+});
+
+test('a store whose creation a power cut has interrupted is created again, but one with rows is not', async () => {
+  const temp = tempDir();
+  const env = realEnv();
+  const cutOff = (name: string, files: Record<string, string>): string => {
+    const store = `${temp.dir}/${name}/db-1`;
+    mkdirSync(store, { recursive: true });
+    const left = { CURRENT: 'MANIFEST-000001\n', 'MANIFEST-000001': '', LOCK: '', LOG: '', ...files };
+    for (const [file, text] of Object.entries(left)) writeFileSync(`${store}/${file}`, text);
+    return `${temp.dir}/${name}`;
+  };
+  const backend = await open(env, cutOff('empty', {}));
+  expect(backend.appliedIndex).toBe(0);
+  await done((cb) => backend.close(cb));
+  await expect(open(env, cutOff('used', { '000005.ldb': 'rows' }))).rejects.toMatchObject({ code: 'ERR_CORRUPT' });
   temp.remove();
 });
