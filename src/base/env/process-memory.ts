@@ -1,11 +1,20 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
+import { cgroupMemoryLimit } from './cgroup.js';
+
+let lastLimit = 0;
 
 /** Memory limit of this process's container or service, in bytes; 0 if it has none. */
 export function memoryLimit(): number {
-  // Without a limit, Node reports undefined, 0 or a number near 2^64, depending on its version and the system.
-  const limit = process.constrainedMemory() ?? 0;
-  return limit < totalmem() ? limit : 0;
+  try {
+    // On Linux, Node's own figure misses the limits of parent cgroups, and takes a reservation for a limit.
+    const limit = process.platform === 'linux' ? cgroupMemoryLimit() : (process.constrainedMemory() ?? 0);
+    // Without a limit, the figure is 0, infinite or near 2^64.
+    lastLimit = limit < totalmem() ? limit : 0;
+  } catch {
+    // A process that is out of file descriptors must not conclude that its limit is gone.
+  }
+  return lastLimit;
 }
 
 let hasProc = process.platform === 'linux';

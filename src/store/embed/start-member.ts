@@ -1,5 +1,5 @@
 import { AuditFile } from '../../base/env/audit-file.js';
-import { anonymousBytes } from '../../base/env/process-memory.js';
+import { anonymousBytes, memoryLimit } from '../../base/env/process-memory.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
@@ -192,7 +192,10 @@ class Running implements RunningMember {
       ...(this.#auditFile === null ? {} : { auditSink: (line) => this.#auditFile?.write(line) }),
     });
     // A container's limit is for the whole process, whatever else runs in it.
-    if (!options.config?.memoryBudget) member.memory.measure = anonymousBytes;
+    if (!options.config?.memoryBudget) {
+      member.memory.measure = anonymousBytes;
+      member.memory.readLimit = memoryLimit;
+    }
     const grpcOptions = {
       memory: member.memory,
       receiveBytesMax: member.limits.maxRequestBytes + (512 << 10),

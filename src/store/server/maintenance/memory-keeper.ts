@@ -9,6 +9,7 @@ const NEAR = 0.7;
 const FULL = 0.85;
 /** Part of their size that the caches and the intake always keep. */
 const SCALE_MIN = 1 / 8;
+const READ_LIMIT_MS = 10_000;
 const WARN_EVERY_MS = 600_000;
 
 export interface MemoryKeeperParts {
@@ -23,8 +24,11 @@ export interface MemoryKeeperParts {
 export class MemoryKeeper {
   /** Measures the memory of the process. It is null if the budget is not that of the whole process. */
   measure: (() => number) | null = null;
+  /** Reads the limit of the process's container. It is null if the budget was given, and so never changes. */
+  readLimit: (() => number) | null = null;
   /** Bytes; 0: none. */
-  readonly budget: number;
+  budget: number;
+  /** Sizes for the budget at the start. */
   readonly shares: MemoryShares;
   readonly #parts: MemoryKeeperParts;
   #scale = 1;
@@ -32,6 +36,7 @@ export class MemoryKeeper {
   #checks = 0;
   #checkAt = 0;
   #warnAt = 0;
+  #readLimitAt = 0;
 
   constructor(parts: MemoryKeeperParts, budget: number, shares: MemoryShares) {
     this.#parts = parts;
@@ -67,14 +72,31 @@ export class MemoryKeeper {
   }
 
   tick(now: number): void {
+    if (now >= this.#readLimitAt) this.#followLimit(now);
     if (this.budget === 0 || now < this.#checkAt) return;
     this.#checkAt = now + CHECK_MS;
     if (this.#checks++ % CHECKS_PER_COUNT === 0) this.#countKeys(now);
     const leftByKeys = 1.25 - this.#keysBytes / this.shares.keys;
     const leftByProcess = (FULL - (this.measure?.() ?? 0) / this.budget) / (FULL - NEAR);
-    this.#scale = Math.max(SCALE_MIN, Math.min(1, leftByKeys, leftByProcess));
-    this.#parts.mvcc.scaleCaches(this.#scale);
-    this.#parts.trimmed.scale = this.#scale;
+    this.#rescale(Math.max(SCALE_MIN, Math.min(1, leftByKeys, leftByProcess)));
+  }
+
+  #rescale(scale: number): void {
+    this.#scale = scale;
+    this.#parts.mvcc.scaleCaches(scale);
+    this.#parts.trimmed.scale = scale;
+  }
+
+  #followLimit(now: number): void {
+    this.#readLimitAt = now + READ_LIMIT_MS;
+    const limit = this.readLimit?.() ?? this.budget;
+    if (limit === this.budget) return;
+    this.#parts.log.warn(
+      'the memory limit has changed; the caches follow it now, but restart the member to size its other buffers for it',
+      { 'memory-budget': limit, 'memory-budget-before': this.budget },
+    );
+    this.budget = limit;
+    this.#rescale(1);
   }
 
   #countKeys(now: number): void {

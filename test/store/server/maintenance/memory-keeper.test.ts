@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { nullLogger } from '../../../../src/base/util/log.js';
+import type { LogLine } from '../../../../src/base/util/log.js';
+import { memoryLogger } from '../../../../src/base/util/log.js';
 import { MemoryKeeper } from '../../../../src/store/server/maintenance/memory-keeper.js';
 import { memoryShares } from '../../../../src/store/server/memory-shares.js';
 
@@ -9,8 +10,9 @@ const { intake: INTAKE } = memoryShares(BUDGET);
 function keeperOf(budget: number) {
   const proposals = { pendingBytes: 0 };
   const mvcc = { indexBytes: 0, scaleCaches: () => {} };
-  const parts = { log: nullLogger, mvcc, lessor: { bytes: 0 }, proposals, trimmed: { scale: 1 } };
-  return { keeper: new MemoryKeeper(parts, budget, memoryShares(budget)), proposals };
+  const lines: LogLine[] = [];
+  const parts = { log: memoryLogger(lines), mvcc, lessor: { bytes: 0 }, proposals, trimmed: { scale: 1 } };
+  return { keeper: new MemoryKeeper(parts, budget, memoryShares(budget)), proposals, lines };
 }
 
 test.each([
@@ -31,4 +33,19 @@ test.each([
 
 test('a member without a budget does not limit its intake', () => {
   expect(keeperOf(0).keeper.intake).toBeNull();
+});
+
+test('a member follows a limit that changes while it runs, and warns once of each change', () => {
+  const { keeper, lines } = keeperOf(4 * BUDGET);
+  keeper.measure = () => BUDGET;
+  const scaleUnder = (limit: number, now: number): number => {
+    keeper.readLimit = () => limit;
+    keeper.tick(now);
+    return keeper.scale;
+  };
+  expect(scaleUnder(4 * BUDGET, 0)).toBe(1);
+  expect(scaleUnder(BUDGET, 10_000)).toBe(1 / 8);
+  expect(scaleUnder(BUDGET, 20_000)).toBe(1 / 8);
+  expect(scaleUnder(0, 30_000)).toBe(1);
+  expect(lines.map(({ level }) => level)).toEqual(['warn', 'warn']);
 });
