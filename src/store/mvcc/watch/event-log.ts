@@ -1,10 +1,15 @@
 import { assert } from '../../../base/util/assert.js';
 import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { sumOf } from '../read/piece.js';
 import type { Change, Changes } from './change.js';
 import { bytesOfChanges } from './change.js';
 import type { Piece, PieceLimits } from './deliver.js';
 import { PieceSize } from './deliver.js';
 import type { Watcher } from './watcher.js';
+
+/** Changes that a watcher may look through, and further ones for each that it wants. A narrower watcher asks the index instead. */
+const LOOKS_FREE = 1000;
+const LOOKS_PER_EVENT = 64;
 
 /**
  * The first source of events: the changes of the last revisions, without gaps up to the newest that live watchers were sent.
@@ -60,7 +65,7 @@ export class EventLog {
   /**
    * Makes the next piece for a watcher. It ends before a revision that was not recorded, or whose previous rows nobody
    * wanted when it was applied.
-   * @returns the piece, and the number of changes that were looked at; null if the log cannot serve the watcher's position
+   * @returns the piece, and the number of changes that were looked at; null if the history must serve the watcher
    */
   pieceFor(watcher: Watcher, limits: PieceLimits): (Piece & { readonly looked: number }) | null {
     // Of the compact revision a watcher gets only what the compaction leaves, and the history knows what that is.
@@ -73,15 +78,21 @@ export class EventLog {
     for (; main <= this.last && !size.isFull; main++) {
       const all = this.#revisions.at(main - this.#first);
       if (all === null) break;
-      looked += all.length;
-      const own = all.filter((change) => watcher.covers(change.key) && watcher.wants(change));
-      if (!own.every((change) => change.hasEvent(prevKv))) break;
-      let bytes = 0;
-      for (const change of own) {
-        changes.push(change);
-        bytes += change.event(prevKv).length;
+      const start = changes.length;
+      for (const change of all) {
+        if (watcher.covers(change.key) && watcher.wants(change)) changes.push(change);
+        if (++looked > LOOKS_FREE + LOOKS_PER_EVENT * changes.length) return null;
       }
-      size.addRevision(own.length, bytes);
+      if (changes.length === start) continue;
+      const own = changes.slice(start);
+      if (!own.every((change) => change.hasEvent(prevKv))) {
+        changes.length = start;
+        break;
+      }
+      size.addRevision(
+        own.length,
+        sumOf(own, (change) => change.event(prevKv).length),
+      );
     }
     return main === watcher.next ? null : { changes, upTo: main - 1, looked };
   }

@@ -65,6 +65,13 @@ it('the responses of a replay end with the revision that fills their megabyte (W
   expect(client.said()).toEqual(['0 @5 k@2 k@3 k@4 k@5', '0 @9 k@6 k@7 k@8 k@9', '0 @10 k@10']);
 });
 
+it('a narrow watcher gets its events from among thousands of recent changes of other keys', () => {
+  const subject = new WatchedStore();
+  subject.watch({ key: 'other', rangeEnd: '' }).stall();
+  subject.put('other').put('k').put('other', '', 3000).put('k');
+  expect(subject.watch({ startRevision: 2 }).said()).toEqual(['0 @3004 k@3 k@3004']);
+});
+
 it('a watcher that is slightly behind does not wait for the end of a long replay', () => {
   const subject = new WatchedStore({ readPieceBytes: 100 }).put('k', VALUE, 100).put('kz').toDisk();
   const client = subject.watch({ startRevision: 2 }).watch({ key: 'kz', startRevision: 2 });
