@@ -589,7 +589,7 @@ function resolve(options: MvccOptions): ResolvedOptions {
     oneReadBytesMax: options.oneReadBytesMax ?? Number.POSITIVE_INFINITY,
     readSliceKeys: options.readSliceKeys ?? 1000,
     readPieceBytes: options.readPieceBytes ?? 512 << 10,
-    watchPlanBytes: options.watchPlanBytes ?? options.readMemoryBytes ?? 256 << 20,
+    watchPlanBytes: options.watchPlanBytes ?? 256 << 20,
     sliceRows: options.sliceRows ?? 1000,
     txnSliceKeys: options.txnSliceKeys ?? 2000,
     compactionSliceRows: options.compactionSliceRows ?? 1000,

@@ -160,7 +160,7 @@ export interface MvccOptions {
   readonly readSliceKeys?: number;
   /** Bytes of rows that such a read fetches and delivers at a time. Default 512 KiB. */
   readonly readPieceBytes?: number;
-  /** Memory of the plans of watchers that catch up, in bytes. Default: as much as `readMemoryBytes`. */
+  /** Memory of the plans of watchers that catch up, in bytes. Default 256 MiB. */
   readonly watchPlanBytes?: number;
   /** Rows read in one slice by a hash or a restart. Default 1000. */
   readonly sliceRows?: number;

@@ -23,8 +23,10 @@ export function memoryShares(budget = 0, backupBytes = 0) {
     keys: share(2),
 
     rowCache: share(12, 64 * MiB),
-    /** Recent changes, for watchers that are slightly behind. */
+    /** Recent changes, for watchers that are slightly behind. The older ones that watchers are reading take as much again. */
     events: share(48, 16 * MiB),
+    /** Lists of the events that late watchers still need. That of one large revision may exceed it. */
+    watchPlans: share(12, 256 * MiB),
     /** Applied entries of the log that stay in memory: usually, and while a follower still needs them. The WAL has the others. */
     log: share(48, MiB / 2),
     logForFollowers: share(16, 64 * MiB),

@@ -90,6 +90,7 @@ function* loadState(env: Env, config: MemberConfig, backend: StoredBackend): Tas
     checkpoint: findCheckpoint(env, folder, storeName() ?? '', { index, term }),
     valueCacheBytes: Math.min(tuning.valueCacheBytes, shares.rowCache),
     eventLogBytes: shares.events,
+    watchPlanBytes: Math.min(tuning.readMemoryBytes, shares.watchPlans),
     txnSliceKeys: tuning.txnSliceKeys,
     readMemoryBytes: Math.min(tuning.readMemoryBytes, shares.reads),
     oneReadBytesMax: shares.oneRead,
