@@ -26,6 +26,7 @@ export class Reclaimer {
   readonly #checkRoom: (deadBytes: number) => Error | null;
   #busy = false;
   #next: Range | null = null;
+  #deferred: Range | null = null;
   /** Range that was asked for while each open snapshot kept its rows. */
   readonly #holds = new Set<{ range: Range | null }>();
 
@@ -34,8 +35,11 @@ export class Reclaimer {
     this.#checkRoom = checkRoom;
   }
 
-  reclaim(store: ValueStore, gte: Buffer, lt: Buffer, deadBytes: number): void {
-    const range = { store, gte, lt, deadBytes, purges: [] };
+  /** @param options a range that is not worth rewriting yet becomes part of the next one that is. Value files never wait */
+  reclaim(store: ValueStore, gte: Buffer, lt: Buffer, deadBytes: number, options = { isWorthRewriting: true }): void {
+    const range = merged(this.#deferred, { store, gte, lt, deadBytes, purges: [] });
+    this.#deferred = options.isWorthRewriting ? null : range;
+    if (this.#deferred !== null) return store.collect(() => {});
     for (const hold of this.#holds) hold.range = merged(hold.range, range);
     store.collect(() => this.#run(range));
   }

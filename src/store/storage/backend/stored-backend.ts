@@ -17,7 +17,7 @@ import type { BackendOptions } from './options.js';
 import { Overlay } from './overlay.js';
 import { pinStore } from './pin.js';
 import { Reclaimer } from './reclaimer.js';
-import { CRC_BYTES, rowCrc, rowKey, unsealed } from './row.js';
+import { CRC_BYTES, rowBytes, rowCrc, rowKey, unsealed } from './row.js';
 import { Sizes } from './sizes.js';
 import { StateHash, UNKNOWN_HASH } from './state-hash.js';
 import { discardStore } from './values/value-folder.js';
@@ -30,6 +30,10 @@ const FIRST_KEY = Buffer.alloc(1);
 const PAST_KEYS = Buffer.from([0xff]);
 /** Bytes of tables that one step of LevelDB's compaction writes before it removes the old ones. */
 const TABLE_STEP_BYTES = 32 << 20;
+/** LevelDB rewrites the live rows of a range to free its dead ones. That waits until it costs at most this many bytes for each that it frees. */
+const REWRITTEN_PER_FREED_MAX = 8;
+/** Rewriting this much is always cheap. */
+const REWRITTEN_BYTES_FREE = 1 << 20;
 
 /**
  * The backend over a KvStore.
@@ -68,6 +72,8 @@ export class StoredBackend implements Backend {
   #term: number;
   #confState: Buffer | undefined;
   #sizes: Sizes;
+  /** Bytes of the rows that were deleted since LevelDB last rewrote a range. */
+  #deletedBytes = 0;
   #hash: StateHash;
 
   /** Whether damage was already reported to onError. */
@@ -191,6 +197,7 @@ export class StoredBackend implements Backend {
       assert(this.#bytesOf(bucket, key) === old, () => `size of ${key.toString('hex')}`);
     if (old < 0) return;
     this.#sizes.row(key.length, old, -1);
+    this.#deletedBytes += rowBytes(key.length, old);
     this.#overlay.set(bucket, key, null, old);
     this.#hash.del(bucket, key);
     this.#written();
@@ -373,7 +380,11 @@ export class StoredBackend implements Backend {
     const deadBytes = this.#sizes.total - this.#sizes.inUse;
     // The last deletions must be in the store first.
     this.flush((err) => {
-      if (err === null) this.#reclaimer.reclaim(this.#store, rowKey(bucket, gte), rowKey(bucket, lt), deadBytes);
+      if (err !== null) return;
+      const tableBytes = this.#sizes.inUse - this.#store.liveBytes;
+      const isWorthRewriting = tableBytes <= REWRITTEN_PER_FREED_MAX * this.#deletedBytes + REWRITTEN_BYTES_FREE;
+      if (isWorthRewriting) this.#deletedBytes = 0;
+      this.#reclaimer.reclaim(this.#store, rowKey(bucket, gte), rowKey(bucket, lt), deadBytes, { isWorthRewriting });
     });
   }
 

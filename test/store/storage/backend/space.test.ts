@@ -23,6 +23,25 @@ describe('the reclaiming of a range', () => {
     expect(setUp().reclaim()).toEqual(['write', 'compact 0161-0162']);
   });
 
+  test('in a large store waits until an eighth of it can be freed, and then covers the earlier ranges too', () => {
+    const rig = new Rig();
+    const backend = rig.open();
+    const keys = Array.from({ length: 4000 }, (_, i) => `k${1000 + i}`);
+    apply(backend, Object.fromEntries(keys.map((key) => [key, 'x'.repeat(1000)])));
+    rig.flush(backend);
+    const deleteAndReclaim = (from: number, to: number): string[] => {
+      apply(backend, Object.fromEntries(keys.slice(from, to).map((key) => [key, null])));
+      backend.reclaim(Bucket.key, b(keys[from]!), b(keys[to]!));
+      rig.pass();
+      return rig.take('compact');
+    };
+    const range = (from: number, to: number) =>
+      `compact 01${b(keys[from]!).toString('hex')}-01${b(keys[to]!).toString('hex')}`;
+    expect(deleteAndReclaim(0, 250)).toEqual([]);
+    expect(deleteAndReclaim(250, 500)).toEqual([range(0, 500)]);
+    expect(deleteAndReclaim(500, 510)).toEqual([]);
+  });
+
   test('ends if the flush fails', () => {
     const { rig, reclaim } = setUp();
     rig.fail('write');
