@@ -1,8 +1,12 @@
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
+import { KEEL_PROGRAM } from '../support/binaries.js';
 import type { Json } from '../support/differential/contract.js';
 import { method, methodsOf } from '../support/differential/contract.js';
 import type { Ending } from '../support/memory/paced-client.js';
+import { needsSystem } from '../support/systems.js';
+import { needs } from '../support/tiers.js';
+import { compare, isOutcome } from '../support/workloads/compare.js';
 import { workloadOf } from '../support/workloads/draw.js';
 import { judge } from '../support/workloads/judge.js';
 import type { StepResult } from '../support/workloads/stage.js';
@@ -72,5 +76,18 @@ describe('the verdict on a step', () => {
   ])('%s', (_title, keel, other, kinds) => {
     const { findings } = judge(workload, [filled, { ...usual, ...keel }], [filled, { ...usual, ...other }]);
     expect(findings.map(({ kind }) => kind)).toEqual(kinds);
+  });
+});
+
+describe('Keel serves what etcd serves', {
+  ...needs('etcd-3.7'),
+  ...needsSystem('linux'),
+}, () => {
+  const servers = { keel: { name: 'Keel', program: KEEL_PROGRAM }, other: { name: 'etcd-3.7' } };
+
+  // Keel 0.4.0 loses an event in workload 24, and cancels watchers in 85 and 147. Workload 1013 has three members.
+  test.each([24, 85, 147, 1013])('in the workload of seed %i', { timeout: 600_000 }, async (seed) => {
+    const { findings } = await compare(workloadOf(seed), { ...servers, withCosts: false });
+    expect(findings.filter(isOutcome), `npm run test:workloads -- --seed ${seed} --runs 1`).toEqual([]);
   });
 });
