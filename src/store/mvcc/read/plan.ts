@@ -6,6 +6,7 @@ import { rangeEndOf } from '../keyspace.js';
 import type { Slices } from '../slices.js';
 import type { RangeResult } from '../types.js';
 import type { PlannedRow, ReadLimits } from './piece.js';
+import { ROW_BYTES } from './piece.js';
 import { Ranking } from './ranking.js';
 import { RowList } from './row-list.js';
 import type { RowSource, Work } from './row-source.js';
@@ -53,6 +54,8 @@ export class RangePlan {
   /** Number of the keys that have passed the filters, and of those that the walk may still look at. */
   #passed = 0;
   #wanted: number;
+  /** Stored bytes of the keys that have passed. */
+  #passedBytes = 0;
   #rows = new RowList();
   /** Has the rows until they are sorted; null if they are in the order of the answer. */
   #ranking: Ranking | null = null;
@@ -91,6 +94,11 @@ export class RangePlan {
     return Math.min(bytes, Math.min(length, this.#limit) * largestBytes);
   }
 
+  /** Estimates the memory of the range's stored rows, with those of its later pages. */
+  get rangeBytes(): number {
+    return this.#passed === 0 ? 0 : (this.#passedBytes / this.#passed) * this.count;
+  }
+
   get memoryBytes(): number {
     if (this.#ranking === null) return this.#rows.memoryBytes;
     return this.#ranking.memoryBytes + (this.isByValue ? this.rows.length * VALUE_ORDER_ROW_BYTES : 0);
@@ -127,6 +135,7 @@ export class RangePlan {
     const ranking = this.#ranking;
     for (const state of states) {
       if (!passesFilters(req, state)) continue;
+      this.#passedBytes += state.storedBytes + ROW_BYTES;
       this.more = ++this.#passed > this.#limit || this.#isPageFull;
       if (ranking !== null) {
         const sortKey = signOf(req) * sortKeyOf(req, state, this.#passed);

@@ -15,7 +15,7 @@ import type { Work } from './row-source.js';
 
 /** A read of more than this part of the cache, or a page of such a list, adds nothing to it. It would evict the rows that are read often. */
 const CACHE_PART = 1 / 8;
-/** The same for a sort by value, which reads its rows a second time. */
+/** The same for a sort by value, which reads most of its rows a second time. */
 const SORTED_CACHE_PART = 3 / 4;
 /** While memory is short, a piece has this part of the memory of reads, but at least this part of its usual size. */
 const SHORT_PIECE_MEMORY_PART = 1 / 512;
@@ -100,9 +100,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
 
   protected *deliver(plans: RangePlan[]): Work<void> {
     const { budget, limits } = this.owner;
-    const readsTwice = plans.some(({ isByValue, req }) => isByValue && req.limit <= 0);
-    const cachedBytesMax = this.space.cache.bytesMax * (readsTwice ? SORTED_CACHE_PART : CACHE_PART);
-    this.source.fillsCache = sumOf(plans, listBytesOf) <= cachedBytesMax;
+    this.source.fillsCache = fitsCache(plans, this.space.cache.bytesMax);
     for (const plan of plans) {
       yield* plan.isByValue ? plan.sortByValue(this.source) : plan.sort();
       this.sizes.push(plan.bytes);
@@ -176,8 +174,7 @@ function certainBytesOf({ needsSort, req, bytes }: RangePlan): number {
   return needsSort && req.limit > 0 ? 0 : bytes;
 }
 
-/** Estimates the stored bytes of a range with all its later pages. The rows of a list of keys are not worth caching. */
-function listBytesOf({ rows, count, req }: RangePlan): number {
-  if (req.keysOnly) return Number.POSITIVE_INFINITY;
-  return (rows.bytes / Math.max(1, rows.length) + ROW_BYTES) * (rows.length === 0 ? 0 : count);
+function fitsCache(plans: readonly RangePlan[], cacheBytes: number): boolean {
+  const readsTwice = plans.some(({ isByValue, req, count }) => isByValue && (req.limit <= 0 || 2 * req.limit >= count));
+  return sumOf(plans, ({ rangeBytes }) => rangeBytes) <= cacheBytes * (readsTwice ? SORTED_CACHE_PART : CACHE_PART);
 }
