@@ -141,7 +141,7 @@ class Drill {
   }
 
   #frozenLists(): void {
-    for (let i = 0; i < 20; i++) this.#connect().call(KV.Range.path, RangeRequest.encode(ALL), false);
+    for (let i = 0; i < 200; i++) this.#connect().call(KV.Range.path, RangeRequest.encode(ALL), false);
     this.#watchMemory(200);
     this.#mustSucceed([this.#connect().call(KV.Range.path, RangeRequest.encode({ ...ALL, limit: 2 }))], PROMPT_MS);
   }
