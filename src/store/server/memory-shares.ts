@@ -60,7 +60,7 @@ export function memoryShares(budget = 0, backupBytes = 0) {
 
     /** All reads in progress. A single one may exceed that, up to the size at which it is refused. */
     reads: share(8, 256 * MiB),
-    oneRead: Math.max(16 * MiB, share(4)),
+    oneRead: Math.max(12 * MiB, share(6)),
     /** Unsent answers and events of one connection, and all that the connections of clients hold together. */
     connection: share(96, 8 * MiB),
     connections: share(4, 512 * MiB),

@@ -55,7 +55,7 @@ export function cutPieces(rows: Float64Array, { readPieceBytes }: ReadLimits): R
 
 /** Makes pieces of the rows at these positions of a table, in the order of the positions. */
 export function* gatherPieces(
-  rows: ArrayLike<number>,
+  rows: Float64Array,
   positions: ArrayLike<number>,
   limits: ReadLimits,
 ): Generator<RowPiece> {

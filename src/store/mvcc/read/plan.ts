@@ -16,6 +16,9 @@ import { FoundStates } from './states.js';
 import { VALUE_ORDER_ROW_BYTES, ValueOrder } from './value-order.js';
 
 const ALL = Number.POSITIVE_INFINITY;
+/** Slices of rows that a sort collects beyond twice its limit before it drops the worst. A sort by value reads ahead in them. */
+const SLACK_SLICES = 1;
+const VALUE_SLACK_SLICES = 16;
 const NO_STATES: readonly KeyState[] = [];
 
 export interface PlanOptions {
@@ -72,7 +75,7 @@ export class RangePlan {
     this.#pageBytes = this.#slicesLeft * limits.readPieceBytes;
     this.#next = req.key;
     this.#wanted = fetchLimit(req);
-    if (!isInKeyOrder(req) && !req.countOnly) this.#ranking = new Ranking(this.isByValue ? ALL : this.#limit);
+    if (!isInKeyOrder(req) && !req.countOnly) this.#ranking = new Ranking(this.#limit);
   }
 
   get isByValue(): boolean {
@@ -151,8 +154,16 @@ export class RangePlan {
   }
 
   /** Drops the rows that a sort with a limit no longer needs. */
-  *trim(): Slices<void> {
-    if (this.#ranking?.isCrowded) this.#ranking = yield* this.#ranking.trimmed();
+  *trim(source: RowSource): Work<void> {
+    const ranking = this.#ranking;
+    const slackRows = (this.isByValue ? VALUE_SLACK_SLICES : SLACK_SLICES) * this.#limits.readSliceKeys;
+    if (ranking === null || ranking.rows.length < 2 * this.#limit + slackRows) return;
+    if (!this.isByValue) {
+      this.#ranking = yield* ranking.trimmed();
+      return;
+    }
+    const order = yield* this.#orderByValue(ranking, source);
+    this.#ranking = yield* ranking.rankingOf(order.subarray(0, this.#limit));
   }
 
   /** Puts the rows into the order of the answer, unless that is by value. */
@@ -163,16 +174,19 @@ export class RangePlan {
 
   *sortByValue(source: RowSource): Work<void> {
     const ranking = this.#ranking;
-    if (ranking === null) return;
-    const values = new ValueOrder(ranking, { sign: signOf(this.req), limit: this.#limit });
-    yield* values.sort(source);
-    yield* this.#endSort(ranking, values.order);
+    if (ranking !== null) yield* this.#endSort(ranking, yield* this.#orderByValue(ranking, source));
   }
 
   /** @param revision of the store, for the header */
   result(revision: number, kvs: readonly Buffer[]): RangeResult {
     const result = { revision, kvs, more: this.more, count: this.count };
     return this.#next === undefined ? result : { ...result, next: this.#next };
+  }
+
+  *#orderByValue(ranking: Ranking, source: RowSource): Work<Uint32Array> {
+    const values = new ValueOrder(ranking, { sign: signOf(this.req), limit: this.#limit });
+    yield* values.sort(source);
+    return values.order;
   }
 
   *#endSort(ranking: Ranking, order: Uint32Array): Slices<void> {

@@ -76,7 +76,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     const states = plan.nextSlice();
     yield* this.source.fetchEach(plan.lacking(states), (row, state) => state.learnFrom(row));
     plan.add(states);
-    yield* plan.trim();
+    yield* plan.trim(this.source);
   }
 
   *#holds(compare: Compare): Work<boolean> {

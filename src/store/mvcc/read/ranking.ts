@@ -9,12 +9,10 @@ const NUMBERS = 2;
 const TABLE_ENTRIES = 512;
 /** Memory of an entry, and of its two positions in a merge sort. */
 const RANKED_ROW_BYTES = NUMBERS * Float64Array.BYTES_PER_ELEMENT + 2 * Uint32Array.BYTES_PER_ELEMENT;
-/** Rows beyond twice the limit that are collected before the worst are dropped. */
-const SLACK_ROWS = 1000;
 /** Rows that are copied in one turn. */
 const COPY_ROWS = 16_000;
 
-/** Sorts rows by a number. With a limit it holds about twice that many rows, however many it is given. */
+/** Sorts rows by a number. With a limit its owner trims it now and then, so that it stays small however many rows it is given. */
 export class Ranking {
   /** The rows in the order of their arrival. */
   readonly rows = new RowList();
@@ -32,10 +30,6 @@ export class Ranking {
   /** Memory with that of the sort, which makes a second list. */
   get memoryBytes(): number {
     return 2 * this.rows.memoryBytes + this.rows.length * RANKED_ROW_BYTES;
-  }
-
-  get isCrowded(): boolean {
-    return this.rows.length >= 2 * this.#limit + SLACK_ROWS;
   }
 
   admits(sortKey: number): boolean {
@@ -71,6 +65,13 @@ export class Ranking {
     // Rows with equal sort keys keep their order, and a reversed ranking stays so.
     if (this.#isReversed) order.reverse();
     yield* visitInSlices(order, (position) => kept.add(this.rowAt(position), this.#sortKeyAt(position)));
+    return kept;
+  }
+
+  /** Makes a ranking of the rows at these positions, for an order that is not by the sort keys. */
+  *rankingOf(positions: Uint32Array): Slices<Ranking> {
+    const kept = new Ranking(this.#limit);
+    yield* visitInSlices(positions, (position) => kept.add(this.rowAt(position), 0));
     return kept;
   }
 

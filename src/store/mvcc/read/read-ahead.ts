@@ -48,6 +48,21 @@ function isScattered(piece: RowPiece): boolean {
   return jumps * RUN_ROWS > rows;
 }
 
+/** Joins a piece and as many of the first rows of a list as fit into `bytes`. */
+function tableOf(piece: RowPiece, rest: RowList, bytes: number): Float64Array {
+  const fitting = Math.ceil(bytes / (rest.bytes / rest.length + AHEAD_ROW_BYTES));
+  const rowsMax = Math.min(fitting, ROWS_MAX - piece.length / STRIDE);
+  const table = new Float64Array(piece.length + rowsMax * STRIDE);
+  table.set(piece);
+  let at = piece.length;
+  rest.peek(bytes, rowsMax, ({ main, sub, storedBytes }) => {
+    table[at++] = main;
+    table[at++] = sub;
+    table[at++] = storedBytes;
+  });
+  return table.subarray(0, at);
+}
+
 /**
  * Rows of many pieces, fetched in the order of their revisions and handed out in the order of the pieces. The store is in
  * the order of revisions, so piece by piece each row of a scattered range would cost a whole block.
@@ -63,12 +78,8 @@ export class ReadAhead {
   #filled = 0;
   #taken = 0;
 
-  /** Plans to read `piece`, and as many of the first rows of `rest` as fit into `bytes`. */
   constructor(piece: RowPiece, rest: RowList, bytes: number, limits: ReadLimits) {
-    const rows = Array.from(piece);
-    const fitting = Math.ceil(bytes / (rest.bytes / rest.length + AHEAD_ROW_BYTES));
-    const rowsMax = Math.min(fitting, ROWS_MAX - piece.length / STRIDE);
-    rest.peek(bytes, rowsMax, ({ main, sub, storedBytes }) => rows.push(main, sub, storedBytes));
+    const rows = tableOf(piece, rest, bytes);
     const count = rows.length / STRIDE;
     const offsets = (this.#offsets = new Uint32Array(count + 1));
     const order = (this.#order = new Float64Array(count));

@@ -5,17 +5,17 @@ import { positionsOf } from './ranking.js';
 import { RowList } from './row-list.js';
 import type { RowSource, Work } from './row-source.js';
 
-/** Numbers in the sort key of a row: a rank, and two numbers for the bytes that follow. */
-const NUMBERS = 3;
-/** Bytes in each of these two. A digit is a byte plus one, or 0 behind the end of the value. */
-const DIGITS = 6;
+/** Numbers in the sort key of a row: a rank, and three numbers for the bytes that follow. */
+const NUMBERS = 4;
+/** Bytes in each of these three. A digit is a byte plus one, or 0 behind the end of the value. */
+const DIGITS = 3;
 const BASE = 257;
 /** Rank of the pivot, which exceeds the length of any value. */
-const PIVOT_RANK = 2 ** 32;
+const PIVOT_RANK = 2 ** 31 - 1;
 /** Rows that are handled in one turn without a fetch. */
 const TURN_ROWS = 16_000;
 /** Memory of a row in this sort, beyond that in a Ranking. */
-export const VALUE_ORDER_ROW_BYTES = 32;
+export const VALUE_ORDER_ROW_BYTES = 24;
 
 /** Run of `order` whose rows are not told apart yet; `to` is excluded. */
 interface Group {
@@ -25,7 +25,7 @@ interface Group {
 
 /**
  * Sorts rows by their values, and holds only one value at a time. A pass reads a group of rows, and compares each with the
- * group's pivot. It notes on which side the value is, how long their common prefix is, and the next twelve bytes. With the
+ * group's pivot. It notes on which side the value is, how long their common prefix is, and the next nine bytes. With the
  * pivot `pod-17`:
  *
  *   value      job-2    pod-12   pod-17   pod-19   pod-3
@@ -39,7 +39,7 @@ export class ValueOrder {
   /** Positions of the rows. After `sort`, the first `limit` of them are in the order of the answer. */
   readonly order: Uint32Array;
   readonly #ranking: Ranking;
-  readonly #sortKeys: Float64Array;
+  readonly #sortKeys: Uint32Array;
   readonly #sign: 1 | -1;
   readonly #limit: number;
 
@@ -47,7 +47,7 @@ export class ValueOrder {
     const count = ranking.rows.length;
     this.order = positionsOf(count);
     this.#ranking = ranking;
-    this.#sortKeys = new Float64Array(count * NUMBERS);
+    this.#sortKeys = new Uint32Array(count * NUMBERS);
     this.#sign = options.sign;
     this.#limit = options.limit;
   }
@@ -112,8 +112,7 @@ export class ValueOrder {
     const common = side === 0 ? value.length : commonPrefixOf(value, pivot);
     const at = position * NUMBERS;
     this.#sortKeys[at] = PIVOT_RANK + side * (PIVOT_RANK - common);
-    this.#sortKeys[at + 1] = digitsOf(value, common);
-    this.#sortKeys[at + 2] = digitsOf(value, common + DIGITS);
+    for (let k = 1; k < NUMBERS; k++) this.#sortKeys[at + k] = digitsOf(value, common + (k - 1) * DIGITS);
   }
 
   /** Rows with equal values stay in key order. */
@@ -132,7 +131,7 @@ export class ValueOrder {
       const first = order[from]!;
       let to = from + 1;
       while (to < group.to && this.#compare(first, order[to]!) === 0) to++;
-      const valuesGoOn = this.#sortKeys[first * NUMBERS + 2]! % BASE !== 0;
+      const valuesGoOn = this.#sortKeys[(first + 1) * NUMBERS - 1]! % BASE !== 0;
       if (to - from > 1 && valuesGoOn) tied.push({ from, to });
       from = to;
     }

@@ -75,7 +75,7 @@ describe('the rows that a range reads from the disk', () => {
     ],
     [
       { limit: 2, ...BY_VALUE },
-      { kvs: 2, fetched: KEYS + 2 },
+      { kvs: 2, fetched: KEYS + 4 },
     ],
   ])('are those that the index cannot answer for: %j', (init, wanted) => {
     const subject = filled();
@@ -104,6 +104,7 @@ describe('a range of 800 KB, if one read may hold 150 KB,', () => {
     { keysOnly: true },
     { limit: 1, ...DESCEND },
     { limit: 10, keysOnly: true, sortTarget: SortTarget.MOD, ...DESCEND },
+    { limit: 10, ...BY_VALUE },
     { minModRevision: 31 },
   ])('is served, also to a client that compresses: %j', (init) => {
     const subject = filled({ oneReadBytesMax: 150_000, readMemoryBytes: 100_000 });
