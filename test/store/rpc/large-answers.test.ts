@@ -10,8 +10,10 @@ import {
   RangeResponse,
   TxnResponse,
 } from '../../../src/base/wire/index.js';
+import { KeelClient } from '../../../src/client/index.js';
 import { toJson } from '../../../src/store/gateway/json/encode.js';
 import { encode } from '../../support/etcd-proto.js';
+import { useMembers } from '../embed/members.js';
 import { framed, H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
@@ -112,6 +114,24 @@ describe('a large answer of a member', () => {
     for (const socket of sockets) socket.destroy();
     const [message] = (await client.unary(`${KV}/Range`, encode('RangeRequest', ALL))).messages as [Buffer];
     expect(indexesOf(RangeResponse.decode(message))).toEqual(UP);
+  });
+});
+
+describe('an answer of more than a member may hold for one read', () => {
+  const { start } = useMembers();
+
+  test('reaches a client with gzip, and the embedded client', async () => {
+    const member = await start('a', { config: { memoryBudget: 96 << 20 } });
+    await member.ready;
+    const embedded = new KeelClient({ endpoints: 'local', dialer: member.dialer, requestTimeoutMs: 60_000 });
+    for (let i = 0; i < 20; i++) await embedded.put(keyOf(i), Buffer.alloc(1e6, i));
+    expect((await embedded.get('k', { prefix: true })).kvs).toHaveLength(20);
+    await embedded.close();
+    const client = new H2Client(new URL(member.clientUrls[0]!).host);
+    const request = framed(gzipSync(encode('RangeRequest', ALL)), 1);
+    const { messages } = await client.raw(`${KV}/Range`, request, { 'grpc-encoding': 'gzip' });
+    client.close();
+    expect(messages.map((message) => RangeResponse.decode(message).kvs.length)).toEqual([20]);
   });
 });
 

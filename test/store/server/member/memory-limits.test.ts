@@ -42,7 +42,7 @@ test('writes are refused while the pending ones fill their share of the budget, 
 
 test.each([
   ['without a budget all run at once', 0, [3]],
-  ['with a small budget each waits until the one before it is sent', BUDGET, [1, 1, 1]],
+  ['with a small budget the last waits until the others are sent', BUDGET, [2, 1]],
 ])('of three long lists, %s', (_, budget, rounds) => {
   const cluster = serving(budget);
   for (let i = 0; i < 12; i++) expect(cluster.call(cluster.lead, (member, done) => put(member, i, done))).toBe('ok');
