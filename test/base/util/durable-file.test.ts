@@ -1,5 +1,6 @@
 /** Files that a later start needs, judged by what a power cut would leave of the calls that wrote them. */
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import fs, { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -13,37 +14,36 @@ import { openPki } from '../../../src/kube/app/pki.js';
 import { openStorePki } from '../../../src/kube/app/store-pki.js';
 import { skipFor } from '../../support/tiers.js';
 
-/** By inode, which a rename keeps. */
-const disk = vi.hoisted(() => ({
-  /** Sizes of files at their last sync. */
-  sizes: new Map<number, number>(),
-  /** Names in folders at their last sync. */
-  names: new Map<number, string[]>(),
-  /** Files that got their name by a rename after their sync. */
-  renamedWhole: new Set<number>(),
-}));
-
-vi.mock('node:fs', async (original) => {
-  const fs = await original<typeof import('node:fs')>();
-  return {
-    ...fs,
-    fsyncSync(fd: number) {
+/** Records the syncs and renames of the running test. @returns a function that tells whether a path would survive a power cut */
+function recordDisk(): (path: string) => boolean {
+  // All three go by the inode, which a rename keeps.
+  const syncedSizes = new Map<number, number>();
+  const syncedNames = new Map<number, string[]>();
+  const renamedWhole = new Set<number>();
+  const { renameSync } = fs;
+  const spies = [
+    vi.spyOn(fs, 'fsyncSync').mockImplementation((fd) => {
       const stat = fs.fstatSync(fd);
-      if (stat.isDirectory()) disk.names.set(stat.ino, fs.readdirSync(`/proc/self/fd/${fd}`));
-      else disk.sizes.set(stat.ino, stat.size);
-    },
-    renameSync(from: string, to: string) {
+      if (stat.isDirectory()) syncedNames.set(stat.ino, fs.readdirSync(`/proc/self/fd/${fd}`));
+      else syncedSizes.set(stat.ino, stat.size);
+    }),
+    vi.spyOn(fs, 'renameSync').mockImplementation((from, to) => {
       const { ino, size } = fs.statSync(from);
-      if (disk.sizes.get(ino) === size) disk.renamedWhole.add(ino);
-      fs.renameSync(from, to);
-    },
+      if (syncedSizes.get(ino) === size) renamedWhole.add(ino);
+      renameSync(from, to);
+    }),
+  ];
+  // The build is loaded by Node itself, so a mock of the module would not reach it.
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    for (const spy of spies) spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  return (path) => {
+    const stat = fs.statSync(path);
+    const isNamed = syncedNames.get(fs.statSync(dirname(path)).ino)?.includes(basename(path)) === true;
+    return isNamed && (stat.isDirectory() || renamedWhole.has(stat.ino));
   };
-});
-
-function survivesPowerCut(path: string): boolean {
-  const stat = statSync(path);
-  const isNamed = disk.names.get(statSync(dirname(path)).ino)?.includes(basename(path)) === true;
-  return isNamed && (stat.isDirectory() || disk.renamedWhole.has(stat.ino));
 }
 
 const hosts = ['127.0.0.1'];
@@ -68,7 +68,7 @@ test.each<[string, (dir: string) => unknown]>([
 ])('%s survive a power cut', skipFor(process.platform !== 'linux' && 'it needs Linux'), async (_, write) => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-durable-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  for (const known of Object.values(disk)) known.clear();
+  const survivesPowerCut = recordDisk();
   await write(dir);
   const written = readdirSync(dir, { recursive: true, encoding: 'utf8' });
   expect(written.length).toBeGreaterThan(0);
