@@ -34,7 +34,16 @@ const KUBERNETES_NOTE = `
 const DRAWN_COSTS = `## Costs on drawn workloads
 
 \`npm run test:workloads\` [draws large workloads](process-suites.md#drawn-workloads-beside-etcd), and reports each step for which Keel
-needs more than twice etcd's CPU time plus 200 ms.
+needs more than twice etcd's CPU time plus 200 ms. These costs are known. \`--seed N --runs 1\` replays one.
+
+| work, with a memory budget of 128 MiB | Keel | etcd | to etcd | seed | reason |
+|---|---|---|---|---|---|
+| writing 50 MB in values of 25 KB | 1,120 ms | 350 ms | 3.2x | 2071 | A small budget makes Keel flush and collect garbage more often. etcd has no budget |
+| writing 300 MB in values of 100 KB | 5,560 ms | 2,090 ms | 2.7x | 2074 | The same |
+| 9 lists of 10 MB, beside 20 sorts of them by value | 1,150 ms | 300 ms | 3.8x | 2075 | The rows do not fit into the cache, so each read copies them from LevelDB. etcd maps its file into memory |
+
+These figures are from members that have done the same work before. A new member also has to compile its code, which adds up to about
+half a second to the first large step of each kind.
 `;
 
 export function markdown({ machine, versions, rounds }: Report): string {

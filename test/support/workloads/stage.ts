@@ -123,7 +123,9 @@ export class Stage {
     );
     const failure = (await this.#supervise(done, cpuBefore)) ?? refusal;
     const watched = this.#clients?.takeWatched() ?? [];
-    return { endings, watched, cpuMs: this.#cpuMs() - cpuBefore, peakMiB: this.#gauge.take(), failure };
+    // The CPU time of a member that has crashed is no longer in the sum.
+    const cpuMs = Math.max(0, this.#cpuMs() - cpuBefore);
+    return { endings, watched, cpuMs, peakMiB: this.#gauge.take(), failure };
   }
 
   async #supervise(done: Promise<void>, cpuBefore: number): Promise<StepResult['failure']> {
