@@ -36,11 +36,14 @@ const DRAWN_COSTS = `## Costs on drawn workloads
 \`npm run test:workloads\` [draws large workloads](process-suites.md#drawn-workloads-beside-etcd), and reports each step for which Keel
 needs more than twice etcd's CPU time plus 200 ms. These costs are known. \`--seed N --runs 1\` replays one.
 
-| work, with a memory budget of 128 MiB | Keel | etcd | to etcd | seed | reason |
-|---|---|---|---|---|---|
-| writing 50 MB in values of 25 KB | 1,120 ms | 350 ms | 3.2x | 2071 | A small budget makes Keel flush and collect garbage more often. etcd has no budget |
-| writing 300 MB in values of 100 KB | 5,560 ms | 2,090 ms | 2.7x | 2074 | The same |
-| 9 lists of 10 MB, beside 20 sorts of them by value | 1,150 ms | 300 ms | 3.8x | 2075 | The rows do not fit into the cache, so each read copies them from LevelDB. etcd maps its file into memory |
+| work | budget | Keel | etcd | to etcd | seed | likely reason |
+|---|---|---|---|---|---|---|
+| writing 20 MB in values of 33 KB | 128 MiB | 680 ms | 200 ms | 3.4x | 2082 | A small budget makes Keel flush and collect garbage more often. etcd has no budget |
+| writing 50 MB in values of 25 KB | 128 MiB | 1,120 ms | 350 ms | 3.2x | 2071 | The same |
+| writing 300 MB in values of 100 KB | 128 MiB | 5,560 ms | 2,090 ms | 2.7x | 2074 | The same |
+| 9 lists of 10 MB, beside 20 sorts of them by value | 128 MiB | 1,150 ms | 300 ms | 3.8x | 2075 | Keel reads and checks each row that is not in its cache. etcd maps its file into memory |
+| 20 sorts by value of ten values of 1 MB, on three members | none | 590 ms | 190 ms | 3.1x | 2084 | The same |
+| 4 watchers that replay 13 MB, each from another revision | none | 780 ms | 230 ms | 3.4x | 2077 | The same. etcd also collects new watchers for 100 ms, and reads once for all |
 
 These figures are from members that have done the same work before. A new member also has to compile its code, which adds up to about
 half a second to the first large step of each kind.
