@@ -264,7 +264,9 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   }
 
   #newQueue(): LiveQueue {
-    return new LiveQueue(this.space, this, this.#options.readPieceBytes);
+    // A fetch takes several turns. It must keep up with all that is applied meanwhile, or the queue grows without end.
+    const { readPieceBytes, eventLogBytes } = this.#options;
+    return new LiveQueue(this.space, this, Math.max(readPieceBytes, eventLogBytes / 2));
   }
 }
 
