@@ -12,7 +12,7 @@ export class KeyState implements KeyValue, StoredRow {
   createRevision = 0;
   readonly modRevision: number;
   version = 0;
-  readonly value = EMPTY;
+  readonly value: Buffer = EMPTY;
   lease = 0n;
   readonly sub: number;
   readonly storedBytes: number;
