@@ -133,7 +133,8 @@ function suite(kind: PlaneStore): void {
       const lines = await waiting;
       open.push(lines);
       await lines.count(3);
-      expect(said(lines)).toEqual(['ADDED a', 'ADDED b', 'BOOKMARK']);
+      // If another write has taken the wanted revision, the last change of b follows as an event.
+      expect(said(lines).slice(0, 3)).toEqual(['ADDED a', 'ADDED b', 'BOOKMARK']);
       expect(Number(lines.events[2].object.metadata.resourceVersion)).toBeGreaterThanOrEqual(wanted);
     });
 
