@@ -5,6 +5,7 @@ import type { ErrorCode } from './error-code.js';
 import { ErrorCode as Code } from './error-code.js';
 import { Flag, FRAME_BYTES_DEFAULT, FRAME_HEAD_BYTES, FrameType, putFrameHead, WINDOW_DEFAULT } from './frame.js';
 import type { HpackEncoder } from './hpack/encoder.js';
+import type { Limits } from './limits.js';
 import { CONTROL_FRAMES_PER_CALL, PIECE_BYTES } from './limits.js';
 import type { PingRule } from './ping-rule.js';
 import type { PeerSettings } from './settings.js';
@@ -13,6 +14,11 @@ import type { Stream } from './stream.js';
 
 /** Body bytes that one connection may write per turn, so that others get their turn too. */
 const TURN_BYTES = 256 << 10;
+/**
+ * Part of the bytes that a connection may have queued up to which its writes grow, if that is more. The turns of a busy member
+ * are long, and a watch must be able to send all events of one turn in one write.
+ */
+const TURN_PART = 1 / 8;
 /** The same on a thin line, where answers to pings and to small calls wait until the whole write is sent. */
 const THIN_TURN_BYTES = 32 << 10;
 /** Body bytes that a stream may send before the next stream's turn. */
@@ -23,6 +29,7 @@ const BANDWIDTH_PROBE = [0x02041010, 0x090e0707] as const;
 
 /** Connection as its outgoing side sees it. */
 export interface SenderOwner {
+  readonly limits: Limits;
   readonly encoder: HpackEncoder;
   readonly peer: PeerSettings;
   readonly pings: PingRule;
@@ -175,7 +182,8 @@ export class Sender {
     if (this.#ready.length === 0) return;
     this.#connection.pings.forgive();
     const bytesMax = this.#turnBytes;
-    this.#turnBytes = Math.min(2 * bytesMax, TURN_BYTES);
+    const largest = Math.max(TURN_BYTES, this.#connection.limits.connectionPendingBytesMax * TURN_PART);
+    this.#turnBytes = Math.min(2 * bytesMax, largest);
     while (slab.bytes < bytesMax) {
       const stream = this.#ready.shift();
       if (stream === undefined) break;
