@@ -59,14 +59,17 @@ export class Delivery {
     const { stream, id } = watcher;
     assert(watcher.state === 'live' || watcher.state === 'behind', 'watch: events for a watcher that takes none');
     assert(!stream.full, 'watch: events for a full stream');
-    const events: Buffer[] = [];
+    // An array that grows has room for 17 events, and most responses have one.
+    const events = new Array<Buffer>(changes.length);
+    let length = 0;
     let bytes = 0;
     for (const change of changes) {
       if (!watcher.wants(change)) continue;
       const event = change.event(watcher.prevKv);
-      events.push(event);
+      events[length++] = event;
       bytes += event.length;
     }
+    if (length < events.length) events.length = length;
     watcher.next = Math.max(watcher.next, upTo + 1);
     const count = large?.count ?? events.length;
     if (count === 0) return;

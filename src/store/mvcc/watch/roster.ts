@@ -43,6 +43,13 @@ export class Roster {
     return this.#wantPrevious.has(key);
   }
 
+  /** Finds the live watchers of a key. */
+  liveOf(key: string): Watcher[] {
+    const found: Watcher[] = [];
+    this.#live.match(key, found);
+    return found;
+  }
+
   /**
    * Finds the live watchers that want some of these changes, each with those changes.
    * @param eventsMax bound for all lists together, beyond the first change in each; watchers that exceed it get null
@@ -51,9 +58,7 @@ export class Roster {
     const matched = new Map<Watcher, RecordedChange[] | null>();
     let events = 0;
     for (const change of changes) {
-      const found: Watcher[] = [];
-      this.#live.match(change.key, found);
-      for (const watcher of found) {
+      for (const watcher of this.liveOf(change.key)) {
         if (!watcher.wants(change)) continue;
         const own = matched.get(watcher);
         if (own === undefined) matched.set(watcher, [change]);

@@ -136,12 +136,22 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     this.log.push(main, changes);
     if (this.roster.liveCount === 0) return;
     if (changes === null) return this.#leaveBehind(main);
-    for (const [watcher, own] of this.roster.matchLive(changes, LIVE_EVENTS_MAX)) {
-      // The response to another watcher may have closed the stream.
-      if (watcher.state !== 'live') continue;
-      if (own !== null && canTakeNow(watcher, own)) this.delivery.deliver(watcher, { changes: own, upTo: main });
-      else this.roster.fallBehind(watcher, main);
+    if (changes.length > 1) {
+      for (const [watcher, own] of this.roster.matchLive(changes, LIVE_EVENTS_MAX)) this.#offer(watcher, main, own);
+      return;
     }
+    // Most revisions have one change, which needs no list for each watcher.
+    const change = changes[0] as RecordedChange;
+    for (const watcher of this.roster.liveOf(change.key))
+      if (watcher.wants(change)) this.#offer(watcher, main, changes);
+  }
+
+  /** Sends a live watcher its changes of a revision, or lets it fall behind if it cannot take them now. */
+  #offer(watcher: Watcher, main: number, changes: Changes): void {
+    // The response to another watcher may have closed the stream.
+    if (watcher.state !== 'live') return;
+    if (changes !== null && canTakeNow(watcher, changes)) this.delivery.deliver(watcher, { changes, upTo: main });
+    else this.roster.fallBehind(watcher, main);
   }
 
   /** Lets the live watchers catch up on the revisions from this one on, if any of their keys has changed since. */
