@@ -143,13 +143,14 @@ export function bytesOfChanges(changes: Changes): number {
 }
 
 /**
- * Gives changes the rows that they lack, without blocking. The rows must exist at this call.
- * @param view takes the backend's place for rows that a compaction may have deleted
+ * Gives changes the rows that they lack, without blocking. The rows must exist at this call, and are copied.
+ * @param from has the rows that are not in memory
  * @param cb is called at once if all rows are in memory
  */
 export function completeChanges(
   changes: readonly Change[],
-  { space, view }: { readonly space: Keyspace; readonly view: Pick<BackendView, 'getMany'> | null },
+  space: Keyspace,
+  from: Pick<BackendView, 'getMany'>,
   cb: (err: BackendError | null) => void,
 ): void {
   const rows: number[] = [];
@@ -164,7 +165,7 @@ export function completeChanges(
     cb(err);
   };
   if (wanted.isComplete) fetched(null);
-  else wanted.complete(view ?? space.backend, false, fetched);
+  else wanted.complete(from, false, fetched);
 }
 
 function encodeAll(changes: readonly Change[], rows: readonly Buffer[]): void {

@@ -1,4 +1,4 @@
-import type { BackendError } from '../../storage/backend/index.js';
+import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import type { KeyChange } from '../keys/histories.js';
 import type { State } from '../keys/key-entry.js';
 import { Change, completeChanges, EventSlabs } from './change.js';
@@ -15,6 +15,7 @@ export class History {
   /** Bytes of the events that were read since the start. */
   readBytes = 0;
   readonly #generationBytes: number;
+  readonly #rowMemoryBytes: number;
   readonly #onFetched: () => void;
   /** Among the events of the event log, those from here would live as long as these. */
   readonly #slabs = new EventSlabs();
@@ -22,6 +23,8 @@ export class History {
   #young = new Map<number, Change>();
   #old = new Map<number, Change>();
   #youngBytes = 0;
+  /** Memory for the rows of the first fetch of each step. They are dead as soon as their events are encoded. */
+  #rowMemory: Buffer | null = null;
   #fetches = 0;
   #failure: BackendError | null = null;
   /** Reads that end when no fetch is left. */
@@ -30,6 +33,7 @@ export class History {
   /** @param onFetched called when `isFetching` has become false, after the reads that waited for it */
   constructor(keptBytes: number, onFetched: () => void) {
     this.#generationBytes = keptBytes / 2;
+    this.#rowMemoryBytes = Math.floor(keptBytes / 8);
     this.#onFetched = onFetched;
   }
 
@@ -61,6 +65,7 @@ export class History {
   clear(): void {
     this.#young.clear();
     this.#old.clear();
+    this.#rowMemory = null;
     this.#youngBytes = 0;
   }
 
@@ -86,8 +91,13 @@ export class History {
   }
 
   #fetch({ space, pin }: EventPlan, changes: readonly Change[]): void {
+    const source = pin?.view ?? space.backend;
+    const memory = this.isFetching ? undefined : (this.#rowMemory ??= Buffer.allocUnsafeSlow(this.#rowMemoryBytes));
+    const from: Pick<BackendView, 'getMany'> = {
+      getMany: (bucket, keys, cb) => source.getMany(bucket, keys, cb, memory),
+    };
     this.#fetches++;
-    completeChanges(changes, { space, view: pin?.view ?? null }, (err) => {
+    completeChanges(changes, space, from, (err) => {
       this.#failure ??= err;
       if (--this.#fetches > 0) return;
       const failure = this.#failure;

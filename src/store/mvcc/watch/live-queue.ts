@@ -64,7 +64,7 @@ export class LiveQueue {
       }
     }
     this.#isFetching = true;
-    completeChanges(lacking, { space: this.#space, view: null }, (err) => {
+    completeChanges(lacking, this.#space, this.#space.backend, (err) => {
       this.#isFetching = false;
       // The queue was cleared, and the store may be closed.
       if (this.isEmpty) return;

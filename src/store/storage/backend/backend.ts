@@ -60,8 +60,16 @@ export interface Backend {
   get(bucket: Bucket, key: Buffer): Buffer | undefined;
   /** Reads a row from memory alone: null if it is known not to exist, undefined if only the store can tell. */
   peek(bucket: Bucket, key: Buffer): Buffer | null | undefined;
-  /** Reads rows as of this call, in the order of `keys`. Does not block. */
-  getMany(bucket: Bucket, keys: Buffer[], cb: (err: BackendError | null, values: (Buffer | undefined)[]) => void): void;
+  /**
+   * Reads rows as of this call, in the order of `keys`. Does not block.
+   * @param memory may be used for large values, since fresh pages cost the kernel more than the read that fills them
+   */
+  getMany(
+    bucket: Bucket,
+    keys: Buffer[],
+    cb: (err: BackendError | null, values: (Buffer | undefined)[]) => void,
+    memory?: Buffer,
+  ): void;
   /** Scans rows with gte <= key < lt in key order, as of this call. The caller closes the cursor. */
   scan(bucket: Bucket, gte: Buffer, lt: Buffer, options?: ScanOptions): BackendCursor;
   /** Keeps the rows of a bucket readable as they are at this call, whatever is deleted later. The caller closes the view. */

@@ -258,8 +258,9 @@ export class StoredBackend implements Backend {
     return this.#overlay.find(bucket, key);
   }
 
-  getMany(bucket: Bucket, keys: Buffer[], cb: ValuesCallback): void {
-    this.#getMany(this.#overlay, this.#store, bucket, keys, cb);
+  getMany(bucket: Bucket, keys: Buffer[], cb: ValuesCallback, memory?: Buffer): void {
+    const store: Pick<KvStore, 'getMany'> = { getMany: (asked, done) => this.#store.getMany(asked, done, memory) };
+    this.#getMany(this.#overlay, store, bucket, keys, cb);
   }
 
   view(bucket: Bucket): BackendView {

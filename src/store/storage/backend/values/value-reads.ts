@@ -4,19 +4,20 @@ import { decodePointer } from './pointer.js';
 import type { Epoch } from './readers.js';
 import type { ValueFolder } from './value-folder.js';
 
-/** Bytes of values from which one step of a scan takes no further row. A watcher whose stream fills drops the rest. */
+/** Bytes of values from which one step of a scan takes no further row. */
 const SCAN_BYTES = 512 << 10;
 const ROWS_AHEAD = 256;
 
 type ValuesCallback = Parameters<KvStore['getMany']>[1];
 
-/** Reads rows of a store or snapshot, with the values of those that are pointers. */
+/** Reads rows of a store or snapshot, with the values of those that are pointers. @param memory takes those values if they fit */
 export function getValues(
   folder: ValueFolder,
   epoch: Epoch | undefined,
   source: Pick<KvStore, 'getMany'>,
   keys: Buffer[],
   cb: ValuesCallback,
+  memory?: Buffer,
 ): void {
   const held = folder.readers.hold(epoch);
   const done: ValuesCallback = (err, values) => {
@@ -32,10 +33,12 @@ export function getValues(
     }
     if (found.length === 0) return done(null, stored);
     found.sort((a, b) => a.file - b.file || a.offset - b.offset);
-    folder.read(found, (readError, values) => {
+    const resolved = (readError: Error | null, values: Buffer[]): void => {
       for (const [i, value] of values.entries()) stored[found[i]!.at] = value;
       done(readError, readError === null ? stored : []);
-    });
+    };
+    const fits = memory !== undefined && found.reduce((bytes, { length }) => bytes + length, 0) <= memory.length;
+    folder.read(found, resolved, fits ? memory : undefined);
   });
 }
 

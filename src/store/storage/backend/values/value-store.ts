@@ -103,8 +103,8 @@ export class ValueStore implements KvStore {
     return pointer === null ? stored : this.#folder.readSync(pointer);
   }
 
-  getMany(keys: Buffer[], cb: Parameters<KvStore['getMany']>[1]): void {
-    getValues(this.#folder, undefined, this.#store, keys, cb);
+  getMany(keys: Buffer[], cb: Parameters<KvStore['getMany']>[1], memory?: Buffer): void {
+    getValues(this.#folder, undefined, this.#store, keys, cb, memory);
   }
 
   scan(range: KvRange): KvScan {
