@@ -19,6 +19,8 @@ const TINY_PART = 1 / 128;
 const SMALL_PART = 1 / 8;
 /** Pieces of large reads that the backend reads at once. The other threads of the pool stay free for small reads and writes. */
 const FETCHES_MAX = 2;
+/** Reads of one turn that may plan their first slice within their calls, only to find that they are large. */
+const LARGE_TRIES_MAX = 32;
 const ALL = Number.POSITIVE_INFINITY;
 
 /** Runs all reads. A small read is planned and fetched at once; large reads take turns, connection by connection. */
@@ -33,6 +35,8 @@ export class ReadScheduler implements ReadOwner {
   #smallBytes = 0;
   /** Part of them that the backend had to read, which takes longer than a turn. It stays counted until the next tick. */
   #smallFetchedBytes = 0;
+  /** Reads that were found to be large since the last step. */
+  #largeTries = 0;
 
   /** @param wake called when there is a slice to do: call `step` soon */
   constructor(limits: ReadLimits, wake: () => void) {
@@ -43,8 +47,9 @@ export class ReadScheduler implements ReadOwner {
 
   /** May call back before it returns. */
   read(space: Keyspace, reading: Reading, caller: Caller, cb: ReadCallback<ReadingResult>): void {
-    if (!this.#maybeReadAtOnce(space, reading, caller, cb))
-      this.add(new LargeRangeRead(space, reading, caller, this, cb));
+    if (this.#largeTries < LARGE_TRIES_MAX && this.#maybeReadAtOnce(space, reading, caller, cb)) return;
+    this.#largeTries++;
+    this.add(new LargeRangeRead(space, reading, caller, this, cb));
   }
 
   add(read: LargeRead): void {
@@ -120,6 +125,7 @@ export class ReadScheduler implements ReadOwner {
   /** Does one slice of one read, in turns. @returns whether to call again */
   step(): boolean {
     this.#smallBytes = this.#smallFetchedBytes;
+    this.#largeTries = 0;
     if (this.#fetches >= FETCHES_MAX) return false;
     this.#ready.take()?.step();
     return !this.#ready.isEmpty;
