@@ -36,6 +36,7 @@ export const TopResponse = define('keelpb.TopResponse', {
   calls: message(8, () => TopTable),
   prefixes: message(9, () => TopTable),
   callsPerSecond: packed(int(10)),
+  fullLoad: int(11),
 });
 export type TopResponse = MessageType<typeof TopResponse>;
 

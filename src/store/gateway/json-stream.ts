@@ -82,6 +82,10 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     return this.#call.exchange.remote;
   }
 
+  override get isRecoded(): boolean {
+    return true;
+  }
+
   metadata(name: string): string | undefined {
     return metadataOf(this.#call.exchange, name);
   }

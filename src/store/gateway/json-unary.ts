@@ -60,6 +60,10 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     return this.#call.exchange.remote;
   }
 
+  override get isRecoded(): boolean {
+    return true;
+  }
+
   metadata(name: string): string | undefined {
     return metadataOf(this.#call.exchange, name);
   }

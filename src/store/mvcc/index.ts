@@ -5,7 +5,7 @@ export type { CheckpointWalk } from './keys/checkpoint.js';
 export type { Preload } from './load.js';
 export { hashRows, type OfflineRows } from './offline.js';
 export type { StoreTraffic } from './op-counts.js';
-export { fetchLimit, hasFilter } from './read/select.js';
+export { hasFilter } from './read/select.js';
 export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';
 export { type Salvage, salvage } from './salvage.js';
 export { type MvccStore, openMvcc } from './store.js';

@@ -43,6 +43,7 @@ import type {
   ReadRefusal,
   RowHolder,
   TxnResult,
+  WorkMeter,
   WriteRefusal,
   WriteResult,
 } from './types.js';
@@ -67,6 +68,8 @@ export class MvccStore {
   readonly watch: WatchHub;
   /** Called at close, to stop work of the owner that uses the store. */
   onClose: (() => void) | null = null;
+  /** Is told of the work of the apply that runs. The owner sets it for an entry whose client waits at this member. */
+  applyWork: WorkMeter | undefined;
   readonly #options: ResolvedOptions;
   readonly #leases: LeaseKeeper | null;
   readonly #txn: WriteTxn;
@@ -352,6 +355,7 @@ export class MvccStore {
   goOn<T extends Applied>(): T | null {
     this.#turn.keys = this.#options.txnSliceKeys;
     const { done, value } = (this.#open as Slices<Applied>).next();
+    this.applyWork?.add('key-applied', this.#options.txnSliceKeys - this.#turn.keys);
     if (done !== true) {
       this.#waiting ??= [];
       return null;
@@ -397,6 +401,7 @@ export class MvccStore {
     const space = this.#space;
     if (revision <= space.compactRev) return 'compacted';
     if (revision > space.currentRev) return 'future';
+    this.applyWork?.add('key-compacted', this.keyCount);
     this.#compactor.schedule(revision);
     this.#wake();
     return { revision: space.currentRev };
@@ -542,6 +547,7 @@ export class MvccStore {
     const unread = this.#answerRows.take();
     if (unread !== null) (result as WriteResult).unread = unread;
     const count = this.#txn.commit();
+    this.applyWork?.add('key-changed', count);
     const rows = count + (this.#txn.putBytes - this.#countedBytes) / BYTES_AS_A_ROW;
     this.#countedBytes = this.#txn.putBytes;
     this.#newRows += rows;

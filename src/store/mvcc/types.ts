@@ -14,8 +14,31 @@ export type ReadAbortReason = 'abandoned' | 'too-large' | 'no-memory';
 /** Gets an error or a result; with neither, the content was replaced: read again. */
 export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | ReadAbortReason | null) => void;
 
+/** Things that a member does for a client. `keelctl top` gives each a cost (src/store/rpc/top/costs.ts). */
+export type WorkKind =
+  | 'index-step'
+  | 'key-counted'
+  | 'key-read'
+  | 'key-sorted'
+  | 'row-fetched'
+  | 'row-loaded'
+  | 'byte-loaded'
+  | 'entry-logged'
+  | 'byte-logged'
+  | 'key-applied'
+  | 'key-changed'
+  | 'key-compacted'
+  | 'event-replayed'
+  | 'event-sent';
+
+/** Is told of the work for one call while it is done, so also of work that never leads to an answer. */
+export interface WorkMeter {
+  add(kind: WorkKind, amount: number): void;
+}
+
 /** Caller that waits for a read. */
 export interface Caller {
+  readonly work?: WorkMeter | undefined;
   readonly isOver?: boolean | undefined;
   /** Address of the client. Clients take turns with their large reads. */
   readonly remote?: string | undefined;
@@ -215,6 +238,8 @@ export interface WatchSink extends Pick<Caller, 'delivery'> {
    * cancel and progress requests.
    */
   send(part: WatchPart): boolean;
+  /** Returns the meter for the work that is done next, which is for this watcher. */
+  workFor?(id: WatchId): WorkMeter | undefined;
 }
 
 export interface WatchStreamOptions {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/util/env.js';
 import type { Rpc } from '../../base/wire/index.js';
 import { Auth, shortNameOf } from '../../base/wire/index.js';
-import type { CallContext, LeaseEnd, MemberApi } from '../server/index.js';
+import type { CallIdentity, LeaseEnd, MemberApi } from '../server/index.js';
 import { detailsOf, outcomeOf } from './audit-fields.js';
 import type { Status } from './errors.js';
 import { Code } from './errors.js';
@@ -13,9 +13,7 @@ interface Audited {
   /** The member's answer; null if there is none. */
   readonly result: unknown;
   readonly status: Status;
-  readonly caller: CallContext;
-  /** The caller's name at the start of the request, since its token may have expired by now. */
-  readonly user: string;
+  readonly caller: { readonly remote: string | undefined; readonly identity: CallIdentity };
 }
 
 /**
@@ -36,18 +34,12 @@ export class Audit {
     member.onLeaseEnded = (id, result) => this.#leaseEnded(id, result);
   }
 
-  /** User name of the caller; '' if anonymous or auth is disabled. */
-  nameOf(ctx: CallContext): string {
-    return this.#member.guard.nameOf(ctx);
-  }
-
-  note({ rpc, request, result, status, caller, user }: Audited): void {
+  note({ rpc, request, result, status, caller }: Audited): void {
     // The answers of Auth have names and tokens, and a revision that is not the store's.
     const outcome = rpc.service === Auth.Authenticate.service ? {} : outcomeOf(result);
     this.#write({
       remote: caller.remote ?? '',
-      // A token from another member may have been unknown here when the call began.
-      user: user || this.nameOf(caller),
+      user: caller.identity.user,
       rpc: shortNameOf(rpc),
       ...detailsOf(request, result),
       code: status.code,

@@ -9,7 +9,6 @@ export class AuditedCall extends UnaryCall {
   readonly #audit: Audit;
   readonly #rpc: Rpc;
   readonly #call: UnaryCall;
-  readonly #user: string;
   #isNoted = false;
 
   constructor(audit: Audit, rpc: Rpc, call: UnaryCall) {
@@ -17,9 +16,10 @@ export class AuditedCall extends UnaryCall {
     this.#audit = audit;
     this.#rpc = rpc;
     this.#call = call;
-    this.#user = audit.nameOf(call);
     this.member = call.member;
     this.env = call.env;
+    this.identity = call.identity;
+    this.work = call.work;
   }
 
   get request(): Buffer {
@@ -74,7 +74,6 @@ export class AuditedCall extends UnaryCall {
     this.#isNoted = true;
     const { result } = this;
     const caller = this.#call;
-    caller.result = result;
-    this.#audit.note({ rpc: this.#rpc, request: caller.decoded, result, status, caller, user: this.#user });
+    this.#audit.note({ rpc: this.#rpc, request: caller.decoded, result, status, caller });
   }
 }

@@ -1,10 +1,12 @@
 import type { Timers } from '../../base/util/env.js';
 import type { Logger } from '../../base/util/log.js';
-import type { CallContext, Completion, MemberApi, ServerError } from '../server/index.js';
+import type { CallContext, CallIdentity, Completion, MemberApi, ServerError } from '../server/index.js';
+import { ANONYMOUS } from '../server/index.js';
 import type { Status } from './errors.js';
 import { statusOf } from './errors.js';
 import type { Progress } from './reader-progress.js';
 import type { StreamTrace } from './stream-trace.js';
+import type { CallWork } from './top/call-work.js';
 
 /** Encodes a response; a static function for each rpc, to save a closure for each call. @returns null if it replies later */
 export type Encode<T> = (member: MemberApi, value: T, call: UnaryCall) => Buffer | null;
@@ -54,7 +56,9 @@ export abstract class UnaryCall implements CallContext {
   /** Set by the router. */
   member!: MemberApi;
   env!: AnswerEnv;
-  /** The decoded request and the member's answer, for `keelctl top` and the audit log; null until there is one. */
+  identity: CallIdentity = ANONYMOUS;
+  work: CallWork | undefined = undefined;
+  /** The decoded request, and the member's answer for the audit log; null until there is one. */
   decoded: unknown = null;
   result: unknown = null;
   #encode: Encode<never> | null = null;
@@ -66,6 +70,11 @@ export abstract class UnaryCall implements CallContext {
   /** Overridden by a transport that compresses. One that makes a whole message hands it over, so it is the client's memory. */
   get delivery(): 'streamed' | 'buffered' {
     return 'streamed';
+  }
+
+  /** Whether the transport compresses the answer, or makes JSON of it. */
+  get isRecoded(): boolean {
+    return false;
   }
 
   /** Whether many answers wait for slow clients. Overridden by a transport that queues them. */
@@ -169,7 +178,9 @@ export interface StreamHandlers {
  */
 export abstract class StreamCall implements CallContext {
   abstract readonly deadline: number;
+  /** Set by the router. */
   member!: MemberApi;
+  identity: CallIdentity = ANONYMOUS;
   /** Set by the router before the first message. */
   handlers!: StreamHandlers;
   /** Called when the call has ended; set by the router. */
@@ -194,6 +205,15 @@ export abstract class StreamCall implements CallContext {
 
   get remote(): string | undefined {
     return undefined;
+  }
+
+  get work(): StreamTrace | undefined {
+    return this.trace ?? undefined;
+  }
+
+  /** See `UnaryCall.isRecoded`. */
+  get isRecoded(): boolean {
+    return false;
   }
 
   /** Requests the next message. At most one request may be open. */

@@ -65,12 +65,14 @@ export class Requests {
   constructor(member: MemberApi, context: CallContext, refuse: (status: Status) => void) {
     this.#member = member;
     // The call's `delivery` is left out, since these requests take their answers whole.
-    const { deadline, token, certificateName, remote } = context;
+    const { deadline, token, certificateName, remote, identity, work } = context;
     this.#context = {
       deadline,
       token,
       certificateName,
       remote,
+      identity,
+      work,
       get isOver() {
         return context.isOver;
       },

@@ -54,7 +54,13 @@ function encodeDefragment(): Buffer {
   return DefragmentResponse.encode({});
 }
 
+/** Counts a call that reads all rows, for `keelctl top`. */
+function countWholeStore(member: MemberApi, call: UnaryCall): void {
+  call.work?.add('byte-loaded', member.status().dbSizeInUse);
+}
+
 function hash(member: MemberApi, _request: unknown, call: UnaryCall): void {
+  countWholeStore(member, call);
   member.hash(call.answer(encodeHash));
 }
 
@@ -63,6 +69,7 @@ function encodeHash(member: MemberApi, value: number): Buffer {
 }
 
 function hashKv(member: MemberApi, request: HashKVRequest, call: UnaryCall): void {
+  countWholeStore(member, call);
   member.hashKv(request.revision, call.answer(encodeHashKv));
 }
 

@@ -96,6 +96,10 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     return this.#call.remote;
   }
 
+  get work(): CallContext['work'] {
+    return this.#call.work;
+  }
+
   onMessage(message: Buffer): void {
     let request: RangeRequest;
     try {
@@ -143,7 +147,6 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
 
   #sendSorted({ revision, kvs, more, count, large }: RangeResult): void {
     const call = this.#call;
-    call.trace?.read(count);
     const end = (): void => {
       call.send(encodeRangeChunk(headerOf(this.#member, revision), kvs, more, count));
       call.end(OK);
@@ -204,7 +207,6 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   }
 
   #take(page: RangeResult, rows: readonly Buffer[]): void {
-    this.#call.trace?.read(this.#rest.countOnly ? page.count : rows.length);
     const rest = this.#rest;
     this.#revision ||= page.revision;
     this.#count += rest.countOnly ? page.count : rows.length;

@@ -27,6 +27,7 @@ import { reflectionRoutes } from './reflection.js';
 import type { Route, StreamContext, StreamRoute, UnaryRoute } from './route.js';
 import type { SlowCalls } from './slow-calls.js';
 import { StreamTrace } from './stream-trace.js';
+import { CallWork } from './top/call-work.js';
 import { topRoutes } from './top/route.js';
 import { Traffic } from './top/traffic.js';
 import { watchRoutes } from './watch.js';
@@ -89,7 +90,7 @@ export class Router implements StreamContext {
     this.#leaderCheck = new LeaderCheck(member, env.timers);
     const { auditSink } = options;
     this.#audit = auditSink === undefined ? null : new Audit(member, env.clock, auditSink);
-    this.#traffic = new Traffic(member.guard, env.clock);
+    this.#traffic = new Traffic(env.clock, () => member.members().length);
     member.traffic.report = (sort) => this.#trafficReport(sort);
     const built = [
       kvRoutes,
@@ -140,6 +141,8 @@ export class Router implements StreamContext {
     try {
       call.member = this.#member;
       call.env = this.answerEnv;
+      call.identity = this.#member.guard.identityOf(call, 'unary');
+      call.work = new CallWork(this.#traffic, route.rpc, call);
       const request = decodeRequest(route.rpc.request, call.request) as never;
       call.decoded = request;
       if (this.#audit !== null) call = new AuditedCall(this.#audit, route.rpc, call);
@@ -160,6 +163,7 @@ export class Router implements StreamContext {
   stream(route: StreamRoute, call: StreamCall): void {
     try {
       call.member = this.#member;
+      call.identity = this.#member.guard.identityOf(call, 'stream');
       call.trace = new StreamTrace(route.rpc, call, this.#traffic, this.#audit);
       const refused = this.#stopped
         ? SERVER_STATUS.ERR_STOPPED

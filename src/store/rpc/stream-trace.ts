@@ -7,13 +7,15 @@ import {
   WatchKind,
   WireError,
 } from '../../base/wire/index.js';
-import type { WatchStream } from '../mvcc/index.js';
-import type { CallContext } from '../server/index.js';
+import type { WatchStream, WorkKind, WorkMeter } from '../mvcc/index.js';
 import type { Audit } from './audit.js';
+import type { StreamCall } from './call.js';
 import type { Status } from './errors.js';
 import { Code, OK } from './errors.js';
+import { NANOS, nanosToSend, readsKeys } from './top/costs.js';
+import type { Source } from './top/period.js';
 import { keyOf } from './top/prefix.js';
-import type { SentRun, Source, Traffic, Watching } from './top/traffic.js';
+import type { Run, Traffic, Watching } from './top/traffic.js';
 
 /** Leases whose renewal a stream remembers to have logged. */
 const RENEWED_MAX = 10_000;
@@ -23,38 +25,44 @@ const RENEWED_MAX = 10_000;
  * counted and gets a line: at its first answer, or else at its end. A stream of watches gets a line for each watch, and a
  * stream of renewals one for each lease.
  */
-export class StreamTrace implements Watching {
-  source: Source;
-  readonly run: SentRun;
+export class StreamTrace implements Watching, WorkMeter {
+  readonly run: Run;
   /** Set by the handler of a watch stream. */
   watchers: WatchStream | null = null;
   readonly #rpc: Rpc;
-  readonly #call: CallContext;
+  readonly #call: StreamCall;
   readonly #traffic: Traffic;
   readonly #audit: Audit | null;
-  #user = '';
+  /** Null while the caller's token is not known here. */
+  #source: Source | null = null;
   /** Newest request; on a watch stream, the newest one that creates a watch. */
   #request: unknown = null;
   #hasCall = false;
   /** Key to which the next answers are counted. */
   #key: string | undefined;
   #isNoted = false;
+  #hasEnded = false;
   #renewed: Set<bigint> | null = null;
 
-  constructor(rpc: Rpc, call: CallContext, traffic: Traffic, audit: Audit | null) {
+  constructor(rpc: Rpc, call: StreamCall, traffic: Traffic, audit: Audit | null) {
     this.#rpc = rpc;
     this.#call = call;
     this.#traffic = traffic;
     this.#audit = audit;
-    this.source = traffic.sourceOf(rpc, call);
-    this.run = { period: 0, source: this.source, key: undefined, bytes: 0 };
-    this.#user = audit?.nameOf(call) ?? '';
+    this.run = { period: 0, source: this.source, key: undefined, bytes: 0, keysRead: 0, nanos: 0 };
+  }
+
+  get source(): Source {
+    if (this.#source !== null) return this.#source;
+    const source = this.#traffic.sourceOf(this.#rpc, this.#call);
+    if (!this.#call.identity.isPending) this.#source = source;
+    return source;
   }
 
   received(message: Buffer): void {
     this.#hasCall = true;
     this.#decode(message);
-    this.#traffic.stream(this.source, this.#key, { calls: 1, bytesIn: message.length });
+    this.#traffic.count(this.source, this.#key, { calls: 1, bytesIn: message.length });
   }
 
   /** Says that the next answer is for this watch. */
@@ -63,38 +71,41 @@ export class StreamTrace implements Watching {
   }
 
   sent(message: Buffer): void {
-    this.#traffic.sent(this.run, this.source, this.#key, message.length);
+    this.sentInParts(message.length);
     if (this.#audit === null || this.watchers !== null) return;
     if (this.#rpc === Lease.LeaseKeepAlive) this.#noteRenewal(LeaseKeepAliveResponse.decode(message));
     else if (!this.#isNoted) this.served(OK, resultOf(this.#rpc.response.decode(message)));
   }
 
-  /** Counts a watch response that is sent in parts. */
+  /** Counts a response of so many bytes. */
   sentInParts(bytes: number): void {
-    this.#traffic.sent(this.run, this.source, this.#key, bytes);
+    const run = this.#currentRun();
+    run.bytes += bytes;
+    run.nanos += NANOS.response + nanosToSend(bytes, this.#call);
   }
 
-  /** Counts keys that the store has read for this stream. */
-  read(keysRead: number): void {
-    this.#traffic.stream(this.source, this.#key, { keysRead });
+  add(kind: WorkKind, amount: number): void {
+    const run = this.#currentRun();
+    run.nanos += this.#traffic.nanosOf(kind, amount);
+    if (readsKeys(kind)) run.keysRead += amount;
+    if (this.#hasEnded) this.#traffic.endRun(run);
   }
 
   /** Writes the line of the newest request. A handler calls it if its first answer would not show the outcome. */
   served(status: Status, result: object | null = null): void {
     this.#isNoted = true;
-    // A token from another member may have been unknown here when the stream began.
-    if (this.source.user === '') this.source = this.#traffic.sourceOf(this.#rpc, this.#call);
     if (status.code !== Code.OK && status.code !== Code.CANCELLED)
-      this.#traffic.stream(this.source, this.#key, { errors: 1 });
-    this.#audit?.note({ rpc: this.#rpc, request: this.#request, result, status, caller: this.#call, user: this.#user });
+      this.#traffic.count(this.source, this.#key, { errors: 1 });
+    this.#audit?.note({ rpc: this.#rpc, request: this.#request, result, status, caller: this.#call });
   }
 
   ended(status: Status): void {
+    this.#hasEnded = true;
     this.#traffic.endRun(this.run);
-    if (!this.#hasCall) this.#traffic.stream(this.source, undefined, { calls: 1 });
+    if (!this.#hasCall) this.#traffic.count(this.source, undefined, { calls: 1 });
     if (!this.#isNoted) return this.served(status);
     if (status.code === Code.OK || status.code === Code.CANCELLED) return;
-    if (this.#rpc !== Lease.LeaseKeepAlive) return this.#traffic.stream(this.source, this.#key, { errors: 1 });
+    if (this.#rpc !== Lease.LeaseKeepAlive) return this.#traffic.count(this.source, this.#key, { errors: 1 });
     // A refused renewal ends its stream, and has no line yet. It need not be the newest request.
     this.#request = null;
     this.served(status);
@@ -102,6 +113,11 @@ export class StreamTrace implements Watching {
 
   watches(): ReturnType<Watching['watches']> {
     return this.watchers?.open() ?? [];
+  }
+
+  #currentRun(): Run {
+    this.#traffic.continueRun(this.run, this.source, this.#key);
+    return this.run;
   }
 
   #decode(message: Buffer): void {

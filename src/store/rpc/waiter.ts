@@ -79,8 +79,8 @@ export abstract class Waiter<Req> implements StreamHandlers {
 
   /** Makes requests in the caller's name that are not cancelled when the call ends. Errors are ignored by default. */
   protected afterwards(refuse: (status: Status) => void = () => {}): Requests {
-    const { token, certificateName } = this.call;
-    return new Requests(this.member, { deadline: 0, token, certificateName }, refuse);
+    const { token, certificateName, work } = this.call;
+    return new Requests(this.member, { deadline: 0, token, certificateName, work }, refuse);
   }
 
   /** Called when the member has refused a request. */

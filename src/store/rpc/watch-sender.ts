@@ -1,6 +1,7 @@
 import { failpoint } from '../../base/util/failpoints.js';
+import type { WatchId } from '../../base/wire/index.js';
 import { encodeWatchResponse } from '../../base/wire/index.js';
-import type { LargeRows, WatchPart, WatchSink } from '../mvcc/index.js';
+import type { LargeRows, WatchPart, WatchSink, WorkMeter } from '../mvcc/index.js';
 import type { MemberApi } from '../server/index.js';
 import type { AnswerEnv, PartSink, StreamCall } from './call.js';
 import { Code } from './errors.js';
@@ -53,6 +54,11 @@ export class WatchSender implements WatchSink {
     else if (part.large !== null) this.#sendLarge(part, part.large);
     else this.#sendWhole(part);
     return !this.isFull;
+  }
+
+  workFor(id: WatchId): WorkMeter | undefined {
+    this.#call.trace?.sendsTo(id);
+    return this.#call.work;
   }
 
   onDrain(): void {
@@ -119,7 +125,9 @@ export class WatchSender implements WatchSink {
 
   #encode(part: WatchPart, events: readonly Buffer[]): Buffer {
     failpoint('beforeSendWatchResponse');
-    this.#call.trace?.sendsTo(part.watchId);
+    const work = this.workFor(part.watchId);
+    // The cost of a response includes its first event.
+    if (part.events.length > 1) work?.add('event-sent', part.events.length - 1);
     return encodeWatchResponse(headerOf(this.#member, part.revision), part.watchId, part, events);
   }
 

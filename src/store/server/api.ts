@@ -1,5 +1,5 @@
 import type { Identity } from '../auth/index.js';
-import type { WatchHub } from '../mvcc/index.js';
+import type { WatchHub, WorkMeter } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';
 import type { MemberMetrics } from './metrics.js';
 
@@ -124,10 +124,25 @@ export interface AuthGuard {
   toSeeLeases(ids: readonly bigint[], keys: boolean, ctx: CallContext, refused: Refused, go: () => void): void;
   /** Whether a user may read a range by the current users and roles, for open watchers. */
   mayStillRead(username: string, key: string, rangeEnd: string): boolean;
-  /** User name of the caller, for logs; '' if anonymous. */
+  /** Finds out who makes a call. The router asks once, and keeps the answer in the call's `identity`. */
+  identityOf(ctx: CallContext, kind: 'unary' | 'stream'): CallIdentity;
+  /** User name of the caller; '' if anonymous, or while auth is disabled. */
   nameOf(ctx: CallContext): string;
   /** Calls back after each change of users and roles, until `end` is called. */
   onRulesChanged(cb: () => void): { end(): void };
+}
+
+/** Who makes a call. Permissions, limits, the audit log and `keelctl top` all go by it. */
+export interface CallIdentity {
+  /**
+   * The user of the token, or else the name in the certificate; '' if anonymous. The name stays when the token expires or the
+   * user is deleted. While auth is disabled, the name in a certificate still tells programs apart.
+   */
+  readonly user: string;
+  /** The token is from a login that this member has not applied yet, so `user` is still empty. */
+  readonly isPending: boolean;
+  /** Returns the caller for a check of permissions at this auth revision, or null if its token must be looked at again. */
+  provenAt(authRevision: number): Identity | null;
 }
 
 /** Auth service. */
@@ -172,6 +187,10 @@ export interface CallContext {
   readonly certificateName?: string | undefined;
   /** host:port of the client, for logs and limits. */
   readonly remote?: string | undefined;
+  /** Absent in calls that have not passed the router. */
+  readonly identity?: CallIdentity | undefined;
+  /** Counts the work for this call, for `keelctl top`. */
+  readonly work?: WorkMeter | undefined;
 }
 
 /** Receiver of one answer. Implemented by call objects, which saves a closure for each call. */

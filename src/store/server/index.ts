@@ -20,6 +20,7 @@ export { Member } from './member/member.js';
 export { MEMORY_BUDGET_MIN, memoryShares } from './memory-shares.js';
 export type { MemberMetrics } from './metrics.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
+export { ANONYMOUS } from './requests/call-identity.js';
 export { checkPeerUrls, findSameUrls } from './requests/peer-urls.js';
 export { asListed } from './start/bootstrap.js';
 export { beginRestore, mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './start/restore.js';

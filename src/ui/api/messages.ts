@@ -88,5 +88,6 @@ export interface TopAnswer extends Readonly<Record<TopTable, { readonly rows?: r
   readonly seconds?: string;
   readonly members: readonly { readonly ID: string; readonly name?: string; readonly error?: string }[];
   readonly total: TopRow;
+  readonly full_load?: string;
   readonly calls_per_second: readonly string[];
 }

@@ -62,6 +62,8 @@ export function TopView(): JSX.Element {
   if (error !== '') return <p class="empty">{error}</p>;
   if (answer === null) return <p class="empty">Loading</p>;
   const hasEstimates = TABLES.some(([table]) => answer[table].rows?.some(({ estimated }) => estimated));
+  // Keel 0.4.0 sends no full load.
+  const fullLoad = Number(answer.full_load ?? answer.total.load ?? 1);
   return (
     <main class="list top">
       <Chart calls={answer.calls_per_second.map(Number)} />
@@ -94,7 +96,7 @@ export function TopView(): JSX.Element {
           </thead>
           <tbody>
             {answer[table].rows?.map((row) => (
-              <Row key={row.name} row={row} total={answer.total} nameless={table === 'users' ? 'anonymous' : 'none'} />
+              <Row key={row.name} row={row} fullLoad={fullLoad} nameless={table === 'users' ? 'anonymous' : 'none'} />
             ))}
           </tbody>
         </table>
@@ -103,11 +105,11 @@ export function TopView(): JSX.Element {
   );
 }
 
-function Row({ row, total, nameless }: { row: TopRow; total: TopRow; nameless: string }): JSX.Element {
+function Row({ row, fullLoad, nameless }: { row: TopRow; fullLoad: number; nameless: string }): JSX.Element {
   const cell = (figure: TopFigure): string => {
     const value = Number(row[figure] ?? 0);
     const mark = row.estimated && value > 0 ? '~' : '';
-    if (figure === 'load') return `${mark}${Math.round((100 * value) / Number(total.load ?? 1))} %`;
+    if (figure === 'load') return `${mark}${Math.round((100 * value) / fullLoad)} %`;
     return mark + (figure.startsWith('bytes') ? size(value) : grouped(value));
   };
   return (

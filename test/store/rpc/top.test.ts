@@ -1,7 +1,20 @@
 // @module-tag extended
 /** `keelctl top` and the rpc Keel.Top behind it, on members in this process. */
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Auth, Keel, KV, PermissionType, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
+import {
+  Auth,
+  FilterType,
+  Keel,
+  KV,
+  Lease,
+  PermissionType,
+  SortOrder,
+  SortTarget,
+  Watch,
+  WatchCreateRequest,
+  WatchKind,
+} from '../../../src/base/wire/index.js';
 import { Cluster } from '../../support/cluster.js';
 import { runKeelctl } from '../../support/ctl.js';
 import { freePorts } from '../../support/ports.js';
@@ -12,6 +25,9 @@ import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 
 const POLL = { timeout: 30_000 };
+const NO_OPTIONS = { metadata: null, timeoutMs: 0 };
+
+type Row = { name: string; keys_read: number };
 
 async function start(config: Parameters<typeof startTestMember>[0] = {}): Promise<TestMember> {
   const member = await startTestMember({ bcryptCost: 4, ...config });
@@ -33,6 +49,13 @@ const watchOf = (key: string, rangeEnd = '') => ({
   kind: WatchKind.CREATE,
   request: WatchCreateRequest.make({ key, rangeEnd }),
 });
+
+async function fill(caller: AuthCaller, prefix: string, keys: number, lease = 0n): Promise<void> {
+  for (let at = 0; at < keys; at += 100) {
+    const puts = Array.from({ length: 100 }, (_, i) => putOp(put(`${prefix}${at + i}`, { lease })));
+    await caller.call(KV.Txn, txn(puts));
+  }
+}
 
 /** Turns authentication on. All users may use all keys, and the password of each is its name. */
 async function addUsers(caller: AuthCaller, names: string[]): Promise<void> {
@@ -92,6 +115,80 @@ test('top shows open watches, the bytes of their events, and the backlog of a cl
   expect((await figures(member)).total.watches).toBe(0);
 });
 
+test('top counts the keys that a range looks at, also if it returns few of them', async () => {
+  const member = await start();
+  const caller = connect(member);
+  const reads = {
+    '/all/': {},
+    '/counted/': { countOnly: true },
+    '/sorted/': { limit: 1, sortOrder: SortOrder.DESCEND },
+    '/page/': { limit: 10 },
+  };
+  for (const [prefix, fields] of Object.entries(reads)) {
+    await fill(caller, prefix, 1200);
+    await caller.call(KV.Range, { ...range(prefix, `${prefix}~`), ...fields });
+  }
+  const { prefixes } = await figures(member);
+  const keysRead = Object.fromEntries(prefixes.map((row: Row) => [row.name, row.keys_read]));
+  // One key beyond the limit tells whether there are more.
+  expect(keysRead).toEqual({ '/all/': 1200, '/counted/': 1200, '/sorted/': 1200, '/page/': 11 });
+});
+
+describe('work that leads to a small answer, or to none, ranks above a hundred small reads', () => {
+  const KEYS = 8000;
+  const [key, rangeEnd] = ['/pods/', '/pods0'];
+  const WORK: Record<string, (member: TestMember, caller: AuthCaller) => Promise<unknown>> = {
+    'a list that its client gives up': async ({ keel }) => {
+      const request = KV.Range.request.encode({ key, rangeEnd, limit: 1, sortTarget: SortTarget.VALUE, sortOrder: 1 });
+      const outcomes: unknown[] = [];
+      for (let i = 0; i < 10; i++) {
+        const call = keel.dialer
+          .dial('local')
+          .unary(KV.Range.path, request, NO_OPTIONS, (status) => outcomes.push(status));
+        // The list needs a turn for each thousand keys.
+        for (let turn = 0; turn < 5; turn++) await setImmediate();
+        call.cancel();
+      }
+      expect(outcomes).toEqual([]);
+    },
+    'a large delete': (_, caller) => caller.call(KV.DeleteRange, { key, rangeEnd }),
+    'the revocation of a lease with many keys': (_, caller) => caller.call(Lease.LeaseRevoke, { id: 7n }),
+    'a replay whose events are all filtered out': async (member, caller) => {
+      const stream = caller.watch(null);
+      onTestFinished(() => stream.close());
+      const request = WatchCreateRequest.make({ key, rangeEnd, startRevision: 1, filters: [FilterType.NOPUT] });
+      for (let i = 0; i < 5; i++) stream.send({ kind: WatchKind.CREATE, request });
+      for (let i = 0; i < 5; i++) await stream.next();
+      await expect.poll(() => member.keel.member.watch.unsyncedCount, POLL).toBe(0);
+    },
+  };
+
+  test.each(Object.entries(WORK))('%s', async (_, work) => {
+    const first = await start();
+    const filler = connect(first);
+    await filler.call(Lease.LeaseGrant, { id: 7n, ttl: 6000 });
+    await fill(filler, key, KEYS, 7n);
+    // A restart forgets the work of filling.
+    const member = await first.restart();
+    const polite = connect(member);
+    for (let i = 0; i < 100; i++) await polite.call(KV.Range, range('/config'));
+    await work(member, connect(member));
+    const { connections } = await figures(member);
+    expect(connections[0].calls).toBeLessThan(100);
+    expect(connections[1].calls).toBe(100);
+  });
+});
+
+test('in an idle cluster nobody has a load, not even with open watches', async () => {
+  const member = await start();
+  const stream = connect(member).watch(null);
+  onTestFinished(() => stream.close());
+  stream.send(watchOf('/idle/a'));
+  await stream.next();
+  const { out } = await top(member);
+  expect(new Set(out.match(/\d+%/g))).toEqual(new Set(['0%']));
+});
+
 test('with authentication only root may see the figures, and names stay text on a terminal', async () => {
   const member = await start();
   const caller = connect(member);
@@ -144,7 +241,7 @@ describe('beside ordinary traffic on 10,000 other prefixes, top names first', ex
   }
   const CULPRITS: Record<string, (caller: AuthCaller, user: string, prefix: string) => Promise<unknown>> = {
     'a list loop': (caller, user, prefix) =>
-      repeat(50, () => caller.call(KV.Range, { ...range(prefix, `${prefix}~`), keysOnly: true }, user)),
+      repeat(200, () => caller.call(KV.Range, { ...range(prefix, `${prefix}~`), keysOnly: true }, user)),
     'a flood of writes': (caller, user, prefix) => repeat(2000, (i) => caller.call(KV.Put, put(`${prefix}${i}`), user)),
     'thousands of watches': async (caller, user, prefix) => {
       const stream = caller.watch(user);
@@ -161,8 +258,7 @@ describe('beside ordinary traffic on 10,000 other prefixes, top names first', ex
     const drawn = Math.floor(Math.random() * users.length);
     const [culprit, prefix] = [users[drawn] as string, `/tenants/${drawn}x/`];
     const setUp = connect(member);
-    for (let i = 0; i < 10; i++)
-      await setUp.call(KV.Txn, txn(Array.from({ length: 100 }, (_, j) => putOp(put(`${prefix}${i}-${j}`)))));
+    await fill(setUp, prefix, 1000);
     await addUsers(setUp, users);
     await Promise.all(
       users.map(async (user, u) => {

@@ -1,19 +1,18 @@
 import { expect, test } from 'vitest';
-import { KV, makeRangeRequest, SortOrder } from '../../../src/base/wire/index.js';
-import { keysReadBy } from '../../../src/store/rpc/top/keys-read.js';
+import { KV } from '../../../src/base/wire/index.js';
 import { prefixOf } from '../../../src/store/rpc/top/prefix.js';
 import { addReports } from '../../../src/store/rpc/top/report.js';
 import { ROWS_MAX } from '../../../src/store/rpc/top/tally.js';
 import { Traffic } from '../../../src/store/rpc/top/traffic.js';
-import type { AuthGuard } from '../../../src/store/server/index.js';
 
 const ALL = { sort: '', limit: 1_000_000 };
+const identity = { user: '' };
 
 function setUp() {
   const clock = { at: 0, now: () => clock.at };
-  const traffic = new Traffic({ enabled: false } as AuthGuard, clock);
+  const traffic = new Traffic(clock, () => 1);
   const call = (key: string, remote = '10.0.0.1:1'): void =>
-    traffic.stream(traffic.sourceOf(KV.Put, { deadline: 0, remote }), key, { calls: 1 });
+    traffic.count(traffic.sourceOf(KV.Put, { identity, remote }), key, { calls: 1 });
   return { traffic, clock, call, report: () => traffic.report(ALL, []) };
 }
 
@@ -26,12 +25,6 @@ test.each([
   [`${'k'.repeat(500)}/a`, 'k'.repeat(128)],
 ])('the key %s is counted under its prefix', (key, prefix) => {
   expect(prefixOf(key)).toBe(prefix);
-});
-
-test('a range counts the keys that the store has to read for it', () => {
-  const read = (fields: object) => keysReadBy(KV.Range, { ...makeRangeRequest(), ...fields }, { count: 500 });
-  const sorted = { limit: 1, sortOrder: SortOrder.DESCEND };
-  expect([read({}), read({ limit: 10 }), read({ limit: 900 }), read(sorted)]).toEqual([500, 10, 500, 500]);
 });
 
 test('calls are counted for a minute, and by the second for the chart', () => {
@@ -56,13 +49,18 @@ test('calls are counted for a minute, and by the second for the chart', () => {
 
 test('the answers of a stream count for their own key and minute, although the stream adds them up first', () => {
   const { traffic, clock } = setUp();
-  const source = traffic.sourceOf(KV.Put, { deadline: 0, remote: '10.0.0.1:1' });
-  const run = { period: 0, source, key: undefined, bytes: 0 };
+  const source = traffic.sourceOf(KV.Put, { identity, remote: '10.0.0.1:1' });
+  const run = { period: 0, source, key: undefined, bytes: 0, keysRead: 0, nanos: 0 };
+  const send = (key: string, bytes: number): void => {
+    traffic.continueRun(run, source, key);
+    run.bytes += bytes;
+    run.nanos += bytes;
+  };
   const sent = () => traffic.report(ALL, [{ source, run, watches: () => [] }]).prefixes?.rows;
-  traffic.sent(run, source, '/a/', 1000);
+  send('/a/', 1000);
   clock.at = 80_000;
-  for (const bytes of [10, 20]) traffic.sent(run, source, '/a/', bytes);
-  traffic.sent(run, source, '/b/', 5);
+  for (const bytes of [10, 20]) send('/a/', bytes);
+  send('/b/', 5);
   const rows = [
     { name: '/a/', bytesOut: 30 },
     { name: '/b/', bytesOut: 5 },
@@ -110,7 +108,7 @@ test('a flood of small calls is sampled and marked, and errors and large calls i
   const put = (remote: string, bytes: number, isError = false): void =>
     traffic.unary(
       KV.Put,
-      { deadline: 0, remote, request: Buffer.alloc(bytes), decoded: null, result: null },
+      { identity, remote, request: Buffer.alloc(bytes), decoded: null, work: undefined, isRecoded: false },
       isError,
       0,
       0,

@@ -3,6 +3,7 @@ import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import { encodeRevision } from '../revision.js';
+import type { WorkMeter } from '../types.js';
 import type { RowPiece } from './piece.js';
 import { STRIDE } from './piece.js';
 
@@ -35,6 +36,18 @@ export class Fetch {
       else mustMatch(row, piece[at + 2]!);
       rows[position++] = row ?? NO_ROW;
     }
+  }
+
+  /** Tells a meter of the rows that were added, and of those among them that the backend has to read. */
+  reportTo(work: WorkMeter | undefined): void {
+    if (work === undefined) return;
+    work.add('row-fetched', this.rows.length);
+    if (this.isComplete) return;
+    const missing = this.#missing;
+    let bytes = 0;
+    for (let at = 0; at < missing.length; at += 4) bytes += Math.abs(missing[at + 3]!);
+    work.add('row-loaded', missing.length / 4);
+    work.add('byte-loaded', bytes);
   }
 
   /** Reads the missing rows as they are at this call, without blocking. */

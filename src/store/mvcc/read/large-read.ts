@@ -61,6 +61,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     this.owner = owner;
     this.#cb = cb;
     this.source = new RowSource(space, owner, (err) => (err === null ? this.step() : this.end(err, null)));
+    this.source.work = caller.work;
   }
 
   /** Notes the store's revisions for the next plan. @returns the lowest revision that this plan may need */

@@ -4,7 +4,7 @@ import { SortTarget } from '../../../base/wire/range.js';
 import type { Keyspace } from '../keyspace.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { Slices } from '../slices.js';
-import type { RangeResult } from '../types.js';
+import type { RangeResult, WorkMeter } from '../types.js';
 import type { PlannedRow, ReadLimits } from './piece.js';
 import { ROW_BYTES } from './piece.js';
 import { Ranking } from './ranking.js';
@@ -62,6 +62,9 @@ export class RangePlan {
   #rows = new RowList();
   /** Has the rows until they are sorted; null if they are in the order of the answer. */
   #ranking: Ranking | null = null;
+  /** Keys in the last slice, and those among them whose states were read. */
+  #sliceCount = 0;
+  #sliceStates = 0;
 
   constructor(space: Keyspace, req: RangeRequest, limits: ReadLimits, options: PlanOptions) {
     this.req = req;
@@ -123,7 +126,19 @@ export class RangePlan {
     this.#next = next;
     this.#wanted -= found.length;
     this.count += found.count;
+    this.#sliceCount = found.count;
+    this.#sliceStates = found.length;
     return found.states;
+  }
+
+  /** Tells a meter of the work for the last slice. */
+  reportTo(work: WorkMeter | undefined): void {
+    if (work === undefined) return;
+    // Beyond its limit, a range counts whole leaves of the index without a look at their keys.
+    work.add('index-step', Math.min(this.#sliceCount, this.#limits.readSliceKeys));
+    if (this.req.countOnly) work.add('key-counted', this.#sliceCount);
+    else work.add('key-read', this.#sliceStates);
+    if (!isInKeyOrder(this.req)) work.add('key-sorted', this.#sliceStates);
   }
 
   /** Picks the states that must learn from their rows before they are added. */

@@ -74,6 +74,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
 
   *#walk(plan: RangePlan): Work<void> {
     const states = plan.nextSlice();
+    plan.reportTo(this.caller.work);
     yield* this.source.fetchEach(plan.lacking(states), (row, state) => state.learnFrom(row));
     plan.add(states);
     yield* plan.trim(this.source);
@@ -88,6 +89,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     let count = 0;
     while (holds && from !== undefined) {
       const { found, next } = plan.walkFrom(from, Number.POSITIVE_INFINITY);
+      this.caller.work?.add('key-read', found.count);
       yield* this.source.fetchEach(found.states, (row) => {
         holds &&= holdsForRow(compare, row);
       });

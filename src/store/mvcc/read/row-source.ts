@@ -1,5 +1,6 @@
 import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
+import type { WorkMeter } from '../types.js';
 import type { Budget, Loan } from './budget.js';
 import { Fetch } from './fetch.js';
 import type { ReadLimits, RowPiece, StoredRow } from './piece.js';
@@ -23,6 +24,7 @@ export class RowSource {
   /** Takes the backend's place once that may have lost the rows. The scheduler sets it, and `release` closes it. */
   view: BackendView | null = null;
   fillsCache = false;
+  work: WorkMeter | undefined;
   readonly #space: Keyspace;
   readonly #owner: FetchOwner;
   readonly #onFetched: (err: BackendError | null) => void;
@@ -39,6 +41,7 @@ export class RowSource {
     const space = this.#space;
     const wanted = new Fetch(space);
     wanted.add(piece);
+    wanted.reportTo(this.work);
     if (wanted.isComplete) return wanted.rows;
     this.#owner.fetching(1);
     wanted.complete(this.view ?? space.backend, this.fillsCache && this.view === null, (err) => {

@@ -88,6 +88,8 @@ export class ReadScheduler implements ReadOwner {
     const wanted = new Fetch(space);
     const planned = plans.map(({ rows }) => rows.take(ALL, ALL));
     for (const [i, { req }] of plans.entries()) if (!req.keysOnly) wanted.add(pieceOf(planned[i]!));
+    for (const plan of plans) plan.reportTo(caller.work);
+    wanted.reportTo(caller.work);
     const resultOf = (): ReadingResult => {
       const ranges = plans.map((plan, i) => plan.result(revision, rowsOf(plan, planned[i]!, wanted.rows)));
       return { revision, succeeded, ranges };

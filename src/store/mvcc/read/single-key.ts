@@ -22,9 +22,14 @@ export function readKey(
 ): RangeResult | null {
   if (req.rangeEnd !== '') return null;
   const state = space.index.get(req.key)?.at(req.revision <= 0 ? currentRev : req.revision) ?? null;
-  if (state === null || req.countOnly) return assemble(req, [], state === null ? 0 : 1, currentRev);
+  if (state === null) return assemble(req, [], 0, currentRev);
+  if (req.countOnly) {
+    caller?.work?.add('key-counted', 1);
+    return assemble(req, [], 1, currentRev);
+  }
   const row = space.rowInMemory(state.main, state.sub);
   if (row === null || !reads.admitSmall(row.length, caller)) return null;
   space.cache.set(state.main, state.sub, row);
+  caller?.work?.add('key-read', 1);
   return assemble(req, [row], 1, currentRev);
 }

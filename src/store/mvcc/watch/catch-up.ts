@@ -80,9 +80,9 @@ export class CatchUp implements LargeRevisionOwner {
     if (this.#history.isFetching || !this.#hasWork) return false;
     this.#takeTurns(this.#asking, (large) => {
       this.#asking.delete(large);
-      return large.readNext(this.#history, this.#largeLimits);
+      return this.#metered(large.watcher, () => large.readNext(this.#history, this.#largeLimits));
     });
-    this.#takeTurns(this.#hub.roster.behind, (watcher) => this.#advance(watcher));
+    this.#takeTurns(this.#hub.roster.behind, (watcher) => this.#metered(watcher, () => this.#advance(watcher)));
     return !this.#history.isFetching && this.#hasWork;
   }
 
@@ -97,6 +97,18 @@ export class CatchUp implements LargeRevisionOwner {
       line.add(one);
       events += TURN_EVENTS + serve(one);
     }
+  }
+
+  /** Counts a turn for its watcher. Rows count for the first of the watchers that share them. */
+  #metered(watcher: Watcher, turn: () => number): number {
+    const { readBytes, readRows } = this.#history;
+    const events = turn();
+    const work = watcher.stream.sink.workFor?.(watcher.id);
+    // A turn that stands for a whole step has walked one slice of the index.
+    work?.add('event-replayed', Math.min(events, this.#responseLimits.events));
+    work?.add('row-loaded', this.#history.readRows - readRows);
+    work?.add('byte-loaded', this.#history.readBytes - readBytes);
+    return events;
   }
 
   #advance(watcher: Watcher): number {

@@ -12,8 +12,9 @@ export type ChangesCallback = (err: BackendError | null, changes: readonly Chang
  * watchers that need the same revisions share one reading and one encoding of them, even if their ranges differ.
  */
 export class History {
-  /** Bytes of the events that were read since the start. */
+  /** Bytes of the events that were read since the start, and the number of their rows. */
   readBytes = 0;
+  readRows = 0;
   readonly #generationBytes: number;
   readonly #rowMemoryBytes: number;
   readonly #onFetched: () => void;
@@ -87,6 +88,7 @@ export class History {
     this.#young.set(slotOf(planned, previous), change);
     this.#youngBytes += bytes;
     this.readBytes += bytes;
+    this.readRows += previous === null ? 1 : 2;
     return change;
   }
 

@@ -22,7 +22,7 @@ export class LargeRevision implements LargeRows {
   readonly plan: EventPlan;
   readonly count: number;
   readonly sizes: readonly number[];
-  readonly #watcher: Watcher;
+  readonly watcher: Watcher;
   readonly #owner: LargeRevisionOwner;
   readonly #end: number;
   /** Next event of the plan. */
@@ -35,7 +35,7 @@ export class LargeRevision implements LargeRows {
     this.plan = plan;
     this.count = revision.count;
     this.sizes = [revision.bytes];
-    this.#watcher = watcher;
+    this.watcher = watcher;
     this.#owner = owner;
     this.#event = revision.start;
     this.#end = revision.end;
@@ -69,7 +69,7 @@ export class LargeRevision implements LargeRows {
 
   /** Reads as many events as fit, and at least one. @returns the number of events that it has looked at */
   readNext(history: History, limits: PieceLimits): number {
-    const watcher = this.#watcher;
+    const { watcher } = this;
     const start = this.#event;
     let count = 0;
     let bytes = 0;

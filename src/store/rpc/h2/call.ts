@@ -42,9 +42,12 @@ export class H2Unary extends UnaryCall {
     return this.#call.remote;
   }
 
-  /** Ignores the certificate of calls forwarded by a gateway: it is the gateway's, not the caller's. */
   override get certificateName(): string {
-    return this.#call.metadata('grpcgateway-accept') === undefined ? this.#call.certificateName : '';
+    return certificateNameOf(this.#call);
+  }
+
+  override get isRecoded(): boolean {
+    return this.#call.usesGzip;
   }
 
   reply(response: Buffer): void {
@@ -103,9 +106,12 @@ export class H2Stream extends StreamCall implements StreamListener {
     return this.#call.remote;
   }
 
-  /** Ignores the certificate of calls forwarded by a gateway: it is the gateway's, not the caller's. */
   override get certificateName(): string {
-    return this.#call.metadata('grpcgateway-accept') === undefined ? this.#call.certificateName : '';
+    return certificateNameOf(this.#call);
+  }
+
+  override get isRecoded(): boolean {
+    return this.#call.usesGzip;
   }
 
   read(): void {
@@ -182,4 +188,10 @@ export class H2Stream extends StreamCall implements StreamListener {
     this.#count(CLIENT_LEFT);
     this.over();
   }
+}
+
+/** Ignores the certificate of calls forwarded by a gateway: it is the gateway's, not the caller's. */
+function certificateNameOf(call: H2UnaryCall | H2StreamCall): string {
+  const name = call.certificateName;
+  return name === '' || call.metadata('grpcgateway-accept') === undefined ? name : '';
 }

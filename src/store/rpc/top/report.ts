@@ -1,9 +1,12 @@
 import type { TopRequest, TopRow, TopTable } from '../../../base/wire/index.js';
 import { TOP_SORTS, TOP_TABLES, TopResponse } from '../../../base/wire/index.js';
-import { addRow, newRow } from './tally.js';
+import { addRow, newRow, weightOf } from './tally.js';
 
 /** Length of `callsPerSecond`. */
 export const CHART_SECONDS = 60;
+
+/** In a quieter cluster, shares are of this load. Otherwise whoever makes the only call would have 100 %. */
+const QUIET_LOAD_PER_SECOND = 500;
 
 /** Figure that a request ranks by; undefined if its `sort` is unknown. */
 export function figureOf({ sort }: TopRequest): (typeof TOP_SORTS)[keyof typeof TOP_SORTS] | undefined {
@@ -28,6 +31,7 @@ export function addReports(reports: readonly TopResponse[], request: TopRequest)
     );
   }
   total.load = Math.round(total.load);
+  sum.fullLoad = Math.max(total.load, QUIET_LOAD_PER_SECOND * Math.max(1, sum.seconds));
   return sum;
 }
 
@@ -44,7 +48,9 @@ function addTables(tables: readonly TopTable[], request: TopRequest): TopTable {
   }
   const partialCount = tables.filter(({ partial }) => partial).length;
   const figure = figureOf(request) ?? 'load';
-  const ranked = [...sums.values()].sort(({ sum: a }, { sum: b }) => b[figure] - a[figure] || b.load - a.load);
+  const ranked = [...sums.values()].sort(
+    ({ sum: a }, { sum: b }) => b[figure] - a[figure] || weightOf(b) - weightOf(a),
+  );
   const rows = ranked.slice(0, request.limit).map(({ sum, inPartial }) => ({
     ...sum,
     load: Math.round(sum.load),

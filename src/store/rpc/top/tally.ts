@@ -54,7 +54,7 @@ export class Tally {
 
   /** @param name one character for each byte */
   add(name: string, figures: TopRow): void {
-    const row = this.#last?.name === name ? this.#last : (this.#rows.get(name) ?? this.#admit(name, figures.load));
+    const row = this.#last?.name === name ? this.#last : (this.#rows.get(name) ?? this.#admit(name, weightOf(figures)));
     if (row === undefined) return;
     this.#last = row;
     addRow(row, figures);
@@ -64,16 +64,21 @@ export class Tally {
     return { rows: [...this.#rows.values()], partial: this.#isPartial };
   }
 
-  #admit(name: string, load: number): TopRow | undefined {
-    if (this.#isPartial && this.#rng.below(ADMISSION_LOAD) >= load) return undefined;
+  #admit(name: string, weight: number): TopRow | undefined {
+    if (this.#isPartial && this.#rng.below(ADMISSION_LOAD) >= weight) return undefined;
     // A name may be a slice of a large key, which it would keep in memory.
     const row = newRow(Buffer.from(name, 'latin1').toString('latin1'), this.#isPartial);
     if (this.#rows.size >= ROWS_MAX) {
-      const heavier = [...this.#rows.values()].sort((a, b) => b.load - a.load).slice(0, ROWS_MAX / 2);
+      const heavier = [...this.#rows.values()].sort((a, b) => weightOf(b) - weightOf(a)).slice(0, ROWS_MAX / 2);
       this.#rows = new Map(heavier.map((kept) => [kept.name, kept]));
       this.#isPartial = true;
     }
     this.#rows.set(row.name, row);
     return row;
   }
+}
+
+/** An open watch is no load while nothing happens, but a name with many of them must keep its row. */
+export function weightOf({ load, watches }: TopRow): number {
+  return load + watches;
 }

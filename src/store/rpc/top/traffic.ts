@@ -1,19 +1,18 @@
 import { hostOfRemote } from '../../../base/util/addresses.js';
 import type { Clock } from '../../../base/util/env.js';
 import { Rng } from '../../../base/util/rng.js';
-import type { AuthenticateRequest, Rpc, TopRequest, TopRow, TopTable } from '../../../base/wire/index.js';
-import { Auth, shortNameOf, TopResponse } from '../../../base/wire/index.js';
-import type { AuthGuard, CallContext } from '../../server/index.js';
-import { keysReadBy } from './keys-read.js';
-import { keyOf, prefixOf } from './prefix.js';
+import type { AuthenticateRequest, Rpc, TopRequest, TopResponse, TopRow } from '../../../base/wire/index.js';
+import { Auth, shortNameOf } from '../../../base/wire/index.js';
+import type { WorkKind } from '../../mvcc/index.js';
+import { isReplicated, NANOS, nanosToSend, WORK_NANOS } from './costs.js';
+import type { Source } from './period.js';
+import { PERIOD_SECONDS, Period } from './period.js';
+import { keyOf } from './prefix.js';
 import { addReports, CHART_SECONDS } from './report.js';
-import { addRow, NAME_BYTES_MAX, newRow, Tally } from './tally.js';
+import { NAME_BYTES_MAX, newRow } from './tally.js';
 
-const PERIOD_SECONDS = 10;
 /** Periods that make up the last minute, with the current one. */
 const PERIODS = 7;
-/** Load of each thing, in small calls. The figures follow the CPU time roughly, so that the culprit of any kind ranks first. */
-const LOAD = { key: 1 / 10, byte: 1 / 4096, login: 100, openWatch: 10 };
 
 /**
  * Beyond so many calls in a second, only a sample of the small ones is counted. In such a flood the calls share their syncs and
@@ -21,179 +20,136 @@ const LOAD = { key: 1 / 10, byte: 1 / 4096, login: 100, openWatch: 10 };
  */
 const EXACT_CALLS_PER_SECOND = 1000;
 const SAMPLED_ONE_IN = 8;
-const SMALL_LOAD = 3;
+const SMALL_BYTES = 8 << 10;
+const SMALL_NANOS = 10 * NANOS.call;
 
-/** Names under which a call is counted, with one character for each byte. */
-export interface Source {
-  readonly client: string;
-  readonly connection: string;
-  readonly user: string;
-  readonly call: string;
+interface Caller {
+  readonly remote: string | undefined;
+  readonly identity: { readonly user: string };
 }
 
-interface AnsweredCall extends CallContext {
+export interface CountedCall extends Caller {
   readonly request: Buffer;
   readonly decoded: unknown;
-  readonly result: unknown;
+  readonly isRecoded: boolean;
+  readonly work: { readonly nanos: number; readonly keysRead: number; end(): void } | undefined;
 }
 
-/** Bytes that a stream has sent for one key in one period, and that are not in the tables yet. */
-export interface SentRun {
+interface Counts extends Partial<Pick<TopRow, 'calls' | 'bytesIn' | 'bytesOut' | 'keysRead' | 'errors'>> {
+  /** Cost of all work except for the calls themselves and for reading their requests. */
+  readonly nanos?: number;
+}
+
+/** What a stream has sent and done for one key in one period, and what is not in the tables yet. */
+export interface Run {
   period: number;
   source: Source;
   key: string | undefined;
   bytes: number;
+  keysRead: number;
+  nanos: number;
 }
 
 /** Stream that may have watches. */
 export interface Watching {
   readonly source: Source;
-  readonly run?: SentRun;
+  readonly run: Run;
   watches(): Iterable<{ readonly key: string; readonly backlog: number }>;
 }
 
-/** Counts of some seconds. */
-class Period {
-  readonly number: number;
-  readonly callsBySecond = new Float64Array(PERIOD_SECONDS);
-  /** Some calls were counted by a sample. */
-  isSampled = false;
-  readonly #total = newRow();
-  /** Calls come in runs from one source. A run is added up first, and then goes into the tables at once. */
-  #source: Source | null = null;
-  #run = newRow();
-  readonly #clients: Tally;
-  readonly #connections: Tally;
-  readonly #users: Tally;
-  readonly #calls: Tally;
-  readonly #prefixes: Tally;
-
-  constructor(number: number, rng: Rng) {
-    this.number = number;
-    this.#clients = new Tally(rng);
-    this.#connections = new Tally(rng);
-    this.#users = new Tally(rng);
-    this.#calls = new Tally(rng);
-    this.#prefixes = new Tally(rng);
-  }
-
-  add(source: Source, key: string | undefined, figures: TopRow): void {
-    if (source !== this.#source) {
-      this.#endRun();
-      this.#source = source;
-    }
-    addRow(this.#run, figures);
-    if (key !== undefined) this.#prefixes.add(prefixOf(key), figures);
-  }
-
-  #endRun(): void {
-    const source = this.#source;
-    if (source === null) return;
-    const run = this.#run;
-    addRow(this.#total, run);
-    this.#clients.add(source.client, run);
-    this.#connections.add(source.connection, run);
-    this.#users.add(source.user, run);
-    this.#calls.add(source.call, run);
-    this.#source = null;
-    this.#run = newRow();
-  }
-
-  report(): TopResponse {
-    this.#endRun();
-    const tableOf = ({ table }: Tally): TopTable =>
-      this.isSampled ? { rows: table.rows.map((row) => ({ ...row, estimated: true })), partial: true } : table;
-    return TopResponse.make({
-      total: { ...this.#total, estimated: this.isSampled },
-      clients: tableOf(this.#clients),
-      connections: tableOf(this.#connections),
-      users: tableOf(this.#users),
-      calls: tableOf(this.#calls),
-      prefixes: tableOf(this.#prefixes),
-    });
-  }
-}
-
-/** Counts this member's calls of the last minute by client, connection, user, rpc and key prefix, for `keelctl top`. */
+/** Counts this member's work of the last minute by client, connection, user, rpc and key prefix, for `keelctl top`. */
 export class Traffic {
-  readonly #guard: AuthGuard;
   readonly #clock: Pick<Clock, 'now'>;
+  readonly #countMembers: () => number;
   readonly #startedAt: number;
   readonly #rng = new Rng(1);
   /** The current period comes first. */
   #periods: Period[] = [];
+  /** Size of the cluster at the start of that period; 0 before the first. */
+  #members = 0;
   readonly #figures = newRow();
-  /** Source of the last call. The next one often has the same, and finding a user takes longer than all the counting. */
+  /** Source of the last call, and its user as text. The next call often has the same. */
   #source: Source = { client: '', connection: '', user: '', call: '' };
+  #user = '';
   readonly #callNames = new Map<Rpc, string>();
-  #token: string | undefined;
   #untilSample = 0;
 
-  constructor(guard: AuthGuard, clock: Pick<Clock, 'now'>) {
-    this.#guard = guard;
+  constructor(clock: Pick<Clock, 'now'>, countMembers: () => number) {
     this.#clock = clock;
+    this.#countMembers = countMembers;
     this.#startedAt = clock.now();
   }
 
-  sourceOf(rpc: Rpc, call: CallContext): Source {
-    const { remote = '' } = call;
-    const token = this.#guard.enabled ? call.token : undefined;
-    let source = this.#source;
-    // A token from another member may be unknown at first.
-    if (remote !== source.connection || token !== this.#token || (token !== undefined && source.user === '')) {
-      // Without authentication, the name in a certificate still tells programs apart.
-      const user = bytesOf((this.#guard.enabled ? this.#guard.nameOf(call) : call.certificateName) ?? '');
-      source = { client: hostOfRemote(remote), connection: remote, user, call: source.call };
-    }
-    const name = this.#callNames.get(rpc) ?? this.#nameCall(rpc);
-    if (name !== source.call) source = { client: source.client, connection: remote, user: source.user, call: name };
-    this.#token = token;
-    this.#source = source;
-    return source;
+  sourceOf(rpc: Rpc, { remote = '', identity: { user } }: Caller): Source {
+    const last = this.#source;
+    const call = this.#callNames.get(rpc) ?? this.#nameCall(rpc);
+    if (remote === last.connection && user === this.#user && call === last.call) return last;
+    this.#source = {
+      client: remote === last.connection ? last.client : hostOfRemote(remote),
+      connection: remote,
+      user: user === this.#user ? last.user : bytesOf(user),
+      call,
+    };
+    this.#user = user;
+    return this.#source;
+  }
+
+  /** Returns the cost of some work to the whole cluster. */
+  nanosOf(kind: WorkKind, amount: number): number {
+    const nanos = amount * WORK_NANOS[kind];
+    if (!isReplicated(kind)) return nanos;
+    this.#members ||= this.#countMembers();
+    return nanos * this.#members;
   }
 
   /** Counts a unary call that has ended. */
-  unary(rpc: Rpc, call: AnsweredCall, isError: boolean, bytesOut: number, now: number): void {
-    const { decoded, result } = call;
+  unary(rpc: Rpc, call: CountedCall, isError: boolean, bytesOut: number, now: number): void {
+    const { decoded, work } = call;
     const bytesIn = call.request.length;
-    const keysRead = keysReadBy(rpc, decoded, result);
-    const period = this.#periodAt(now);
-    const isSmall = !isError && loadOf(1, bytesIn + bytesOut, keysRead) < SMALL_LOAD && rpc !== Auth.Authenticate;
-    const n = isSmall ? this.#weightOfSmallCall(period, now) : 1;
+    const keysRead = work?.keysRead ?? 0;
+    const isLogin = rpc === Auth.Authenticate && decoded !== null;
+    const workNanos = isLogin ? NANOS.login : (work?.nanos ?? 0);
+    work?.end();
+    const isSmall = !isError && bytesIn + bytesOut < SMALL_BYTES && workNanos < SMALL_NANOS;
+    const n = isSmall ? this.#weightOfSmallCall(this.#periodAt(now), now) : 1;
     if (n === 0) return;
     let source = this.sourceOf(rpc, call);
-    const figures = this.#measure(n, n * bytesIn, n * bytesOut, n * keysRead, isError ? 1 : 0);
-    if (rpc === Auth.Authenticate && decoded !== null) {
-      source = { ...source, user: bytesOf((decoded as AuthenticateRequest).name) };
-      figures.load += LOAD.login;
-    }
+    if (isLogin) source = { ...source, user: bytesOf((decoded as AuthenticateRequest).name) };
+    const figures = this.#measure({
+      calls: n,
+      bytesIn: n * bytesIn,
+      bytesOut: n * bytesOut,
+      keysRead: n * keysRead,
+      errors: isError ? 1 : 0,
+      nanos: n * (workNanos + nanosToSend(bytesOut, call)),
+    });
     this.#add(source, keyOf(rpc, decoded), figures, now);
   }
 
-  /** Counts what has happened on a stream. */
-  stream(source: Source, key: string | undefined, counts: Partial<TopRow>): void {
-    const { calls = 0, bytesIn = 0, bytesOut = 0, keysRead = 0, errors = 0 } = counts;
-    this.#add(source, key, this.#measure(calls, bytesIn, bytesOut, keysRead, errors), this.#clock.now());
+  /** Counts what has happened on a stream, or during a long call. */
+  count(source: Source, key: string | undefined, counts: Counts): void {
+    this.#add(source, key, this.#measure(counts), this.#clock.now());
   }
 
-  /** Counts an answer of a stream. The stream adds these up itself, since the tables would make an event a third more expensive. */
-  sent(run: SentRun, source: Source, key: string | undefined, bytes: number): void {
+  /** Prepares a run for more counts. A stream adds these up itself, since the tables would make an event a third more expensive. */
+  continueRun(run: Run, source: Source, key: string | undefined): void {
     const period = this.#periodAt(this.#clock.now()).number;
-    if (period !== run.period || source !== run.source || key !== run.key) {
-      this.endRun(run);
-      run.period = period;
-      run.source = source;
-      run.key = key;
-    }
-    run.bytes += bytes;
+    if (period === run.period && source === run.source && key === run.key) return;
+    this.endRun(run);
+    run.period = period;
+    run.source = source;
+    run.key = key;
   }
 
-  /** Moves the bytes of a run into the tables of its period. */
-  endRun(run: SentRun): void {
-    if (run.bytes === 0) return;
+  /** Moves the counts of a run into the tables of its period. */
+  endRun(run: Run): void {
+    const { bytes, keysRead, nanos } = run;
+    if (nanos === 0 && keysRead === 0) return;
     const period = this.#periods.find(({ number }) => number === run.period);
-    period?.add(run.source, run.key, this.#measure(0, 0, run.bytes, 0, 0));
+    period?.add(run.source, run.key, this.#measure({ bytesOut: bytes, keysRead, nanos }));
     run.bytes = 0;
+    run.keysRead = 0;
+    run.nanos = 0;
   }
 
   /** Reports the last minute, and the watches of these streams as they are now. */
@@ -203,9 +159,9 @@ export class Traffic {
     const oldest = Math.floor(second / PERIOD_SECONDS) - PERIODS + 1;
     const periods = this.#periods.filter(({ number }) => number >= oldest);
     const open = new Period(0, this.#rng);
-    const watch = Object.assign(newRow(), { load: LOAD.openWatch, watches: 1 });
+    const watch = Object.assign(newRow(), { watches: 1 });
     for (const stream of streams) {
-      if (stream.run !== undefined) this.endRun(stream.run);
+      this.endRun(stream.run);
       for (const { key, backlog } of stream.watches()) {
         watch.backlog = backlog;
         open.add(stream.source, key, watch);
@@ -229,9 +185,9 @@ export class Traffic {
     return name;
   }
 
-  #measure(calls: number, bytesIn: number, bytesOut: number, keysRead: number, errors: number): TopRow {
+  #measure({ calls = 0, bytesIn = 0, bytesOut = 0, keysRead = 0, errors = 0, nanos = 0 }: Counts): TopRow {
     const figures = this.#figures;
-    figures.load = loadOf(calls, bytesIn + bytesOut, keysRead);
+    figures.load = calls + (nanos + bytesIn * NANOS.byte) / NANOS.call;
     figures.calls = calls;
     figures.bytesIn = bytesIn;
     figures.bytesOut = bytesOut;
@@ -254,6 +210,7 @@ export class Traffic {
     const number = Math.floor(now / 1000 / PERIOD_SECONDS);
     if (this.#periods[0]?.number !== number) {
       this.#periods = [new Period(number, this.#rng), ...this.#periods.slice(0, PERIODS - 1)];
+      this.#members = this.#countMembers();
     }
     return this.#periods[0] as Period;
   }
@@ -267,10 +224,6 @@ export class Traffic {
 
 function secondInPeriod(now: number): number {
   return Math.floor(now / 1000) % PERIOD_SECONDS;
-}
-
-function loadOf(calls: number, bytes: number, keysRead: number): number {
-  return calls + keysRead * LOAD.key + bytes * LOAD.byte;
 }
 
 /** Turns the beginning of a name into UTF-8, with one character for each byte. */

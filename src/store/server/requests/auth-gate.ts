@@ -2,11 +2,12 @@ import type { TxnRequest } from '../../../base/wire/index.js';
 import type { AuthRefusal, AuthStore, Identity, TokenProvider } from '../../auth/index.js';
 import { NOBODY, ROOT } from '../../auth/index.js';
 import type { Lessor } from '../../lease/index.js';
-import type { AuthGuard, CallContext, Refused } from '../api.js';
+import type { AuthGuard, CallContext, CallIdentity, Refused } from '../api.js';
 import { refusal } from '../errors.js';
 import type { Deadlines } from '../requests/deadlines.js';
 import { checkLeaseRead, checkLeaseWrite, checkTxn } from '../state/auth-checks.js';
 import { authRefusal } from '../state/auth-errors.js';
+import { ANONYMOUS, KnownCaller, PendingCaller } from './call-identity.js';
 
 export interface GateParts {
   readonly auth: AuthStore;
@@ -65,10 +66,30 @@ export class AuthGate implements AuthGuard {
     return this.#auth.enabled;
   }
 
+  identityOf(ctx: CallContext, kind: 'unary' | 'stream'): CallIdentity {
+    const token = this.enabled ? ctx.token : undefined;
+    if (token === undefined) {
+      const { certificateName = '' } = ctx;
+      return certificateName === '' ? ANONYMOUS : new KnownCaller(certificateName);
+    }
+    const { revision } = this.#auth;
+    const who = this.#tokens.identify(token, revision);
+    // A stream may outlive its token, so each of its requests has the token checked.
+    if (who !== null) return new KnownCaller(who.username, kind === 'unary' ? who : null, revision);
+    const index = this.#tokens.indexOf(token);
+    if (index === null || index <= this.#backend.appliedIndex) return ANONYMOUS;
+    return new PendingCaller(() => {
+      if (index > this.#backend.appliedIndex) return null;
+      return this.#tokens.identify(token, this.#auth.revision)?.username ?? '';
+    });
+  }
+
   /** Identifies the caller; null if anonymous. Calls `go` at once, or when the index in the token is applied here. */
   identify(ctx: CallContext, refused: Refused, go: (who: Identity | null) => void): void {
     if (!this.enabled) return go(null);
     if (ctx === INTERNAL_CALL) return go({ username: ROOT, revision: this.#auth.revision });
+    const proven = ctx.identity?.provenAt(this.#auth.revision) ?? null;
+    if (proven !== null) return go(proven);
     const { token } = ctx;
     if (token === undefined) {
       const { certificateName } = ctx;
@@ -137,10 +158,7 @@ export class AuthGate implements AuthGuard {
   }
 
   nameOf(ctx: CallContext): string {
-    if (!this.enabled) return '';
-    const { token, certificateName } = ctx;
-    if (token === undefined) return certificateName ?? '';
-    return this.#tokens.identify(token, 0)?.username ?? '';
+    return this.enabled ? (ctx.identity ?? this.identityOf(ctx, 'unary')).user : '';
   }
 
   get isWaiting(): boolean {

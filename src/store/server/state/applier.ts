@@ -152,11 +152,17 @@ export class Applier {
     const request = decodeInternalRequest(entry.data);
     const pending = this.#pendingOf(request.id);
     this.#kind = request.kind;
+    const work = pending?.ctx?.work;
+    work?.add('entry-logged', 1);
+    work?.add('byte-logged', entry.dataBytes);
+    this.#state.mvcc.applyWork = work;
     this.#finish(this.#dispatch(request, pending, entry.index), pending);
   }
 
   #finish(outcome: unknown, pending: PendingProposal | undefined): void {
     this.#unfinished = outcome === UNFINISHED ? { pending } : null;
+    // The meter would keep its call in memory.
+    if (outcome !== UNFINISHED) this.#state.mvcc.applyWork = undefined;
     this.#isSuccess = true;
     if (outcome instanceof ServerError) {
       this.#isSuccess = false;

@@ -2,6 +2,7 @@ import { Rng } from '../../../../src/base/util/rng.js';
 import type { RouterOptions, Status } from '../../../../src/store/rpc/index.js';
 import { Router, StreamCall, UnaryCall } from '../../../../src/store/rpc/index.js';
 import type { AuthGuard, MemberApi } from '../../../../src/store/server/index.js';
+import { ANONYMOUS } from '../../../../src/store/server/index.js';
 
 /** A member with ids and a leader; a test adds the calls that it means to make. */
 export function fakeMember(over: Partial<MemberApi> = {}): MemberApi {
@@ -14,6 +15,7 @@ export function fakeMember(over: Partial<MemberApi> = {}): MemberApi {
     raftTerm: 3,
     hasLeader: true,
     isLearner: false,
+    members: () => [],
     alarms: () => [],
     admits: () => true,
     traffic: {},
@@ -73,6 +75,7 @@ const OPEN: AuthGuard = {
   toRead: (_key, _end, _ctx, _refused, go) => go({ username: '', revision: 0 }),
   toSeeLeases: (_ids, _keys, _ctx, _refused, go) => go(),
   mayStillRead: () => true,
+  identityOf: () => ANONYMOUS,
   nameOf: () => '',
   onRulesChanged: () => ({ end: () => {} }),
 };

@@ -70,8 +70,9 @@ function rowsOf(report: TopResponse, table: Table): TopRow[] {
   return report[table]?.rows ?? [];
 }
 
-function cellsOf(row: TopRow, { total }: TopResponse): string[] {
-  const share = `${Math.round((100 * row.load) / Math.max(1, total?.load ?? 0))}%`;
+function cellsOf(row: TopRow, { total, fullLoad }: TopResponse): string[] {
+  // Keel 0.4.0 sends no full load.
+  const share = `${Math.round((100 * row.load) / Math.max(1, total?.load ?? 0, fullLoad))}%`;
   const { calls, bytesIn, bytesOut, keysRead, errors, watches, backlog } = row;
   const cells = [share, calls, formatBytes(bytesIn), formatBytes(bytesOut), keysRead, errors, watches, backlog];
   return cells.map((cell) => (row.estimated && cell !== 0 ? `~${cell}` : `${cell}`));
