@@ -26,7 +26,7 @@ import type { StreamRoute, UnaryRoute } from '../../../src/store/rpc/index.js';
 import { RENEWALS_MAX } from '../../../src/store/rpc/keep-alive.js';
 import type { Completion, MemberApi, ServerError } from '../../../src/store/server/index.js';
 import { refusal } from '../../../src/store/server/index.js';
-import { FakeStream, FakeUnary, fakeMember, fakeRouter } from './support/fake.js';
+import { FakeStream, FakeUnary, fakeMember, fakeRouter, OPEN } from './support/fake.js';
 
 const rangeOf = (init: object) => RangeRequest.encode({ key: 'a', ...init });
 
@@ -122,7 +122,7 @@ describe('a unary call', () => {
       isCurrent ? go() : refused.fail({ code: 'ERR_PERMISSION_DENIED' } as never);
     const { router } = fakeRouter(
       reader({
-        guard: { asRoot } as never,
+        guard: { ...OPEN, asRoot },
         range: (_req, _ctx, done) => {
           isCurrent = true;
           done.ok({ revision: 1, kvs: [], more: false, count: 0 });

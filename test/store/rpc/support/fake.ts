@@ -68,7 +68,7 @@ export interface FakeRouter {
 }
 
 /** Auth that is off. */
-const OPEN: AuthGuard = {
+export const OPEN: AuthGuard = {
   enabled: false,
   asUser: (_ctx, _refused, go) => go(),
   asRoot: (_ctx, _refused, go) => go(),
