@@ -1,4 +1,3 @@
-import { Rng } from '../../src/base/util/rng.js';
 import type { ClientEnv } from '../../src/client/core/env.js';
 import type { Status } from '../../src/client/core/status.js';
 import { makeStatus, OK } from '../../src/client/core/status.js';
@@ -12,54 +11,6 @@ import type {
   StreamHandlers,
   UnaryDone,
 } from '../../src/client/core/transport.js';
-
-interface Timer {
-  at: number;
-  order: number;
-  fn: () => void;
-}
-
-/** A clock that advances only when the test runs it. */
-export class VirtualTime {
-  now = 0;
-  #order = 0;
-  #timers: Timer[] = [];
-
-  env(seed = 1): ClientEnv {
-    return {
-      clock: { now: () => this.now, wall: () => this.now },
-      timers: {
-        set: (delayMs, fn) => {
-          const timer = { at: this.now + delayMs, order: this.#order++, fn };
-          this.#timers.push(timer);
-          return timer;
-        },
-        clear: (handle) => {
-          this.#timers = this.#timers.filter((t) => t !== handle);
-        },
-        defer: (fn) => void this.#timers.push({ at: this.now, order: this.#order++, fn }),
-      },
-      rng: new Rng(seed),
-    };
-  }
-
-  get pending(): number {
-    return this.#timers.length;
-  }
-
-  /** Runs everything that is due within `ms`, in order. */
-  run(ms: number): void {
-    const until = this.now + ms;
-    for (;;) {
-      const due = this.#timers.filter((t) => t.at <= until).sort((a, b) => a.at - b.at || a.order - b.order)[0];
-      if (due === undefined) break;
-      this.#timers = this.#timers.filter((t) => t !== due);
-      this.now = Math.max(this.now, due.at);
-      due.fn();
-    }
-    this.now = until;
-  }
-}
 
 /** A call that arrived at a fake endpoint; the test decides what becomes of it. */
 export class FakeCall implements Call {

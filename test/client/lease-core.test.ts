@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, makeResponseHeader } from '../../src/base/wire/index.js';
 import { ClientCore } from '../../src/client/core/client-core.js';
 import type { LeaseSink } from '../../src/client/core/lease-keeper.js';
+import { VirtualTime } from '../support/virtual-time.js';
 import type { FakeStream } from './fake.js';
-import { FakeNetwork, VirtualTime } from './fake.js';
+import { FakeNetwork } from './fake.js';
 
 function setUp(urls = ['a', 'b', 'c']) {
   const time = new VirtualTime();
@@ -23,7 +24,7 @@ function setUp(urls = ['a', 'b', 'c']) {
   /** Runs the clock in small steps; a member answers whatever it is asked with the TTL of the lease, 0 for none. */
   const serve = (ms: number, ttlOf: (id: bigint) => number | null, which: (s: FakeStream) => boolean = () => true) => {
     for (let t = 0; t < ms; t += 10) {
-      time.run(10);
+      time.advance(10);
       for (const stream of network.streams) {
         if (stream.canceled || stream.ended || !which(stream)) continue;
         for (const bytes of stream.sent.splice(0)) {
@@ -69,7 +70,7 @@ describe('a lease that is kept alive', () => {
     serve(4000, () => 0);
     expect(log[log.length - 1]).toMatch(/^expired at 3\d\d\d$/);
     expect(network.last.canceled).toBe(true);
-    expect(time.pending).toBe(0);
+    expect(time.waiting).toBe(0);
   });
 
   it('moves to another member when the stream breaks, and is renewed there at once', () => {
@@ -106,14 +107,14 @@ describe('a lease that is kept alive', () => {
     expect(log[1]).toContain('unreachable');
     expect(lost - renewed).toBeLessThanOrEqual(6000 + 250);
     expect(lost).toBeGreaterThanOrEqual(6000);
-    expect(time.pending).toBe(0);
+    expect(time.waiting).toBe(0);
   });
 
   it('is lost after its TTL when no member is reachable', () => {
     const { time, network, core, log, sink } = setUp(['a']);
     core.leases.keep(7n, 3, sink());
     for (let i = 0; i < 500; i++) {
-      time.run(10);
+      time.advance(10);
       for (const s of network.streams) if (!s.ended && !s.canceled) s.end(14, 'ECONNREFUSED', false);
     }
     expect(log).toEqual([expect.stringMatching(/^unreachable at 3\d\d\d$/)]);
@@ -131,26 +132,26 @@ describe('a lease that is kept alive', () => {
     expect(log.filter((l) => l.startsWith('y ')).length).toBeGreaterThan(2);
     core.leases.drop(7n, y);
     expect(network.last.canceled).toBe(true);
-    expect(time.pending).toBe(0);
+    expect(time.waiting).toBe(0);
   });
 
   it('ends when the client closes, and when its stream fails with an error that is not retried', () => {
     const { time, core, log, sink } = setUp();
     core.leases.keep(7n, 3, sink());
-    time.run(0);
+    time.advance(0);
     core.close();
     core.leases.keep(8n, 3, sink('late '));
-    time.run(0);
+    time.advance(0);
     expect(log.map((l) => l.split(' at')[0])).toEqual(['failed', 'late failed']);
-    expect(time.pending).toBe(0);
+    expect(time.waiting).toBe(0);
 
     const other = setUp();
     other.core.leases.keep(7n, 3, other.sink());
-    other.time.run(0);
+    other.time.advance(0);
     other.network.last.end(7, 'etcdserver: permission denied');
-    other.time.run(10_000);
+    other.time.advance(10_000);
     expect(other.log).toEqual(['failed at 0']);
-    expect(other.time.pending).toBe(0);
+    expect(other.time.waiting).toBe(0);
   });
 });
 
@@ -160,7 +161,7 @@ it('a lease is kept although every member needs more than a third of its TTL to 
   const answer = LeaseKeepAliveResponse.encode({ header: makeResponseHeader(1n, 2n, 3, 4), id: 7n, ttl: 5 });
   core.leases.keep(7n, 5, sink());
   while (time.now < 30_000) {
-    time.run(10);
+    time.advance(10);
     for (const stream of network.streams)
       for (const _ of stream.sent.splice(0)) timers.set(2100, () => stream.push(answer));
   }

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { ClientCore } from '../../src/client/core/client-core.js';
 import type { Repeat } from '../../src/client/core/status.js';
+import { VirtualTime } from '../support/virtual-time.js';
 import type { FakeCall } from './fake.js';
-import { FakeNetwork, VirtualTime } from './fake.js';
+import { FakeNetwork } from './fake.js';
 
 const works = (call: FakeCall) => call.ok(Buffer.alloc(0));
 /** Only a call that requires a leader is refused. Any other waits for one. */
@@ -42,14 +43,14 @@ describe('a client with one address for all members (C10)', () => {
     const { time, network, codes, call, sentOn, reasons } = setUp(sick, works);
     call('write');
     call('read');
-    time.run(2000);
+    time.advance(2000);
     expect([codes, sentOn(), network.closed, reasons.length]).toEqual([[0], [0, 0, 1], ['a'], 1]);
   });
 
   it('moves its renewals before any call has failed', () => {
     const { time, network, renew } = setUp(isFrozen, works);
     renew();
-    time.run(2000);
+    time.advance(2000);
     expect(network.streams.map(({ connection, canceled }) => [connection, canceled])).toEqual([
       [0, true],
       [1, false],
@@ -59,18 +60,18 @@ describe('a client with one address for all members (C10)', () => {
   it('dials again while the new connections reach a sick member too', () => {
     const { time, codes, call, sentOn } = setUp(lacksLeader, lacksLeader, lacksLeader, works);
     call('read');
-    time.run(5000);
+    time.advance(5000);
     expect([codes, sentOn()]).toEqual([[0], [0, 3]]);
   });
 
   it('keeps its connection and dials ever less often while no member is healthy', () => {
     const { time, network, core, call, sentOn } = setUp(lacksLeader);
     call('read', 0);
-    time.run(60_000);
+    time.advance(60_000);
     expect(sentOn()).toEqual([0]);
     expect(network.connections.length).toBeLessThan(20);
     core.close();
-    expect([network.closed.length, time.pending]).toEqual([network.connections.length, 0]);
+    expect([network.closed.length, time.waiting]).toEqual([network.connections.length, 0]);
   });
 
   it('keeps a connection whose health check only waits behind other data', () => {
@@ -78,7 +79,7 @@ describe('a client with one address for all members (C10)', () => {
     call('read');
     for (let i = 0; i < 50; i++) {
       network.connections[0]!.bytesRead += 3000;
-      time.run(100);
+      time.advance(100);
     }
     expect(network.connections).toHaveLength(1);
   });
@@ -89,7 +90,7 @@ describe('a connection without calls (C11)', () => {
     const { time, call, sentOn } = setUp(works);
     for (const pauseMs of [5000, 5000, 7000, 0]) {
       call('write');
-      time.run(pauseMs);
+      time.advance(pauseMs);
     }
     expect(sentOn()).toEqual([0, 0, 0, 1]);
   });
@@ -97,7 +98,7 @@ describe('a connection without calls (C11)', () => {
   it('is kept while it carries a stream, whose pings keep it alive', () => {
     const { time, call, sentOn, renew } = setUp(works);
     renew();
-    time.run(15_000);
+    time.advance(15_000);
     call('write');
     expect(sentOn()).toEqual([0]);
   });

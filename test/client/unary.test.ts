@@ -4,7 +4,8 @@ import { ClientCore } from '../../src/client/core/client-core.js';
 import type { Balance } from '../../src/client/core/endpoints.js';
 import type { Repeat, Status } from '../../src/client/core/status.js';
 import { GrpcCode, judge, makeStatus } from '../../src/client/core/status.js';
-import { FakeNetwork, VirtualTime } from './fake.js';
+import { VirtualTime } from '../support/virtual-time.js';
+import { FakeNetwork } from './fake.js';
 
 const REPLY = Buffer.from('reply');
 
@@ -65,7 +66,7 @@ describe('a frozen member among three (C8)', () => {
     for (let at = 0; at < ms; at += 50) {
       const started = call('write', 10_000);
       if (abortAfterMs !== undefined) time.env().timers.set(abortAfterMs, () => started.cancel());
-      time.run(50);
+      time.advance(50);
     }
     return network.calls.slice(before).filter(({ url, path }) => url === 'a' && path === '/svc/Rpc').length;
   }
@@ -107,9 +108,9 @@ describe('a frozen member among three (C8)', () => {
     const client = freeze('round-robin');
     writeFor(1000, client);
     // The check that the last calls have started runs to its end.
-    client.time.run(5000);
+    client.time.advance(5000);
     const calls = client.network.calls.length;
-    client.time.run(60_000);
+    client.time.advance(60_000);
     expect(client.network.calls.length).toBe(calls);
     writeFor(50, client);
     client.core.close();
@@ -122,10 +123,10 @@ describe('a unary call of the client', () => {
     const { time, network, results, call } = setUp();
     call('write');
     network.calls[0]!.ok(REPLY);
-    time.run(0);
+    time.advance(0);
     expect(results).toMatchObject([{ status: { code: 0 }, reply: REPLY }]);
     expect(network.calls.length).toBe(1);
-    expect(time.pending).toBe(0);
+    expect(time.waiting).toBe(0);
   });
 
   it('goes to the next endpoint in turn with round-robin (C1)', () => {
@@ -133,7 +134,7 @@ describe('a unary call of the client', () => {
     for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.ok(REPLY));
     for (let i = 0; i < 6; i++) {
       call('read');
-      time.run(0);
+      time.advance(0);
     }
     const urls = network.calls.map((c) => c.url);
     expect(new Set(urls.slice(0, 3)).size).toBe(3);
@@ -145,7 +146,7 @@ describe('a unary call of the client', () => {
     network.answer.set('a', (c) => c.fail(14, 'ECONNREFUSED', false));
     network.answer.set('b', (c) => c.ok(REPLY));
     call('write');
-    time.run(0);
+    time.advance(0);
     expect(network.calls.map((c) => c.url)).toEqual(['a', 'b']);
     expect(results[0]).toMatchObject({ status: { code: 0 }, at: 0 });
   });
@@ -154,7 +155,7 @@ describe('a unary call of the client', () => {
     const { time, network, results, call } = setUp();
     network.answer.set('a', (c) => c.fail(14, 'Connection dropped'));
     call('write');
-    time.run(60_000);
+    time.advance(60_000);
     expect(network.calls.length).toBe(1);
     expect(results).toMatchObject([{ status: { code: 14, message: 'Connection dropped', sent: true } }]);
   });
@@ -165,7 +166,7 @@ describe('a unary call of the client', () => {
     network.answer.set('b', (c) => c.fail(14, 'etcdserver: leader changed'));
     network.answer.set('c', (c) => c.ok(REPLY));
     call('read');
-    time.run(0);
+    time.advance(0);
     expect(network.calls.map((c) => c.url)).toEqual(['a', 'b', 'c']);
     expect(results).toMatchObject([{ status: { code: 0 } }]);
   });
@@ -176,7 +177,7 @@ describe('a unary call of the client', () => {
     several.network.answer.set('a', (c) => c.fail(9, refusal));
     several.network.answer.set('b', (c) => c.ok(REPLY));
     several.call('write');
-    several.time.run(0);
+    several.time.advance(0);
     expect(several.results).toMatchObject([{ status: { code: 0 } }]);
     for (const [urls, endpoint] of [
       [['a', 'b', 'c'], 'a'],
@@ -185,7 +186,7 @@ describe('a unary call of the client', () => {
       const { time, network, results, call } = setUp({ urls: [...urls] });
       network.answer.set('a', (c) => c.fail(9, refusal));
       call('read', 5000, endpoint);
-      time.run(10_000);
+      time.advance(10_000);
       expect(network.calls.filter(({ path }) => path === '/svc/Rpc').length).toBe(1);
       expect(results).toMatchObject([{ status: { code: 9, message: refusal }, at: 0 }]);
     }
@@ -195,7 +196,7 @@ describe('a unary call of the client', () => {
     const { time, network, results, call } = setUp();
     for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.fail(14, 'ECONNREFUSED', false));
     call('write', 5000);
-    time.run(10_000);
+    time.advance(10_000);
     expect(results).toMatchObject([
       {
         status: { code: 4, message: 'context deadline exceeded', sent: false, cause: { message: 'ECONNREFUSED' } },
@@ -204,16 +205,16 @@ describe('a unary call of the client', () => {
     ]);
     expect(network.calls.length).toBeGreaterThan(9);
     expect(network.calls.length).toBeLessThan(45);
-    expect(time.pending).toBe(0);
+    expect(time.waiting).toBe(0);
   });
 
   it('succeeds when an endpoint is reachable again', () => {
     const { time, network, results, call } = setUp({ urls: ['a'] });
     network.answer.set('a', (c) => c.fail(14, 'ECONNREFUSED', false));
     call('write', 10_000);
-    time.run(3000);
+    time.advance(3000);
     network.answer.set('a', (c) => c.ok(REPLY));
-    time.run(1300);
+    time.advance(1300);
     expect(results).toMatchObject([{ status: { code: 0 } }]);
   });
 
@@ -221,13 +222,13 @@ describe('a unary call of the client', () => {
     const { time, network, results, call } = setUp();
     network.answer.set('b', (c) => c.ok(REPLY));
     call('read', 3000);
-    time.run(3000);
+    time.advance(3000);
     expect(results).toMatchObject([{ status: { code: 0 }, at: 1000 }]);
     expect(network.calls[0]!.canceled).toBe(true);
 
     const other = setUp();
     other.call('write', 3000);
-    other.time.run(3000);
+    other.time.advance(3000);
     expect(other.network.calls.length).toBe(1);
     expect(other.results).toMatchObject([{ status: { code: 4, sent: true }, at: 3000 }]);
   });
@@ -235,11 +236,11 @@ describe('a unary call of the client', () => {
   it('uses an endpoint that timed out last, until it answers', () => {
     const { time, network, results, call } = setUp();
     call('write', 1000);
-    time.run(1000);
+    time.advance(1000);
     for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.ok(REPLY));
     call('write');
     call('write');
-    time.run(0);
+    time.advance(0);
     expect(network.calls.slice(1).map((c) => c.url)).not.toContain('a');
     expect(results.length).toBe(3);
   });
@@ -249,19 +250,19 @@ describe('a unary call of the client', () => {
     for (const url of ['b', 'c']) network.answer.set(url, (c) => c.ok(REPLY));
     while (!network.calls.some((c) => c.url === 'a')) {
       call('write', 1000);
-      time.run(1000);
+      time.advance(1000);
     }
     network.answer.set('a', (c) => c.ok(REPLY));
     const asked = () => {
       const before = network.calls.length;
       for (let i = 0; i < 6; i++) {
         call('read');
-        time.run(0);
+        time.advance(0);
       }
       return new Set(network.calls.slice(before).map((c) => c.url));
     };
     expect(asked()).toEqual(new Set(['b', 'c']));
-    time.run(10_000);
+    time.advance(10_000);
     expect(asked()).toEqual(new Set(['a', 'b', 'c']));
   });
 
@@ -269,7 +270,7 @@ describe('a unary call of the client', () => {
     const { time, network, call } = setUp();
     network.answer.set('a', (c) => time.env().timers.set(400, () => c.fail(14, 'etcdserver: no leader')));
     call('write', 1000);
-    time.run(500);
+    time.advance(500);
     expect(network.calls.map((c) => Math.round(c.options.timeoutMs))).toEqual([1000, 600]);
   });
 
@@ -278,7 +279,7 @@ describe('a unary call of the client', () => {
     network.answer.set('b', (c) => c.fail(14, 'ECONNREFUSED', false));
     call('read', 1000, 'b');
     call('read', 1000, 'unlisted');
-    time.run(2000);
+    time.advance(2000);
     expect(new Set(network.calls.map((c) => c.url))).toEqual(new Set(['b', 'unlisted']));
     expect(results.length).toBe(2);
   });
@@ -289,7 +290,7 @@ describe('a unary call of the client', () => {
     running.cancel();
     running.cancel();
     network.calls[0]!.ok(REPLY);
-    time.run(10_000);
+    time.advance(10_000);
     expect(results).toMatchObject([{ status: { code: 1 } }]);
     expect(network.calls[0]!.canceled).toBe(true);
   });
@@ -298,10 +299,10 @@ describe('a unary call of the client', () => {
     const { time, network, results, call } = setUp();
     for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.fail(14, 'etcdserver: no leader'));
     call('read', 0);
-    time.run(600_000);
+    time.advance(600_000);
     expect([network.calls.length > 1000, results]).toEqual([true, []]);
     network.answer.set('b', (c) => c.ok(REPLY));
-    time.run(2000);
+    time.advance(2000);
     expect(results).toMatchObject([{ status: { code: 0 } }]);
   });
 
@@ -310,10 +311,10 @@ describe('a unary call of the client', () => {
     call('write');
     core.close();
     call('write');
-    time.run(0);
+    time.advance(0);
     expect(results.map((r) => r.status.code)).toEqual([GrpcCode.CANCELLED, GrpcCode.CANCELLED]);
     expect(network.closed).toEqual(['a']);
-    expect(time.pending).toBe(0);
+    expect(time.waiting).toBe(0);
   });
 
   it('keeps the connections of endpoints that stay when the list changes', () => {
@@ -322,7 +323,7 @@ describe('a unary call of the client', () => {
     for (let i = 0; i < 3; i++) call('read');
     core.endpoints.update(['b', 'd']);
     for (let i = 0; i < 4; i++) call('read');
-    time.run(0);
+    time.advance(0);
     expect(network.closed.sort()).toEqual(['a', 'c']);
     expect(new Set(network.calls.slice(3).map((c) => c.url))).toEqual(new Set(['b', 'd']));
   });
@@ -335,14 +336,14 @@ describe("the client's auth token", () => {
     const { time, network, results, call } = setUp({ auth: true });
     call('write');
     call('read');
-    time.run(0);
+    time.advance(0);
     expect(network.calls.map((c) => c.path)).toEqual(['/etcdserverpb.Auth/Authenticate']);
     expect(network.calls[0]!.options.metadata).toBeNull();
     network.calls[0]!.ok(token('t1'));
-    time.run(0);
+    time.advance(0);
     expect(network.calls.slice(1).map((c) => c.options.metadata)).toEqual([{ token: 't1' }, { token: 't1' }]);
     for (const c of network.calls.slice(1)) c.ok(REPLY);
-    time.run(0);
+    time.advance(0);
     expect(results.length).toBe(2);
   });
 
@@ -355,7 +356,7 @@ describe("the client's auth token", () => {
       else c.ok(REPLY);
     });
     call('write');
-    time.run(0);
+    time.advance(0);
     expect(results).toMatchObject([{ status: { code: 0 } }]);
     expect(issued).toBe(2);
   });
@@ -364,9 +365,9 @@ describe("the client's auth token", () => {
     const { time, network, results, call } = setUp({ auth: true });
     for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.fail(14, 'etcdserver: no leader'));
     call('write', timeoutMs);
-    time.run(60_000);
+    time.advance(60_000);
     network.answer.set('a', (c) => c.ok(c.path.endsWith('Authenticate') ? token('t1') : REPLY));
-    time.run(5000);
+    time.advance(5000);
     expect(results).toMatchObject([{ status: { code: 0 } }]);
   });
 
@@ -374,7 +375,7 @@ describe("the client's auth token", () => {
     const { time, network, results, call } = setUp({ auth: true });
     for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.fail(14, 'ECONNREFUSED', false));
     call('write', 2000);
-    time.run(2000);
+    time.advance(2000);
     expect(results).toMatchObject([{ status: { code: 4, sent: false, cause: { message: 'ECONNREFUSED' } } }]);
   });
 
@@ -382,13 +383,13 @@ describe("the client's auth token", () => {
     const { time, network, call } = setUp({ auth: true });
     const logins = () => network.calls.filter((c) => c.path.endsWith('Authenticate'));
     call('write', 5000);
-    time.run(0);
+    time.advance(0);
     logins()[0]!.ok(token('t1'));
-    time.run(5000);
+    time.advance(5000);
     call('write');
     expect([logins().length, network.calls.at(-1)!.options.metadata]).toEqual([2, { token: 't1' }]);
     logins()[1]!.ok(token('t2'));
-    time.run(0);
+    time.advance(0);
     call('write');
     expect(network.calls.at(-1)!.options.metadata).toEqual({ token: 't2' });
   });
@@ -399,7 +400,7 @@ describe("the client's auth token", () => {
       c.path.endsWith('Authenticate') ? c.ok(token('t')) : c.fail(16, 'etcdserver: invalid auth token'),
     );
     call('read');
-    time.run(10_000);
+    time.advance(10_000);
     expect(results).toMatchObject([{ status: { message: 'etcdserver: invalid auth token' } }]);
     expect(network.calls.length).toBeLessThan(12);
   });
@@ -410,14 +411,14 @@ describe("the client's auth token", () => {
       c.path.endsWith('Authenticate') ? c.fail(9, 'etcdserver: authentication is not enabled') : c.ok(REPLY),
     );
     call('read');
-    time.run(0);
+    time.advance(0);
     expect(results).toMatchObject([{ status: { code: 0 } }]);
 
     const wrong = setUp({ auth: true });
     const text = 'etcdserver: authentication failed, invalid user ID or password';
     wrong.network.answer.set('a', (c) => c.fail(3, text));
     wrong.call('read');
-    wrong.time.run(0);
+    wrong.time.advance(0);
     expect(wrong.results).toMatchObject([{ status: { code: 3, message: text } }]);
   });
 });
@@ -426,10 +427,10 @@ describe('a client on a high-latency or low-bandwidth link', () => {
   it('takes the answer of a slow first attempt, and cancels the later one', () => {
     const { time, network, results, call } = setUp();
     call('read', 3000);
-    time.run(1500);
+    time.advance(1500);
     expect(network.calls.map(({ url }) => url)).toEqual(['a', 'b']);
     network.calls[0]!.ok(REPLY);
-    time.run(0);
+    time.advance(0);
     expect(results).toMatchObject([{ reply: REPLY, at: 1500 }]);
     expect(network.calls[1]!.canceled).toBe(true);
   });
@@ -438,9 +439,9 @@ describe('a client on a high-latency or low-bandwidth link', () => {
     const { time, network, call } = setUp();
     call('read', 9000);
     Object.assign(network.calls[0]!, { isReceiving: () => time.now < 5000 });
-    time.run(5900);
+    time.advance(5900);
     expect(network.calls).toHaveLength(1);
-    time.run(200);
+    time.advance(200);
     expect(network.calls).toHaveLength(2);
   });
 
@@ -449,9 +450,9 @@ describe('a client on a high-latency or low-bandwidth link', () => {
     const ended: number[] = [];
     core.stream('/svc/Snapshot', REPLY, 'a', { message() {}, end: () => ended.push(time.now) });
     while (ended.length === 0) {
-      time.run(251);
+      time.advance(251);
       network.last.end(14, 'no connection to a within 250 ms', false);
-      time.run(0);
+      time.advance(0);
     }
     expect(Math.round(ended[0]! / 1000)).toBe(20);
   });

@@ -13,8 +13,9 @@ import {
 import { ClientCore } from '../../src/client/core/client-core.js';
 import type { WatchBatch, WatchEnd, Watcher, WatchSpec } from '../../src/client/core/watcher.js';
 import { check } from '../support/fc.js';
+import { VirtualTime } from '../support/virtual-time.js';
 import type { FakeStream } from './fake.js';
-import { FakeNetwork, VirtualTime } from './fake.js';
+import { FakeNetwork } from './fake.js';
 
 const SPEC: WatchSpec = {
   key: 'k',
@@ -89,38 +90,38 @@ describe('a watch of the client', () => {
   it('is created, gets its events, and carries hasleader', () => {
     const { time, network, log, watch } = setUp();
     watch();
-    time.run(0);
+    time.advance(0);
     expect(network.last.metadata).toEqual({ hasleader: 'true' });
     expect(asked(network.last)).toEqual(['create k@0']);
     network.last.push(answer({ created: true, revision: 5 }));
     network.last.push(answer({ revision: 7, events: [event(6), event(7)] }));
-    time.run(0);
+    time.advance(0);
     expect(log).toEqual(['created 5', 'events 6 7']);
   });
 
   it('resumes on the next member after the last delivered revision', () => {
     const { time, network, log, watch } = setUp();
     watch();
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 5 }));
     network.last.push(answer({ revision: 9, events: [event(8), event(9)] }));
     network.last.end(14, 'Connection dropped');
-    time.run(100);
+    time.advance(100);
     expect(network.streams.map((s) => s.url)).toEqual(['a', 'b']);
     expect(asked(network.last)).toEqual(['create k@10']);
     network.last.push(answer({ created: true, revision: 12 }));
     network.last.push(answer({ revision: 12, events: [event(11), event(12)] }));
-    time.run(0);
+    time.advance(0);
     expect(log).toEqual(['created 5', 'events 8 9', 'interrupted 10', 'events 11 12']);
   });
 
   it('from "now" resumes from its first creation, even if that member is lost', () => {
     const { time, network, watch } = setUp();
     watch();
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 5 }));
     network.last.end(14, 'etcdserver: no leader');
-    time.run(100);
+    time.advance(100);
     expect(asked(network.last)).toEqual(['create k@6']);
   });
 
@@ -128,9 +129,9 @@ describe('a watch of the client', () => {
     const { time, network, log, watch } = setUp();
     watch({ startRevision: 3 });
     watch();
-    time.run(0);
+    time.advance(0);
     network.last.end(14, 'ECONNREFUSED', false);
-    time.run(100);
+    time.advance(100);
     expect(asked(network.last)).toEqual(['create k@3', 'create k@0']);
     expect(log).toEqual([]);
   });
@@ -138,25 +139,25 @@ describe('a watch of the client', () => {
   it('delivers no event twice, even if the new member sends it again', () => {
     const { time, network, log, watch } = setUp();
     watch();
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 1 }));
     network.last.push(answer({ revision: 4, events: [event(3), event(4)] }));
     network.last.end(14, 'gone');
-    time.run(100);
+    time.advance(100);
     network.last.push(answer({ created: true, revision: 6 }));
     network.last.push(answer({ revision: 6, events: [event(3), event(4), event(5)] }));
     network.last.push(answer({ revision: 6, events: [event(5)] }));
-    time.run(0);
+    time.advance(0);
     expect(log.filter((l) => l.startsWith('events'))).toEqual(['events 3 4', 'events 5']);
   });
 
   it('ends with the compact revision when its next revision was compacted', () => {
     const { time, network, log, watch } = setUp();
     watch({ startRevision: 2 });
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 50 }));
     network.last.push(answer({ canceled: true, compactRevision: 40 }));
-    time.run(0);
+    time.advance(0);
     expect(log).toEqual(['created 50', 'ended 11 etcdserver: mvcc: required revision has been compacted 40']);
     expect(network.last.canceled).toBe(true);
   });
@@ -166,12 +167,12 @@ describe('a watch of the client', () => {
     watch({ startRevision: -1 }, '1 ');
     watch({ key: 'z', rangeEnd: 'a' }, '2 ');
     watch({}, '3 ');
-    time.run(0);
+    time.advance(0);
     const refused = { created: true, canceled: true, watchId: -1 };
     network.last.push(answer({ ...refused, cancelReason: 'etcdserver: mvcc: required revision has been compacted' }));
     network.last.push(answer({ ...refused, cancelReason: 'mvcc: watcher range is empty' }));
     network.last.push(answer({ created: true, revision: 9, watchId: 0 }));
-    time.run(0);
+    time.advance(0);
     expect(log).toEqual([
       '1 ended 11 etcdserver: mvcc: required revision has been compacted 0',
       '2 ended 2 mvcc: watcher range is empty 0',
@@ -185,9 +186,9 @@ describe('a watch of the client', () => {
     const refusedOnce = () => {
       const world = setUp();
       world.watch();
-      world.time.run(0);
+      world.time.advance(0);
       world.network.last.push(denied);
-      world.time.run(100);
+      world.time.advance(100);
       expect([world.log, asked(world.network.last)]).toEqual([[], ['create k@0']]);
       expect(world.network.calls.map(({ url, path }) => url + path)).toEqual(['a/etcdserverpb.KV/Range']);
       return world;
@@ -199,17 +200,17 @@ describe('a watch of the client', () => {
     ])('%s', (_, second, outcome) => {
       const { time, network, log } = refusedOnce();
       network.calls[0]?.fail(3, 'etcdserver: user name is empty');
-      time.run(0);
+      time.advance(0);
       expect(asked(network.last)).toEqual(['create k@0', 'create k@0']);
       network.last.push(second);
-      time.run(0);
+      time.advance(0);
       expect(log).toEqual([outcome]);
     });
 
     it('asks the next member if the first one cannot catch up', () => {
       const { time, network, log } = refusedOnce();
       network.calls[0]?.fail(14, 'etcdserver: no leader');
-      time.run(0);
+      time.advance(0);
       expect([log, network.last.url, asked(network.last)]).toEqual([[], 'b', ['create k@0']]);
     });
   });
@@ -217,32 +218,32 @@ describe('a watch of the client', () => {
   it('joins fragments, and resumes before them if the last one is missing', () => {
     const { time, network, log, watch } = setUp();
     watch();
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 1 }));
     network.last.push(answer({ revision: 2, fragment: true, events: [event(2, 'x'), event(2, 'y')] }));
     network.last.push(answer({ revision: 2, events: [event(2, 'z')] }));
     network.last.push(answer({ revision: 4, fragment: true, events: [event(3)] }));
     network.last.end(14, 'gone');
-    time.run(100);
+    time.advance(100);
     expect(asked(network.last)).toEqual(['create k@3']);
     network.last.push(answer({ created: true, revision: 4 }));
     network.last.push(answer({ revision: 4, events: [event(3), event(4)] }));
-    time.run(0);
+    time.advance(0);
     expect(log.filter((l) => l.startsWith('events'))).toEqual(['events 2 2 2', 'events 3 4']);
   });
 
   it('shares a stream with others, whose created responses come in the order of the creates', () => {
     const { time, network, log, watch } = setUp();
     for (const name of ['x', 'y', 'z']) watch({ key: name }, `${name} `);
-    time.run(0);
+    time.advance(0);
     expect(network.streams.length).toBe(1);
     for (const [i, revision] of [5, 6, 7].entries()) network.last.push(answer({ created: true, revision, watchId: i }));
     network.last.push(answer({ watchId: 2, revision: 8, events: [event(8)] }));
     network.last.push(answer({ watchId: 0, revision: 9, events: [event(9)] }));
-    time.run(0);
+    time.advance(0);
     expect(log).toEqual(['x created 5', 'y created 6', 'z created 7', 'z events 8', 'x events 9']);
     network.last.end(14, 'gone');
-    time.run(100);
+    time.advance(100);
     expect(asked(network.last)).toEqual(['create x@10', 'create y@7', 'create z@9']);
   });
 });
@@ -252,24 +253,24 @@ describe('cancelling a watch of the client', () => {
     const { time, network, mux, log, watch } = setUp();
     const early = watch({}, 'early ');
     mux.cancel(early);
-    time.run(0);
+    time.advance(0);
     expect(network.streams.length).toBe(0);
     const pending = watch({}, 'pending ');
     const other = watch({}, 'other ');
-    time.run(0);
+    time.advance(0);
     mux.cancel(pending);
     network.last.push(answer({ created: true, revision: 1, watchId: 0 }));
     network.last.push(answer({ created: true, revision: 1, watchId: 1 }));
     network.last.push(answer({ watchId: 0, revision: 2, events: [event(2)] }));
     network.last.push(answer({ watchId: 1, revision: 2, events: [event(2)] }));
-    time.run(0);
+    time.advance(0);
     expect(asked(network.last).slice(2)).toEqual(['cancel 0']);
     expect(log).toEqual(['other created 1', 'other events 2']);
     mux.cancel(other);
     mux.cancel(other);
     expect(network.last.canceled).toBe(true);
     watch({}, 'new ');
-    time.run(0);
+    time.advance(0);
     expect(network.streams.length).toBe(2);
     expect(log.length).toBe(2);
   });
@@ -280,20 +281,20 @@ describe('a watch with a full queue', () => {
     const { time, network, mux, log, watch } = setUp();
     const watcher = watch();
     watch({}, 'other ');
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 1, watchId: 0 }));
     network.last.push(answer({ created: true, revision: 1, watchId: 1 }));
     network.last.push(answer({ watchId: 0, revision: 4, events: [event(3), event(4)] }));
-    time.run(0);
+    time.advance(0);
     mux.park(watcher);
     network.last.push(answer({ watchId: 0, revision: 5, events: [event(5)] }));
     network.last.push(answer({ watchId: 0, canceled: true }));
-    time.run(0);
+    time.advance(0);
     mux.unpark(watcher);
     expect(asked(network.last).slice(2)).toEqual(['cancel 0', 'create k@5']);
     network.last.push(answer({ created: true, revision: 6, watchId: 2 }));
     network.last.push(answer({ watchId: 2, revision: 6, events: [event(5), event(6)] }));
-    time.run(0);
+    time.advance(0);
     expect(log).toEqual(['created 1', 'other created 1', 'events 3 4', 'events 5 6']);
   });
 
@@ -301,13 +302,13 @@ describe('a watch with a full queue', () => {
     const { time, network, mux, watch } = setUp();
     const watcher = watch();
     watch({ key: 'o' });
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 1, watchId: 0 }));
     network.last.push(answer({ created: true, revision: 1, watchId: 1 }));
-    time.run(0);
+    time.advance(0);
     mux.park(watcher);
     network.last.end(14, 'gone');
-    time.run(100);
+    time.advance(100);
     expect(asked(network.last)).toEqual(['create o@2']);
     mux.unpark(watcher);
     expect(asked(network.last)).toEqual(['create o@2', 'create k@2']);
@@ -318,11 +319,11 @@ describe('a progress notification of a watch', () => {
   it('advances the revision to resume from', () => {
     const { time, network, log, watch } = setUp();
     watch({ startRevision: 2, progressNotify: true });
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 5 }));
     network.last.push(answer({ revision: 90 }));
     network.last.end(14, 'gone');
-    time.run(100);
+    time.advance(100);
     expect(asked(network.last)).toEqual(['create k@91']);
     expect(log).toEqual(['created 5', 'progress 90', 'interrupted 91']);
   });
@@ -331,51 +332,51 @@ describe('a progress notification of a watch', () => {
     const { time, network, mux, log, watch } = setUp();
     watch({ startRevision: 2 }, 'x ');
     watch({}, 'y ');
-    time.run(0);
+    time.advance(0);
     mux.requestProgress();
     network.last.push(answer({ created: true, revision: 5, watchId: 0 }));
     network.last.push(answer({ created: true, revision: 5, watchId: 1 }));
-    time.run(0);
+    time.advance(0);
     mux.requestProgress();
     expect(asked(network.last).slice(2)).toEqual(['progress']);
     network.last.push(answer({ revision: 5, watchId: -1 }));
-    time.run(0);
+    time.advance(0);
     expect(log.slice(2)).toEqual(['x progress 5', 'y progress 5']);
     network.last.end(14, 'gone');
-    time.run(100);
+    time.advance(100);
     expect(asked(network.last)).toEqual(['create k@6', 'create k@6']);
   });
 
   it('requested before a watch was created does not apply to it', () => {
     const { time, network, mux, watch } = setUp();
     watch({ key: 'old' });
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 50, watchId: 0 }));
-    time.run(0);
+    time.advance(0);
     mux.requestProgress();
     watch({ key: 'new', startRevision: 10 });
     // The member answers the request first and creates then; the answers cross.
     network.last.push(answer({ created: true, revision: 50, watchId: 1 }));
     network.last.push(answer({ revision: 50, watchId: -1 }));
     network.last.end(14, 'gone');
-    time.run(100);
+    time.advance(100);
     expect(asked(network.last)).toEqual(['create old@51', 'create new@10']);
   });
 
   it('applies to a new watch after the answers to earlier requests, even at the same revision', () => {
     const { time, network, mux, log, watch } = setUp();
     watch({}, 'old ');
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 50, watchId: 0 }));
-    time.run(0);
+    time.advance(0);
     mux.requestProgress();
     watch({ startRevision: 10 }, 'new ');
     network.last.push(answer({ created: true, revision: 50, watchId: 1 }));
     network.last.push(answer({ revision: 50, watchId: -1 }));
-    time.run(0);
+    time.advance(0);
     mux.requestProgress();
     network.last.push(answer({ revision: 50, watchId: -1 }));
-    time.run(0);
+    time.advance(0);
     expect(log.slice(2)).toEqual(['old progress 50', 'old progress 50', 'new progress 50']);
   });
 
@@ -383,27 +384,27 @@ describe('a progress notification of a watch', () => {
     const { time, network, log, watch } = setUp();
     watch({ key: 'x' });
     watch({ key: 'y', startRevision: 3 });
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 50, watchId: 0 }));
     network.last.push(answer({ created: true, revision: 50, watchId: 1 }));
     network.last.push(answer({ canceled: true, compactRevision: 40, watchId: 1 }));
-    time.run(0);
+    time.advance(0);
     expect(asked(network.last)).toEqual(['create x@0', 'create y@3', 'cancel 1']);
     network.last.push(answer({ canceled: true, revision: 50, watchId: 1 }));
-    time.run(0);
+    time.advance(0);
     expect(log.at(-1)).toMatch(/^ended 11/);
   });
 
   it('is requested at the configured interval', () => {
     const { time, network, watch, mux } = setUp({ progressRequestMs: 1000 });
     const watcher = watch();
-    time.run(0);
+    time.advance(0);
     network.last.push(answer({ created: true, revision: 5 }));
-    time.run(3500);
+    time.advance(3500);
     expect(asked(network.last)).toEqual(['create k@0', 'progress', 'progress', 'progress']);
     mux.cancel(watcher);
-    time.run(5000);
-    expect(time.pending).toBe(0);
+    time.advance(5000);
+    expect(time.waiting).toBe(0);
   });
 });
 
@@ -413,7 +414,7 @@ describe('a watch stream', () => {
     watch();
     const attempts: number[] = [];
     for (let t = 0; t < 20_000; t += 5) {
-      time.run(5);
+      time.advance(5);
       const { last } = network;
       if (last && !last.ended && network.streams.length > attempts.length) {
         attempts.push(time.now);
@@ -429,12 +430,12 @@ describe('a watch stream', () => {
   it('leaves a learner that refuses it, even if all other members just failed', () => {
     const { time, network, watch } = setUp();
     watch();
-    time.run(0);
+    time.advance(0);
     network.last.end(14, 'etcdserver: no leader');
-    time.run(100);
+    time.advance(100);
     network.last.end(14, 'etcdserver: no leader');
     for (let i = 0; i < 8; i++) {
-      time.run(1500);
+      time.advance(1500);
       if (network.last.url === 'c') network.last.end(9, 'etcdserver: rpc not supported for learner');
     }
     expect(network.streams.slice(0, 3).map((s) => s.url)).toEqual(['a', 'b', 'c']);
@@ -446,9 +447,9 @@ describe('a watch stream', () => {
     const { time, network, log, watch } = setUp();
     watch({}, 'x ');
     watch({}, 'y ');
-    time.run(0);
+    time.advance(0);
     network.last.end(12, 'unknown service etcdserverpb.Watch');
-    time.run(10_000);
+    time.advance(10_000);
     expect(log).toEqual([
       'x ended 12 unknown service etcdserverpb.Watch 0',
       'y ended 12 unknown service etcdserverpb.Watch 0',
@@ -461,27 +462,27 @@ describe('a watch stream', () => {
     let issued = 0;
     network.answer.set('a', (c) => c.ok(AuthenticateResponse.encode({ token: `t${++issued}` })));
     watch();
-    time.run(0);
+    time.advance(0);
     expect(network.last.metadata).toEqual({ hasleader: 'true', token: 't1' });
     const reason = 'rpc error: code = Unauthenticated desc = etcdserver: invalid auth token';
     network.last.push(answer({ created: true, canceled: true, watchId: -1, cancelReason: reason }));
-    time.run(100);
+    time.advance(100);
     expect(network.last.metadata).toEqual({ hasleader: 'true', token: 't2' });
     network.last.push(answer({ created: true, revision: 4 }));
-    time.run(0);
+    time.advance(0);
     expect(log).toEqual(['created 4']);
   });
 
   it('is cancelled when the client closes, and its watches end', () => {
     const { time, network, core, log, watch } = setUp();
     watch();
-    time.run(0);
+    time.advance(0);
     core.close();
     watch({}, 'late ');
-    time.run(0);
+    time.advance(0);
     expect(network.last.canceled).toBe(true);
     expect(log.map((l) => l.slice(0, 12))).toEqual(['ended 1 grpc', 'late ended 1']);
-    expect(time.pending).toBe(0);
+    expect(time.waiting).toBe(0);
   });
 });
 
@@ -530,7 +531,7 @@ describe('a watch under random breaks, batches and parking', () => {
         let reads = 0;
         let stream: FakeStream | undefined;
         const member = () => {
-          time.run(2000);
+          time.advance(2000);
           if (network.streams.length === 0) return;
           if (stream !== network.last) {
             stream = network.last;
@@ -545,7 +546,7 @@ describe('a watch under random breaks, batches and parking', () => {
               stream.push(answer({ created: true, revision: store, watchId: id }));
             }
           }
-          time.run(0);
+          time.advance(0);
         };
         member();
         for (const { do: what, n } of actions) {
@@ -575,7 +576,7 @@ describe('a watch under random breaks, batches and parking', () => {
         mux.unpark(watcher);
         member();
         for (let r = at; r <= store; r++) stream?.push(answer({ revision: store, watchId: id, events: [event(r)] }));
-        time.run(0);
+        time.advance(0);
         expect(seen).toEqual(Array.from({ length: Math.max(0, store - start + 1) }, (_, i) => start + i));
       }),
     );

@@ -11,7 +11,7 @@ test('requests that arrive after a turn has used up its time wait for the next t
   let turnsOver = 0;
   a.sendOnly(work(1, 'a1'));
   b.sendOnly(work(1, 'b1'));
-  server.time.timers.defer(() => turnsOver++);
+  server.time.defer(() => turnsOver++);
   c.sendOnly(work(1, 'c1'));
   d.sendOnly(work(1, 'd1'));
   expect(server.calls).toEqual(['a1', 'b1']);
@@ -55,7 +55,7 @@ test('requests wait while each turn accepts a connection, but not for long', () 
   const connect = () => {
     server.server.connecting();
     server.time.turn();
-    server.time.now += 3;
+    server.time.nowUs += 3000;
   };
   connect();
   client.sendOnly(work(1, 'one is no crowd'));

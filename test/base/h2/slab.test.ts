@@ -4,7 +4,7 @@ import type { SocketListener } from '../../../src/base/h2/index.js';
 import { H2Server } from '../../../src/base/h2/index.js';
 import { Slab } from '../../../src/base/h2/slab.js';
 import { check } from '../../support/fc.js';
-import { FakeTime } from './support/dial.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { call, FrameLog, message, PREFACE, settings, settingsAck } from './support/wire.js';
 
 test('memory that a socket still holds is not reused, whatever others write meanwhile', () => {
@@ -56,11 +56,11 @@ class HoldingSocket {
 }
 
 test('two slow connections of one server get their own bytes', () => {
-  const time = new FakeTime();
+  const time = new VirtualTime({ startMs: 1_000_000 });
   const server = new H2Server({
     handlers: { lookup: () => ({ kind: 'unary', onCall: (one) => one.reply(one.request) }) },
     clock: time.clock,
-    timers: time.timers,
+    timers: time,
   });
   const sockets = [new HoldingSocket(), new HoldingSocket()];
   for (const socket of sockets) {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { H2Server } from '../../../src/base/h2/index.js';
-import { FakeSocket, FakeTime, TestServer } from './support/dial.js';
+import { VirtualTime } from '../../support/virtual-time.js';
+import { FakeSocket, TestServer } from './support/dial.js';
 import { call, data, frame, headers, message, PREFACE, settings, T, windowUpdate } from './support/wire.js';
 
 const big = (id: number, bytes: number) => call(id, String(bytes), { ':path': '/t.T/Big' });
@@ -85,7 +86,7 @@ test('a ping that measures the bandwidth is answered at once after a large answe
 });
 
 test('an exception closes only its own HTTP/2 connection, and is reported', () => {
-  const { clock, timers } = new FakeTime();
+  const { clock, timers } = new VirtualTime().env();
   const errors: string[] = [];
   const lookup = (): never => {
     throw new TypeError('oops');

@@ -2,13 +2,12 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { Conn, Env } from '../../../src/base/util/env.js';
 import { nullLogger } from '../../../src/base/util/log.js';
-import { Rng } from '../../../src/base/util/rng.js';
 import { Entry } from '../../../src/base/wire/index.js';
 import type { PeerHandlers, PeerIdentity, SnapshotSink } from '../../../src/store/peer/api.js';
 import { NetPeerHub } from '../../../src/store/peer/hub.js';
 import { Message, MessageKind } from '../../../src/store/raft/index.js';
 import { flawOfRequest } from '../../../src/store/server/replication/peer-request-shapes.js';
-import { FakeTime } from '../../base/h2/support/dial.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 import { anyOf, bytes, chunksOf, mostly } from './parts.js';
 
 export const US: PeerIdentity = { clusterId: 0xcn, memberId: 1n, version: '3.6.0', minClusterVersion: '3.0.0' };
@@ -61,7 +60,7 @@ export class FakeConn implements Conn {
 
 /** A real hub without sockets, whose handlers take everything and count it. */
 export class PeerRig {
-  readonly time = new FakeTime();
+  readonly time = new VirtualTime({ startMs: 1_000_000 });
   readonly dialed: FakeConn[] = [];
   readonly env: Env;
   readonly hub: NetPeerHub;
@@ -74,8 +73,7 @@ export class PeerRig {
       listen: (_address: string, accept: (conn: Conn) => void) => (this.#accept = accept),
       dial: () => this.dialed[this.dialed.push(new FakeConn()) - 1],
     };
-    const { clock, timers } = this.time;
-    this.env = { clock, timers, net, rng: new Rng(1), log: nullLogger } as unknown as Env;
+    this.env = { ...this.time.env(), net, log: nullLogger } as unknown as Env;
     this.hub = new NetPeerHub(this.env, US);
     this.hub.handlers = this.#handlers();
     this.hub.listen('', () => {});

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { memoryLogger } from '../../../src/base/util/log.js';
 import { httpServerOf, JsonGateway, Site } from '../../../src/store/gateway/index.js';
-import type { FakeTimers } from '../rpc/support/fake.js';
+import type { VirtualTime } from '../../support/virtual-time.js';
 import { fakeMember, fakeRouter } from '../rpc/support/fake.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
@@ -235,7 +235,7 @@ describe('a client that is too slow', () => {
     const { router, timers } = fakeRouter(fakeMember({ watch: { openStream: () => ({ close: () => {} }) } as never }));
     const gateway = new JsonGateway(
       router,
-      { clock: { now: () => 0, wall: () => 0 }, timers: timers as FakeTimers },
+      { clock: { now: () => 0, wall: () => 0 }, timers: timers as VirtualTime },
       {
         receiveBytesMax: 1000,
       },

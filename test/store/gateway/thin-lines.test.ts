@@ -6,12 +6,12 @@ import { BodyTimer } from '../../../src/store/gateway/body-timer.js';
 import { BodyBudget } from '../../../src/store/gateway/gateway-context.js';
 import type { HttpExchange } from '../../../src/store/gateway/index.js';
 import { httpServerOf } from '../../../src/store/gateway/node-http.js';
-import { FakeTimers } from '../rpc/support/fake.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 const BODY = { isSingle: true, budget: new BodyBudget(1) };
 
 test('a request body may take minutes on a low-bandwidth link, but must not trickle', () => {
-  const timers = new FakeTimers();
+  const timers = new VirtualTime();
   let late = 0;
   const timer = new BodyTimer(timers, () => late++);
   const run = (seconds: number, bytesPerSecond: number): number => {

@@ -4,7 +4,7 @@ import { nullLogger } from '../../../src/base/util/log.js';
 import type { LargeRows } from '../../../src/store/mvcc/index.js';
 import { LargeAnswer } from '../../../src/store/rpc/large-answer.js';
 import { check } from '../../support/fc.js';
-import { FakeTimers } from './support/fake.js';
+import { VirtualTime } from '../../support/virtual-time.js';
 
 interface Client {
   readonly bytesPerSecond: number;
@@ -18,7 +18,7 @@ interface Client {
 
 /** Sends an endless answer for 20 minutes. @returns the second in which it is broken off; null if it goes on */
 function brokenOffAt({ bytesPerSecond, bufferBytes, refillPart = 1, othersWait, waitsForDisk }: Client): number | null {
-  const timers = new FakeTimers();
+  const timers = new VirtualTime();
   const seen = { isAborted: false, isClosed: false };
   const rows: LargeRows = {
     sizes: [1e12],

@@ -4,7 +4,7 @@ import { Maintenance, SnapshotResponse } from '../../../src/base/wire/index.js';
 import type { StreamRoute } from '../../../src/store/rpc/index.js';
 import type { SnapshotFile } from '../../../src/store/server/index.js';
 import { refusal } from '../../../src/store/server/index.js';
-import type { FakeTimers } from './support/fake.js';
+import type { VirtualTime } from '../../support/virtual-time.js';
 import { FakeStream, fakeMember, fakeRouter } from './support/fake.js';
 
 const BLOB = 32 << 10;
@@ -38,7 +38,7 @@ class FakeFile implements SnapshotFile {
   }
 }
 
-function open(file: FakeFile | 'refused'): FakeStream & { timers: FakeTimers } {
+function open(file: FakeFile | 'refused'): FakeStream & { timers: VirtualTime } {
   const snapshot = (done: { ok(f: FakeFile): void; fail(e: unknown): void }) =>
     file === 'refused' ? done.fail(refusal('ERR_STOPPED')) : done.ok(file);
   const { router, timers } = fakeRouter(fakeMember({ snapshot } as never));

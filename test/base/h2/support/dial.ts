@@ -10,64 +10,9 @@ import type {
   StreamCall,
 } from '../../../../src/base/h2/index.js';
 import { H2Server } from '../../../../src/base/h2/index.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 import type { Frame } from './wire.js';
 import { F, FrameLog, PREFACE, settings, settingsAck, T } from './wire.js';
-
-/** Clock and timers controlled by a test. */
-export class FakeTime {
-  now = 1_000_000;
-  readonly #timers: { at: number; fn: () => void }[] = [];
-  #deferred: (() => void)[] = [];
-
-  readonly clock = { now: (): number => this.now, wall: (): number => 0 };
-  readonly timers = {
-    set: (ms: number, fn: () => void): unknown => {
-      const timer = { at: this.now + ms, fn };
-      this.#timers.push(timer);
-      return timer;
-    },
-    clear: (timer: unknown): void => {
-      const at = this.#timers.indexOf(timer as never);
-      if (at >= 0) this.#timers.splice(at, 1);
-    },
-    defer: (fn: () => void): void => {
-      this.#deferred.push(fn);
-    },
-  };
-
-  get waiting(): number {
-    return this.#timers.length;
-  }
-
-  /** Ends the turn, and those that follow from it. */
-  settle(): void {
-    for (let turns = 0; this.#deferred.length > 0; turns++) {
-      if (turns > 10_000) throw new Error('turns without end');
-      this.turn();
-    }
-  }
-
-  /** Ends the turn. */
-  turn(): void {
-    const now = this.#deferred;
-    this.#deferred = [];
-    for (const fn of now) fn();
-  }
-
-  advance(ms: number): void {
-    const until = this.now + ms;
-    for (;;) {
-      this.#timers.sort((a, b) => a.at - b.at);
-      const next = this.#timers[0];
-      if (next === undefined || next.at > until) break;
-      this.#timers.shift();
-      this.now = next.at;
-      next.fn();
-      this.settle();
-    }
-    this.now = until;
-  }
-}
 
 /** Server side of a connection. Its output is parsed; a test may block it. */
 export class FakeSocket implements Socket {
@@ -121,7 +66,7 @@ export class FakeSocket implements Socket {
  * test holds.
  */
 export class TestServer {
-  readonly time = new FakeTime();
+  readonly time = new VirtualTime({ startMs: 1_000_000 });
   readonly server: H2Server;
   readonly calls: string[] = [];
   readonly cutOffs: CutOff[] = [];
@@ -147,7 +92,7 @@ export class TestServer {
               kind: 'unary',
               onCall: (call) => {
                 this.calls.push(call.request.toString('latin1'));
-                this.time.now += 5;
+                this.time.nowUs += 5000;
                 call.reply(call.request);
               },
             };
@@ -206,7 +151,7 @@ export class TestServer {
       limits,
       intake,
       clock: this.time.clock,
-      timers: this.time.timers,
+      timers: this.time,
       onCutOff,
     });
   }

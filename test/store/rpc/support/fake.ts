@@ -3,6 +3,7 @@ import type { RouterOptions, Status } from '../../../../src/store/rpc/index.js';
 import { Router, StreamCall, UnaryCall } from '../../../../src/store/rpc/index.js';
 import type { AuthGuard, MemberApi } from '../../../../src/store/server/index.js';
 import { ANONYMOUS } from '../../../../src/store/server/index.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** A member with ids and a leader; a test adds the calls that it means to make. */
 export function fakeMember(over: Partial<MemberApi> = {}): MemberApi {
@@ -23,47 +24,9 @@ export function fakeMember(over: Partial<MemberApi> = {}): MemberApi {
   } as MemberApi;
 }
 
-/** Timers that a test fires. */
-export class FakeTimers {
-  readonly #due: { at: number; fn: () => void }[] = [];
-  #now = 0;
-
-  set(ms: number, fn: () => void): unknown {
-    const timer = { at: this.#now + ms, fn };
-    this.#due.push(timer);
-    return timer;
-  }
-
-  clear(timer: unknown): void {
-    const at = this.#due.indexOf(timer as never);
-    if (at >= 0) this.#due.splice(at, 1);
-  }
-
-  defer(fn: () => void): void {
-    this.set(0, fn);
-  }
-
-  get waiting(): number {
-    return this.#due.length;
-  }
-
-  advance(ms: number): void {
-    const until = this.#now + ms;
-    for (;;) {
-      this.#due.sort((a, b) => a.at - b.at);
-      const next = this.#due[0];
-      if (next === undefined || next.at > until) break;
-      this.#due.shift();
-      this.#now = next.at;
-      next.fn();
-    }
-    this.#now = until;
-  }
-}
-
 export interface FakeRouter {
   router: Router;
-  timers: FakeTimers;
+  timers: VirtualTime;
   fatal: Error[];
 }
 
@@ -84,7 +47,7 @@ const CLOCK = { now: () => 0, wall: () => 0 };
 
 export function fakeRouter(member: MemberApi, options: RouterOptions = { watchProgressMs: 600_000 }): FakeRouter {
   if (member.guard === undefined) Object.defineProperty(member, 'guard', { value: OPEN });
-  const timers = new FakeTimers();
+  const timers = new VirtualTime();
   const fatal: Error[] = [];
   const router = new Router(
     member,

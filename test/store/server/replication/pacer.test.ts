@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Pacer } from '../../../../src/store/server/replication/pacer.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** A leader's log whose indexes the test moves, and a clock that it advances. */
 function setUp() {
@@ -17,14 +18,9 @@ function setUp() {
     fullRounds: 0,
     sendHeld: () => (isStarting ? raft.fullRounds++ : calls.push('notices')),
   };
-  let now = 1000;
-  let timers: { at: number; fn: () => void }[] = [];
-  const env = {
-    clock: { now: () => now },
-    timers: { set: (ms: number, fn: () => void) => timers.push({ at: now + ms, fn }) },
-  };
+  const time = new VirtualTime({ startMs: 1000 });
   const pacer = new Pacer(
-    env as never,
+    time.env() as never,
     raft as never,
     () => calls.push('wake'),
     () => calls.push('save'),
@@ -34,21 +30,17 @@ function setUp() {
     pacer,
     raft,
     calls,
-    now: () => now,
-    timers: () => timers.length,
+    now: () => time.now,
+    timers: () => time.waiting,
     /** Advances the clock by `ms`, and starts a round of one entry every `every` ms, if given. */
     pass(ms: number, every = 0): void {
-      for (const end = now + ms; now < end; ) {
-        now += every || 0.5;
-        if (every > 0) {
-          isStarting = true;
-          pacer.roundStarted(now);
-          isStarting = false;
-          pacer.entriesWritten(now);
-        }
-        const due = timers.filter((t) => t.at <= now);
-        timers = timers.filter((t) => t.at > now);
-        for (const t of due) t.fn();
+      if (every === 0) return time.advance(ms);
+      for (let passed = 0; passed < ms; passed += every) {
+        time.advance(every);
+        isStarting = true;
+        pacer.roundStarted(time.now);
+        isStarting = false;
+        pacer.entriesWritten(time.now);
       }
     },
   };

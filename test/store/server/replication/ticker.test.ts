@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nullLogger } from '../../../../src/base/util/log.js';
 import { Ticker } from '../../../../src/store/server/replication/ticker.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 const HEARTBEAT = 100;
 
@@ -9,45 +10,32 @@ function setUp({ isLeader = false } = {}) {
   const elections: number[] = [];
   const ticks: number[] = [];
   const wakes: number[] = [];
-  let now = 1000;
-  let timer: { at: number; fn: () => void } | null = null;
+  const time = new VirtualTime({ startMs: 1000 });
+  const set = (ms: number, fn: () => void) =>
+    time.set(ms, () => {
+      wakes.push(time.now);
+      fn();
+    });
   const env = {
-    clock: { now: () => now },
-    timers: {
-      set: (ms: number, fn: () => void) => {
-        timer = { at: now + ms, fn };
-        return timer;
-      },
-      clear: () => {
-        timer = null;
-      },
-    },
+    clock: time.clock,
+    timers: { set, clear: time.clear },
     fatal: (err: Error) => {
       throw err;
     },
   };
-  const raft = { isLeader, tick: () => void elections.push(now) };
+  const raft = { isLeader, tick: () => void elections.push(time.now) };
   const ticker = new Ticker({ ...env, log: nullLogger } as never, raft, HEARTBEAT, [
     { tick: (at) => void ticks.push(at) },
   ]);
   ticker.start();
-  const pass = (ms: number): void => {
-    for (const end = now + ms; now < end; ) {
-      now++;
-      if (timer === null || timer.at > now) continue;
-      const { fn } = timer;
-      timer = null;
-      wakes.push(now);
-      fn();
-    }
-  };
+  const pass = (ms: number): void => time.advance(ms);
   const heartbeats = (count: number, every = HEARTBEAT + 1): void => {
     for (let i = 0; i < count; i++) {
       pass(every);
       ticker.heartbeat();
     }
   };
-  return { ticker, elections, ticks, wakes, pass, heartbeats, now: () => now };
+  return { ticker, elections, ticks, wakes, pass, heartbeats, now: () => time.now };
 }
 
 describe('a ticker', () => {
@@ -90,7 +78,7 @@ describe('a ticker', () => {
     const from = now();
     ticker.hurry();
     pass(202);
-    expect(ticks).toEqual([from + 1, from + 101, from + 201]);
+    expect(ticks).toEqual([from, from + 100, from + 200]);
   });
 
   it('counts the late heartbeats of a leader', () => {

@@ -3,22 +3,20 @@ import type { PeerReply } from '../../../../src/store/peer/index.js';
 import type { ServerError } from '../../../../src/store/server/errors.js';
 import { refusal, SERVER_ERROR_CODES } from '../../../../src/store/server/errors.js';
 import { LeaderCalls } from '../../../../src/store/server/requests/leader-calls.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** A follower that calls its leader, on a clock that the test advances. */
 class Bench {
-  now = 0;
+  readonly time = new VirtualTime();
   leader = 7n;
   readonly id = 1n;
   asked = 0;
   answer: (reply: PeerReply) => void = () => {};
   readonly outcomes: unknown[] = [];
   readonly calls: LeaderCalls;
-  #timers: { at: number; cb: () => void }[] = [];
 
   constructor() {
-    const clock = { now: () => this.now };
-    const timers = { set: (ms: number, cb: () => void) => this.#timers.push({ at: this.now + ms, cb }) };
-    this.calls = new LeaderCalls({ env: { clock, timers } as never, raft: this, hub: this });
+    this.calls = new LeaderCalls({ env: this.time.env() as never, raft: this, hub: this });
   }
 
   request(_to: bigint, _kind: string, _body: unknown, _timeoutMs: number, reply: PeerReply): void {
@@ -28,14 +26,6 @@ class Bench {
 
   ask(local: (cb: (err: ServerError | null, answer: unknown) => void) => void = () => expect.fail('asked here')): void {
     this.calls.call('lease-renew', { id: '1' }, 1000, local, (err, answer) => this.outcomes.push(err?.code ?? answer));
-  }
-
-  pass(ms: number): void {
-    for (const until = this.now + ms; this.now < until; this.now++) {
-      const due = this.#timers.filter(({ at }) => at <= this.now);
-      this.#timers = this.#timers.filter(({ at }) => at > this.now);
-      for (const { cb } of due) cb();
-    }
   }
 }
 
@@ -59,7 +49,7 @@ describe('a call to the leader', () => {
       bench.answer = says(code);
       bench.ask();
       expect(bench.outcomes).toEqual([code]);
-      bench.pass(2000);
+      bench.time.advance(2000);
       expect(bench.asked).toBe(1);
     },
   );
@@ -70,11 +60,11 @@ describe('a call to the leader', () => {
       const bench = new Bench();
       bench.answer = says(code);
       bench.ask();
-      bench.pass(200);
+      bench.time.advance(200);
       expect(bench.outcomes).toEqual([]);
       expect(bench.asked).toBeGreaterThan(2);
       bench.answer = (reply) => reply(null, 17);
-      bench.pass(100);
+      bench.time.advance(100);
       expect(bench.outcomes).toEqual([17]);
     },
   );
@@ -96,7 +86,7 @@ describe('a call to the leader', () => {
       bench.leader = leader;
       bench.answer = says('ERR_NOT_LEADER');
       bench.ask();
-      bench.pass(2000);
+      bench.time.advance(2000);
       expect(bench.outcomes).toEqual([code]);
     }
   });
@@ -111,7 +101,7 @@ describe('a call to the leader', () => {
     });
     bench.leader = 7n;
     bench.answer = (reply) => reply(null, 3);
-    bench.pass(100);
+    bench.time.advance(100);
     expect([turns, bench.outcomes]).toEqual([1, [3]]);
     const final = new Bench();
     final.leader = final.id;

@@ -9,7 +9,7 @@ import { findSameUrls } from '../../../../src/store/server/requests/peer-urls.js
 import { asListed, bootstrapNew } from '../../../../src/store/server/start/bootstrap.js';
 import { confStateJson, parseConfState } from '../../../../src/store/server/state/conf-changes.js';
 import { MemberRecord, parseMember } from '../../../../src/store/server/state/member-record.js';
-import { VirtualTime } from '../../../client/fake.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 
 const config = (more: Partial<MemberConfig> = {}): MemberConfig => ({ ...memberDefaults('a'), ...more });
 const three = ['a', 'b', 'c'].map((name, i) => ({ name, peerUrls: [`http://h:${i + 1}`] }));
@@ -142,8 +142,8 @@ describe('a member whose own name has no address yet', () => {
       (known, unresolved) => results.push([time.now, unresolved?.message ?? known.advertisePeerUrls]),
       { timers, log: memoryLogger([]) },
     );
-    time.run(60_000);
-    expect(time.pending).toBe(0);
+    time.advance(60_000);
+    expect(time.waiting).toBe(0);
     return results;
   }
 

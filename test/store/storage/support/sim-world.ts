@@ -1,17 +1,10 @@
-import type { Env, Timers } from '../../../../src/base/util/env.js';
+import type { Env, TimerHandle, Timers } from '../../../../src/base/util/env.js';
 import { nullLogger } from '../../../../src/base/util/log.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimLevelOptions } from '../../../../src/sim/store.js';
 import { SimLevel } from '../../../../src/sim/store.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
 import { MemDisk } from './mem-disk.js';
-
-interface Event {
-  readonly at: number;
-  readonly seq: number;
-  readonly fn: () => void;
-  /** Timers and deferred calls die with the process; the store's own events look after themselves. */
-  readonly epoch: number;
-}
 
 /** A member's disk and stores in virtual time: the part of an environment that storage needs. */
 export class SimWorld {
@@ -19,9 +12,8 @@ export class SimWorld {
   readonly disk: MemDisk;
   readonly stores: SimLevel;
   readonly env: Env;
-  now = 0;
-  #events: Event[] = [];
-  #seq = 0;
+  readonly #time = new VirtualTime();
+  /** Counts the crashes. */
   #epoch = 0;
   /** Events run by themselves in turns of the real event loop: for tests written with promises. */
   readonly #auto: boolean;
@@ -30,19 +22,17 @@ export class SimWorld {
   constructor(seed: number, options: Partial<SimLevelOptions> = {}, auto = false) {
     this.rng = new Rng(seed);
     this.#auto = auto;
-    this.disk = new MemDisk(this.rng.split('disk'), (fn) => void this.#at(100, fn, this.#epoch));
+    this.disk = new MemDisk(this.rng.split('disk'), (fn) => void this.#inProcess(100, fn));
     const rng = this.rng.split('store');
-    this.stores = new SimLevel({ schedule: (us, fn) => this.#at(us, fn, -1), rng, disk: this.disk, options });
+    this.stores = new SimLevel({ schedule: (us, fn) => this.#at(us, fn), rng, disk: this.disk, options });
     const timers: Timers = {
-      set: (ms, fn) => this.#at(ms * 1000, fn, this.#epoch),
-      clear: (event) => {
-        this.#events = this.#events.filter((e) => e !== event);
-      },
-      defer: (fn) => void this.#at(0, fn, this.#epoch),
+      set: (ms, fn) => this.#inProcess(ms * 1000, fn),
+      clear: this.#time.clear,
+      defer: (fn) => void this.#inProcess(0, fn),
     };
     const unused = {} as never;
     this.env = {
-      clock: { now: () => this.now / 1000, wall: () => this.now / 1000 },
+      clock: this.#time.clock,
       timers,
       rng: this.rng.split('env'),
       disk: this.disk,
@@ -58,13 +48,22 @@ export class SimWorld {
     };
   }
 
-  #at(us: number, fn: () => void, epoch: number): Event {
-    const event = { at: this.now + us, seq: this.#seq++, fn, epoch };
-    let i = this.#events.length;
-    while (i > 0 && this.#events[i - 1]!.at > event.at) i--;
-    this.#events.splice(i, 0, event);
+  /** The time in microseconds. */
+  get now(): number {
+    return this.#time.nowUs;
+  }
+
+  #at(us: number, fn: () => void): TimerHandle {
     if (this.#auto) this.#kick();
-    return event;
+    return this.#time.schedule(us, fn);
+  }
+
+  /** Schedules a call that dies with the process. The store's own events look after themselves. */
+  #inProcess(us: number, fn: () => void): TimerHandle {
+    const epoch = this.#epoch;
+    return this.#at(us, () => {
+      if (epoch === this.#epoch) fn();
+    });
   }
 
   #kick(): void {
@@ -78,18 +77,12 @@ export class SimWorld {
 
   /** Runs the next event. @returns false if there is none */
   step(): boolean {
-    const event = this.#events.shift();
-    if (event === undefined) return false;
-    this.now = event.at;
-    if (event.epoch === -1 || event.epoch === this.#epoch) event.fn();
-    return true;
+    return this.#time.step();
   }
 
   /** Runs events for so many microseconds of virtual time. */
   runFor(us: number): void {
-    const end = this.now + us;
-    while (this.#events.length > 0 && this.#events[0]!.at <= end) this.step();
-    this.now = end;
+    this.#time.advance(us / 1000);
   }
 
   /** Runs until `done` gives something. */

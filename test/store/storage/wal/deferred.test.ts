@@ -25,7 +25,7 @@ describe('a deferred hard state, whose commit index alone is new,', () => {
   test('causes no disk operation', () => {
     const { time, wal } = log();
     wal.defer(state(1));
-    expect(time.pending).toBe(0);
+    expect(time.waiting).toBe(0);
   });
 
   test('is written after the next entries, with them', () => {
