@@ -1,6 +1,25 @@
+import type { HeapItem } from '../base/util/heap.js';
+import { Heap } from '../base/util/heap.js';
 import type { Rng } from '../base/util/rng.js';
-import type { SimEvent } from './event-heap.js';
-import { EventHeap } from './event-heap.js';
+
+/** Event at a point in virtual time. */
+export interface SimEvent extends HeapItem {
+  /** Virtual µs since the start. */
+  readonly at: number;
+  /** Orders events with equal `at`. Random if the seed wants it, else equal. */
+  readonly tie: number;
+  /** Number of the event, which decides between equal `at` and `tie`. */
+  readonly seq: number;
+  /** Process that the event belongs to. It may be paused or have ended by then. */
+  readonly life: { happen(event: SimEvent): void } | null;
+  fn: (() => void) | null;
+}
+
+function isBefore(a: SimEvent, b: SimEvent): boolean {
+  if (a.at !== b.at) return a.at < b.at;
+  if (a.tie !== b.tie) return a.tie < b.tie;
+  return a.seq < b.seq;
+}
 
 /** Handle of a scheduled event. Cancelling one that has run does nothing. */
 export type SimTimer = SimEvent;
@@ -10,7 +29,7 @@ export type SimTimer = SimEvent;
  * simulated code neither reads the real clock nor uses other random numbers than those of the seed.
  */
 export class Engine {
-  readonly #heap = new EventHeap();
+  readonly #heap = new Heap(isBefore);
   readonly #tieRng: Rng | null;
   #now = 0;
   #seq = 0;
@@ -49,8 +68,8 @@ export class Engine {
   schedule(delayUs: number, fn: () => void, life: SimEvent['life'] = null): SimTimer {
     const at = this.#now + Math.max(0, Math.ceil(delayUs));
     const tie = this.#tieRng === null ? 0 : this.#tieRng.u32();
-    const event: SimEvent = { at, tie, seq: ++this.#seq, life, fn };
-    this.#heap.push(event);
+    const event: SimEvent = { at, tie, seq: ++this.#seq, life, fn, heapIndex: -1 };
+    this.#heap.place(event);
     return event;
   }
 
@@ -60,7 +79,7 @@ export class Engine {
 
   /** Counts the pending events of a process. Scans all events. */
   waiting(life: SimEvent['life']): number {
-    return this.#heap.count((event) => event.life === life && event.fn !== null);
+    return this.#heap.items.filter((event) => event.life === life && event.fn !== null).length;
   }
 
   /** Runs the next event. @returns false if there is none */

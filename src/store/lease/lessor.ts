@@ -1,7 +1,7 @@
 import { assert } from '../../base/util/assert.js';
+import { Heap } from '../../base/util/heap.js';
 import { exponential } from '../../base/util/histogram.js';
 import type { Backend } from '../storage/backend/index.js';
-import { ExpiryHeap } from './expiry-heap.js';
 import { Lease } from './lease.js';
 import { delLeaseRow, putLeaseRow } from './lease-rows.js';
 import type {
@@ -35,7 +35,7 @@ export class Lessor {
   #keys = new Map<string, Lease>();
   /** Length of all attached keys. They are strings of their own, beside the bytes in the index. */
   #keyBytes = 0;
-  #heap = new ExpiryHeap();
+  readonly #heap = new Heap(isDueBefore);
   #primary = false;
   /** Leases granted while this member leads whose time does not run yet: apply has no clock. */
   #unscheduled: Lease[] = [];
@@ -274,7 +274,7 @@ export class Lessor {
       this.#heap.remove(lease);
     }
     for (const lease of near) {
-      if (lease.due > lease.expiry) this.#heap.set(lease, lease.due);
+      if (lease.due > lease.expiry) this.#heap.place(lease);
       else this.#schedule(lease, Math.min(lease.expiry + ms, limit));
     }
   }
@@ -302,7 +302,8 @@ export class Lessor {
       const lease = this.#heap.peek();
       if (lease === undefined || lease.due > now) break;
       ids.push(lease.id);
-      this.#heap.set(lease, now + this.#retryMs);
+      lease.due = now + this.#retryMs;
+      this.#heap.place(lease);
     }
     return ids;
   }
@@ -388,7 +389,8 @@ export class Lessor {
 
   #schedule(lease: Lease, expiry: number): void {
     lease.expiry = expiry;
-    this.#heap.set(lease, expiry);
+    lease.due = expiry;
+    this.#heap.place(lease);
   }
 
   #settle(id: bigint, outcome: RevokeOutcome): void {
@@ -401,4 +403,9 @@ export class Lessor {
 
 function compare(a: number, b: number): number {
   return a < b ? -1 : a > b ? 1 : 0;
+}
+
+/** Orders equal times by id, so that the same history gives the same order. */
+function isDueBefore(a: Lease, b: Lease): boolean {
+  return a.due < b.due || (a.due === b.due && a.id < b.id);
 }
