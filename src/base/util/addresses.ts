@@ -1,4 +1,4 @@
-/** Compares IP addresses and URLs, whatever their spelling. */
+/** Parses and compares IP addresses and URLs, whatever their spelling. */
 
 /** `0:0::01` and `[::1]` become `::1`, and `::ffff:10.0.0.1` becomes `10.0.0.1`. A name is only put in lower case. */
 export function canonicalHost(host: string): string {
@@ -26,6 +26,29 @@ export function addressBytes(address: string): Buffer {
 /** @returns the canonical text of 4 or 16 bytes */
 export function addressText(bytes: Buffer): string {
   return bytes.length === 4 ? bytes.join('.') : canonicalHost(bytes.toString('hex').replace(/.{4}(?=.)/g, '$&:'));
+}
+
+/** An IP address as a number. */
+export interface AddressNumber {
+  /** 32 or 128. */
+  readonly bits: number;
+  readonly value: bigint;
+}
+
+/** @param address a valid one. An IPv4-mapped IPv6 address keeps its 128 bits. */
+export function addressNumber(address: string): AddressNumber {
+  const bytes = addressBytes(address);
+  return { bits: 8 * bytes.length, value: BigInt(`0x${bytes.toString('hex')}`) };
+}
+
+/** @returns the canonical text, which for IPv6 is that of RFC 5952 */
+export function addressNumberText({ bits, value }: AddressNumber): string {
+  return addressText(Buffer.from(value.toString(16).padStart(bits / 4, '0'), 'hex'));
+}
+
+/** Whether it is an IPv4 address inside an IPv6 one, such as `::ffff:1.2.3.4`. */
+export function isIpv4Mapped({ value }: AddressNumber): boolean {
+  return value >> 32n === 0xffffn;
 }
 
 /** @returns the canonical host of an http or https URL; '' for other URLs */

@@ -1,14 +1,14 @@
 /** IP addresses and ranges: their syntax, and IPv4 ones as numbers. */
+
 import { isIPv4, isIPv6 } from 'node:net';
+import type { AddressNumber } from '../../../base/util/addresses.js';
+import { addressNumber, addressNumberText, isIpv4Mapped } from '../../../base/util/addresses.js';
 
 const NO_IP = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
 const NO_CIDR = 'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)';
-const MAPPED_PREFIX = 0xffffn;
 
-interface Address {
-  /** 32 or 128. An IPv4 address inside an IPv6 one counts as IPv4. */
-  readonly bits: number;
-  readonly value: bigint;
+/** An IPv4 address inside an IPv6 one counts as IPv4. */
+interface Address extends AddressNumber {
   /** Written without leading zeros in decimal parts, and not as `::ffff:1.2.3.4`. */
   readonly isStandard: boolean;
 }
@@ -16,25 +16,11 @@ interface Address {
 /** Reads an address as the older fields of Kubernetes do: leading zeros are allowed, and do not mean octal. */
 function parseIp(text: string): Address | undefined {
   const plain = text.replace(/(?<=^|[.:])0+(?=\d{1,3}(?:\.|$))/g, '');
-  if (isIPv4(plain)) return { bits: 32, value: BigInt(ipv4ToNumber(plain)), isStandard: plain === text };
+  if (isIPv4(plain)) return { ...addressNumber(plain), isStandard: plain === text };
   if (!isIPv6(plain) || plain.includes('%')) return undefined;
-  const [head = [], tail = []] = shortIpv6(plain)
-    .split('::')
-    .map((half) => half.split(':').filter(Boolean));
-  const groups = [...head, ...Array(8 - head.length - tail.length).fill('0'), ...tail];
-  const value = BigInt(`0x${groups.map((group) => group.padStart(4, '0')).join('')}`);
-  if (value >> 32n === MAPPED_PREFIX) return { bits: 32, value: BigInt.asUintN(32, value), isStandard: false };
-  return { bits: 128, value, isStandard: isIPv6(text) };
-}
-
-/** The form of RFC 5952, which URLs have too. */
-function shortIpv6(text: string): string {
-  return new URL(`http://[${text}]`).hostname.slice(1, -1);
-}
-
-function ipText({ bits, value }: Address): string {
-  if (bits === 32) return numberToIpv4(Number(value));
-  return shortIpv6(value.toString(16).padStart(32, '0').match(/.{4}/g)!.join(':'));
+  const address = addressNumber(plain);
+  if (isIpv4Mapped(address)) return { bits: 32, value: BigInt.asUintN(32, address.value), isStandard: false };
+  return { ...address, isStandard: isIPv6(text) };
 }
 
 function parseCidr(text: string) {
@@ -45,14 +31,14 @@ function parseCidr(text: string) {
   const free = BigInt(address.bits - length);
   const network = { ...address, value: (address.value >> free) << free };
   const isStandard = address.isStandard && String(length) === digits;
-  return { address, network, length, free, isStandard, text: `${ipText(network)}/${length}` };
+  return { address, network, length, free, isStandard, text: `${addressNumberText(network)}/${length}` };
 }
 
 /** Returns the one text of an address that every program reads alike, or undefined if it is no address. */
 export function canonicalIp(text: string): string | undefined {
   if (isIPv4(text)) return text;
   const address = parseIp(text);
-  return address && ipText(address);
+  return address && addressNumberText(address);
 }
 
 export function isIp(text: string): boolean {
@@ -98,7 +84,7 @@ export function checkCanonicalIp(text: string): string[] {
 export function checkInterfaceAddress(text: string): string[] {
   const range = parseCidr(text);
   if (range === undefined) return ['must be a valid address in CIDR form, (e.g. 10.9.8.7/24 or 2001:db8::1/64)'];
-  return mustBe(text, `${ipText(range.address)}/${range.length}`);
+  return mustBe(text, `${addressNumberText(range.address)}/${range.length}`);
 }
 
 export function checkCanonicalCidr(text: string): string[] {
@@ -119,7 +105,7 @@ function formWarnings(path: string, noun: string, text: string, canonical: strin
 /** Warns of an address that is not in its canonical form. Objects stored by an earlier release may have any form. */
 export function ipWarnings(path: string, text = ''): string[] {
   const address = isIPv4(text) ? undefined : parseIp(text);
-  return address ? formWarnings(path, 'IP address', text, ipText(address), address.isStandard) : [];
+  return address ? formWarnings(path, 'IP address', text, addressNumberText(address), address.isStandard) : [];
 }
 
 export function cidrWarnings(path: string, text: string): string[] {
@@ -128,13 +114,14 @@ export function cidrWarnings(path: string, text: string): string[] {
   const { address, network, isStandard } = range;
   const ofForm = formWarnings(path, 'CIDR value', text, range.text, isStandard);
   if (address.value === network.value) return ofForm;
-  const choice = `should be "${range.text}" or "${ipText(address)}/${address.bits}"?`;
+  const choice = `should be "${range.text}" or "${addressNumberText(address)}/${address.bits}"?`;
   return [`${path}: CIDR value "${text}" is ambiguous in this context (${choice})`, ...(isStandard ? [] : ofForm)];
 }
 
 /** Whether a range is a proper part of another one. Both must be valid. */
 export function isSubrange(inner: string, outer: string): boolean {
-  const [part, whole] = [parseCidr(inner)!, parseCidr(outer)!];
+  const part = parseCidr(inner)!;
+  const whole = parseCidr(outer)!;
   if (part.length <= whole.length || part.network.bits !== whole.network.bits) return false;
   return part.network.value >> whole.free === whole.network.value >> whole.free;
 }

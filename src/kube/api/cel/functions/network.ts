@@ -1,7 +1,9 @@
 /** IP addresses, ranges and URLs. */
+
 import { isIP } from 'node:net';
 import type { GoUrl } from '../../../../base/go/net-url.js';
 import { parseGoUrl, queryPairs, requestUriProblem } from '../../../../base/go/net-url.js';
+import { addressNumber, addressNumberText, isIpv4Mapped } from '../../../../base/util/addresses.js';
 import type { Value } from '../values.js';
 import { ComputedMap, Failure, lengthOf, NO_OVERLOAD, Opaque, traversal } from '../values.js';
 import type { Cost, Overload } from './overload.js';
@@ -21,27 +23,15 @@ class Ip extends Opaque {
   override equals(other: Opaque): boolean {
     return other instanceof Ip && other.bits === this.bits && other.value === this.value;
   }
-  /** Canonical form of RFC 5952. */
   override toString(): string {
-    const digits = this.value.toString(16).padStart(this.bits / 4, '0');
-    if (this.bits === 32) return Buffer.from(digits, 'hex').join('.');
-    const text = digits.replace(/\w{4}\B/g, '$&:').replace(/\b0+\B/g, '');
-    const [zeros] = (text.match(/\b0(:0)+\b/g) ?? []).sort((a, b) => b.length - a.length);
-    return zeros === undefined ? text : text.replace(new RegExp(`(^|:)${zeros}(:|$)`), '::');
-  }
-  /** `::ffff:1.2.3.4` */
-  get isMapped(): boolean {
-    return this.value >> 32n === 0xffffn;
+    return addressNumberText(this);
   }
 }
 
 /** @param text a valid address without a zone */
 function ipOf(text: string): Ip {
-  const hex = (dotted: string) => Buffer.from(dotted.split('.').map(Number)).toString('hex');
-  if (!text.includes(':')) return new Ip(32, BigInt(`0x${hex(text)}`));
-  const digits = (group: string) => (group.includes('.') ? hex(group) : group === '' ? '' : group.padStart(4, '0'));
-  const [head = '', tail = ''] = text.split('::').map((half) => half.split(':').map(digits).join(''));
-  return new Ip(128, BigInt(`0x${head}${tail.padStart(32 - head.length, '0')}`));
+  const { bits, value } = addressNumber(text);
+  return new Ip(bits, value);
 }
 
 class Cidr extends Opaque {
@@ -78,7 +68,7 @@ function parseIp(text: string): Ip | Failure {
   }
   if (text.includes('%')) return new Failure(`IP address ${quoted} with zone value is not allowed`);
   const ip = ipOf(text);
-  return ip.isMapped ? new Failure(`IPv4-mapped IPv6 address ${quoted} is not allowed`) : ip;
+  return isIpv4Mapped(ip) ? new Failure(`IPv4-mapped IPv6 address ${quoted} is not allowed`) : ip;
 }
 
 const NO_NETWORK = 'network address parse error during conversion from string';
@@ -93,7 +83,7 @@ function parseCidr(text: string): Cidr | Failure {
     return new Failure(`${NO_NETWORK}: ${NO_NETWORK}: ${why}`);
   }
   const ip = ipOf(address);
-  if (!ip.isMapped) return new Cidr(ip, Number(bits));
+  if (!isIpv4Mapped(ip)) return new Cidr(ip, Number(bits));
   return new Failure(`${NO_NETWORK}: IPv4-mapped IPv6 address ${JSON.stringify(text)} is not allowed`);
 }
 
