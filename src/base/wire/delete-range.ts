@@ -103,10 +103,6 @@ export function writeDeleteRangeResponse(w: Writer, m: DeleteRangeResponse): voi
   writeHeaderField(w, m.header);
 }
 
-export function decodeDeleteRangeResponse(buf: Buffer): DeleteRangeResponse {
-  return readDeleteRangeResponse(new Reader(buf));
-}
-
 /** @param prevKvs marshalled KeyValues, copied unchanged */
 export function encodeDeleteRangeResponse(
   header: ResponseHeader | null,

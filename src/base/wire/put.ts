@@ -112,10 +112,6 @@ export function writePutResponse(w: Writer, m: PutResponse): void {
   writeHeaderField(w, m.header);
 }
 
-export function decodePutResponse(buf: Buffer): PutResponse {
-  return readPutResponse(new Reader(buf));
-}
-
 /** @param prevKv a marshalled KeyValue, copied unchanged */
 export function encodePutResponse(header: ResponseHeader | null, prevKv: Buffer | null): Buffer {
   const w = scratch.reset();

@@ -7,7 +7,7 @@ import { ReadRounds } from './reads.js';
 import { ProgressState } from './status.js';
 import { Tracker } from './tracker.js';
 import type { NodeId, OlderLog, ReadState } from './types.js';
-import { NONE, ROLE_NAMES, Role } from './types.js';
+import { NONE, Role } from './types.js';
 
 const EMPTY = Buffer.alloc(0);
 
@@ -195,10 +195,6 @@ export class Core {
   }
 
   // --- used by all roles ---
-
-  get roleName(): string {
-    return ROLE_NAMES[this.role] as string;
-  }
 
   /** Whether this member may campaign. */
   get promotable(): boolean {

@@ -15,7 +15,6 @@ export {
   type ProposeResult,
   type ReadIndexResult,
   type ReadState,
-  ROLE_NAMES,
   Role,
   type SnapshotMeta,
   type SoftState,

@@ -45,9 +45,4 @@ export class Ready {
     this.softState = null;
     this.mustSync = false;
   }
-
-  /** Whether there is anything to write. `persisted(token)` must be called in any case. */
-  get hasWrites(): boolean {
-    return this.hardState !== null || this.snapshot !== null || this.entries.length > 0;
-  }
 }

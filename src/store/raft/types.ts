@@ -8,8 +8,6 @@ export const NONE: NodeId = 0n;
 export const Role = { Follower: 0, PreCandidate: 1, Candidate: 2, Leader: 3 } as const;
 export type Role = (typeof Role)[keyof typeof Role];
 
-export const ROLE_NAMES: readonly string[] = ['follower', 'pre-candidate', 'candidate', 'leader'];
-
 /**
  * Outcome of a proposal. An accepted one is in the leader's log and may still be lost with its leadership; any other is
  * in no log.

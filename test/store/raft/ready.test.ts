@@ -44,7 +44,7 @@ describe('a Ready', () => {
     const raft = new Raft(configOf({ term: 3, vote: 2 }));
     expect(raft.hasReady()).toBe(false);
     const rd = raft.ready();
-    expect([{ ...rd }, rd.hasWrites]).toEqual([{ token: 1, ...NOTHING }, false]);
+    expect({ ...rd }).toEqual({ token: 1, ...NOTHING });
   });
 
   it('has a new term synced', () => {
@@ -52,7 +52,7 @@ describe('a Ready', () => {
     step(raft, K.AppResp, { term: 2 });
     const rd = take(raft);
     expect(rd).toMatchObject({ ...NOTHING, hardState: { term: 2, vote: NONE, commit: 0 }, mustSync: true });
-    expect([rd.hasWrites, raft.hasReady()]).toEqual([true, false]);
+    expect(raft.hasReady()).toBe(false);
   });
 
   it('has a vote synced before the answer is sent', () => {
@@ -68,7 +68,6 @@ describe('a Ready', () => {
     step(raft, K.App, { entries: entries([1]), context: NEEDS_NO_ANSWER });
     const rd = take(raft);
     expect(rd).toMatchObject({ ...NOTHING, entries: [{ index: 1 }], mustSync: true });
-    expect(rd.hasWrites).toBe(true);
   });
 
   it('has a new commit index written without a sync, even while its entries are on their way to the disk', () => {
@@ -106,10 +105,6 @@ describe('a Ready', () => {
     const next = take(raft);
     expect(next).toMatchObject({ snapshot: null, entries: [{ index: 6 }], hardState: { commit: 6 } });
     expect(next.messagesAfterPersist.map((m) => m.index)).toEqual([5, 6]);
-  });
-
-  it('has writes if it holds nothing but a snapshot', () => {
-    expect(Object.assign(new Ready(1), { snapshot: snapshotAt(1, 5) }).hasWrites).toBe(true);
   });
 
   it('holds the appends of a leader even if hasReady() was not called', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MessageKind } from '../../../src/store/raft/index.js';
-import { MessageKind as K, MESSAGE_NAMES, NONE, ROLE_NAMES, Role } from '../../../src/store/raft/index.js';
+import { MessageKind as K, MESSAGE_NAMES, NONE, Role } from '../../../src/store/raft/index.js';
 import { NEEDS_NO_ANSWER, UNATTENDED } from '../../../src/store/raft/message.js';
 import { candidate, Driver, follower, leader, snapshotAt } from './support/driver.js';
 
@@ -23,11 +23,6 @@ describe('the kinds of messages', () => {
 });
 
 describe('a member', () => {
-  it('has a name for each role', () => {
-    const roles = [Role.Follower, Role.PreCandidate, Role.Candidate, Role.Leader];
-    expect(roles.map((role) => ROLE_NAMES[role])).toEqual(['follower', 'pre-candidate', 'candidate', 'leader']);
-  });
-
   it.each([
     ['for another member', 2, 3n, 'ignores MsgHeartbeat from 2 to 3'],
     ['from itself', 1, 1n, 'ignores MsgHeartbeat from 1 to 1'],

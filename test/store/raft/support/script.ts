@@ -1,11 +1,13 @@
 import { AssertionError } from '../../../../src/base/util/assert.js';
-import { MESSAGE_NAMES, RaftError, ROLE_NAMES } from '../../../../src/store/raft/index.js';
+import { MESSAGE_NAMES, RaftError } from '../../../../src/store/raft/index.js';
 import type { Packet } from './cluster.js';
 import { Cluster } from './cluster.js';
 import type { Member, Settings } from './member.js';
 import { historyOf } from './member.js';
 import { printEntries, printEntry, printMessage } from './print.js';
 import { VERBS } from './verbs.js';
+
+const ROLE_NAMES = ['follower', 'pre-candidate', 'candidate', 'leader'];
 
 const PROGRESS_NAMES = ['probe', 'replicate', 'snapshot'];
 
