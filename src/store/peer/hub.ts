@@ -85,12 +85,12 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   setPeers(peers: PeerAddress[], removed: bigint[]): void {
     if (this.#closed) return;
     this.#removed = new Set(removed);
-    const wanted = new Map(peers.map((peer) => [peer.id, peer]));
+    const wanted = new Set(peers.map(({ id }) => id));
+    for (const id of wanted) this.#unlisted.delete(id);
     for (const [id, link] of this.#links) {
-      if (wanted.has(id)) this.#unlisted.delete(id);
-      else if (this.#removed.has(id) || !(this.#unlisted.has(id) || this.#hasDialed(id))) this.#drop(id, link);
-      // It says hello only once for each connection, so nothing would bring its link back.
-      else this.#unlisted.add(id);
+      if (wanted.has(id)) continue;
+      if (this.#staysUnlisted(id)) this.#unlisted.add(id);
+      else this.#drop(id, link);
     }
     for (const inbound of [...this.#inbound]) if (this.#removed.has(inbound.from)) inbound.close();
     for (const peer of peers) {
@@ -98,6 +98,15 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
       if (link !== undefined) link.setUrls(peer.urls);
       else this.#links.set(peer.id, this.#link(peer));
     }
+  }
+
+  /**
+   * Whether the link to a member that is not in the list is kept. A member that has dialed us says hello only once for each
+   * connection, so nothing would bring its link back.
+   */
+  #staysUnlisted(id: bigint): boolean {
+    if (this.#removed.has(id)) return false;
+    return this.#unlisted.has(id) || (this.#hasDialed(id) && this.#unlisted.size < UNLISTED_MAX);
   }
 
   /** Dials with frames. An etcd member or a proxy answers in HTTP, and the link is replaced (onOtherProtocol). */

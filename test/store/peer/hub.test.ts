@@ -152,6 +152,18 @@ describe('a member that is not in our member list', () => {
     expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n]);
   });
 
+  test('is one of at most 16, also if the others were listed before', () => {
+    const others = Array.from({ length: 20 }, (_, i) => new Peer(`p${i}`, BigInt(10 + i)));
+    a.hub.setPeers(
+      others.map(({ name, hub }) => address(name, hub.identity.memberId)),
+      [],
+    );
+    for (const { hub } of others) hub.setPeers([address('a', 1n)], []);
+    run(200);
+    a.hub.setPeers([], []);
+    expect(a.hub.metrics()).toHaveLength(16);
+  });
+
   test('is dropped when it disconnects, unless it was added to the list', () => {
     disconnect();
     expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n]);
