@@ -89,6 +89,31 @@ describe('a member with a damaged row of a lease', () => {
   });
 });
 
+describe('a member that installs a snapshot', () => {
+  test('reports the applied index of the snapshot only when it has the members and the revision of that index', () => {
+    const config = { snapshotCount: 5, snapshotCatchUpEntries: 0, maxWals: 1, strictReconfigCheck: false };
+    const cluster = new SimCluster({ seed: 5, config, tuning: { walSegmentBytes: 4096 } });
+    cluster.startAll();
+    cluster.run(20_000, () => cluster.nodes.every((node) => node.ready));
+    const leader = cluster.leader() as SimNode;
+    const late = cluster.nodes.find((node) => node !== leader) as SimNode;
+    const done = { ok: () => {}, fail: (err: Error) => expect.fail(err.message) };
+    late.crash('process');
+    const learner = { peerUrls: ['http://new:2380'], isLearner: true };
+    leader.enter((member) => member.memberAdd(learner, { deadline: 0 }, done));
+    cluster.run(1000);
+    const { raftAppliedIndex } = (leader.member as Member).status();
+    for (let i = 0; i < 50; i++) {
+      put(leader, `k${i}`);
+      cluster.run(200);
+    }
+    late.start();
+    cluster.run(20_000, () => (late.member?.status().raftAppliedIndex ?? 0) >= raftAppliedIndex);
+    expect(late.member?.members()).toHaveLength(4);
+    expect(late.member?.revision).toBeGreaterThan(40);
+  });
+});
+
 describe('a short lease in a cluster with different election timeouts', () => {
   test('has the same TTL on every member as in the response', () => {
     const timeouts = [500, 1000, 4000];

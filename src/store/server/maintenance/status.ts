@@ -6,12 +6,17 @@ import type { Alarms } from '../state/alarms.js';
 import { AlarmType } from '../state/alarms.js';
 import type { ClusterVersion } from '../state/cluster-version.js';
 
+interface StatusParts {
+  readonly raft: Raft;
+  readonly backend: Backend;
+  readonly installer: { readonly appliedIndex: number };
+  readonly alarms: Alarms;
+  readonly clusterVersion: ClusterVersion;
+}
+
 /** Builds the response to Maintenance.Status. @param quota bytes; Infinity: no quota, reported as 0 */
-export function memberStatus(
-  parts: { raft: Raft; backend: Backend; alarms: Alarms; clusterVersion: ClusterVersion },
-  quota: number,
-): StatusInfo {
-  const { raft, backend, alarms, clusterVersion } = parts;
+export function memberStatus(parts: StatusParts, quota: number): StatusInfo {
+  const { raft, backend, installer, alarms, clusterVersion } = parts;
   const errors: string[] = [];
   if (raft.leader === 0n) errors.push('etcdserver: no leader');
   for (const { memberId, alarm } of alarms.list()) {
@@ -27,7 +32,7 @@ export function memberStatus(
     leader: raft.leader,
     raftIndex: raft.commitIndex,
     raftTerm: raft.term,
-    raftAppliedIndex: backend.appliedIndex,
+    raftAppliedIndex: installer.appliedIndex,
     isLearner: raft.confState.learners.includes(raft.id),
     errors,
     downgradeInfo: { enabled: clusterVersion.downgradeTo !== null, targetVersion: clusterVersion.downgradeTo ?? '' },

@@ -20,19 +20,28 @@ export interface SnapshotInstallerParts extends ReplicatedState {
  */
 export class SnapshotInstaller {
   readonly #parts: SnapshotInstallerParts;
+  /** The applied index from before the snapshot, while one is installed. */
+  #indexBefore: number | null = null;
 
   constructor(parts: SnapshotInstallerParts) {
     this.#parts = parts;
   }
 
+  /** The index of the state that clients see. The store has a snapshot's index before the state in memory is reloaded. */
+  get appliedIndex(): number {
+    return this.#indexBefore ?? this.#parts.backend.appliedIndex;
+  }
+
   /** Calls back when the new state is in place. On an error, ends the process. */
   install(ready: Ready, done: () => void): void {
     const { env, backend, log, transfer, peers, divergence } = this.#parts;
+    this.#indexBefore = backend.appliedIndex;
     this.#parts.mvcc.suspend();
     transfer.install(ready, (installError, preload) => {
       if (installError !== null) return env.fatal(installError);
       runTask(reloadState(env.clock, this.#parts, preload), (err) => {
         if (err !== null) return env.fatal(err);
+        this.#indexBefore = null;
         transfer.installed();
         divergence.replaced();
         peers.update();
