@@ -19,7 +19,7 @@ import type { Watcher } from './watcher.js';
 
 /** Pieces' worth of changes above which a revision is not recorded, unless the event log is smaller still. */
 const RECORDED_PIECES_MAX = 12;
-/** Events of one revision, over all watchers, that are sent in the turn of its apply. The others follow in steps. */
+/** Events of one revision, or of one turn, over all watchers, that are sent at once. The others follow in steps. */
 const LIVE_EVENTS_MAX = 100_000;
 /** Bytes of the event log while no watcher is late. Events that are dropped this soon cost no full garbage collection. */
 const CALM_LOG_BYTES = 512 << 10;
@@ -57,6 +57,8 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   #hasEnded = false;
   #now = 0;
   #sweptAt = 0;
+  /** The count of sent events at the end of the last step. */
+  #sentAtStep = 0;
 
   constructor(space: Keyspace, options: WatchHubOptions) {
     const { eventLogBytes, readPieceBytes, wake } = options;
@@ -135,7 +137,11 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     if (this.roster.late.size === 0) this.log.trim(CALM_LOG_BYTES);
     this.log.push(main, changes);
     if (this.roster.liveCount === 0) return;
+    const sentSinceStep = this.eventsSent - this.#sentAtStep;
     if (changes === null) return this.#leaveBehind(main);
+    if (sentSinceStep >= LIVE_EVENTS_MAX) return this.#leaveBehindOn(main, changes);
+    // A step begins the count again. A quiet member needs none after each of its turns.
+    if (sentSinceStep >= LIVE_EVENTS_MAX / 2) this.#options.wake();
     if (changes.length > 1) {
       for (const [watcher, own] of this.roster.matchLive(changes, LIVE_EVENTS_MAX)) this.#offer(watcher, main, own);
       return;
@@ -152,6 +158,11 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     if (watcher.state !== 'live') return;
     if (changes !== null && canTakeNow(watcher, changes)) this.delivery.deliver(watcher, { changes, upTo: main });
     else this.roster.fallBehind(watcher, main);
+  }
+
+  /** Lets the live watchers of these changes catch up on them, which takes one response for many revisions. */
+  #leaveBehindOn(main: number, changes: readonly RecordedChange[]): void {
+    for (const { key } of changes) for (const watcher of this.roster.liveOf(key)) this.#offer(watcher, main, null);
   }
 
   /** Lets the live watchers catch up on the revisions from this one on, if any of their keys has changed since. */
@@ -205,7 +216,9 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   step(): boolean {
     if (this.#hasEnded) return false;
     this.#queue.fetch();
-    return this.#catchUp.step();
+    const hasMore = this.#catchUp.step();
+    this.#sentAtStep = this.eventsSent;
+    return hasMore;
   }
 
   /** Sends due progress notifications, and notices clients that do not read. @param now ms on the monotonic clock; call it about every 100 ms */

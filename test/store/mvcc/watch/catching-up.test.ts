@@ -214,3 +214,23 @@ describe('a live revision whose previous rows are on the disk', () => {
     });
   });
 });
+
+it('a burst of puts reaches many watchers whole, but not all within the turn of the puts', () => {
+  const subject = new WatchedStore();
+  const clients = numbers(0, 300).map(() => subject.watch());
+  subject.put('k', '', 2000);
+  const sentAtOnce = subject.hub.eventsSent;
+  expect(sentAtOnce).toBeLessThan(150_000);
+  expect(new Set(clients.map((client) => client.events().length))).toEqual(new Set([2000]));
+  expect(subject.hub.unsyncedCount).toBe(0);
+});
+
+it('watchers stay live through any number of small turns', () => {
+  const subject = new WatchedStore();
+  const clients = numbers(0, 300).map(() => subject.watch());
+  for (let turn = 0; turn < 50; turn++) {
+    subject.put('k', '', 10);
+    expect(subject.hub.unsyncedCount).toBe(0);
+    for (const client of clients) client.events();
+  }
+});
