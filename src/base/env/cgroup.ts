@@ -1,4 +1,4 @@
-/** Reads the memory limit of this process from the files of its cgroups, v1 and v2. */
+/** Reads the memory limit and the memory use of this process from the files of its cgroups, v1 and v2. */
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 
@@ -12,7 +12,18 @@ interface Hierarchy {
   /** Where it is mounted unless /proc/self/mountinfo says otherwise. */
   readonly usualMountPoint: string;
   /** Reads the limits of one group. A reservation (`memory.soft_limit_in_bytes`, `memory.low`) is none. */
-  limitsOf(folder: string, read: ReadText): (string | null | undefined)[];
+  limitsOf(folder: string, read: ReadText): (string | number | null)[];
+  /** The lines of `memory.stat` with memory that counts against the limit, and that the kernel cannot reclaim without swap. */
+  readonly useFields: readonly string[];
+}
+
+/** A group that has a limit, and holds this process or a group of it. */
+export interface LimitedGroup {
+  readonly limit: number;
+  /** Reads the bytes that the kernel cannot take from the group's processes, and kills one of them for. */
+  use(): number;
+  /** Reads the part of these that is in sockets; null under cgroup v1, which does not count them. */
+  socketBytes(): number | null;
 }
 
 const V1: Hierarchy = {
@@ -22,8 +33,9 @@ const V1: Hierarchy = {
   limitsOf: (folder, read) => [
     read(`${folder}/memory.limit_in_bytes`),
     // A container sees only its own group, but this line has the limits of the groups above it.
-    /^hierarchical_memory_limit (\d+)$/m.exec(read(`${folder}/memory.stat`) ?? '')?.[1],
+    fieldOf(read(`${folder}/memory.stat`) ?? '', 'hierarchical_memory_limit'),
   ],
+  useFields: ['total_rss', 'total_shmem'],
 };
 
 const V2: Hierarchy = {
@@ -32,20 +44,38 @@ const V2: Hierarchy = {
   usualMountPoint: '/sys/fs/cgroup',
   // Above memory.high the kernel does not kill the process, but nearly stops it.
   limitsOf: (folder, read) => [read(`${folder}/memory.max`), read(`${folder}/memory.high`)],
+  useFields: ['anon', 'shmem', 'sock', 'kernel_stack', 'pagetables', 'slab_unreclaimable'],
 };
 
 /**
- * Returns the lowest limit on the way from this process's group to the root, in bytes; Infinity if there is none.
- * @throws if the process is out of file descriptors
+ * Lists the groups with a limit on the way from the root to this process's group.
+ * @throws if the process is out of file descriptors, as the methods of a group do
  */
-export function cgroupMemoryLimit(read: ReadText = readText): number {
+export function limitedGroups(read: ReadText = readText): LimitedGroup[] {
   const groups = read('/proc/self/cgroup') ?? '';
   const mounts = read('/proc/self/mountinfo') ?? '';
-  const limits = [V1, V2].flatMap((hierarchy) =>
-    foldersOf(hierarchy, groups, mounts).flatMap((folder) => hierarchy.limitsOf(folder, read)),
-  );
+  return [V1, V2]
+    .flatMap((hierarchy) => foldersOf(hierarchy, groups, mounts).map((folder) => groupAt(folder, hierarchy, read)))
+    .filter(({ limit }) => Number.isFinite(limit));
+}
+
+function groupAt(folder: string, hierarchy: Hierarchy, read: ReadText): LimitedGroup {
   // The text `max` is not a number.
-  return Math.min(...limits.map(Number).filter((bytes) => bytes > 0));
+  const limits = hierarchy.limitsOf(folder, read).map(Number);
+  const readStat = (): string => read(`${folder}/memory.stat`) ?? '';
+  return {
+    limit: Math.min(...limits.filter((bytes) => bytes > 0)),
+    use() {
+      const stat = readStat();
+      return hierarchy.useFields.reduce((sum, name) => sum + (fieldOf(stat, name) ?? 0), 0);
+    },
+    socketBytes: () => fieldOf(readStat(), 'sock'),
+  };
+}
+
+function fieldOf(stat: string, name: string): number | null {
+  const value = new RegExp(`^${name} (\\d+)$`, 'm').exec(stat)?.[1];
+  return value === undefined ? null : Number(value);
 }
 
 /** Lists the folders of the process's group, and of those above it that it can see. */

@@ -1,7 +1,7 @@
 import { collectBuffers } from '../../base/env/buffer-gc.js';
 import { growHeapFreely, keepYoungGenerationSmall } from '../../base/env/heap.js';
 import { JsonLogger } from '../../base/env/json-logger.js';
-import { anonymousBytes } from '../../base/env/process-memory.js';
+import { usedBytes } from '../../base/env/process-memory.js';
 import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
@@ -135,7 +135,7 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
     collectBuffers(garbage, budget);
     member = await startMember({ ...config.options, config: config.member, logger });
     // This program is the member alone, so even a budget from the flag is that of the whole process.
-    member.member.memory.measure = anonymousBytes;
+    member.member.memory.measure = usedBytes;
   } catch (err) {
     log.error('failed to start the member', { error: (err as Error).message });
     process.exitCode = 1;

@@ -1,7 +1,8 @@
 import { AuditFile } from '../../base/env/audit-file.js';
-import { anonymousBytes, memoryLimit } from '../../base/env/process-memory.js';
+import { memoryLimit, usedBytes } from '../../base/env/process-memory.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
+import { tcpQueues } from '../../base/env/tcp-queues.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
 import type { Logger } from '../../base/util/log.js';
 import type { Dialer } from '../../client/index.js';
@@ -14,6 +15,7 @@ import {
   metricsPagesOf,
   observeCollections,
   Site,
+  SocketBudget,
 } from '../gateway/index.js';
 import type { Reflector } from '../rpc/index.js';
 import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from '../rpc/index.js';
@@ -193,7 +195,7 @@ class Running implements RunningMember {
     });
     // A container's limit is for the whole process, whatever else runs in it.
     if (!options.config?.memoryBudget) {
-      member.memory.measure = anonymousBytes;
+      member.memory.measure = usedBytes;
       member.memory.readLimit = memoryLimit;
     }
     const grpcOptions = {
@@ -217,11 +219,13 @@ class Running implements RunningMember {
     const lobby = new Lobby(site, this.#router.failed);
     const http1 = httpServerOf(lobby, undefined, this.#router.failed);
     const metrics = httpServerOf(metricsPagesOf(site), undefined, this.#router.failed);
+    const socketBudget = socketBudgetOf(member, env, this.#router);
     const serversOf = (port: OpenPort): PortServers => {
       const grpc = isMixed(port) ? mixedGrpc : plainGrpc;
       const { serves } = port;
       const hasGrpc = serves === 'all' || serves === 'grpc';
       return {
+        socketBudget,
         connecting: () => grpc.connecting(),
         acceptHttp2: hasGrpc ? (socket, certificateName) => grpc.accept(socket, certificateName) : null,
         http1: serves === 'grpc' ? null : serves === 'metrics' ? metrics : http1,
@@ -316,6 +320,16 @@ function openAuditFile(path: string, rotation: Rotation | null, log: Logger): Au
   } catch (err) {
     throw new ConfigError(`--audit-log-path=${path}: the file cannot be opened: ${(err as Error).message}`);
   }
+}
+
+/** Returns null without a memory budget, and where the system does not show what its sockets hold. */
+function socketBudgetOf({ memory }: Member, env: RealEnv, router: Router): SocketBudget | null {
+  const queues = memory.budget > 0 ? tcpQueues() : null;
+  if (queues === null) return null;
+  const { clock, timers, log } = env;
+  const text = 'the client has stopped reading, and other clients need the memory of its socket';
+  const onCutOff = (remote: string): void => router.cutOffs.note({ remote, reason: 'unread', text }, log, clock.now());
+  return new SocketBudget(memory.shares.sockets, { queues, clock, timers, onCutOff });
 }
 
 /** Whether HTTP/2 connections carry both gRPC and pages. */

@@ -7,3 +7,4 @@ export { observeCollections } from './metrics/index.js';
 export { metricsPagesOf } from './metrics-site.js';
 export { httpServerOf } from './node-http.js';
 export { type Pages, Site, type SiteOptions } from './site.js';
+export { SocketBudget } from './socket-budget.js';

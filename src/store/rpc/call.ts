@@ -1,10 +1,10 @@
 import type { Timers } from '../../base/util/env.js';
 import type { Logger } from '../../base/util/log.js';
+import type { Progress } from '../../base/util/reader-progress.js';
 import type { CallContext, CallIdentity, Completion, MemberApi, ServerError } from '../server/index.js';
 import { ANONYMOUS } from '../server/index.js';
 import type { Status } from './errors.js';
 import { statusOf } from './errors.js';
-import type { Progress } from './reader-progress.js';
 import type { StreamTrace } from './stream-trace.js';
 import type { CallWork } from './top/call-work.js';
 

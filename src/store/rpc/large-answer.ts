@@ -1,8 +1,8 @@
 import type { TimerHandle } from '../../base/util/env.js';
+import { ReaderProgress } from '../../base/util/reader-progress.js';
 import type { LargeRows } from '../mvcc/index.js';
 import type { AnswerEnv, PartListener, PartSink } from './call.js';
 import { Code } from './errors.js';
-import { ReaderProgress } from './reader-progress.js';
 
 /** Interval at which the progress of an answer is judged, ms. */
 const CHECK_MS = 1000;

@@ -64,6 +64,8 @@ export function memoryShares(budget = 0, backupBytes = 0) {
     /** Unsent answers and events of one connection, and all that the connections of clients hold together. */
     connection: share(96, 8 * MiB),
     connections: share(4, 512 * MiB),
+    /** Bytes that wait in the kernel for all clients together. Beyond this, each connection still gets a few kilobytes. */
+    sockets: share(8),
     /** Bytes of a request that a client may send before the member has room for it. */
     streamWindow: Math.max(16 * KiB, share(16 * KiB)),
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { cgroupMemoryLimit } from '../../../src/base/env/cgroup.js';
+import { limitedGroups } from '../../../src/base/env/cgroup.js';
 
 const NO_V1_LIMIT = '9223372036854771712\n';
 const V2_MOUNT = '30 24 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n';
 
 function limitWith(files: Record<string, string>): number {
-  return cgroupMemoryLimit((path) => files[path] ?? null);
+  return Math.min(...limitedGroups((path) => files[path] ?? null).map(({ limit }) => limit));
 }
 
 test.each([
@@ -54,4 +54,30 @@ test.each([
 
 test('a system without cgroups has no limit', () => {
   expect(limitWith({})).toBe(Number.POSITIVE_INFINITY);
+});
+
+test('the use of a cgroup v2 has its sockets and those of its siblings, but no files that the kernel can drop', () => {
+  const files: Record<string, string> = {
+    '/proc/self/cgroup': '0::/stores.slice/keel.service\n',
+    '/proc/self/mountinfo': V2_MOUNT,
+    '/sys/fs/cgroup/stores.slice/memory.max': '1000\n',
+    '/sys/fs/cgroup/stores.slice/memory.stat': 'anon 700\nfile 90\nsock 50\nanon_thp 200\n',
+    '/sys/fs/cgroup/stores.slice/keel.service/memory.max': '300\n',
+    '/sys/fs/cgroup/stores.slice/keel.service/memory.stat': 'anon 100\nfile 90\nsock 40\npagetables 2\n',
+  };
+  const groups = limitedGroups((path) => files[path] ?? null);
+  expect(groups.map((group) => ({ limit: group.limit, use: group.use(), sockets: group.socketBytes() }))).toEqual([
+    { limit: 1000, use: 750, sockets: 50 },
+    { limit: 300, use: 142, sockets: 40 },
+  ]);
+});
+
+test('the use of a cgroup v1 is the anonymous memory of all its processes', () => {
+  const files: Record<string, string> = {
+    '/proc/self/cgroup': '4:memory:/\n',
+    '/sys/fs/cgroup/memory/memory.limit_in_bytes': '1000\n',
+    '/sys/fs/cgroup/memory/memory.stat': 'rss 100\ntotal_cache 500\ntotal_rss 300\ntotal_rss_huge 200\ntotal_shmem 5\n',
+  };
+  const [group] = limitedGroups((path) => files[path] ?? null);
+  expect({ use: group?.use(), sockets: group?.socketBytes() }).toEqual({ use: 305, sockets: null });
 });

@@ -39,6 +39,8 @@ export class H2GrpcServer {
     const { memory } = options;
     const shares = memory?.shares ?? memoryShares(0);
     const streamWindow = Math.min(Math.max(options.receiveBytesMax, STREAM_WINDOW_MIN), STREAM_WINDOW_MAX);
+    // While a connection is paused, what its client may send waits in the kernel, which counts it against the memory limit.
+    const connectionWindow = Math.max(Math.floor(shares.sockets / 8), STREAM_WINDOW_MIN);
     // The largest request must fit, however small the budget is.
     const connectionsBytes = Math.max(shares.connections, 4 * options.receiveBytesMax);
     this.#server = new Server({
@@ -56,7 +58,7 @@ export class H2GrpcServer {
         unreadBytesMax: 2 * shares.connection,
         partialBytesMax: connectionsBytes / 2,
         serverBytesMax: connectionsBytes,
-        connectionWindowBytes: CONNECTION_WINDOW,
+        connectionWindowBytes: Math.min(connectionWindow, CONNECTION_WINDOW),
         concurrentStreamsMax: options.concurrentStreamsMax,
         pingMinMs: options.pingMinMs,
         keepaliveIntervalMs: options.keepaliveIntervalMs,

@@ -23,7 +23,7 @@ export interface MemoryKeeperParts {
 /** Keeps a member within its memory budget: as the keys or the process grow, it shrinks the caches and admits fewer writes. */
 export class MemoryKeeper {
   /** Measures the memory of the process. It is null if the budget is not that of the whole process. */
-  measure: (() => number) | null = null;
+  measure: ((budget: number) => number) | null = null;
   /** Reads the limit of the process's container. It is null if the budget was given, and so never changes. */
   readLimit: (() => number) | null = null;
   /** Bytes; 0: none. */
@@ -77,7 +77,7 @@ export class MemoryKeeper {
     this.#checkAt = now + CHECK_MS;
     if (this.#checks++ % CHECKS_PER_COUNT === 0) this.#countKeys(now);
     const leftByKeys = 1.25 - this.#keysBytes / this.shares.keys;
-    const leftByProcess = (FULL - (this.measure?.() ?? 0) / this.budget) / (FULL - NEAR);
+    const leftByProcess = (FULL - (this.measure?.(this.budget) ?? 0) / this.budget) / (FULL - NEAR);
     this.#rescale(Math.max(SCALE_MIN, Math.min(1, leftByKeys, leftByProcess)));
   }
 
