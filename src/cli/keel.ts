@@ -7,8 +7,8 @@ import { obeyStopSignalsAsPid1 } from './stop-signals.js';
 ignoreUserSignals();
 useOwnResolver();
 obeyStopSignalsAsPid1();
+showAs('keel');
 const isEtcd = isStartedAs('etcd');
-if (isEtcd) showAs('etcd');
 
 const USAGE = `keel: an etcd v3 in TypeScript
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/user-signals.js';
-import { isStartedAs, showAs } from './as-etcd.js';
+import { showAs } from './as-etcd.js';
 import { processIo } from './ctl/io.js';
 import { runCommandLine } from './ctl/main.js';
 import { rawArguments } from './ctl/raw-text.js';
@@ -16,5 +16,5 @@ process.noDeprecation = true;
 
 // The arguments are read first, because the new name overwrites them.
 const words = rawArguments(process.argv.slice(2));
-if (isStartedAs('etcdctl')) showAs('etcdctl');
+showAs('keelctl');
 process.exit(await runCommandLine(ROOT, words, processIo()));

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/user-signals.js';
-import { isStartedAs, showAs } from './as-etcd.js';
+import { showAs } from './as-etcd.js';
 import { processIo } from './ctl/io.js';
 import { obeyStopSignalsAsPid1 } from './stop-signals.js';
 import { runUtility } from './utl/main.js';
@@ -10,5 +10,5 @@ import { UTILITY } from './utl/tree.js';
 ignoreUserSignals();
 useOwnResolver();
 obeyStopSignalsAsPid1();
-if (isStartedAs('etcdutl')) showAs('etcdutl');
+showAs('keelutl');
 process.exit(await runUtility(UTILITY, process.argv.slice(2), processIo()));

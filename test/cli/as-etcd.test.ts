@@ -7,7 +7,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
+import { KEEL_PROGRAM, REPO_ROOT } from '../support/binaries.js';
 import { linkAsEtcd } from '../support/etcd-links.js';
 import { freePorts } from '../support/ports.js';
 import { needsSystem } from '../support/systems.js';
@@ -65,6 +65,18 @@ describe("under etcd's names", { ...needsSystem('linux'), timeout: 120_000 }, ()
     expect(proc('comm')).toBe('etcd\n');
     member.child.kill('SIGTERM');
     expect(await member.closed).toEqual([null, 'SIGTERM']);
+  });
+
+  test('without the link, a member is called keel, and keeps its whole command line', async () => {
+    const [a] = (await freeUrls(1)) as [string];
+    const command = [process.execPath, KEEL_PROGRAM, 'server', ...(await flagsOf('a', { a }))];
+    const member = run(...(command as [string]));
+    await member.says('ready to serve client requests');
+    const proc = (file: string) => readFileSync(`/proc/${member.child.pid}/${file}`, 'utf8');
+    expect({ name: proc('comm'), command: proc('cmdline') }).toEqual({
+      name: 'keel\n',
+      command: `${command.join('\0')}\0`,
+    });
   });
 
   test("a member of another cluster says so in etcd's words", extended, async () => {
