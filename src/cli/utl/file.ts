@@ -1,6 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { Sha256 } from '../../base/util/sha.js';
 import type { RandomRead } from '../../store/storage/bbolt/index.js';
+import { BboltError } from '../../store/storage/bbolt/index.js';
 
 const TRAILER_BYTES = 32;
 const SECTOR_BYTES = 512;
@@ -52,6 +53,21 @@ export class DatabaseFile implements RandomRead {
 
   close(): void {
     closeSync(this.#fd);
+  }
+}
+
+/** Opens a file for `use`. etcdutl's errors about the content do not name the file, so they get a second line that does. */
+export async function withDatabaseFile<T>(path: string, use: (file: DatabaseFile) => T | Promise<T>): Promise<T> {
+  const file = new DatabaseFile(path);
+  try {
+    return await use(file);
+  } catch (err) {
+    const isAboutContent = err instanceof BboltError && (err.code === 'ERR_FORMAT' || err.code === 'ERR_CORRUPT');
+    if (!isAboutContent) throw err;
+    const fault = file.bytes === 0 ? 'is empty' : 'cannot be read as a snapshot';
+    throw new BboltError(err.code, `${err.message}\n${path} ${fault}; copy it again, or use another snapshot`, err);
+  } finally {
+    file.close();
   }
 }
 

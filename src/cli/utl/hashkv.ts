@@ -10,7 +10,7 @@ import { jsonObject } from '../ctl/printers/json.js';
 import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';
 import { done, withEnv } from './env.js';
-import { DatabaseFile } from './file.js';
+import { withDatabaseFile } from './file.js';
 import { withReadOnlyStore } from './read-store.js';
 import { isFolder } from './stopped-store.js';
 
@@ -49,15 +49,12 @@ const HASH: Output<Hash> = {
     jsonObject(Object.entries({ hash, hashRevision, compactRevision })),
 };
 
-async function hashOfFile(env: RealEnv, path: string, revision: number): Promise<Hash> {
-  const file = new DatabaseFile(path);
-  try {
+function hashOfFile(env: RealEnv, path: string, revision: number): Promise<Hash> {
+  return withDatabaseFile(path, (file) => {
     const reader = new BboltReader(file);
     reader.check();
-    return await hashOf(new FileRows(reader, env.timers), revision);
-  } finally {
-    file.close();
-  }
+    return hashOf(new FileRows(reader, env.timers), revision);
+  });
 }
 
 async function hashOf(rows: OfflineRows, revision: number): Promise<Hash> {

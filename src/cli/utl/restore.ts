@@ -6,13 +6,14 @@ import type { InitialMember, Restored, RestoreOptions } from '../../index.js';
 import { asListed, beginRestore, restoreMember } from '../../index.js';
 import { logFolder, storeFolder } from '../../store/embed/offline.js';
 import { memberDefaults } from '../../store/embed/start-options.js';
-import { BboltReader } from '../../store/storage/bbolt/index.js';
+import { BboltError, BboltReader } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
 import { Progress } from '../ctl/progress.js';
 import { done, withEnv } from './env.js';
-import { DatabaseFile } from './file.js';
+import type { DatabaseFile } from './file.js';
+import { withDatabaseFile } from './file.js';
 import { log } from './log.js';
 
 /** Runs `snapshot restore`. Reads and verifies the whole file before it writes any row. */
@@ -35,18 +36,18 @@ export async function runRestore(context: Context, args: string[]): Promise<void
     };
     log(io, 'info', 'restoring snapshot', where);
     const progress = new Progress(io);
-    let file: DatabaseFile | undefined;
     let hasWritten = false;
     try {
-      file = new DatabaseFile(path);
-      if (file.bytes === 0) throw new Fail(Exit.ERROR, `seek ${path}: invalid argument`);
-      if (!flags.bool('skip-hash-check')) mustMatch(file, progress);
       const onProgress: RestoreOptions['onProgress'] = (step, bytes, total) => {
         hasWritten = step === 'write';
         progress.show(step === 'check' ? 'Checking' : 'Restoring', bytes, total, formatBytes);
       };
-      const reader = new BboltReader(file);
-      const restored = await done<Restored>((cb) => restoreMember(env, { ...options, onProgress }, reader, cb));
+      const restored = await withDatabaseFile(path, (file) => {
+        if (file.bytes === 0) throw new BboltError('ERR_FORMAT', `seek ${path}: invalid argument`);
+        if (!flags.bool('skip-hash-check')) mustMatch(file, progress);
+        const reader = new BboltReader(file);
+        return done<Restored>((cb) => restoreMember(env, { ...options, onProgress }, reader, cb));
+      });
       progress.clear();
       for (const bucket of restored.skipped) log(io, 'warn', "skipped a bucket that is not etcd's", { bucket });
       if (bump > 0) log(io, 'info', 'marked revision compacted', { revision: restored.revision });
@@ -64,7 +65,6 @@ export async function runRestore(context: Context, args: string[]): Promise<void
       throw err;
     } finally {
       progress.clear();
-      file?.close();
     }
   });
 }
@@ -138,10 +138,10 @@ function mustAgree(name: string, members: readonly InitialMember[], advertised: 
   throw new Fail(Exit.ERROR, complaint);
 }
 
-/** @throws Fail with etcdutl's text */
+/** @throws BboltError with etcdutl's text */
 function mustMatch(file: DatabaseFile, progress: Progress): void {
-  if (!file.hasTrailer) throw new Fail(Exit.ERROR, 'snapshot missing hash but --skip-hash-check=false');
+  if (!file.hasTrailer) throw new BboltError('ERR_FORMAT', 'snapshot missing hash but --skip-hash-check=false');
   const { stored, actual } = file.checksums((bytes) => progress.show('Verifying', bytes, file.size, formatBytes));
   if (stored.equals(actual)) return;
-  throw new Fail(Exit.ERROR, `expected sha256 [${[...stored].join(' ')}], got [${[...actual].join(' ')}]`);
+  throw new BboltError('ERR_CORRUPT', `expected sha256 [${[...stored].join(' ')}], got [${[...actual].join(' ')}]`);
 }

@@ -7,7 +7,7 @@ import { formatBytes } from '../ctl/format-bytes.js';
 import { jsonObject } from '../ctl/printers/json.js';
 import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';
-import { DatabaseFile } from './file.js';
+import { withDatabaseFile } from './file.js';
 
 /** Runs `snapshot status` on a snapshot or the database file of a stopped etcd member. */
 export async function runStatus(context: Context, args: string[]): Promise<void> {
@@ -15,12 +15,7 @@ export async function runStatus(context: Context, args: string[]): Promise<void>
   const printer = new Printer(context.flags.string('write-out'), false, context.io);
   const path = args[0]!;
   if (!existsSync(path)) throw new Fail(Exit.ERROR, `stat ${path}: no such file or directory`);
-  const file = new DatabaseFile(path);
-  try {
-    printer.print(STATUS, fileStatus(new BboltReader(file)));
-  } finally {
-    file.close();
-  }
+  printer.print(STATUS, await withDatabaseFile(path, (file) => fileStatus(new BboltReader(file))));
 }
 
 const STATUS: Output<FileStatus> = {

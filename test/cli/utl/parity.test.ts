@@ -19,6 +19,8 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   // Mask the program's name, and its log lines on stderr.
   [/etcdutl|keelutl/g, '<program>'],
   [/^\d{4}-\d\d-\d\dT\S+\t(info|warn)\t.*\n/gm, ''],
+  // etcdutl does not say which file is empty or broken.
+  [/^.*; copy it again, or use another snapshot\n/gm, ''],
   // bbolt 1.4 adds the file's size.
   [/file size too small \d+/, 'file size too small'],
   [/ [A-Z][A-Za-z ]+ an etcd member snapshot to .* directory/, ' Restores an etcd member snapshot to a directory'],

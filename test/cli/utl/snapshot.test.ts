@@ -156,6 +156,32 @@ describe('keelutl snapshot restore', () => {
     expect(existsSync(at('d'))).toBe(false);
   });
 
+  it('names a snapshot that is empty or broken, as do status and hashkv', async () => {
+    const good = await snapshot();
+    const files = {
+      'is empty': [Buffer.alloc(0)],
+      'cannot be read as a snapshot': [
+        good.subarray(0, 5000),
+        good.subarray(0, -8192),
+        Buffer.alloc(good.length),
+        Buffer.from(good).fill(0, 8192),
+      ],
+    };
+    for (const [fault, contents] of Object.entries(files)) {
+      for (const content of contents) {
+        writeFileSync(at('bad'), content);
+        const results = [
+          await restore('bad', 'd'),
+          await restore('bad', 'd', '--skip-hash-check'),
+          await runKeelutl(['snapshot', 'status', at('bad')]),
+          await runKeelutl(['hashkv', at('bad')]),
+        ];
+        for (const result of results)
+          expect(result).toMatchObject({ code: 1, err: expect.stringContaining(`\n${at('bad')} ${fault}; `) });
+      }
+    }
+  });
+
   it('writes the log to another disk that is mounted or linked at member/wal', needsSystem('posix'), async () => {
     writeFileSync(at('s.db'), await snapshot());
     mkdirSync(at('disk/lost+found'), { recursive: true });
