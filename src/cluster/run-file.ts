@@ -1,6 +1,7 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { makeFolderDurably } from '../base/util/durable-file.js';
 
 /** Address of a running `keel cluster up` for the other commands, in `<dataDir>/cluster.run.json`. */
 export interface RunFile {
@@ -20,7 +21,7 @@ export function runFilePath(dataDir: string): string {
  * @returns the run file of that cluster, or null if the folder was claimed
  */
 export async function claimFolder(dataDir: string, run: RunFile): Promise<RunFile | null> {
-  mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+  makeFolderDurably(dataDir);
   for (;;) {
     try {
       writeFileSync(runFilePath(dataDir), `${JSON.stringify(run)}\n`, { mode: 0o600, flag: 'wx' });

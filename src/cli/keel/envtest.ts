@@ -1,7 +1,8 @@
 /** `keel envtest DIR`: the programs of KUBEBUILDER_ASSETS, which start Keel in place of etcd and kube-apiserver. */
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { writeDurably } from '../../base/util/durable-file.js';
 import { hostCommand, TAKE_OFFER } from './envtest-host.js';
 import { kubeUsage } from './kube-flags.js';
 import { serverUsage } from './server-flags.js';
@@ -72,7 +73,7 @@ export async function envtestCommand(args: readonly string[]): Promise<void> {
   try {
     mkdirSync(dir, { recursive: true });
     for (const [name, text] of Object.entries(programs(args.includes('--cluster')))) {
-      writeFileSync(join(dir, name), text);
+      writeDurably(join(dir, name), text);
       chmodSync(join(dir, name), 0o755);
     }
   } catch (err) {
