@@ -13,8 +13,13 @@ x-member: &member
   cap_drop: [ALL]
   mem_limit: 1g
   healthcheck:
-    # The image has no curl.
-    test: [CMD, node, -e, "fetch('http://127.0.0.1:2381/readyz').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+    # The image has no curl, and starting Node would cost more than the idle member does. Alpine has wget instead of bash.
+    test:
+      - CMD-SHELL
+      - |
+        command -v bash >/dev/null || exec wget -q -Y off -O /dev/null http://127.0.0.1:2381/readyz
+        exec bash -c 'exec 3<>/dev/tcp/127.0.0.1/2381 &&
+          printf "GET /readyz HTTP/1.0\r\n\r\n" >&3 && grep -q "^HTTP/1.. 200 " <&3'
     interval: 5s
     timeout: 10s
     start_period: 60s

@@ -6,13 +6,15 @@
 import type { ChildProcess } from 'node:child_process';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { get } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { parseAllDocuments } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { startTestMember } from '../../src/testing/index.js';
 import { findProgram, KEEL_PROGRAM, onPath, REPO_ROOT } from '../support/binaries.js';
 import { linkAsEtcd } from '../support/etcd-links.js';
@@ -63,6 +65,7 @@ async function expectCluster(members: readonly Described[], scheme: 'http' | 'ht
   const local = members.map((member, own): Described => {
     const text = JSON.stringify(member)
       .replace(/(?:0\.0\.0\.0|127\.0\.0\.1):(23\d\d)/g, (_, port) => address(own, port))
+      .replace(/(?<=\/dev\/tcp\/)127\.0\.0\.1\/(23\d\d)/g, (_, port) => address(own, port).replace(':', '/'))
       .replace(/(?<=\/\/)keel-(\d)[\w.-]*:(23\d\d)/g, (_, index, port) => address(Number(index), port))
       .replace(/\/var\/lib\/(etcd|keel)/g, join(dir, `volume-${own}`))
       .replaceAll('/etc/keel/keel.yaml', join(dir, `${own}.yaml`))
@@ -167,9 +170,27 @@ describe('the Compose file', { ...needsSystem('posix'), ...needs('docker-compose
     const members = Object.values<any>(services).map(({ command, environment, healthcheck }) => ({
       command,
       env: { ...IMAGE_ENV, ...environment },
-      probes: [healthcheck.test.slice(1)],
+      probes: [['sh', '-c', healthcheck.test[1]]],
     }));
     await expectCluster(members, scheme);
+  });
+
+  test('has a health check that needs no Node, and passes only while /readyz answers 200', async () => {
+    const [, script] = parse(read('compose/compose.yaml'), { merge: true }).services['keel-0'].healthcheck.test;
+    for (const program of ['sh', 'bash', 'grep']) symlinkSync(onPath(program) as string, join(dir, program));
+    let status = 200;
+    const server = createServer(({ url }, response) => response.writeHead(url === '/readyz' ? status : 404).end());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const local = script.replaceAll('2381', (server.address() as AddressInfo).port);
+    const check = () => output('sh', ['-c', local], { env: { PATH: dir } });
+    try {
+      expect(await check()).toBe('');
+      status = 503;
+      await expect(check()).rejects.toMatchObject({ code: 1 });
+    } finally {
+      await once(server.close(), 'close');
+    }
+    await expect(check()).rejects.toMatchObject({ code: 1 });
   });
 });
 
