@@ -30,6 +30,8 @@ export interface ClusterOptions {
   keelFlags?: string[];
   env?: Record<string, string>;
   nodeArgs?: string[];
+  /** A command that replaces itself with the member of this name. */
+  wrapper?: (name: string) => string[];
   /** Holds unsynced WAL bytes in memory, so that `kill -9` is a power cut (our own server only). */
   lossyDisk?: boolean;
   /** If set, each member also serves clients over TLS: see `Member.tlsEndpoint`. */
@@ -136,6 +138,7 @@ export class Cluster {
         env,
         ...(options.program ? { program: options.program } : {}),
         ...(options.nodeArgs ? { nodeArgs: options.nodeArgs } : {}),
+        ...(options.wrapper ? { wrapper: options.wrapper(name) } : {}),
       });
       const [clientPort, peerPort] = [ports[i * 2]!, ports[i * 2 + 1]!];
       return { name, clientPort, peerPort, endpoint, tlsEndpoint, dataDir, process: child };

@@ -73,13 +73,18 @@ export async function runMix(mix: Mix, budget: number, gauge: Gauge): Promise<Mi
     electionMs: mix.members === 1 ? 1000 : 5000,
     readyTimeoutMs: HANG_MS,
   });
+  return playMix(mix, cluster, gauge);
+}
+
+/** Plays a mix on members that have been started, and disposes of them. */
+export async function playMix(mix: Mix, cluster: Cluster, gauge?: Gauge): Promise<MixResult> {
   const run = new MixRun(mix, cluster, gauge);
   try {
     await run.play();
-    return { peakMiB: gauge.take(), pauseMs: run.pauseMs, failures: run.failures, problems: run.problems };
+    return { peakMiB: gauge?.take() ?? 0, pauseMs: run.pauseMs, failures: run.failures, problems: run.problems };
   } finally {
     run.close();
-    gauge.follow([]);
+    gauge?.follow([]);
     await cluster.dispose();
   }
 }
@@ -90,14 +95,14 @@ class MixRun {
   pauseMs = 0;
   readonly #mix: Mix;
   readonly #cluster: Cluster;
-  readonly #gauge: Gauge;
+  readonly #gauge: Gauge | undefined;
   readonly #endpoint: string;
   readonly #keys: number;
   readonly #clients: PacedClient[] = [];
   #readBytes = 0;
   #isRestarting = false;
 
-  constructor(mix: Mix, cluster: Cluster, gauge: Gauge) {
+  constructor(mix: Mix, cluster: Cluster, gauge: Gauge | undefined) {
     this.#mix = mix;
     this.#cluster = cluster;
     this.#gauge = gauge;
@@ -107,7 +112,7 @@ class MixRun {
 
   async play(): Promise<void> {
     this.#follow();
-    this.#gauge.take();
+    this.#gauge?.take();
     await this.#within('writing the data', this.#fill());
     const running: Promise<unknown>[] = [];
     for (const action of this.#mix.actions) {
@@ -208,7 +213,7 @@ class MixRun {
     return this.#counted(this.#connect('fast', false).call(path, request));
   }
 
-  /** Makes calls whose answers may never end, on up to 30 connections. */
+  /** Makes calls whose answers may never end, on up to 30 connections. Each stalled call has its own. */
   async #read(
     how: { pace: Pace; calls?: number },
     path: string,
@@ -216,7 +221,8 @@ class MixRun {
     options?: CallOptions,
   ) {
     const { pace, calls = 1 } = how;
-    const clients = Array.from({ length: Math.min(calls, 30) }, () => this.#connect(pace));
+    const connections = pace === 'stalled' ? calls : Math.min(calls, 30);
+    const clients = Array.from({ length: connections }, () => this.#connect(pace));
     const ends = Array.from({ length: calls }, (_, i) =>
       this.#counted((clients[i % clients.length] as PacedClient).call(path, request(i), options)),
     );
@@ -291,7 +297,7 @@ class MixRun {
   }
 
   #follow(): void {
-    this.#gauge.follow(this.#cluster.members.map(({ process }) => process.pid));
+    this.#gauge?.follow(this.#cluster.members.map(({ process }) => process.pid));
   }
 
   #notePauses(): void {

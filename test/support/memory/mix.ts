@@ -1,8 +1,11 @@
 /** A mix is the data of a cluster and a list of what its clients do, as plain values that fast-check draws and shrinks. */
 import fc from 'fast-check';
 
-/** A slow client takes 64 KiB every 20 ms. A frozen one takes nothing, and keeps its call open. */
-export type Pace = 'fast' | 'slow' | 'frozen';
+/**
+ * A slow client takes 64 KiB every 20 ms. A frozen one takes nothing, and keeps its call open. A stalled one does not even read its
+ * socket, which costs the member's kernel memory. Only a real limit shows that, so `anyMix` draws no such client.
+ */
+export type Pace = 'fast' | 'slow' | 'frozen' | 'stalled';
 
 export type Action = {
   /** Whether the next action waits for the end of this one. */

@@ -3,10 +3,16 @@ import { connect } from 'node:http2';
 import { gzipSync } from 'node:zlib';
 import type { Pace } from './mix.js';
 import type { SlowLine } from './slow-line.js';
+import { connectAndStall } from './stalling-line.js';
 
 const SLOW_BYTES = 64 << 10;
 const SLOW_MS = 20;
-const FAST_WINDOW = 1 << 20;
+const WINDOWS: Readonly<Record<Pace, number>> = {
+  fast: 1 << 20,
+  slow: SLOW_BYTES,
+  frozen: SLOW_BYTES,
+  stalled: 16 << 20,
+};
 
 /** How a call has ended: gRPC's status code and its message. */
 export interface Ending {
@@ -53,10 +59,11 @@ export class PacedClient {
     this.#pace = pace;
     this.#mayRead = mayRead;
     const session = connect(`http://${endpoint}`, {
-      settings: { initialWindowSize: windowBytes ?? (pace === 'fast' ? FAST_WINDOW : SLOW_BYTES) },
+      settings: { initialWindowSize: windowBytes ?? WINDOWS[pace] },
       maxSessionMemory: 4000,
       peerMaxConcurrentStreams: 1e5,
       ...(line && { createConnection: () => line.connect(endpoint) }),
+      ...(pace === 'stalled' && { createConnection: () => connectAndStall(endpoint) }),
     });
     session.on('connect', () => session.destroyed || session.setLocalWindowSize(1 << 30));
     // Each call reports the end of the connection.
