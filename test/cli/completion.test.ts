@@ -59,10 +59,11 @@ describe.skipIf(missing !== undefined)(`completion in bash${missing === undefine
   test('lists several candidates with descriptions', () =>
     expect(offered('keelctl --endpoints 127.0.0.1:1 l')).toEqual([
       'lease  (Lease related commands. Use `keelctl lease --help` to see subcommands)',
+      'limit  (Slows down or cuts off a user or an address. Use `keelctl limit --help` to see subcommands)',
       'lock   (Acquires a named lock)',
     ]));
   test('lists several candidates without descriptions', () =>
-    expect(offered('keelctl l', '--no-descriptions')).toEqual(['lease', 'lock']));
+    expect(offered('keelctl l', '--no-descriptions')).toEqual(['lease', 'limit', 'lock']));
   test('completes flags', () => expect(offered('keelctl get --cons')).toEqual(['--consistency']));
   test('completes the values of a flag', () => expect(offered('keelctl get --order D')).toEqual(['DESCEND']));
   test.each([

@@ -17,6 +17,8 @@ export interface ClusterOptions {
   etcd?: 'etcd' | 'etcd-3.7';
   /** Another build of Keel. Default: `KEEL_PROGRAM`. */
   program?: string | undefined;
+  /** The same for single members, in their order. */
+  programs?: readonly (string | undefined)[];
   /** Members, named m1, m2, ... Default 3. */
   size?: number;
   /** Default 50. */
@@ -129,6 +131,7 @@ export class Cluster {
       ];
       const env = { ...options.env, ...(options.lossyDisk ? { KEEL_TEST_LOSSY_DISK: '1' } : {}) };
       const logFile = join(dir, 'logs', `${name}.log`);
+      const program = options.programs?.[i] ?? options.program;
       const child = new MemberProcess({
         kind,
         etcd: options.etcd,
@@ -136,7 +139,7 @@ export class Cluster {
         flags,
         logFile,
         env,
-        ...(options.program ? { program: options.program } : {}),
+        ...(program ? { program } : {}),
         ...(options.nodeArgs ? { nodeArgs: options.nodeArgs } : {}),
         ...(options.wrapper ? { wrapper: options.wrapper(name) } : {}),
       });

@@ -139,5 +139,5 @@ export function runProgram(program: string, run: CtlRun, untilMs = 40_000): Prom
 
 /** Removes the lines of a help text or of suggestions that name a command which only keelctl has. */
 export function withoutOwnCommands(text: string): string {
-  return text.replace(/^( {2}|\t)(backup|top|usage)( {2,}.*)?\n/gm, '');
+  return text.replace(/^( {2}|\t)(backup|limit|top|usage)( {2,}.*)?\n/gm, '');
 }

@@ -80,6 +80,22 @@ describe("the store's page", needs('chromium'), () => {
     await page.close();
   });
 
+  test('the view Top shows the limits on clients, with their names as text', async () => {
+    const client = 'user:<img src=x onerror=alert(1)>\u202e';
+    const limit = (request: object) =>
+      fetch(`${member.endpoint}/v3/keel/limit`, { method: 'POST', body: JSON.stringify(request) });
+    await limit({ set: [`${client}=1500`] });
+    const page = await open();
+    await button(page, 'Top').click();
+    const limits = page.getByRole('table', { name: 'Limits' });
+    const cells = () => limits.locator('tbody th, tbody td').allTextContents();
+    await expect.poll(cells).toMatchObject({ 0: 'user:<img src=x onerror=alert(1)>\\x202e', 2: '1,500', 4: '0' });
+    expect(await page.locator('main img').count()).toBe(0);
+    await limit({ remove: [client] });
+    await limits.waitFor({ state: 'detached' });
+    await page.close();
+  });
+
   test('Back leads through the places of the page, and a walk with the arrows is one of them', async () => {
     const page = await open();
     await item(page, 'a').click();

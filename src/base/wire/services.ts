@@ -11,7 +11,7 @@ import * as lock from './lock.js';
 import * as maintenance from './maintenance.js';
 import { PutRequest, PutResponse } from './put.js';
 import { RangeRequest, RangeResponse, RangeStreamResponse } from './range.js';
-import { TopRequest, TopResponse } from './top.js';
+import { LimitRequest, LimitResponse, TopRequest, TopResponse } from './top.js';
 import { TxnRequest, TxnResponse } from './txn.js';
 import { WatchRequest, WatchResponse } from './watch.js';
 
@@ -167,6 +167,7 @@ export const Health = service('grpc.health.v1.Health', {
 export const Keel = service('keelpb.Keel', {
   Top: unary(TopRequest, TopResponse, '/v3/keel/top'),
   BackupNow: unary(BackupNowRequest, BackupNowResponse),
+  Limit: unary(LimitRequest, LimitResponse, '/v3/keel/limit'),
 });
 
 /** Every rpc, in the order of the .proto files. */

@@ -22,7 +22,20 @@ export type TopRow = MessageType<typeof TopRow>;
 export const TopTable = define('keelpb.TopTable', { rows: list(message(1, () => TopRow)), partial: bool(2) });
 export type TopTable = MessageType<typeof TopTable>;
 
-export const TopMember = define('keelpb.TopMember', { id: uid(1, 'ID'), name: string(2), error: string(3) });
+export const ClientLimit = define('keelpb.ClientLimit', {
+  client: string(1),
+  callsPerSecond: int(2),
+  secondsLeft: int(3),
+  refused: int(4),
+});
+export type ClientLimit = MessageType<typeof ClientLimit>;
+
+export const TopMember = define('keelpb.TopMember', {
+  id: uid(1, 'ID'),
+  name: string(2),
+  error: string(3),
+  limits: list(message(4, () => ClientLimit)),
+});
 export type TopMember = MessageType<typeof TopMember>;
 
 export const TopResponse = define('keelpb.TopResponse', {
@@ -39,6 +52,19 @@ export const TopResponse = define('keelpb.TopResponse', {
   fullLoad: int(11),
 });
 export type TopResponse = MessageType<typeof TopResponse>;
+
+export const LimitRequest = define('keelpb.LimitRequest', {
+  set: list(string(1)),
+  remove: list(string(2)),
+  seconds: int(3),
+});
+export type LimitRequest = MessageType<typeof LimitRequest>;
+
+export const LimitResponse = define('keelpb.LimitResponse', {
+  header: message(1, () => ResponseHeader),
+  members: list(message(2, () => TopMember)),
+});
+export type LimitResponse = MessageType<typeof LimitResponse>;
 
 export const TOP_TABLES = ['clients', 'connections', 'users', 'calls', 'prefixes'] as const;
 export const TOP_LIMIT_MAX = 100;

@@ -6,7 +6,7 @@ import { completionOf } from './commands/completion.js';
 import { DOWNGRADE } from './commands/downgrade.js';
 import { DEFRAG, ENDPOINT } from './commands/endpoint.js';
 import { COMPACTION, DEL, GET, PUT } from './commands/kv.js';
-import { CHECK, ELECT, LOCK, MAKE_MIRROR, TOP, USAGE } from './commands/lazy.js';
+import { CHECK, ELECT, LIMIT, LOCK, MAKE_MIRROR, TOP, USAGE } from './commands/lazy.js';
 import { LEASE } from './commands/lease.js';
 import { ALARM, MOVE_LEADER, SNAPSHOT } from './commands/maintenance.js';
 import { MEMBER } from './commands/member.js';
@@ -44,6 +44,7 @@ const GROUPS = {
     DEFRAG,
     DOWNGRADE,
     ENDPOINT,
+    LIMIT,
     MOVE_LEADER,
     MEMBER,
     SNAPSHOT,

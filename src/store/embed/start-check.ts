@@ -2,6 +2,8 @@
 import { fileURLToPath } from 'node:url';
 import { tlsDefaults } from '../../base/env/tls/settings.js';
 import { parseByteSize } from '../../base/util/byte-size.js';
+import type { LimitRule } from '../../base/util/client-limits.js';
+import { LIMITS_MAX, LimitSyntaxError, parseLimit, splitLimits } from '../../base/util/client-limits.js';
 import { nullLogger } from '../../base/util/log.js';
 import type { OptionNames } from '../../base/util/option-check.js';
 import { optionCheck } from '../../base/util/option-check.js';
@@ -39,6 +41,7 @@ const SAMPLE: Required<StartOptions> = {
   extensiveMetrics: false,
   watchProgressNotifyMs: 0,
   authRecheckWatches: false,
+  clientLimits: '',
   warningUnaryMs: 0,
   inlineSync: false,
   auditLogPath: '',
@@ -133,6 +136,17 @@ const checkNames = optionCheck('startMember', namesOf(SAMPLE) as OptionNames<Sta
 export function checkedOptions(options: StartOptions): StartOptions {
   checkNames(options);
   return typed(options, SAMPLE, '') as StartOptions;
+}
+
+/** @throws ConfigError */
+export function standingLimitsOf({ clientLimits = '' }: StartOptions): LimitRule[] {
+  const limits = splitLimits(clientLimits);
+  if (limits.length > LIMITS_MAX) throw new ConfigError(`--client-limits: a member takes at most ${LIMITS_MAX} limits`);
+  try {
+    return limits.map(parseLimit);
+  } catch (err) {
+    throw err instanceof LimitSyntaxError ? new ConfigError(`--client-limits: ${err.message}`) : err;
+  }
 }
 
 function namesOf(sample: unknown): unknown {

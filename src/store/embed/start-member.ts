@@ -4,6 +4,7 @@ import { RealEnv } from '../../base/env/real-env.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
 import { tcpQueues } from '../../base/env/tcp-queues.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
+import type { LimitRule } from '../../base/util/client-limits.js';
 import type { Logger } from '../../base/util/log.js';
 import type { Dialer } from '../../client/index.js';
 import type { PortServers, SiteOptions } from '../gateway/index.js';
@@ -39,7 +40,7 @@ import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
 import { openClientPorts, reservePeerPorts } from './listeners.js';
 import { LocalDialer } from './local-dialer.js';
 import { memoryBudgetOf } from './memory-budget.js';
-import { checkedOptions } from './start-check.js';
+import { checkedOptions, standingLimitsOf } from './start-check.js';
 import type { StartOptions } from './start-options.js';
 import { moved, withLegacyOptions } from './start-options.js';
 
@@ -81,6 +82,7 @@ const DRAIN_MS = 3000;
  */
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
   const options = withLegacyOptions(checkedOptions(given));
+  const standingLimits = standingLimitsOf(options);
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
   const shares = memoryShares(memoryBudget, backupBytesOf(options.config));
   const env = new RealEnv({
@@ -125,7 +127,7 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
       const { voters, learners } = member.configuration;
       if (taken !== null && voters.length + learners.length > 1) throw taken;
       for (const address of peers.addresses) await listenPeers(member, address);
-      return new Running(env, member, ports, { clientUrls, peers, options, expiries });
+      return new Running(env, member, ports, { clientUrls, peers, options, expiries, standingLimits });
     } catch (err) {
       await new Promise<void>((done) => member.stop(done));
       throw err;
@@ -144,6 +146,7 @@ function isNew({ promise, etcd, unfinished }: ReturnType<typeof inspect>): boole
 }
 
 interface Opened {
+  readonly standingLimits: readonly LimitRule[];
   readonly clientUrls: readonly string[];
   readonly peers: PeerAddresses;
   readonly options: StartOptions;
@@ -173,7 +176,7 @@ class Running implements RunningMember {
     env: RealEnv,
     member: Member,
     ports: readonly OpenPort[],
-    { clientUrls, peers, options, expiries }: Opened,
+    { clientUrls, peers, options, expiries, standingLimits }: Opened,
   ) {
     this.#env = env;
     this.member = member;
@@ -188,6 +191,7 @@ class Running implements RunningMember {
     this.#router = new Router(member, env, {
       watchProgressMs: options.watchProgressNotifyMs ?? moved.watchProgressNotifyMs,
       recheckWatches: options.authRecheckWatches ?? moved.authRecheckWatches,
+      standingLimits,
       timeCalls: options.extensiveMetrics ?? false,
       ...(options.reflection === false ? {} : { reflection: loadSchema }),
       slowCalls: new SlowCalls(warningUnaryMs, env.log, env.clock),

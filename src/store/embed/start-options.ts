@@ -61,6 +61,8 @@ export interface StartOptions {
   readonly watchProgressNotifyMs?: number;
   /** Ends a watcher when its user loses READ on the watched range. Default false, as in etcd. */
   readonly authRecheckWatches?: boolean;
+  /** --client-limits: standing limits in calls a second, such as `user:ann=100,address:10.0.0.7=0`. Default '': none. */
+  readonly clientLimits?: string;
   /** Unary calls that take longer are logged, ms. Default 300. */
   readonly warningUnaryMs?: number;
   /**

@@ -44,6 +44,7 @@ export class Audit {
       ...detailsOf(request, result),
       code: status.code,
       ...(status.message === '' ? {} : { message: status.message }),
+      ...('limit' in status ? { client_limit: status.limit } : {}),
       ...(status.code === Code.OK || result !== null
         ? { result: { revision: this.#member.revision, ...outcome } }
         : {}),
@@ -51,7 +52,7 @@ export class Audit {
   }
 
   #leaseEnded(id: bigint, result: LeaseEnd): void {
-    this.#write({ remote: '', user: '', rpc: 'Lease.Ended', ...detailsOf({ id }), code: 0, result: outcomeOf(result) });
+    this.#write({ remote: '', user: '', rpc: 'Lease.Ended', id: id.toString(16), code: 0, result: outcomeOf(result) });
   }
 
   #write(fields: object): void {

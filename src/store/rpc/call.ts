@@ -266,6 +266,16 @@ export abstract class StreamCall implements CallContext {
     this.end(status);
   }
 
+  /** Ends the call, and its work at once. After `end` alone, the work goes on until the client has read all that was sent. */
+  cutOff(status: Status): void {
+    this.end(status);
+    this.over();
+  }
+
+  get hasEnded(): boolean {
+    return this.#over;
+  }
+
   /** Called by the transport when the call has ended. */
   protected over(): void {
     if (this.#over) return;

@@ -4,6 +4,7 @@ import { makeRangeRequest } from '../../base/wire/index.js';
 import type { MemberApi, ServerError } from '../server/index.js';
 import { INTERNAL_CALL } from '../server/index.js';
 import type { AnswerEnv, StreamCall, StreamHandlers, UnaryCall } from './call.js';
+import type { Limiter } from './limits/limiter.js';
 
 /**
  * Permission that an rpc requires while auth is enabled. `anybody`, `user` and `root` are checked before the handler runs.
@@ -39,6 +40,7 @@ export interface StreamContext {
   watchProgressMs(): number;
   /** --auth-recheck-watches: watchers end when they lose their permission. */
   readonly recheckWatches: boolean;
+  readonly limiter: Limiter;
   readonly timers: Timers;
   readonly answerEnv: AnswerEnv;
   /** Calls `fn` at the end of the turn. */

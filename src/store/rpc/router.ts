@@ -1,9 +1,10 @@
 import { AssertionError } from '../../base/util/assert.js';
 import { CallTable } from '../../base/util/call-table.js';
+import type { LimitRule } from '../../base/util/client-limits.js';
 import type { Env, Timers } from '../../base/util/env.js';
 import { nullLogger } from '../../base/util/log.js';
 import type { Rpc } from '../../base/wire/index.js';
-import { decodeRequest, TOP_LIMIT_MAX, TopResponse, WireError } from '../../base/wire/index.js';
+import { decodeRequest, TOP_LIMIT_MAX, TopMember, TopResponse, WireError } from '../../base/wire/index.js';
 import type { MemberApi } from '../server/index.js';
 import { Audit } from './audit.js';
 import { AuditedCall } from './audited-call.js';
@@ -20,6 +21,8 @@ import { healthRoutes } from './health.js';
 import { kvRoutes } from './kv.js';
 import { LeaderCheck } from './leader-check.js';
 import { leaseRoutes } from './lease.js';
+import { Limiter } from './limits/limiter.js';
+import { changeLimits, limitRoutes } from './limits/route.js';
 import { lockRoutes } from './lock.js';
 import { maintenanceRoutes } from './maintenance.js';
 import type { Reflector } from './reflection.js';
@@ -37,6 +40,8 @@ export interface RouterOptions {
   readonly watchProgressMs: number;
   /** --auth-recheck-watches; default false */
   readonly recheckWatches?: boolean;
+  /** --client-limits; default none */
+  readonly standingLimits?: readonly LimitRule[];
   /** Receives the lines of the audit log; default none */
   readonly auditSink?: (line: string) => void;
   /** --metrics=extensive: measures the duration of calls; default false */
@@ -57,7 +62,7 @@ const PROGRESS_MS_MIN = 100;
 
 /**
  * Finds the route of a call by its path, and checks the call before its handler runs, in the order of etcd's interceptors:
- * decoding, learner, client-api-version, leader.
+ * decoding, learner, client-api-version, leader. The limits on its client come last.
  */
 export class Router implements StreamContext {
   readonly #member: MemberApi;
@@ -74,6 +79,7 @@ export class Router implements StreamContext {
   readonly #leaderCheck: LeaderCheck;
   readonly defer = (fn: () => void): void => this.#env.timers.defer(fn);
   readonly answerEnv: AnswerEnv;
+  readonly limiter: Limiter;
   readonly #audit: Audit | null;
   readonly #traffic: Traffic;
   #stopped = false;
@@ -92,6 +98,10 @@ export class Router implements StreamContext {
     this.#audit = auditSink === undefined ? null : new Audit(member, env.clock, auditSink);
     this.#traffic = new Traffic(env.clock, () => member.members().length);
     member.traffic.report = (sort) => this.#trafficReport(sort);
+    const limitsEnv = { clock: env.clock, timers: env.timers, log: this.answerEnv.log };
+    this.limiter = new Limiter(member.guard, limitsEnv, options.standingLimits ?? []);
+    this.limiter.table.onChanged = () => this.#endCutOffStreams();
+    member.traffic.limit = (request) => changeLimits(this.limiter.table, request);
     const built = [
       kvRoutes,
       watchRoutes,
@@ -104,6 +114,7 @@ export class Router implements StreamContext {
       backupRoutes,
       electionRoutes,
       topRoutes,
+      limitRoutes,
       options.reflection === undefined ? [] : reflectionRoutes(options.reflection),
     ].flat();
     for (const route of built) {
@@ -153,11 +164,16 @@ export class Router implements StreamContext {
         learner === true || (learner !== false && learner(request)),
       );
       if (refused !== null) call.refuse(refused);
-      else route.run(this.#member, request, call);
+      else if (this.limiter.limitCount === 0) route.run(this.#member, request, call);
+      else this.#runWithinLimits(route, request, call);
     } catch (err) {
       if (err instanceof WireError) call.refuse(undecodable(err.message));
       else call.refuse(this.failed(err as Error, call.remote));
     }
+  }
+
+  #runWithinLimits(route: UnaryRoute, request: never, call: UnaryCall): void {
+    this.limiter.admitUnary(route, request, call, () => route.run(this.#member, request, call));
   }
 
   stream(route: StreamRoute, call: StreamCall): void {
@@ -168,26 +184,41 @@ export class Router implements StreamContext {
       const refused = this.#stopped
         ? SERVER_STATUS.ERR_STOPPED
         : this.#refusal(call, this.clientVersions.stream, route.learner);
-      if (refused !== null) return call.end(refused);
-      call.handlers = route.open(this.#member, call, this);
-      const id = ++this.#lastStream;
-      this.#streams.set(id, call);
-      call.onOver = () => {
-        this.#streams.delete(id);
-        this.#leaderCheck.delete(call);
-      };
-      if (isStreaming(route.rpc) && call.metadata('hasleader') === 'true') this.#leaderCheck.add(call);
-      if (route.access !== 'root') return call.read();
-      this.#member.guard.asRoot(call, { fail: (err) => call.end(statusOf(err)) }, () => call.read());
+      if (refused !== null) call.end(refused);
+      else if (this.limiter.limitCount === 0) this.#open(route, call);
+      else this.limiter.admitStream(route, call, () => this.#open(route, call));
     } catch (err) {
       call.end(this.failed(err as Error, call.remote));
+    }
+  }
+
+  #open(route: StreamRoute, call: StreamCall): void {
+    // Either may have happened while the limiter waited for the caller's name.
+    if (call.hasEnded) return;
+    if (this.#stopped) return call.end(SERVER_STATUS.ERR_STOPPED);
+    call.handlers = route.open(this.#member, call, this);
+    const id = ++this.#lastStream;
+    this.#streams.set(id, call);
+    call.onOver = () => {
+      this.#streams.delete(id);
+      this.#leaderCheck.delete(call);
+    };
+    if (isStreaming(route.rpc) && call.metadata('hasleader') === 'true') this.#leaderCheck.add(call);
+    if (route.access !== 'root') return call.read();
+    this.#member.guard.asRoot(call, { fail: (err) => call.end(statusOf(err)) }, () => call.read());
+  }
+
+  #endCutOffStreams(): void {
+    for (const call of [...this.#streams.values()]) {
+      if (call.trace !== null) this.limiter.endIfCutOff(call.trace.rpc, call);
     }
   }
 
   /** Has as many rows as a client may ask for, so that the sum over the members misses few. */
   #trafficReport(sort: string): Buffer {
     const streams = [...this.#streams.values()].flatMap(({ trace }) => trace ?? []);
-    return TopResponse.encode(this.#traffic.report({ sort, limit: TOP_LIMIT_MAX }, streams));
+    const report = this.#traffic.report({ sort, limit: TOP_LIMIT_MAX }, streams);
+    return TopResponse.encode({ ...report, members: [TopMember.make({ limits: this.limiter.table.list() })] });
   }
 
   #refusal(call: UnaryCall | StreamCall, versions: ClientVersions, forLearner: boolean): Status | null {
@@ -232,6 +263,7 @@ export class Router implements StreamContext {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#leaderCheck.stop();
+    this.limiter.stop();
     for (const call of [...this.#streams.values()]) call.end(SERVER_STATUS.ERR_STOPPED);
     this.#streams.clear();
   }

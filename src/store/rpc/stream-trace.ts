@@ -8,8 +8,8 @@ import {
   WireError,
 } from '../../base/wire/index.js';
 import type { WatchStream, WorkKind, WorkMeter } from '../mvcc/index.js';
+import type { CallIdentity } from '../server/index.js';
 import type { Audit } from './audit.js';
-import type { StreamCall } from './call.js';
 import type { Status } from './errors.js';
 import { Code, OK } from './errors.js';
 import { NANOS, nanosToSend, readsKeys } from './top/costs.js';
@@ -20,17 +20,23 @@ import type { Run, Traffic, Watching } from './top/traffic.js';
 /** Leases whose renewal a stream remembers to have logged. */
 const RENEWED_MAX = 10_000;
 
+interface TracedCall {
+  readonly remote: string | undefined;
+  readonly identity: CallIdentity;
+  readonly isRecoded: boolean;
+}
+
 /**
  * Follows a stream for `keelctl top` and for the audit log. The transport reports the messages and the end, so every stream is
  * counted and gets a line: at its first answer, or else at its end. A stream of watches gets a line for each watch, and a
  * stream of renewals one for each lease.
  */
 export class StreamTrace implements Watching, WorkMeter {
+  readonly rpc: Rpc;
   readonly run: Run;
   /** Set by the handler of a watch stream. */
   watchers: WatchStream | null = null;
-  readonly #rpc: Rpc;
-  readonly #call: StreamCall;
+  readonly #call: TracedCall;
   readonly #traffic: Traffic;
   readonly #audit: Audit | null;
   /** Null while the caller's token is not known here. */
@@ -44,8 +50,8 @@ export class StreamTrace implements Watching, WorkMeter {
   #hasEnded = false;
   #renewed: Set<bigint> | null = null;
 
-  constructor(rpc: Rpc, call: StreamCall, traffic: Traffic, audit: Audit | null) {
-    this.#rpc = rpc;
+  constructor(rpc: Rpc, call: TracedCall, traffic: Traffic, audit: Audit | null) {
+    this.rpc = rpc;
     this.#call = call;
     this.#traffic = traffic;
     this.#audit = audit;
@@ -54,7 +60,7 @@ export class StreamTrace implements Watching, WorkMeter {
 
   get source(): Source {
     if (this.#source !== null) return this.#source;
-    const source = this.#traffic.sourceOf(this.#rpc, this.#call);
+    const source = this.#traffic.sourceOf(this.rpc, this.#call);
     if (!this.#call.identity.isPending) this.#source = source;
     return source;
   }
@@ -73,8 +79,8 @@ export class StreamTrace implements Watching, WorkMeter {
   sent(message: Buffer): void {
     this.sentInParts(message.length);
     if (this.#audit === null || this.watchers !== null) return;
-    if (this.#rpc === Lease.LeaseKeepAlive) this.#noteRenewal(LeaseKeepAliveResponse.decode(message));
-    else if (!this.#isNoted) this.served(OK, resultOf(this.#rpc.response.decode(message)));
+    if (this.rpc === Lease.LeaseKeepAlive) this.#noteRenewal(LeaseKeepAliveResponse.decode(message));
+    else if (!this.#isNoted) this.served(OK, resultOf(this.rpc.response.decode(message)));
   }
 
   /** Counts a response of so many bytes. */
@@ -96,7 +102,7 @@ export class StreamTrace implements Watching, WorkMeter {
     this.#isNoted = true;
     if (status.code !== Code.OK && status.code !== Code.CANCELLED)
       this.#traffic.count(this.source, this.#key, { errors: 1 });
-    this.#audit?.note({ rpc: this.#rpc, request: this.#request, result, status, caller: this.#call });
+    this.#audit?.note({ rpc: this.rpc, request: this.#request, result, status, caller: this.#call });
   }
 
   ended(status: Status): void {
@@ -105,8 +111,9 @@ export class StreamTrace implements Watching, WorkMeter {
     if (!this.#hasCall) this.#traffic.count(this.source, undefined, { calls: 1 });
     if (!this.#isNoted) return this.served(status);
     if (status.code === Code.OK || status.code === Code.CANCELLED) return;
-    if (this.#rpc !== Lease.LeaseKeepAlive) return this.#traffic.count(this.source, this.#key, { errors: 1 });
-    // A refused renewal ends its stream, and has no line yet. It need not be the newest request.
+    // A refused renewal ends its stream, and so does a limit of 0. Neither has a line yet, or concerns the newest request.
+    const needsLine = this.rpc === Lease.LeaseKeepAlive || 'limit' in status;
+    if (!needsLine) return this.#traffic.count(this.source, this.#key, { errors: 1 });
     this.#request = null;
     this.served(status);
   }
@@ -122,9 +129,9 @@ export class StreamTrace implements Watching, WorkMeter {
 
   #decode(message: Buffer): void {
     try {
-      if (this.#rpc !== Watch.Watch) {
-        const request = this.#rpc.request.decode(message);
-        this.#key = keyOf(this.#rpc, request);
+      if (this.rpc !== Watch.Watch) {
+        const request = this.rpc.request.decode(message);
+        this.#key = keyOf(this.rpc, request);
         this.#keep(request);
         return;
       }

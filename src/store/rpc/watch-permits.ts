@@ -1,8 +1,8 @@
 import type { WatchId } from '../../base/wire/index.js';
 import type { WatchStream } from '../mvcc/index.js';
-import type { AuthGuard, ServerError } from '../server/index.js';
-import { refusal } from '../server/index.js';
-import { Code, statusOf } from './errors.js';
+import type { AuthGuard } from '../server/index.js';
+import type { Status } from './errors.js';
+import { Code, SERVER_STATUS } from './errors.js';
 
 interface Permit {
   readonly username: string;
@@ -20,8 +20,7 @@ const CODE_NAMES: Readonly<Record<number, string>> = {
 };
 
 /** Formats an error for cancel_reason: as in etcd, Go's text of the whole status. */
-export function refusedReason(err: ServerError): string {
-  const { code, message } = statusOf(err);
+export function refusedReason({ code, message }: Status): string {
   return `rpc error: code = ${CODE_NAMES[code] ?? 'Unknown'} desc = ${message}`;
 }
 
@@ -57,7 +56,7 @@ export class WatchPermits {
         this.#permits.delete(id);
       } else if (!this.#guard.mayStillRead(username, key, rangeEnd)) {
         this.#permits.delete(id);
-        this.#watchers.cancel(id, refusedReason(refusal('ERR_PERMISSION_DENIED')));
+        this.#watchers.cancel(id, refusedReason(SERVER_STATUS.ERR_PERMISSION_DENIED));
       }
     }
   }

@@ -3,11 +3,16 @@ import { decodeWatchRequest, Watch, WatchKind, WireError } from '../../base/wire
 import type { WatchStream } from '../mvcc/index.js';
 import type { MemberApi, ServerError } from '../server/index.js';
 import type { StreamCall, StreamHandlers } from './call.js';
-import { OK, statusOf, undecodableInStream } from './errors.js';
+import type { Status } from './errors.js';
+import { OK, SERVER_STATUS, statusOf, undecodableInStream } from './errors.js';
+import type { Limiter } from './limits/limiter.js';
 import type { Route, StreamContext } from './route.js';
 import { stream } from './route.js';
 import { refusedReason, WatchPermits } from './watch-permits.js';
 import { WatchSender } from './watch-sender.js';
+
+/** Creates beyond a limit that wait for their refusal, from which a stream is not read on. */
+const OWED_REFUSALS_MAX = 100;
 
 /** etcdserverpb.Watch. */
 export const watchRoutes: Route[] = [
@@ -30,10 +35,13 @@ class WatchCall implements StreamHandlers {
   readonly #sender: WatchSender;
   /** The next request is read once the transport has drained. */
   #readHeld = false;
+  readonly #limiter: Limiter;
+  #owedRefusals = 0;
 
   constructor(member: MemberApi, call: StreamCall, context: StreamContext) {
     this.#member = member;
     this.#call = call;
+    this.#limiter = context.limiter;
     this.#sender = new WatchSender(member, call, context.answerEnv, () => this.#resume());
     this.#watchers = member.watch.openStream(this.#sender, { progressIntervalMs: context.watchProgressMs() });
     if (call.trace !== null) call.trace.watchers = this.#watchers;
@@ -61,6 +69,10 @@ class WatchCall implements StreamHandlers {
 
   /** Creates a watcher. Reads the next request after the permission check, to keep the order of requests. */
   #create(request: WatchCreateRequest): void {
+    const limited = this.#limiter.admitWatch(this.#call);
+    if (limited !== null) return this.#refuseSoon(limited);
+    // A client matches the answers to its creates by their order.
+    this.#sendOwedRefusals();
     const { guard } = this.#member;
     if (!guard.enabled && this.#permits === null) {
       this.#call.trace?.served(OK);
@@ -71,7 +83,7 @@ class WatchCall implements StreamHandlers {
     const refused = {
       fail: (err: ServerError): void => {
         this.#call.trace?.served(statusOf(err));
-        this.#watchers.refuse(refusedReason(err));
+        this.#watchers.refuse(refusedReason(statusOf(err)));
         this.#next();
       },
     };
@@ -81,6 +93,20 @@ class WatchCall implements StreamHandlers {
       if (id !== null) this.#permits?.add(id, { username, key, rangeEnd: request.rangeEnd });
       this.#next();
     });
+  }
+
+  #refuseSoon(status: Status): void {
+    this.#call.trace?.served(status);
+    const owed = ++this.#owedRefusals;
+    if (owed === 1) this.#limiter.refuseSoon(this.#call, () => this.#sendOwedRefusals());
+    if (owed < OWED_REFUSALS_MAX) this.#next();
+  }
+
+  #sendOwedRefusals(): void {
+    const owed = this.#owedRefusals;
+    this.#owedRefusals = 0;
+    for (let i = 0; i < owed; i++) this.#watchers.refuse(refusedReason(SERVER_STATUS.ERR_TOO_MANY_REQUESTS));
+    if (owed === OWED_REFUSALS_MAX) this.#next();
   }
 
   #cancel(id: WatchId): void {

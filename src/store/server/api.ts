@@ -93,11 +93,14 @@ export interface LeaseEnd {
   readonly deleted: number;
 }
 
-/** Counts of clients' calls, for `keelctl top`. A report is an encoded TopResponse. */
+/** Counts of clients' calls for `keelctl top`, and the limits of `keelctl limit`. */
 export interface TrafficApi {
-  /** Makes this member's report. Set by the router, which does the counting. */
+  /** Makes this member's report, an encoded TopResponse. Set by the router, which does the counting. */
   report: (sort: string) => Buffer;
   askAll(sort: string, done: Completion<MemberTraffic[]>): void;
+  /** Carries an encoded LimitRequest out at this member. Its report is an encoded TopMember. Set by the router. */
+  limit: (request: Buffer) => Buffer;
+  limitAll(request: Buffer, done: Completion<MemberTraffic[]>): void;
 }
 
 export interface MemberTraffic {
@@ -124,6 +127,8 @@ export interface AuthGuard {
   toSeeLeases(ids: readonly bigint[], keys: boolean, ctx: CallContext, refused: Refused, go: () => void): void;
   /** Whether a user may read a range by the current users and roles, for open watchers. */
   mayStillRead(username: string, key: string, rangeEnd: string): boolean;
+  /** Whether a user has the role root. */
+  isRoot(username: string): boolean;
   /** Finds out who makes a call. The router asks once, and keeps the answer in the call's `identity`. */
   identityOf(ctx: CallContext, kind: 'unary' | 'stream'): CallIdentity;
   /** User name of the caller; '' if anonymous, or while auth is disabled. */

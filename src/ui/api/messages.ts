@@ -84,9 +84,24 @@ export interface TopRow extends Readonly<Partial<Record<TopFigure, string>>> {
   readonly estimated?: boolean;
 }
 
+export interface ClientLimit {
+  readonly client: string;
+  readonly calls_per_second?: string;
+  /** Absent for a standing limit. */
+  readonly seconds_left?: string;
+  readonly refused?: string;
+}
+
+export interface TopMember {
+  readonly ID: string;
+  readonly name?: string;
+  readonly error?: string;
+  readonly limits?: readonly ClientLimit[];
+}
+
 export interface TopAnswer extends Readonly<Record<TopTable, { readonly rows?: readonly TopRow[] }>> {
   readonly seconds?: string;
-  readonly members: readonly { readonly ID: string; readonly name?: string; readonly error?: string }[];
+  readonly members: readonly TopMember[];
   readonly total: TopRow;
   readonly full_load?: string;
   readonly calls_per_second: readonly string[];

@@ -4,6 +4,7 @@ import { fromBase64, shown } from '../api/bytes.js';
 import { ApiError, read } from '../api/call.js';
 import type { TopAnswer, TopFigure, TopRow, TopTable } from '../api/messages.js';
 import { isVisible } from '../state/while-visible.js';
+import { LimitTable } from './limit-table.js';
 import { grouped, size } from './number-formats.js';
 
 const POLL_MS = 2000;
@@ -80,6 +81,7 @@ export function TopView(): JSX.Element {
             </p>
           ),
       )}
+      <LimitTable members={answer.members} />
       {TABLES.map(([table, title]) => (
         <table key={table} aria-label={title}>
           <thead>

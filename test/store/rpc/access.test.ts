@@ -87,6 +87,7 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Health/Watch': ['anybody'],
   'Health/List': ['anybody'],
   'Keel/Top': ['root'],
+  'Keel/Limit': ['root'],
 };
 
 const nameOf = ({ service, name }: Rpc) => `${service.slice(service.lastIndexOf('.') + 1)}/${name}`;

@@ -174,4 +174,5 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Health/Watch': { errors: [] },
   'Health/List': { errors: [] },
   'Keel/Top': { errors: [], elsewhere: { OK: 'test/store/rpc/top.test.ts' } },
+  'Keel/Limit': { errors: [], elsewhere: { OK: 'test/store/rpc/client-limits.test.ts' } },
 };

@@ -104,6 +104,37 @@ export const TOP: Command = {
   run: lazy(async () => (await import('./run/top/run.js')).runTop),
 };
 
+export const LIMIT: Command = {
+  name: 'limit',
+  use: 'limit <subcommand>',
+  short: 'Slows down or cuts off a user or an address',
+  long: 'Acts on all members at once. Needs Keel, and with authentication the role root.',
+  isOwn: true,
+  commands: [
+    {
+      name: 'set',
+      use: 'set [options] <user:NAME=CALLS | address:IP=CALLS>...',
+      short: 'Limits clients to so many calls a second at each member; 0 also ends their streams',
+      long: 'Calls beyond a limit fail with "too many requests". Creating a watch is a call. Lease renewals and health probes pass. A member forgets these limits when it restarts.',
+      flags: [flag('for', 'duration', '1h', 'Time after which the limits end')],
+      run: lazy(async () => (await import('./run/limit/run.js')).runLimitSet),
+    },
+    {
+      name: 'list',
+      use: 'list',
+      short: 'Lists the limits of each member',
+      run: lazy(async () => (await import('./run/limit/run.js')).runLimitList),
+    },
+    {
+      name: 'remove',
+      use: 'remove <user:NAME | address:IP>...',
+      short: 'Removes the limits that were set on clients',
+      long: "A standing limit of a member's --client-limits stays. To lift it for a while, set a higher one.",
+      run: lazy(async () => (await import('./run/limit/run.js')).runLimitRemove),
+    },
+  ],
+};
+
 function checkFlags(what: string, prefix: string) {
   return [
     {

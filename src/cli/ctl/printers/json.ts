@@ -92,3 +92,9 @@ function jsonText(v: unknown): string {
 function escapeHtml(text: string): string {
   return text.replace(/[<>&\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
+
+/** JSON lets control characters beyond ASCII stand, and a terminal would obey them. */
+export function terminalSafeJson(value: object): Json {
+  const escaped = (control: string): string => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return new Json(JSON.stringify(value).replace(/[\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g, escaped));
+}

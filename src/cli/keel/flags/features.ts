@@ -158,6 +158,13 @@ export const OWN = group('Keel', [
     'End an open watch when its user loses read permission for its range.',
   ],
   [
+    'client-limits',
+    'string',
+    '',
+    'Standing limits on clients in calls a second, such as user:ann=100,address:10.0.0.7=0. See keelctl limit.',
+    { option: 'clientLimits', repeats: true },
+  ],
+  [
     'audit-log-path',
     'string',
     { option: 'auditLogPath' },

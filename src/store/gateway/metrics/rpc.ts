@@ -10,6 +10,7 @@ export interface RpcCounts {
   readonly clientVersions: Readonly<Record<'unary' | 'stream', Iterable<readonly [string, number]>>>;
   /** Number of closed connections by reason. */
   readonly cutOffs: Iterable<readonly [string, number]>;
+  readonly limiter: { readonly limitCount: number; readonly refusedCalls: number };
 }
 
 /** Calls by service and method, with the names of gRPC's Prometheus library. Every method is listed from the start. */
@@ -85,6 +86,16 @@ export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boole
     'keel_client_connections_cut_off_total',
     'Connections that were ended for what their clients did, by reason; the log has their addresses.',
     () => [...counts.cutOffs].map(([reason, value]) => ({ labels: { reason }, value })),
+  );
+  metrics.gauge(
+    'keel_client_limits',
+    'Users and addresses that have a limit at this member; `keelctl limit list` names them.',
+    () => counts.limiter.limitCount,
+  );
+  metrics.counter(
+    'keel_client_limit_refused_calls_total',
+    'Calls, watches and streams that were refused or ended by a limit on their client.',
+    () => counts.limiter.refusedCalls,
   );
 }
 

@@ -22,11 +22,13 @@ function top(member: MemberApi, request: TopRequest, call: UnaryCall): void {
     const reports: TopResponse[] = [];
     const members = answers.map(({ id, name, report, error }): TopMember => {
       try {
-        if (report !== null) reports.push(TopResponse.decode(report));
-        return { id, name, error };
+        if (report === null) return { id, name, error, limits: [] };
+        const decoded = TopResponse.decode(report);
+        reports.push(decoded);
+        return { id, name, error, limits: decoded.members[0]?.limits ?? [] };
       } catch (err) {
         if (!(err instanceof WireError)) throw err;
-        return { id, name, error: `its answer cannot be read: ${err.message}` };
+        return { id, name, error: `its answer cannot be read: ${err.message}`, limits: [] };
       }
     });
     const sum = addReports(reports, { ...request, limit: request.limit || LIMIT_DEFAULT });

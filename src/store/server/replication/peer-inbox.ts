@@ -19,7 +19,7 @@ export interface PeerInboxParts {
   readonly removal: { refused(by: bigint): void };
   readonly upkeep: { answer(from: bigint, kind: string, body: unknown, reply: PeerAnswer): boolean };
   readonly questions: { answer(kind: string, body: unknown, reply: PeerAnswer): void };
-  readonly traffic: { answer(from: bigint, body: unknown, reply: PeerAnswer): void };
+  readonly traffic: { answer(from: bigint, kind: 'traffic' | 'limit', body: unknown, reply: PeerAnswer): void };
   readonly backup: { answer(from: bigint, body: unknown, reply: PeerAnswer): void } | null;
   readonly ticker: { heartbeat(): void; hurry(): void };
   readonly wake: () => void;
@@ -80,7 +80,7 @@ export class PeerInbox implements PeerHandlers {
     const { upkeep, questions, backup, traffic } = this.#parts;
     const flaw = kind === 'conf-change' && from === 0n ? 'only members change members' : flawOfRequest(kind, body);
     if (flaw !== null) return reply({ code: 'ERR_BAD_REQUEST', message: flaw }, null);
-    if (kind === 'traffic') return traffic.answer(from, body, reply);
+    if (kind === 'traffic' || kind === 'limit') return traffic.answer(from, kind, body, reply);
     if (kind === 'backup' && backup !== null) return backup.answer(from, body, reply);
     if (!upkeep.answer(from, kind, body, reply)) questions.answer(kind, body, reply);
   }

@@ -62,6 +62,7 @@ const SHAPES = new Map<string, Readonly<Record<string, Check>>>([
   ['rejoin', { peerUrls: isTexts }],
   ['give-up-id', { clusterId: isHexId, id: isHexId }],
   ['traffic', { sort: (sort) => typeof sort === 'string' }],
+  ['limit', { request: (bytes) => bytes instanceof Uint8Array }],
   ['hash-kv', { revision: isInteger }],
   ['diverged', { index: isInteger, sound: (ids) => Array.isArray(ids) && ids.every(isId) }],
   [

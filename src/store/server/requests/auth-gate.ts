@@ -151,6 +151,10 @@ export class AuthGate implements AuthGuard {
     return this.#auth.permissions.mayRead(who, key, rangeEnd) === null;
   }
 
+  isRoot(username: string): boolean {
+    return this.#auth.permissions.isRoot(username);
+  }
+
   onRulesChanged(cb: () => void): { end(): void } {
     const listener = (): void => cb();
     this.#listeners.add(listener);

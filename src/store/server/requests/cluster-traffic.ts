@@ -1,3 +1,4 @@
+import { TopMember } from '../../../base/wire/index.js';
 import type { PeerAnswer, PeerHub } from '../../peer/index.js';
 import type { Completion, MemberTraffic, TrafficApi } from '../api.js';
 import type { Membership } from '../state/membership.js';
@@ -5,9 +6,16 @@ import type { Membership } from '../state/membership.js';
 /** Wait for another member, ms. It is shorter than the time for which keelctl and the web UI wait. */
 const ANSWER_MS = 3000;
 
-/** Collects the members' reports for `keelctl top`. It needs no leader, since it is wanted most when the cluster is in trouble. */
+/** Requests to other members, with the first release that answers each. */
+const SINCE = { traffic: '0.4.0', limit: '0.5.0' };
+
+/**
+ * Asks all members for `keelctl top` and `keelctl limit`. It needs neither a leader nor the log, since it is wanted most when the
+ * cluster is in trouble.
+ */
 export class ClusterTraffic implements TrafficApi {
   report: TrafficApi['report'] = () => Buffer.alloc(0);
+  limit: TrafficApi['limit'] = () => TopMember.encode({ error: 'it is still starting' });
   readonly #memberId: bigint;
   readonly #hub: PeerHub;
   readonly #membership: Membership;
@@ -19,6 +27,26 @@ export class ClusterTraffic implements TrafficApi {
   }
 
   askAll(sort: string, done: Completion<MemberTraffic[]>): void {
+    this.#askAll('traffic', { sort }, done);
+  }
+
+  limitAll(request: Buffer, done: Completion<MemberTraffic[]>): void {
+    this.#askAll('limit', { request }, done);
+  }
+
+  /** Answers another member. Anybody may reach the peer port, so a sender that is no member learns and changes nothing. */
+  answer(from: bigint, kind: keyof typeof SINCE, body: unknown, reply: PeerAnswer): void {
+    if (this.#membership.get(from) === undefined)
+      reply({ code: 'ERR_BAD_REQUEST', message: 'only members may ask' }, null);
+    else reply(null, this.#ownReport(kind, body));
+  }
+
+  #ownReport(kind: keyof typeof SINCE, body: unknown): Buffer {
+    if (kind === 'traffic') return this.report((body as { sort: string }).sort);
+    return this.limit(Buffer.from((body as { request: Uint8Array }).request));
+  }
+
+  #askAll(kind: keyof typeof SINCE, question: object, done: Completion<MemberTraffic[]>): void {
     const members = this.#membership.list();
     const answers: MemberTraffic[] = [];
     const add = (answer: MemberTraffic): void => {
@@ -26,27 +54,20 @@ export class ClusterTraffic implements TrafficApi {
     };
     for (const { id, name } of members) {
       if (id === this.#memberId) {
-        add({ id, name, report: this.report(sort), error: '' });
+        add({ id, name, report: this.#ownReport(kind, question), error: '' });
         continue;
       }
-      this.#hub.request(id, 'traffic', { sort }, ANSWER_MS, (err, body) => {
+      this.#hub.request(id, kind, question, ANSWER_MS, (err, body) => {
         if (body instanceof Uint8Array) add({ id, name, report: Buffer.from(body), error: '' });
-        else add({ id, name, report: null, error: this.#whyNot(id, err?.code) });
+        else add({ id, name, report: null, error: this.#whyNot(id, kind, err?.code) });
       });
     }
     this.#hub.flush();
   }
 
-  /** Answers another member. Anybody may reach the peer port, so a sender that is no member learns nothing. */
-  answer(from: bigint, body: unknown, reply: PeerAnswer): void {
-    if (this.#membership.get(from) === undefined)
-      reply({ code: 'ERR_BAD_REQUEST', message: 'only members may ask' }, null);
-    else reply(null, this.report((body as { sort: string }).sort));
-  }
-
-  #whyNot(id: bigint, code: string | undefined): string {
+  #whyNot(id: bigint, kind: keyof typeof SINCE, code: string | undefined): string {
     if (code !== 'ERR_UNKNOWN_REQUEST' || this.#hub.activeSince(id) < 0) return 'it does not answer';
     if (this.#hub.runsEtcd(id)) return 'it runs etcd';
-    return this.#hub.isEtcd(id) ? 'it is reached through an HTTP proxy' : 'it runs a Keel before 0.4.0';
+    return this.#hub.isEtcd(id) ? 'it is reached through an HTTP proxy' : `it runs a Keel before ${SINCE[kind]}`;
   }
 }

@@ -38,12 +38,11 @@ export const OPEN: AuthGuard = {
   toRead: (_key, _end, _ctx, _refused, go) => go({ username: '', revision: 0 }),
   toSeeLeases: (_ids, _keys, _ctx, _refused, go) => go(),
   mayStillRead: () => true,
+  isRoot: () => false,
   identityOf: () => ANONYMOUS,
   nameOf: () => '',
   onRulesChanged: () => ({ end: () => {} }),
 };
-
-const CLOCK = { now: () => 0, wall: () => 0 };
 
 export function fakeRouter(member: MemberApi, options: RouterOptions = { watchProgressMs: 600_000 }): FakeRouter {
   if (member.guard === undefined) Object.defineProperty(member, 'guard', { value: OPEN });
@@ -51,7 +50,7 @@ export function fakeRouter(member: MemberApi, options: RouterOptions = { watchPr
   const fatal: Error[] = [];
   const router = new Router(
     member,
-    { rng: new Rng(1), timers, clock: CLOCK, fatal: (err) => fatal.push(err) },
+    { rng: new Rng(1), timers, clock: timers.clock, fatal: (err) => fatal.push(err) },
     options,
   );
   return { router, timers, fatal };

@@ -3,8 +3,9 @@ import type { TopResponse } from '../../../../../base/wire/index.js';
 import { TOP_TABLES, TopRow } from '../../../../../base/wire/index.js';
 import { formatBytes } from '../../../format-bytes.js';
 import { columnLines, shownName } from '../../../printers/columns.js';
-import { Json } from '../../../printers/json.js';
+import { terminalSafeJson } from '../../../printers/json.js';
 import type { Output } from '../../../printers/output.js';
+import { limitRows, memberJson, memberName } from '../limit/output.js';
 
 type Table = (typeof TOP_TABLES)[number];
 
@@ -21,31 +22,18 @@ export const TOP_OUTPUT: Output<TopResponse> = {
   }),
   json(report) {
     const { name: _, ...total } = jsonOf(report.total ?? TopRow.make());
-    const text = JSON.stringify({
+    return terminalSafeJson({
       seconds: report.seconds,
-      members: report.members.map(({ id, name, error }) => ({
-        id: id.toString(16),
-        name,
-        ...(error !== '' && { error }),
-      })),
+      members: report.members.map(memberJson),
       total,
       ...Object.fromEntries(TOP_TABLES.map((table) => [table, rowsOf(report, table).map(jsonOf)])),
       calls_per_second: report.callsPerSecond,
     });
-    // JSON lets control characters beyond ASCII stand, and a terminal would obey them.
-    return new Json(
-      text.replace(
-        /[\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g,
-        (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`,
-      ),
-    );
   },
 };
 
 /** Lines of the format `simple`. */
 export function topLines(report: TopResponse, hex: boolean): string[] {
-  const memberName = ({ id, name }: { id: bigint; name: string }): string =>
-    name === '' ? id.toString(16) : shownName(Buffer.from(name).toString('latin1'), false);
   const counted = report.members.filter(({ error }) => error === '').map(memberName);
   const { calls, bytesIn, bytesOut, errors, watches, estimated } = report.total ?? TopRow.make();
   const mark = estimated ? '~' : '';
@@ -54,6 +42,7 @@ export function topLines(report: TopResponse, hex: boolean): string[] {
     rows: rowsOf(report, table).map((row) => [...cellsOf(row, report), nameOf(row, table, hex)]),
   }));
   const widths = FIGURES.map((_, i) => Math.max(0, ...tables.flatMap(({ rows }) => rows.map((row) => row[i]!.length))));
+  const hasLimits = report.members.some(({ limits }) => limits.length > 0);
   const hasEstimates = TOP_TABLES.some((table) => rowsOf(report, table).some((row) => row.estimated));
   return [
     `Last ${report.seconds} s of ${counted.join(', ')}`,
@@ -61,6 +50,7 @@ export function topLines(report: TopResponse, hex: boolean): string[] {
     ...report.members.flatMap((member) =>
       member.error === '' ? [] : [`${memberName(member)} is not counted: ${member.error}`],
     ),
+    ...(hasLimits ? ['', ...columnLines(limitRows(report.members))] : []),
     ...tables.flatMap((table) => ['', ...columnLines(table, widths)]),
     ...(hasEstimates ? ['~ marks estimates.'] : []),
   ];

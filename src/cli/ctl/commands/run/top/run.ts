@@ -1,16 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TopResponse } from '../../../../../base/wire/index.js';
 import { Keel, TOP_LIMIT_MAX, TOP_SORTS, TOP_TABLES } from '../../../../../base/wire/index.js';
-import { KeelError } from '../../../../../client/index.js';
 import type { Context } from '../../../context.js';
 import { errorText, orFail } from '../../../context.js';
-import { badArgs, Exit, Fail } from '../../../fail.js';
+import { badArgs } from '../../../fail.js';
 import type { Io } from '../../../io.js';
+import { askKeel } from '../ask-keel.js';
 import { interruption } from '../interruption.js';
 import { TOP_OUTPUT, topLines } from './output.js';
 
 const REFRESH_MS = 2000;
-const UNIMPLEMENTED = 12;
 /** Moves the cursor to the top left, and erases the screen. */
 const CLEAR = '\x1b[H\x1b[J';
 
@@ -40,18 +39,8 @@ export async function runTop(context: Context, args: string[]): Promise<void> {
   }
 }
 
-/** Asks the first endpoint that has the call. In a mixed cluster, some may be etcd's. */
-async function ask(context: Context, limit: number, sort: string): Promise<TopResponse> {
-  const { caller } = context.client;
-  const request = Keel.Top.request.encode({ limit, sort });
-  for (const endpoint of [undefined, ...(context.endpoints.length > 1 ? context.endpoints : [])]) {
-    try {
-      return await caller.call(Keel.Top.path, request, Keel.Top.response, 'read', {}, endpoint);
-    } catch (err) {
-      if (!(err instanceof KeelError) || (err.grpcCode !== UNIMPLEMENTED && endpoint === undefined)) throw err;
-    }
-  }
-  throw new Fail(Exit.BAD_FEATURE, 'top needs Keel 0.4.0 or later, and this server is etcd or an older Keel');
+function ask(context: Context, limit: number, sort: string): Promise<TopResponse> {
+  return askKeel(context, Keel.Top, { limit, sort }, 'top needs Keel 0.4.0 or later');
 }
 
 /** Text with as many rows of each table as fit the screen. */

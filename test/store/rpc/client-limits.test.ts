@@ -1,0 +1,274 @@
+// @module-tag extended
+/** `keelctl limit` and --client-limits on real members. limiter.test.ts has the rates and times. */
+import { readFileSync } from 'node:fs';
+import * as grpc from '@grpc/grpc-js';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Rpc } from '../../../src/base/wire/index.js';
+import {
+  Auth,
+  Election,
+  Health,
+  Keel,
+  KV,
+  Lease,
+  Lock,
+  PermissionType,
+  RPCS,
+  shortNameOf,
+  Watch,
+  WatchCreateRequest,
+  WatchKind,
+} from '../../../src/base/wire/index.js';
+import type { RunningMember, StartOptions } from '../../../src/index.js';
+import { findProgram } from '../../support/binaries.js';
+import { Authority } from '../../support/certificates.js';
+import { Cluster } from '../../support/cluster.js';
+import { runKeelctl } from '../../support/ctl.js';
+import { Members } from '../../support/members.js';
+import { freePorts } from '../../support/ports.js';
+import { needs } from '../../support/tiers.js';
+import { AuthCaller } from '../auth/support/caller.js';
+import { perm, put, range } from '../auth/support/story.js';
+
+const POLL = { timeout: 30_000 };
+const TOO_MANY = '2 etcdserver: too many requests';
+const REFUSED = { ok: false, text: TOO_MANY };
+const ROOT = '--user=root:root';
+
+function useMembers(): Members {
+  const members = new Members();
+  onTestFinished(() => members.dispose());
+  return members;
+}
+
+async function start(options: StartOptions = {}, members = useMembers()): Promise<RunningMember> {
+  const member = await members.start({ ...options, config: { bcryptCost: 4, ...options.config } });
+  await member.ready;
+  return member;
+}
+
+function connect(url: string, credentials?: grpc.ChannelCredentials): AuthCaller {
+  const caller = new AuthCaller(new URL(url).host, credentials);
+  onTestFinished(() => caller.close());
+  return caller;
+}
+
+const urlOf = ({ clientUrls }: RunningMember): string => clientUrls[0] as string;
+const ctl = (url: string, ...args: string[]) =>
+  runKeelctl({ args: ['--endpoints', url, '--command-timeout=30s', ...args] });
+const watchOf = (key: string) => ({ kind: WatchKind.CREATE, request: WatchCreateRequest.make({ key }) });
+
+/** Turns authentication on, and logs the users in. They may use all keys, and the password of each is its name. */
+async function addUsers(caller: AuthCaller, names: string[]): Promise<void> {
+  await caller.call(Auth.RoleAdd, { name: 'all' });
+  await caller.call(Auth.RoleGrantPermission, { name: 'all', perm: perm(PermissionType.READWRITE, '\0', '\0') });
+  for (const name of ['root', ...names]) {
+    await caller.call(Auth.UserAdd, { name, password: name });
+    await caller.call(Auth.UserGrantRole, { user: name, role: name === 'root' ? 'root' : 'all' });
+  }
+  await caller.call(Auth.AuthEnable, {});
+  for (const name of ['root', ...names]) await caller.login(name, name);
+}
+
+test('a limit holds at all members without the log, and a member that is down or was restarted has none', async () => {
+  const members = useMembers();
+  const urls = (await freePorts(3)).map((port) => [`http://127.0.0.1:${port}`]);
+  const initialCluster = urls.map((peerUrls, i) => ({ name: `m${i}`, peerUrls }));
+  const startOne = (i: number) =>
+    start(
+      { config: { name: `m${i}`, initialCluster, listenPeerUrls: urls[i]!, advertisePeerUrls: urls[i]! } },
+      members,
+    );
+  const all = await Promise.all([startOne(0), startOne(1), startOne(2)]);
+  const first = urlOf(all[0]);
+  await expect.poll(async () => (await ctl(first, 'limit', 'list')).out.match(/no limits/g), POLL).toHaveLength(3);
+  expect((await ctl(first, 'limit', 'set', 'address:127.0.0.1=0', '--for=10m')).code).toBe(0);
+  for (const member of all) expect(await connect(urlOf(member)).call(KV.Put, put('a'))).toEqual(REFUSED);
+  await all[2].stop();
+  expect(await ctl(first, 'limit', 'set', 'user:ann=5')).toMatchObject({
+    code: 1,
+    err: 'Error: m2 has not confirmed the change: it does not answer\n',
+  });
+  await startOne(2);
+  await expect.poll(async () => (await ctl(first, 'limit', 'list')).err, POLL).toBe('');
+  const limits = [
+    { client: 'user:ann', calls_per_second: 5, refused: 0 },
+    { client: 'address:127.0.0.1', calls_per_second: 0, refused: 1 },
+  ];
+  expect(JSON.parse((await ctl(first, 'limit', 'list', '-w', 'json')).out)).toMatchObject({
+    members: [{ name: 'm0', limits }, { limits }, { name: 'm2', limits: [] }],
+  });
+  expect((await ctl(first, 'top')).out).toMatch(/\n +m1 +0 +\d+m\d+s +1 +address:127\.0\.0\.1\n/);
+  await ctl(first, 'limit', 'remove', 'address:127.0.0.1');
+  expect(await connect(urlOf(all[1])).call(KV.Put, put('a'))).toMatchObject({ ok: true });
+});
+
+test('a limit of 0 refuses every rpc, as gRPC and as JSON, except renewals, probes and the calls of the operator', async () => {
+  const member = await start({ clientLimits: 'address:127.0.0.1=0' });
+  const url = urlOf(member);
+  const caller = connect(url);
+  const passes = async (rpc: Rpc): Promise<boolean> => {
+    const request = rpc === Watch.Watch ? watchOf('a') : { key: 'a', action: 1 };
+    const outcome = await caller.first(rpc, request, null);
+    const isRefused = !outcome.ok && outcome.text === TOO_MANY;
+    for (const path of rpc === Auth.Authenticate ? [] : rpc.gateway) {
+      const response = await fetch(url + path, { method: 'POST', body: '{"action": 1}' });
+      expect([path, (await response.text()).includes('too many requests')]).toEqual([path, isRefused]);
+    }
+    return !isRefused;
+  };
+  const passed = await Promise.all(RPCS.map(passes));
+  const exempt = [Lease.LeaseKeepAlive, Auth.Authenticate, ...Object.values(Health), Keel.Top, Keel.Limit];
+  expect(RPCS.filter((_, i) => passed[i]).map(shortNameOf)).toEqual(exempt.map(shortNameOf));
+  expect((await ctl(url, 'endpoint', 'health')).code).toBe(0);
+  expect(await caller.call(KV.Range, range('/registry/health'))).toMatchObject({ ok: true });
+  expect(await caller.call(KV.Range, range('health', '\0'))).toEqual(REFUSED);
+  for (const path of ['/health', '/livez', '/readyz']) expect((await fetch(url + path)).status).toBe(200);
+  expect(await (await fetch(`${url}/metrics`)).text()).toMatch(
+    /^keel_client_limits 1$[\s\S]*^keel_client_limit_refused_calls_total [1-9]\d+$/m,
+  );
+});
+
+test('a limit of 0 ends the streams of a user, also of a deleted one, and leaves those of others', async () => {
+  const members = useMembers();
+  const auditLogPath = members.path('audit');
+  const member = await start({ auditLogPath }, members);
+  const url = urlOf(member);
+  const caller = connect(url);
+  await addUsers(caller, ['ann', 'bob']);
+  for (const id of [1n, 2n]) await caller.call(Lease.LeaseGrant, { id, ttl: 600 }, 'root');
+  await caller.call(Election.Campaign, { name: 'post', lease: 1n, value: Buffer.from('bob') }, 'bob');
+  const waiting = caller.first(Lock.Lock, { name: 'post', lease: 2n }, 'ann');
+  const observer = caller.observe('post', 'ann');
+  expect(await observer.next()).toBe('bob');
+  const streams = [caller.watch('ann'), caller.watch('bob')] as const;
+  for (const stream of streams) {
+    stream.send(watchOf('a'));
+    await stream.next();
+  }
+  await expect.poll(() => member.member.watch.watcherCount, POLL).toBe(4);
+  await caller.call(Auth.UserDelete, { name: 'ann' }, 'root');
+  expect((await ctl(url, ROOT, 'limit', 'set', 'user:ann=0')).code).toBe(0);
+  expect(member.member.watch.watcherCount).toBe(1);
+  expect([await waiting, await observer.next()]).toEqual([REFUSED, TOO_MANY]);
+  await caller.call(KV.Put, put('a'), 'bob');
+  expect((await streams[1].next())?.events).toHaveLength(1);
+  const lines = () =>
+    readFileSync(auditLogPath, 'utf8')
+      .split('\n')
+      .filter((line) => line.includes('user:ann=0'))
+      .map((line) => JSON.parse(line));
+  await expect.poll(lines, POLL).toHaveLength(4);
+  expect(lines()).toEqual(
+    expect.arrayContaining([
+      expect.objectContaining({ user: 'root', rpc: 'Keel.Limit', set: ['user:ann=0'], seconds: 3600 }),
+      expect.objectContaining({ user: 'ann', rpc: 'Watch.Watch', code: 2, client_limit: 'user:ann=0' }),
+    ]),
+  );
+});
+
+test('watches beyond a limit are refused in their order on an old stream, whose other watches go on', async () => {
+  const member = await start();
+  const caller = connect(urlOf(member));
+  const stream = caller.watch(null);
+  stream.send(watchOf('a'));
+  await stream.next();
+  await caller.call(Keel.Limit, { set: ['address:127.0.0.1=5'] });
+  const ids = Array.from({ length: 250 }, (_, i) => 1 + i);
+  for (const watchId of ids)
+    stream.send({ kind: WatchKind.CREATE, request: WatchCreateRequest.make({ key: 'b', watchId }) });
+  const reasons = new Set<string>();
+  for (const id of ids) {
+    const { watchId, canceled, cancelReason = '' } = (await stream.next()) ?? {};
+    expect(watchId).toBe(canceled && id > 5 ? -1 : id);
+    reasons.add(cancelReason);
+  }
+  expect([...reasons]).toEqual(['', 'rpc error: code = Unknown desc = etcdserver: too many requests']);
+  await caller.call(Keel.Limit, { remove: ['address:127.0.0.1'] });
+  await caller.call(KV.Put, put('a'));
+  expect((await stream.next())?.events).toHaveLength(1);
+});
+
+test('only root sets limits, also while it is cut off, and a client that is cut off can log in and renew', async () => {
+  const url = urlOf(await start());
+  const caller = connect(url);
+  await addUsers(caller, ['ann']);
+  await caller.call(Lease.LeaseGrant, { id: 1n, ttl: 600 }, 'ann');
+  expect((await ctl(url, '--user=ann:ann', 'limit', 'list')).err).toBe('Error: etcdserver: permission denied\n');
+  const name = 'é\x1b[2J\u009b';
+  await ctl(url, ROOT, 'limit', 'set', 'user:root=0', 'user:ann=0', 'address:127.0.0.1=0', `user:${name}=1`);
+  const logins = await Promise.all(Array.from({ length: 40 }, () => caller.login('ann', 'ann')));
+  expect(new Set(logins)).toEqual(new Set(['OK', TOO_MANY]));
+  expect(await caller.first(Lease.LeaseKeepAlive, { id: 1n }, 'ann')).toMatchObject({ value: { ttl: 600 } });
+  expect((await ctl(url, ROOT, 'get', 'a')).err).toContain('too many requests');
+  for (const args of [['limit', 'list'], ['limit', 'list', '-w=table'], ['limit', 'list', '-w=json'], ['top']]) {
+    const text = Buffer.from((await ctl(url, ROOT, ...args)).out, 'latin1').toString();
+    expect(text).toMatch(/user:é\\(x1b|u001b)\[2J\\u009b/);
+    expect(text.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
+  }
+  await ctl(url, ROOT, 'limit', 'remove', 'user:root', 'address:127.0.0.1');
+  expect((await ctl(url, ROOT, 'get', 'a')).code).toBe(0);
+});
+
+test('the name in a certificate is the same user to limits, top and the audit log, with or without authentication', async () => {
+  const ca = Authority.make();
+  onTestFinished(() => ca.remove());
+  const server = ca.issue('server', { commonName: 'server', hosts: ['127.0.0.1'] });
+  const members = useMembers();
+  const auditLogPath = members.path('audit');
+  const clientTls = { certFile: server.cert, keyFile: server.key, trustedCaFile: ca.caFile, clientCertAuth: true };
+  const listenClientUrls = ['https://127.0.0.1:0', 'http://127.0.0.1:0'];
+  const { clientUrls } = await start(
+    { listenClientUrls, clientTls, auditLogPath, clientLimits: 'user:ann=0' },
+    members,
+  );
+  const { cert, key } = ca.issue('ann', { commonName: 'ann' });
+  const credentials = grpc.credentials.createSsl(readFileSync(ca.caFile), readFileSync(key), readFileSync(cert));
+  const ann = connect(clientUrls[0]!, credentials);
+  expect(await ann.call(KV.Put, put('a'))).toEqual(REFUSED);
+  await addUsers(connect(clientUrls[1]!), ['ann']);
+  expect(await ann.call(KV.Put, put('a'))).toEqual(REFUSED);
+  const { users } = JSON.parse((await ctl(clientUrls[1]!, ROOT, 'top', '-w=json', '--sort=errors')).out);
+  expect(users[0]).toMatchObject({ name: 'ann', errors: 2 });
+  await expect
+    .poll(() => readFileSync(auditLogPath, 'utf8').match(/"user":"ann","rpc":"KV.Put"/g), POLL)
+    .toHaveLength(2);
+});
+
+test.each([
+  [['set'], 'limit set needs a limit'],
+  [['set', 'ann=5'], 'invalid client "ann": write user:NAME or address:IP'],
+  [['set', 'user:ann=5', '--for=0'], '--for must be above 0'],
+  [['remove', 'address:10.0.0.7:2379'], 'give one IP address, without a port'],
+  [['list', 'user:ann'], 'limit list takes no arguments'],
+])('limit refuses %j', async (args, text) => {
+  expect(await ctl('127.0.0.1:1', 'limit', ...args)).toMatchObject({ code: 128, err: expect.stringContaining(text) });
+});
+
+test('a member refuses an invalid limit, in a request and at its start', async () => {
+  const caller = connect(urlOf(await start()));
+  expect(await caller.call(Keel.Limit, { set: ['user:ann=1', 'bob=1'] })).toMatchObject({
+    text: '3 keel: invalid client "bob": write user:NAME or address:IP',
+  });
+  expect(await caller.call(Keel.Limit, {})).toMatchObject({ value: { members: [{ limits: [] }] } });
+  await expect(start({ clientLimits: 'user:ann' })).rejects.toThrow('--client-limits: invalid limit "user:ann"');
+});
+
+test('limit names the members that run etcd or an earlier Keel', needs('etcd', 'keel-0.4.0'), async () => {
+  const cluster = await Cluster.start({
+    kind: 'keel',
+    kinds: ['etcd', 'keel', 'keel'],
+    programs: [undefined, findProgram('keel-0.4.0')],
+  });
+  onTestFinished(() => cluster.dispose());
+  for (const name of ['m1', 'm2']) {
+    const { code, err } = await ctl(cluster.member(name).endpoint, 'limit', 'list');
+    expect([code, err]).toEqual([4, expect.stringContaining('limit needs Keel 0.5.0 or later')]);
+  }
+  const set = () => ctl(cluster.endpoints.join(','), 'limit', 'set', 'user:ann=5');
+  await expect.poll(set, POLL).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/m3 +5 .*user:ann\n$/),
+    err: expect.stringMatching(/m1 .*: it runs etcd; m2 .*: it runs a Keel before 0\.5\.0\n$/),
+  });
+});
