@@ -1,28 +1,17 @@
-import type { RequestOp, TxnRequest } from '../../base/wire/index.js';
-import { OpKind } from '../../base/wire/index.js';
+import type { RequestOp, Rpc, TxnRequest, WatchCreateRequest } from '../../base/wire/index.js';
+import { KV, OpKind, Watch } from '../../base/wire/index.js';
 import type { TxnResult } from '../mvcc/index.js';
+import type { Fields } from './audit-requests.js';
+import {
+  DESCRIBERS,
+  describeCompare,
+  describeDeleteRange,
+  describePut,
+  describeRange,
+  describeWatch,
+} from './audit-requests.js';
 
-type Fields = Record<string, unknown>;
 type Branch = Pick<TxnResult, 'succeeded' | 'parts'>;
-
-/** Fields of requests that are logged, by their names in the log. No other field is, so no value and no password. */
-const SHOWN = Object.entries({
-  key: 'key',
-  range_end: 'rangeEnd',
-  name: 'name',
-  user: 'user',
-  role: 'role',
-  id: 'id',
-  memberId: 'memberId',
-  targetId: 'targetId',
-  action: 'action',
-  alarm: 'alarm',
-  revision: 'revision',
-  start_revision: 'startRevision',
-  lease: 'lease',
-  ttl: 'ttl',
-  peer_urls: 'peerUrls',
-});
 
 /** Fields of answers that are logged. */
 const OUTCOME = ['revision', 'succeeded', 'deleted', 'count', 'id', 'ttl', 'key'];
@@ -30,16 +19,15 @@ const OUTCOME = ['revision', 'succeeded', 'deleted', 'count', 'id', 'ttl', 'key'
 /** By OpKind. */
 const OP_NAMES = ['', 'range', 'put', 'delete', 'txn'];
 
-/** Fields of a line that describe the request. @param result marks the operations of a transaction that ran */
-export function detailsOf(request: unknown, result: unknown = null): Fields {
-  const fields = (request ?? {}) as Fields;
-  const details: Fields = {};
-  for (const [shown, name] of SHOWN) {
-    if (fields[name]) details[shown] = printable(fields[name]);
-  }
-  if (Array.isArray(fields.success)) details.ops = opsOf(request as TxnRequest, result as Branch | null);
-  for (const name of ['perm', 'leader']) if (fields[name]) details[name] = detailsOf(fields[name]);
-  return details;
+/**
+ * Fields of a line that describe the request. On a watch stream, that is the creation of a watch.
+ * @param result marks the operations of a transaction that ran
+ */
+export function detailsOf(rpc: Rpc, request: unknown, result: unknown): Fields {
+  if (request === null) return {};
+  if (rpc === KV.Txn) return { ops: opsOf(request as TxnRequest, result as Branch | null) };
+  if (rpc === Watch.Watch) return describeWatch(request as WatchCreateRequest);
+  return DESCRIBERS.get(rpc)?.(request as never) ?? {};
 }
 
 /** The field `result` of a line, or of an operation in it. */
@@ -59,20 +47,35 @@ function printable(value: unknown): unknown {
 
 function opsOf(txn: TxnRequest, ran: Branch | null): Fields[] {
   const branchOf = (branch: string, ops: readonly RequestOp[], hasRun: boolean): Fields[] =>
-    ops.map(({ kind, request }, i) => {
+    ops.map((op, i) => {
       const part = (hasRun ? ran?.parts[i] : undefined) ?? null;
       return {
-        op: OP_NAMES[kind],
+        op: OP_NAMES[op.kind],
         branch,
-        ...detailsOf(request, part),
+        ...describeOp(op, part as Branch | null),
         ...(part !== null && { result: outcomeOf(part) }),
       };
     });
   return [
-    ...txn.compare.map((compare) => ({ op: 'compare', ...detailsOf(compare) })),
+    ...txn.compare.map((compare) => ({ op: 'compare', ...describeCompare(compare) })),
     ...branchOf('success', txn.success, ran?.succeeded === true),
     ...branchOf('failure', txn.failure, ran?.succeeded === false),
   ];
+}
+
+function describeOp(op: RequestOp, ran: Branch | null): Fields {
+  switch (op.kind) {
+    case OpKind.RANGE:
+      return describeRange(op.request);
+    case OpKind.PUT:
+      return describePut(op.request);
+    case OpKind.DELETE_RANGE:
+      return describeDeleteRange(op.request);
+    case OpKind.TXN:
+      return { ops: opsOf(op.request, ran) };
+    case OpKind.NONE:
+      return {};
+  }
 }
 
 function deletedBy({ parts }: Branch): number {

@@ -41,7 +41,7 @@ export class Audit {
       remote: caller.remote ?? '',
       user: caller.identity.user,
       rpc: shortNameOf(rpc),
-      ...detailsOf(request, result),
+      ...detailsOf(rpc, request, result),
       code: status.code,
       ...(status.message === '' ? {} : { message: status.message }),
       ...('limit' in status ? { client_limit: status.limit } : {}),
