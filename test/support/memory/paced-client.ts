@@ -1,5 +1,6 @@
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
 import { connect } from 'node:http2';
+import { connect as dial } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import type { Pace } from './mix.js';
 import type { SlowLine } from './slow-line.js';
@@ -31,6 +32,8 @@ export interface ClientOptions {
   /** HTTP/2's window of each call. The default follows from the pace. */
   readonly windowBytes?: number;
   readonly line?: SlowLine | undefined;
+  /** Loopback address from which a connection without a line comes. */
+  readonly from?: string | undefined;
 }
 
 export interface CallOptions {
@@ -55,13 +58,15 @@ export class PacedClient {
   readonly #pace: Pace;
   readonly #mayRead: (bytes: number) => boolean;
 
-  constructor(endpoint: string, { pace = 'fast', mayRead = () => true, windowBytes, line }: ClientOptions = {}) {
+  constructor(endpoint: string, { pace = 'fast', mayRead = () => true, windowBytes, line, from }: ClientOptions = {}) {
     this.#pace = pace;
     this.#mayRead = mayRead;
+    const [host = '', port] = endpoint.split(':');
     const session = connect(`http://${endpoint}`, {
       settings: { initialWindowSize: windowBytes ?? WINDOWS[pace] },
       maxSessionMemory: 4000,
       peerMaxConcurrentStreams: 1e5,
+      ...(from && { createConnection: () => dial({ host, port: Number(port), localAddress: from, noDelay: true }) }),
       ...(line && { createConnection: () => line.connect(endpoint) }),
       ...(pace === 'stalled' && { createConnection: () => connectAndStall(endpoint) }),
     });

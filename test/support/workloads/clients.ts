@@ -34,6 +34,8 @@ interface Begun {
 export class Clients {
   /** Grows while calls and watchers get something. */
   progress = 0;
+  /** Loopback address of the clients of the next actions. */
+  from: string | undefined;
   readonly #endpoints: readonly string[];
   readonly #store: Store;
   /** One connection to each member, for the workload's own calls. */
@@ -90,6 +92,12 @@ export class Clients {
   /** Returns what each watcher got since the last call. */
   takeWatched(): Watched[] {
     return this.#watchClients.flatMap((client) => client.take());
+  }
+
+  /** Ends the watchers, so that later steps cost nothing for them. */
+  closeWatchers(): void {
+    this.#watchClients.length = 0;
+    for (const closable of this.#closables.splice(this.#own.length)) closable.close();
   }
 
   close(): void {
@@ -202,7 +210,7 @@ export class Clients {
     const line = isSlow ? this.#kept(new SlowLine()) : undefined;
     return (clientIndex) => {
       const endpoint = this.#endpoints[clientIndex % this.#endpoints.length] as string;
-      return this.#kept(new PacedClient(endpoint, { windowBytes, line }));
+      return this.#kept(new PacedClient(endpoint, { windowBytes, line, from: this.from }));
     };
   }
 

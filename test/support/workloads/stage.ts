@@ -44,7 +44,7 @@ const STEP_CPU_MS_MAX = 40_000;
 const IDLE_MS = 120;
 const KILL_FROM_MIB = 6000;
 
-function start({ members, budgetMiB }: Workload, { program, isFrugal }: Server): Promise<Cluster> {
+export function startCluster({ members, budgetMiB }: Workload, { program, isFrugal }: Server): Promise<Cluster> {
   return Cluster.start({
     kind: program === undefined ? 'etcd' : 'keel',
     etcd: 'etcd-3.7',
@@ -74,7 +74,7 @@ export class Stage {
   }
 
   static async start(workload: Workload, server: Server): Promise<Stage> {
-    return new Stage(workload, await start(workload, server));
+    return new Stage(workload, await startCluster(workload, server));
   }
 
   /** Begins with an empty store. @returns the result of writing the store, and then that of each step */
@@ -166,7 +166,7 @@ export class Stage {
 }
 
 /** On a busy machine, a process that has used no CPU time may still have a thread that waits for a core. */
-function wantsToRun(pid: number): boolean {
+export function wantsToRun(pid: number): boolean {
   try {
     const threads = readdirSync(`/proc/${pid}/task`);
     return threads.some((thread) => readFileSync(`/proc/${pid}/task/${thread}/stat`, 'latin1').includes(') R '));
