@@ -113,25 +113,47 @@ discovery-config: { token: '', client: { dial-timeout: 1000, secure: { cert: '' 
     ]);
   });
 
-  const NOT = 'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal';
   test.each([
-    ['heartbeat-interval: x', `${NOT} string into Go struct field configYAML.heartbeat-interval of type uint`],
-    ['max-wals: -1', `${NOT} number -1 into Go struct field configYAML.max-wals of type uint`],
-    ['max-txn-ops: 1.5', `${NOT} number 1.5 into Go struct field configYAML.max-txn-ops of type uint`],
-    ['name: 5', `${NOT} number into Go struct field configYAML.name of type string`],
-    [
-      'corrupt-check-time: 5s',
-      `${NOT} string into Go struct field configYAML.corrupt-check-time of type time.Duration`,
-    ],
-    ['pre-vote: 1', `${NOT} number 1 into Go struct field configYAML.pre-vote of type bool`],
-    ['log-outputs: stderr', `${NOT} string into Go struct field configYAML.log-outputs of type []string`],
-    [
-      'client-transport-security: 5',
-      `${NOT} number into Go struct field configYAML.client-transport-security of type embed.securityConfig`,
-    ],
-    ['a', `${NOT} string into Go value of type embed.configYAML`],
+    ['quota-backend-bytes', '8GiB', 8 * 2 ** 30],
+    ['quota-backend-bytes', '8GB', 8e9],
+    ['max-request-bytes', '2.5MiB', 2.5 * 2 ** 20],
+    ['watch-progress-notify-interval', '5m', 300e9],
+    ['experimental-corrupt-check-time', '1h30m', 5400e9],
+    ['backup-retention', '1d', 86_400e9],
+    ['election-timeout', '2.5s', 2500],
+    ['auth-token-ttl', '10m', 600],
+  ])('takes %s: %s as well as the bare number', async (key, withUnit, number) => {
+    const { values } = await read(`${key}: ${withUnit}`);
+    expect(values).toEqual((await read(`${key}: ${number}`)).values);
+    expect(values).not.toEqual((await read('')).values);
+  });
+
+  test('gets an error that names the key and what it takes, for every key', async () => {
+    for (const { name } of serverFlags.filter(({ name }) => name !== 'config-file' && name !== 'version'))
+      await expect(read(`${name}: {a: b}`)).rejects.toThrow(new RegExp(`^${name} takes \\S`));
+  });
+
+  test('keeps a password out of its errors', async () => {
+    await expect(read('discovery-config: {password: 1234}')).rejects.toThrow(/^discovery-config.password takes \D*$/);
+  });
+
+  test.each([
+    ['heartbeat-interval: x', 'takes a whole number of milliseconds, or a duration such as 500ms, not "x"'],
+    ['heartbeat-interval: 10us', 'heartbeat-interval takes a whole number of milliseconds'],
+    ['auth-token-ttl: -5m', 'auth-token-ttl takes a whole number of seconds'],
+    ['max-wals: -1', 'max-wals takes a whole number from 0 on, not -1'],
+    ['max-txn-ops: 1.5', 'max-txn-ops takes a whole number from 0 on, not 1.5'],
+    ['max-txn-ops: 1KiB', 'max-txn-ops takes a whole number from 0 on, not "1KiB"'],
+    ['quota-backend-bytes: 8 gigs', 'quota-backend-bytes takes a size such as 512KiB or 8GiB'],
+    ['name: 5', 'name takes text, which may need quotes, not 5'],
+    ['corrupt-check-time: 5 minutes', 'corrupt-check-time takes a duration such as 500ms or 5m'],
+    ['peer-transport-security: {auto-tls: 1}', 'peer-transport-security.auto-tls takes true or false, not 1'],
+    ['log-outputs: stderr', 'log-outputs takes a list such as [one, two], not "stderr"'],
+    ['listen-peer-urls: [http://a:1]', 'on one line with commas between them, not a list'],
+    ['client-transport-security: 5', 'client-transport-security takes indented lines of "name: value", not 5'],
+    ['a', 'keel.yaml takes lines of "name: value", not a single value'],
     ['name: [a', 'error converting YAML to JSON: yaml: '],
-    ['initial-cluster-state: old', 'unexpected clusterState "old"'],
+    ['initial-cluster-state: old', 'initial-cluster-state takes "new" or "existing", not "old"'],
     ['listen-client-urls: ftp://a:1', 'unexpected error setting up listen-client-urls: URL scheme must be http'],
     ['log-outputs: [default, stderr]', 'multi logoutput for "default" is not supported yet'],
     ['proxy: "on"', '--proxy: there is no v2 proxy'],

@@ -126,7 +126,7 @@ describe.skipIf(!keelBuilt())('keel server', () => {
       const theirs = run([etcd as string], args, env);
       const line = theirs.lines.find(({ msg }) => msg === 'failed to verify flags') ?? {};
       const { level, msg, error } = line;
-      const bare = (text: string) => text.replaceAll(`${folder}/`, '').replaceAll('configYAML.Config.', 'configYAML.');
+      const bare = (text: string) => text.replaceAll(`${folder}/`, '');
       expect(ours(args, env)).toEqual({ status: theirs.status, level, msg, error: bare(plain(error)) });
     });
   });
