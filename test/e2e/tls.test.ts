@@ -184,6 +184,11 @@ describe('mutual TLS', () => {
       400,
       'CommonName of client sending a request against gateway will be ignored and not used as expected\n',
     ]);
+    // A web page cannot choose its browser's certificate. Its calls pass, and the certificate is no login for them either.
+    const fromPage = (origin: string) =>
+      get(`${member.clientUrls[0]}/v3/auth/user/list`, root, { method: 'POST', headers: { origin } });
+    expect((await fromPage(member.clientUrls[0]!))[1]).toContain('etcdserver: user name is empty');
+    expect((await fromPage('https://other.example'))[0]).toBe(403);
     const bob = ca.issue('bob', { commonName: 'bob' });
     expect((await keelctl(member, bob, 'put', 'app/x', '1')).code).not.toBe(0);
     await member.stop();

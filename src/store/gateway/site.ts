@@ -95,7 +95,12 @@ export class Site {
     else this.#gateway.drain(ms, cb);
   }
 
+  /**
+   * The gateway never takes a certificate for a user, and etcd refuses a call whose sender might expect that. A web page cannot
+   * choose its browser's certificate, so its calls pass, and need a login. Only browsers send an Origin.
+   */
   #refusedCertificate(exchange: HttpExchange): HttpResponse | null {
+    if (exchange.header('origin') !== undefined) return null;
     if (!this.#clientCertAuth || this.#gateway === null || !exchange.secure || exchange.certificateName === '')
       return null;
     if (!/^\/v3(?:beta)?\//.test(exchange.path) || !this.#member.guard.enabled) return null;
