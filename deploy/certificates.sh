@@ -1,6 +1,7 @@
 #!/bin/sh
 # Usage: certificates.sh HOST...
 #
+# Makes certificates for Compose and Kubernetes, whose members share one. For plain machines, use "keel init".
 # Writes into the current folder:
 #   ca.crt, ca.key          a CA, valid for ten years, unless there is one already
 #   tls/                    ca.crt, and the members' tls.crt and tls.key for those names or addresses and 127.0.0.1

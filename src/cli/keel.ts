@@ -15,6 +15,7 @@ const USAGE = `keel: an etcd v3 in TypeScript
 Usage:
 
   keel server [flags]    start a member; also plain "keel --name ..." with etcd's own flags
+  keel init DIR ...      write a cluster for production, with TLS, users and a backup: DIR NAME=HOST...
   keel cluster COMMAND   the local cluster of cluster.config.json
   keel kube [flags]      a Kubernetes API for kubectl, on a member of its own or on any etcd v3
   keel bench [flags]     measure writes: of three members that it starts, beside an etcd, or of a running cluster
@@ -24,7 +25,7 @@ Usage:
   keel completion SHELL  print the completion script for bash, zsh, fish or powershell
   keel version           print the version
 
-Use "keel server --help", "keel cluster --help" and "keel kube --help" for more.
+Use "keel server --help", "keel init --help", "keel cluster --help" and "keel kube --help" for more.
 `;
 
 let words = process.argv.slice(2);
@@ -39,6 +40,9 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
     const { serverCommand } = await import('./keel/server.js');
     await serverCommand(command === 'server' || command === undefined ? rest : words);
   }
+} else if (command === 'init') {
+  const { initCommand } = await import('./keel/init/command.js');
+  await initCommand(rest);
 } else if (command === 'cluster') {
   const { clusterCommand } = await import('./keel/cluster.js');
   await clusterCommand(rest);
@@ -83,6 +87,18 @@ async function unknown(word: string): Promise<string> {
   const isClients = ROOT.commands?.some(({ name }) => name === word);
   const meant = isClients
     ? `\nDid you mean keelctl ${word}?`
-    : didYouMean(word, ['server', 'cluster', 'kube', 'bench', 'ui', 'envtest', 'sim', 'completion', 'version', 'help']);
+    : didYouMean(word, [
+        'server',
+        'init',
+        'cluster',
+        'kube',
+        'bench',
+        'ui',
+        'envtest',
+        'sim',
+        'completion',
+        'version',
+        'help',
+      ]);
   return `Error: unknown command "${word}"${meant}\nUse "keel --help" for the commands there are.\n`;
 }

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { BrowserContext, Page } from 'playwright-core';
+import type { BrowserContext, BrowserContextOptions, Page } from 'playwright-core';
 import { chromium } from 'playwright-core';
 import { findProgram } from './binaries.js';
 
@@ -32,7 +32,8 @@ export class Browser {
     this.#profile = profile;
   }
 
-  static async start(): Promise<Browser> {
+  /** @param clientCertificates what it shows to servers that ask for a certificate */
+  static async start(clientCertificates: BrowserContextOptions['clientCertificates'] = []): Promise<Browser> {
     const profile = mkdtempSync(join(tmpdir(), 'keel-browser-'));
     // The API server's certificate is signed by its own CA.
     const options = {
@@ -40,6 +41,7 @@ export class Browser {
       args: QUIET,
       headless: true,
       ignoreHTTPSErrors: true,
+      clientCertificates,
     };
     return new Browser(await chromium.launchPersistentContext(profile, options), profile);
   }

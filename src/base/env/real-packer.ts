@@ -41,6 +41,17 @@ export async function findBadIdentity(identities: readonly string[]): Promise<nu
   return identities.findIndex((identity) => throws(() => new Decrypter().addIdentity(identity)));
 }
 
+/** Makes a secret key in the age format. */
+export async function makeIdentity(): Promise<string> {
+  return (await import('age-encryption')).generateX25519Identity();
+}
+
+/** @returns the public key of a secret key in the age format; null if the text is no such key */
+export async function recipientOf(identity: string): Promise<string | null> {
+  const { identityToRecipient } = await import('age-encryption');
+  return identityToRecipient(identity).catch(() => null);
+}
+
 /** Drops the error, since the library's messages quote the key. */
 function throws(work: () => void): boolean {
   try {

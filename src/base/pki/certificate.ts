@@ -1,5 +1,13 @@
 import type { KeyObject } from 'node:crypto';
-import { createHash, createPrivateKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  randomBytes,
+  sign,
+  X509Certificate,
+} from 'node:crypto';
 import { isIP } from 'node:net';
 import { addressBytes } from '../util/addresses.js';
 import { bitString, der, explicit, integer, oid, pem, readAll, sequence, Tag, time, utf8 } from './der.js';
@@ -21,6 +29,8 @@ export interface CertificateSpec {
   readonly notAfter?: number;
   /** Elliptic curve of the key. Default P-256. */
   readonly curve?: 'P-256' | 'P-384' | 'P-521';
+  /** A private key in PEM, which is certified in place of a new one. */
+  readonly key?: string;
 }
 
 /** Both are PEM; the key is SEC 1 (`EC PRIVATE KEY`), as Go writes it. */
@@ -53,11 +63,14 @@ const VERSION_3 = explicit(0, integer(Buffer.from([2])));
 
 /** Generates a key and an X.509 certificate (RFC 5280) for it. */
 export function makeCertificate(spec: CertificateSpec): KeyAndCertificate {
-  const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: spec.curve ?? 'P-256' });
-  const spki = publicKey.export({ type: 'spki', format: 'der' });
+  const privateKey =
+    spec.key === undefined
+      ? generateKeyPairSync('ec', { namedCurve: spec.curve ?? 'P-256' }).privateKey
+      : createPrivateKey(spec.key);
+  const spki = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
   return {
     cert: certify(spec, name(spec), spki, spec.issuer?.key ?? privateKey),
-    key: privateKey.export({ type: 'sec1', format: 'pem' }) as string,
+    key: spec.key ?? (privateKey.export({ type: 'sec1', format: 'pem' }) as string),
   };
 }
 

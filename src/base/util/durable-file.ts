@@ -10,12 +10,12 @@ import { fileNames } from './file-names.js';
 const CANNOT_SYNC = new Set(['EACCES', 'EPERM', 'EINVAL', 'ENOTSUP', 'EBADF']);
 
 /** Writes under a temporary name, syncs, renames, and syncs the folder. By default only the owner can read the file. */
-export function writeDurably(path: string, text: string, { mode = 0o600 } = {}): void {
+export function writeDurably(path: string, content: string | Uint8Array, { mode = 0o600 } = {}): void {
   const temporary = `${path}.${process.pid}.new`;
   const fd = fs.openSync(temporary, 'w', mode);
   try {
     try {
-      fs.writeFileSync(fd, text);
+      fs.writeFileSync(fd, content);
       fs.fsyncSync(fd);
     } finally {
       fs.closeSync(fd);

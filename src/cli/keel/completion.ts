@@ -14,13 +14,12 @@ import { currentFlags } from './server-flags.js';
  */
 export async function completionCommand(words: readonly string[], usage: string): Promise<void> {
   const cluster = words[1] === 'cluster' ? (await import('./cluster.js')).USAGE : '';
-  const clusterFlags = [...cluster.matchAll(/^ {2}--([a-z]+)( [A-Z]+)? {2,}(.*)/gm)].map(([, name, value, text]) =>
-    flag(name!, value === undefined ? 'bool' : 'string', 'false', text!),
-  );
+  const init = words[1] === 'init' ? (await import('./init/command.js')).USAGE : '';
   const details: Readonly<Record<string, Partial<Command>>> = {
     server: { flags: specsOf(currentFlags) },
     kube: { flags: specsOf(kubeFlags) },
-    cluster: { commands: commandsIn(cluster, 'keel cluster'), persistent: clusterFlags },
+    cluster: { commands: commandsIn(cluster, 'keel cluster'), persistent: flagsIn(cluster) },
+    init: { flags: flagsIn(init) },
     ui: { flags: [flag('port', 'string', '', 'Port of the page.')] },
     completion: completionOf('keel'),
   };
@@ -33,6 +32,14 @@ export async function completionCommand(words: readonly string[], usage: string)
 function commandsIn(usage: string, parent: string): Command[] {
   const lines = usage.matchAll(new RegExp(`^ {2}${parent} ([a-z-]+).*? {2,}(.*)`, 'gm'));
   return [...lines].map(([, name = '', short = '']) => ({ name, use: name, short }));
+}
+
+/** Reads lines such as `  --user NAME   issue a certificate`. */
+function flagsIn(usage: string): FlagSpec[] {
+  const lines = usage.matchAll(/^ {2}--([a-z-]+)( [A-Z]+)? {2,}(.*)/gm);
+  return [...lines].map(([, name, value, text]) =>
+    flag(name!, value === undefined ? 'bool' : 'string', 'false', text!),
+  );
 }
 
 function specsOf(flags: readonly Flag[]): FlagSpec[] {

@@ -1,0 +1,133 @@
+/**
+ * The certificates of a cluster. One CA signs for the client port, and another for the peer port, so no client can pose as a member.
+ * A member's certificate for the client port is only a server's, so no member can pose as a user.
+ */
+import { createPrivateKey, createPublicKey } from 'node:crypto';
+import type { CertificateSpec, KeyAndCertificate } from '../../../base/pki/certificate.js';
+import { makeCertificate, parseCertificate } from '../../../base/pki/certificate.js';
+import { pkcs12 } from '../../../base/pki/pkcs12.js';
+import type { Folder } from './folder.js';
+import { OPERATOR } from './folder.js';
+import { InitError } from './init-error.js';
+import type { Machine } from './names.js';
+import { isLoopback } from './names.js';
+
+const DAY_MS = 24 * 3_600_000;
+const CA_LIFE_MS = 3650 * DAY_MS;
+const LIFE_MS = 365 * DAY_MS;
+/** A certificate is valid this long before it was made, for machines whose clocks are behind. */
+const BACKDATED_MS = DAY_MS;
+
+/** Browsers ask for one, and some refuse an empty one. The file's mode is its protection. */
+export const BROWSER_PASSWORD = 'keel';
+
+/** `ca` signs for the client port. */
+type CaName = 'ca' | 'peer-ca';
+
+/** Decides which keys and certificates a folder needs, and puts them among its changes. */
+export class Certificates {
+  readonly #folder: Folder;
+  readonly #renews: boolean;
+  readonly #now = Date.now();
+  /** The earliest end of a certificate that this run has issued, in Unix ms. */
+  validUntil = Number.POSITIVE_INFINITY;
+
+  constructor(folder: Folder, { renews }: { readonly renews: boolean }) {
+    this.#folder = folder;
+    this.#renews = renews;
+  }
+
+  /** Only for a new folder. */
+  makeCas(token: string): void {
+    for (const name of ['ca', 'peer-ca']) {
+      const { cert, key } = makeCertificate({
+        commonName: `${token} ${name}`,
+        isCa: true,
+        notBefore: this.#now - BACKDATED_MS,
+        notAfter: this.#now + CA_LIFE_MS,
+      });
+      this.#folder.putSecret(`${OPERATOR}/${name}.key`, key);
+      this.#folder.put(`${OPERATOR}/${name}.crt`, cert);
+    }
+  }
+
+  forOperator(token: string): void {
+    this.#ensure(`${OPERATOR}/root`, 'ca', { commonName: 'root', usages: ['client'] });
+    const path = `${OPERATOR}/browser.p12`;
+    if (this.#folder.has(path) && !this.#renews) return;
+    // A browser may show its certificate on behalf of any site, so this one names no user.
+    const pair = this.#issue('ca', { organization: `${token} web UI`, usages: ['client'] });
+    this.#folder.putSecret(path, pkcs12(pair, BROWSER_PASSWORD));
+  }
+
+  forMember(dir: string, { name, host }: Machine): void {
+    const commonName = `member ${name}`;
+    this.#ensure(`${dir}/server`, 'ca', { commonName, hosts: [host], usages: ['server'] });
+    // A peer checks the address that a connection comes from, and one to 127.0.0.2 comes from 127.0.0.1.
+    const hosts = isLoopback(host) ? [...new Set([host, '127.0.0.1'])] : [host];
+    this.#ensure(`${dir}/peer`, 'peer-ca', { commonName, hosts, usages: ['server', 'client'] });
+    this.#copyCa('ca', dir);
+    this.#copyCa('peer-ca', dir);
+  }
+
+  forUser(dir: string, name: string): void {
+    this.#ensure(`${dir}/client`, 'ca', { commonName: name, usages: ['client'] });
+    this.#copyCa('ca', dir);
+  }
+
+  /**
+   * Keeps a key that exists. A renewal then replaces a single file, so the key and the certificate match at every moment, here and on
+   * the member's machine.
+   */
+  #ensure(path: string, ca: CaName, spec: CertificateSpec): void {
+    const key = this.#folder.read(`${path}.key`);
+    const cert = this.#folder.read(`${path}.crt`);
+    if (key !== null && cert !== null && isPair({ key, cert }) && !this.#renews) return;
+    if (key !== null && !isKey(key)) {
+      throw new InitError(`${this.#folder.pathOf(`${path}.key`)} is not a private key; delete it to get a new one`);
+    }
+    const issued = this.#issue(ca, key === null ? spec : { ...spec, key });
+    if (key === null) this.#folder.putSecret(`${path}.key`, issued.key);
+    this.#folder.put(`${path}.crt`, issued.cert);
+  }
+
+  #issue(ca: CaName, spec: CertificateSpec): KeyAndCertificate {
+    const issuer = { cert: this.#caFile(`${ca}.crt`), key: this.#caFile(`${ca}.key`) };
+    const path = this.#folder.pathOf(`${OPERATOR}/${ca}`);
+    if (!isPair(issuer)) throw new InitError(`${path}.key is not the unencrypted key of ${path}.crt`);
+    const caEnd = parseCertificate(issuer.cert).notAfter;
+    if (caEnd <= this.#now)
+      throw new InitError(`${path}.crt has expired; see "Changing the CAs" in docs/store/deployment.md`);
+    const notAfter = Math.min(this.#now + LIFE_MS, caEnd);
+    this.validUntil = Math.min(this.validUntil, notAfter);
+    return makeCertificate({ ...spec, issuer, notBefore: this.#now - BACKDATED_MS, notAfter });
+  }
+
+  #copyCa(ca: CaName, dir: string): void {
+    if (!this.#folder.has(`${dir}/${ca}.crt`)) this.#folder.put(`${dir}/${ca}.crt`, this.#caFile(`${ca}.crt`));
+  }
+
+  #caFile(name: string): string {
+    const path = `${OPERATOR}/${name}`;
+    const text = this.#folder.read(path);
+    if (text !== null) return text;
+    throw new InitError(`${this.#folder.pathOf(path)} is missing. Put it back: keel init never replaces a CA`);
+  }
+}
+
+function isKey(key: string): boolean {
+  try {
+    createPrivateKey(key);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function isPair({ key, cert }: KeyAndCertificate): boolean {
+  try {
+    return createPublicKey(createPrivateKey(key)).equals(createPublicKey(cert));
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,145 @@
+/** The folder of `keel init`. A run first collects all its changes, so that a mistake is found before anything is written. */
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { dirname, join, posix, resolve } from 'node:path';
+import { lockFile } from '../../../base/env/file-lock.js';
+import { makeFolderDurably, renameDurably, writeDurably } from '../../../base/util/durable-file.js';
+import { readText } from '../../../base/util/text-file.js';
+import { InitError } from './init-error.js';
+import { hasControlCharacter } from './names.js';
+
+export const OPERATOR = 'operator';
+export const CLUSTER_FILE = `${OPERATOR}/cluster.json`;
+const LOCK_FILE = `${OPERATOR}/lock`;
+/** Prefix of the operator's folder while the first run writes it. */
+const UNFINISHED = '.keel-init-';
+/** What `writeDurably` leaves if its process is killed. */
+const TEMPORARY_FILE = /\.\d+\.new$/;
+const USER_PREFIX = 'user-';
+
+export function memberFolder(name: string): string {
+  return `member-${name}`;
+}
+
+export function userFolder(name: string): string {
+  return `${USER_PREFIX}${name}`;
+}
+
+interface Change {
+  readonly content: string | Buffer;
+  readonly mode: number;
+}
+
+/** All paths are relative to the folder, with `/`. */
+export class Folder {
+  readonly dir: string;
+  /** Whether no earlier run has made a cluster here. */
+  readonly isNew: boolean;
+  /** In the order in which they are written. */
+  readonly #changes = new Map<string, Change>();
+  #unlock = (): void => {};
+
+  /** Keeps other runs out of an existing cluster's folder until `close`. */
+  constructor(dir: string) {
+    if (dir === '' || hasControlCharacter(resolve(dir))) {
+      throw new InitError(`${JSON.stringify(dir)} cannot be the folder: its path is empty or has a control character`);
+    }
+    this.dir = resolve(dir);
+    this.isNew = !this.has(CLUSTER_FILE);
+    if (this.isNew) this.#mustBeEmpty();
+    else this.#lock();
+  }
+
+  pathOf(path: string): string {
+    return join(this.dir, path);
+  }
+
+  has(path: string): boolean {
+    return this.#changes.has(path) || existsSync(this.pathOf(path));
+  }
+
+  /** @returns the text that a file will have after `save`; null if there is no such file */
+  read(path: string): string | null {
+    const change = this.#changes.get(path);
+    if (change !== undefined) return String(change.content);
+    return this.has(path) ? readText(this.pathOf(path)) : null;
+  }
+
+  /** Names of the users that have a folder. */
+  users(): string[] {
+    return this.#entries(this.dir)
+      .filter((entry) => entry.startsWith(USER_PREFIX) && this.has(`${entry}/client.crt`))
+      .map((entry) => entry.slice(USER_PREFIX.length));
+  }
+
+  put(path: string, text: string): void {
+    if (this.read(path) !== text) this.#changes.set(path, { content: text, mode: 0o644 });
+  }
+
+  putSecret(path: string, content: string | Buffer): void {
+    this.#changes.set(path, { content, mode: 0o600 });
+  }
+
+  /** Writes the changes. If it is interrupted, the same command completes them. */
+  save(): void {
+    for (const dir of new Set([...this.#changes.keys()].map(posix.dirname))) this.#mustNotBeFile(this.pathOf(dir));
+    if (this.isNew) this.#found();
+    for (const [path, { content, mode }] of this.#changes) {
+      const dir = dirname(this.pathOf(path));
+      makeFolderDurably(dir);
+      this.#removeLeftovers(dir, (entry) => TEMPORARY_FILE.test(entry));
+      writeDurably(this.pathOf(path), content, { mode });
+    }
+    this.#changes.clear();
+  }
+
+  close(): void {
+    this.#unlock();
+  }
+
+  /** The operator's folder appears whole or not at all. So a CA that is missing later was taken away, and is never made again. */
+  #found(): void {
+    makeFolderDurably(this.dir);
+    const unfinished = mkdtempSync(this.pathOf(UNFINISHED));
+    try {
+      for (const [path, { content, mode }] of this.#changes) {
+        if (posix.dirname(path) !== OPERATOR) continue;
+        writeDurably(join(unfinished, posix.basename(path)), content, { mode });
+        this.#changes.delete(path);
+      }
+      // This fails if another run has come first.
+      renameDurably(unfinished, this.pathOf(OPERATOR));
+    } finally {
+      rmSync(unfinished, { recursive: true, force: true });
+    }
+    this.#lock();
+    this.#removeLeftovers(this.dir, (entry) => entry.startsWith(UNFINISHED));
+  }
+
+  #lock(): void {
+    const unlock = lockFile(this.pathOf(LOCK_FILE), 'exclusive');
+    if (unlock === null) throw new InitError(`another keel init is working in ${this.dir}`);
+    this.#unlock = unlock;
+  }
+
+  #mustBeEmpty(): void {
+    this.#mustNotBeFile(this.dir);
+    const foreign = this.#entries(this.dir).find((entry) => !entry.startsWith(UNFINISHED));
+    if (foreign === undefined) return;
+    throw new InitError(
+      `${this.dir} is not empty, and has no ${CLUSTER_FILE} of an earlier keel init; name a new or empty folder`,
+    );
+  }
+
+  #mustNotBeFile(path: string): void {
+    if (existsSync(path) && !statSync(path).isDirectory()) throw new InitError(`${path} is a file, not a folder`);
+  }
+
+  #removeLeftovers(dir: string, isLeftover: (entry: string) => boolean): void {
+    for (const entry of this.#entries(dir).filter(isLeftover))
+      rmSync(join(dir, entry), { recursive: true, force: true });
+  }
+
+  #entries(dir: string): string[] {
+    return existsSync(dir) ? readdirSync(dir).sort() : [];
+  }
+}

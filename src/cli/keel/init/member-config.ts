@@ -1,0 +1,103 @@
+/** A member's keel.yaml. */
+import { isIP } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
+import { parse } from 'yaml';
+import type { Cluster, Member } from './cluster.js';
+import { bracketed, CLIENT_PORT, clientUrl, METRICS_PORT, PEER_PORT, peerUrl } from './cluster.js';
+import { isLoopback } from './names.js';
+
+/** In quotes, a name such as `no` or `1e3` stays text. */
+const quoted = JSON.stringify;
+
+export function memberConfig(cluster: Cluster, member: Member): string {
+  const { name, host, joins } = member;
+  // A member can listen only on an address.
+  const listened = isIP(host) !== 0 || isLoopback(host) ? bracketed(host) : '0.0.0.0';
+  const local = isLoopback(host) ? listened : '127.0.0.1';
+  const first = cluster.members.filter((other) => joins || !other.joins);
+  return `# The member ${name}. "keel server --help" lists all settings. After a change, run "systemctl restart keel".
+name: ${quoted(name)}
+data-dir: /var/lib/keel/data
+
+# Where clients and members reach this machine. Behind NAT, listen on 0.0.0.0.
+advertise-client-urls: ${quoted(clientUrl(member))}
+initial-advertise-peer-urls: ${quoted(peerUrl(member))}
+listen-client-urls: "https://${listened}:${CLIENT_PORT}"
+listen-peer-urls: "https://${listened}:${PEER_PORT}"
+# This port serves /metrics, /livez and /readyz without a certificate.
+listen-metrics-urls: "http://${local}:${METRICS_PORT}"
+
+# These count only while the data directory is empty.
+initial-cluster: ${quoted(first.map((other) => `${other.name}=${peerUrl(other)}`).join(','))}
+initial-cluster-token: ${quoted(cluster.token)}
+initial-cluster-state: ${joins ? 'existing' : 'new'}
+
+# Each port has its own CA, so a client's certificate does not open the peer port.
+client-transport-security:
+  cert-file: /etc/keel/server.crt
+  key-file: /etc/keel/server.key
+  trusted-ca-file: /etc/keel/ca.crt
+  client-cert-auth: true
+peer-transport-security:
+  cert-file: /etc/keel/peer.crt
+  key-file: /etc/keel/peer.key
+  trusted-ca-file: /etc/keel/peer-ca.crt
+  client-cert-auth: true
+
+# Old revisions are kept for this long. The memory budget is the MemoryMax of keel.service.
+auto-compaction-retention: 1h
+# A new member becomes a voter when it has caught up.
+auto-promote: true
+# The database may grow to 2GiB, unless you raise this on all members.
+#quota-backend-bytes: 8GiB
+${commonSettings(cluster)
+  .map(({ comment, lines }) => `\n# ${comment}\n${lines.join('\n')}\n`)
+  .join('')}`;
+}
+
+interface Settings {
+  readonly comment: string;
+  readonly lines: readonly string[];
+}
+
+/** The settings that a later run can make necessary, and that all members must have then. */
+export function commonSettings({ members, backup }: Cluster): Settings[] {
+  const settings: Settings[] = [];
+  const families = members.map(({ host }) => isIP(host));
+  if (families.includes(4) && families.includes(6)) {
+    settings.push({
+      comment: 'Between IPv4 and IPv6, a member connects from an address that its certificate does not name.',
+      lines: ['peer-skip-client-san-verification: true'],
+    });
+  }
+  if (backup !== undefined) {
+    settings.push({
+      comment: "Only the operator's backup.key can read the backup.",
+      lines: [`backup-url: ${quoted(backup.url)}`, `backup-encrypt-to: ${backup.encryptTo}`],
+    });
+  }
+  return settings;
+}
+
+/** Lists the keys that have other values in two configuration files. Text that is not valid YAML has no keys. */
+export function differingKeys(one: string, other: string): string[] {
+  const ones = settingsIn(one);
+  const others = settingsIn(other);
+  return Object.keys({ ...ones, ...others }).filter((key) => !isDeepStrictEqual(ones[key], others[key]));
+}
+
+/** Whether a configuration file has the setting of this line, in any spelling. */
+export function hasSetting(text: string, line: string): boolean {
+  const settings = settingsIn(text);
+  return Object.entries(settingsIn(line)).every(([key, value]) => settings[key] === value);
+}
+
+function settingsIn(text: string): Record<string, unknown> {
+  try {
+    const settings = parse(text, { version: '1.1', merge: true, logLevel: 'error' });
+    return typeof settings === 'object' ? { ...settings } : {};
+  } catch {
+    // The member reports the mistake when it starts.
+    return {};
+  }
+}

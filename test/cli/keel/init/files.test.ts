@@ -1,0 +1,317 @@
+/** The files that `keel init` writes. cluster.long.test.ts runs them. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createSecureContext } from 'node:tls';
+import { Decrypter, Encrypter } from 'age-encryption';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { lockFile } from '../../../../src/base/env/file-lock.js';
+import { readConfigFile } from '../../../../src/cli/keel/config-file.js';
+import { init } from '../../../../src/cli/keel/init/command.js';
+import { serverConfig } from '../../../../src/cli/keel/server-config.js';
+import { serverFlags } from '../../../../src/cli/keel/server-flags.js';
+import { KEEL_PROGRAM, onPath, REPO_ROOT } from '../../../support/binaries.js';
+import { needsSystem } from '../../../support/systems.js';
+import { extended, skipFor } from '../../../support/tiers.js';
+import { commandsIn, Machines } from './machines.js';
+
+const THREE = ['a=10.0.0.1', 'b=10.0.0.2', 'c=10.0.0.3'];
+const BACKUP = ['--backup-url', 's3://bucket/prod'];
+
+let parent: string;
+let dir: string;
+beforeEach(() => {
+  parent = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'keel-init-')));
+  dir = join(parent, "it's $a `cluster`");
+});
+afterEach(() => fs.rmSync(parent, { recursive: true, force: true }));
+
+const run = (...args: string[]) => init([dir, ...args]);
+const read = (path: string) => fs.readFileSync(join(dir, path), 'latin1');
+const certificate = (name: string) => new X509Certificate(read(`${name}.crt`));
+
+function files(): Record<string, string> {
+  const paths = fs.readdirSync(dir, { recursive: true, encoding: 'utf8' }).map((path) => path.replaceAll('\\', '/'));
+  return Object.fromEntries(paths.filter((path) => path.includes('/')).map((path) => [path, read(path)]));
+}
+
+function changedSince(before: Record<string, string>): string[] {
+  const now = files();
+  return Object.keys(before)
+    .filter((path) => now[path] !== before[path])
+    .sort();
+}
+
+async function configOf(name: string) {
+  const parsed = await readConfigFile(serverFlags, join(dir, `member-${name}`, 'keel.yaml'));
+  expect(parsed.notes.filter(({ level }) => level === 'warn')).toEqual([]);
+  return serverConfig(parsed);
+}
+
+describe('a first run', () => {
+  test('gives each member TLS on both ports, compaction, and the public key of the backup', async () => {
+    await run(...THREE, ...BACKUP);
+    const { member, options } = await configOf('b');
+    expect(member).toMatchObject({ name: 'b', initialClusterState: 'new', autoCompactionRetention: 3_600_000 });
+    expect(member.initialCluster.map(({ name }) => name)).toEqual(['a', 'b', 'c']);
+    expect(options).toMatchObject({ clientTls: { clientCertAuth: true }, peerTls: { clientCertAuth: true } });
+    expect(options.peerTls?.skipClientSanVerification).toBe(false);
+
+    const encrypter = new Encrypter();
+    encrypter.addRecipient(/^backup-encrypt-to: (.*)/m.exec(read('member-b/keel.yaml'))![1]!);
+    const decrypter = new Decrypter();
+    decrypter.addIdentity(/^AGE.*/m.exec(read('operator/backup.key'))![0]);
+    expect(await decrypter.decrypt(await encrypter.encrypt('secret'), 'text')).toBe('secret');
+  });
+
+  test("keeps the operator's secrets, and each other's keys, from members and users", async () => {
+    await run(...THREE, ...BACKUP, '--user', 'shop');
+    const all = Object.entries(files());
+    for (const [path, text] of all.filter(([path]) => /\.(key|password)$/.test(path))) {
+      const secret = text.split('\n').find((line) => /^[^#-]|^-[^-]/.test(line) || path.endsWith('password'))!;
+      expect(all.filter(([, other]) => other.includes(secret)).map(([holder]) => holder)).toEqual([path]);
+    }
+  });
+
+  test('lets only the owner read folders and secrets, whatever the umask', needsSystem('posix'), async () => {
+    const umask = process.umask(0);
+    await run(...THREE, ...BACKUP, '--user', 'shop').finally(() => process.umask(umask));
+    const secrets = Object.keys(files()).filter((path) => /\.(key|password|p12)$|s3\.env/.test(path));
+    expect(secrets.length).toBeGreaterThan(10);
+    for (const path of ['.', ...fs.readdirSync(dir), ...secrets])
+      expect(fs.statSync(join(dir, path)).mode & 0o077, path).toBe(0);
+  });
+
+  test('signs for the two ports with two CAs, and makes no member a client', async () => {
+    await run('root=10.0.0.1', '--user', 'shop');
+    const names = ['operator/root', 'user-shop/client', 'member-root/server', 'member-root/peer'];
+    const clientsOf = (ca: string) =>
+      names.filter((name) => {
+        const leaf = certificate(name);
+        return leaf.verify(certificate(ca).publicKey) && leaf.keyUsage.includes('1.3.6.1.5.5.7.3.2');
+      });
+    expect(clientsOf('member-root/ca')).toEqual(['operator/root', 'user-shop/client']);
+    expect(clientsOf('member-root/peer-ca')).toEqual(['member-root/peer']);
+    expect(names.filter((name) => certificate(name).subject === 'CN=root')).toEqual(['operator/root']);
+    const pfx = fs.readFileSync(join(dir, 'operator/browser.p12'));
+    expect(() => createSecureContext({ pfx, passphrase: 'keel' })).not.toThrow();
+    expect(() => createSecureContext({ pfx, passphrase: 'other' })).toThrow();
+  });
+
+  test.each([
+    ['no', 'DB-1.Example.com.', 'db-1.example.com', 'DNS:db-1.example.com'],
+    ['1e3', '[FD00:0::01]', '[fd00::1]', 'IP Address:FD00:0:0:0:0:0:0:1'],
+    ['null', '::ffff:10.0.0.1', '10.0.0.1', 'IP Address:10.0.0.1'],
+    ['operator', 'localhost', 'localhost', 'DNS:localhost'],
+  ])('takes the member %s at %s', async (name, host, inUrl, inCertificate) => {
+    await run(`${name}=${host}`);
+    const { member } = await configOf(name);
+    expect(member.initialCluster).toEqual([{ name, peerUrls: [`https://${inUrl}:2380`] }]);
+    expect(member.name).toBe(name);
+    expect(certificate(`member-${name}/server`).subjectAltName).toBe(inCertificate);
+  });
+
+  test('lets members of IPv4 and IPv6 connect from addresses that their certificates do not name', async () => {
+    await run('a=10.0.0.1', 'b=fd00::2');
+    expect((await configOf('a')).options.peerTls?.skipClientSanVerification).toBe(true);
+  });
+
+  test('prints commands and variables that a shell reads as they are meant', needsSystem('posix'), async () => {
+    const url = "file:///mnt/it's $a `backup` 100%25";
+    const commands = commandsIn(await run('a=fd00::1', '--backup-url', url));
+    const printing = 'for name in scp ssh keelctl keelutl; do eval "$name() { printf \'%s\\n\' \\"\\$@\\"; }"; done';
+    const script = [printing, ...commands, 'pwd', 'echo "$ETCDCTL_KEY"'].join('\n');
+    const words = execFileSync('sh', ['-ec', script], { encoding: 'utf8' }).split('\n');
+    expect(words).toEqual(expect.arrayContaining([dir, `${dir}/operator/root.key`, url, 'root@[fd00::1]:']));
+    expect((await configOf('a')).member.backupUrl).toBe(url);
+  });
+
+  test('writes the unit of deploy/systemd', async () => {
+    await run(...THREE);
+    const afterTitle = (text: string) => text.slice(text.indexOf('[Unit]'));
+    const shipped = fs.readFileSync(join(REPO_ROOT, 'deploy/systemd/keel.service'), 'utf8');
+    expect(afterTitle(read('member-a/keel.service'))).toBe(afterTitle(shipped));
+  });
+
+  const withSystemd = { ...extended, ...skipFor(!onPath('systemd-analyze') && 'no systemd-analyze on PATH') };
+  test('writes a drop-in for the backup that systemd reads', withSystemd, async () => {
+    await run(...THREE, '--backup-url', "file:///home/it's 100%25n");
+    const unit = join(parent, 'keel.service');
+    const text = read('member-a/keel.service').replace('/usr/local/bin/keel', KEEL_PROGRAM);
+    fs.writeFileSync(unit, text + read('member-a/backup.conf'));
+    const env = { ...process.env, SYSTEMD_LOG_LEVEL: 'debug' };
+    const { stdout } = spawnSync('systemd-analyze', ['verify', unit], { env, encoding: 'utf8' });
+    expect(stdout).toContain("ReadWritePaths: /home/it's 100%n\n");
+    expect(stdout).toContain("RequiresMountsFor: /home/it's 100%n ");
+  });
+});
+
+describe('a mistake', () => {
+  test.each([
+    [[], 'has no cluster yet'],
+    [['--renew'], 'has no cluster yet'],
+    [['10.0.0.1'], 'is not NAME=HOST'],
+    [['=10.0.0.1'], "cannot be a member's name"],
+    [['../a=10.0.0.1'], "cannot be a member's name"],
+    [['a,b=10.0.0.1'], "cannot be a member's name"],
+    [['a\n=10.0.0.1'], "cannot be a member's name"],
+    [['a='], 'is empty'],
+    [['a=https://one'], 'is a URL'],
+    [['a=one:2380'], 'has a port'],
+    [['a=[::1]:2380'], 'has a port'],
+    [['a=10.0.0.256'], 'neither a DNS name nor an IP address'],
+    [['a=10.1'], 'neither a DNS name nor an IP address'],
+    [['a=*.example.com'], 'neither a DNS name nor an IP address'],
+    [['a=-oProxyCommand'], 'neither a DNS name nor an IP address'],
+    [['a=one;two'], 'neither a DNS name nor an IP address'],
+    [['a=one\n'], 'neither a DNS name nor an IP address'],
+    [['a=bücher.example'], 'xn--'],
+    [['a=0.0.0.0'], 'not the address of one machine'],
+    [['a=::'], 'not the address of one machine'],
+    [['a=fe80::1%eth0'], 'needs a zone'],
+    [['a=one', 'A=two'], 'two members have the name A'],
+    [['a=fd00::1', 'b=fd00:0::01'], 'a and b both have the host fd00::1'],
+    [['a=localhost', 'b=10.0.0.2'], 'b cannot reach a'],
+    [['a=one', '--user', 'root'], 'root has a certificate already'],
+    [['a=one', '--user', 'x/y'], "cannot be a user's name"],
+    [['a=one', '--user=ann', '--user=Ann'], 'differ only in case'],
+    [['a=one', '--user'], 'flag needs an argument'],
+    [['a=one', '--backup-url', '/mnt/backup'], '--backup-url must be file:///DIR or s3://'],
+    [['a=one', '--backup-url', 'file:///a%0Ab'], 'control characters'],
+    [['a=one', '--backup-url', 'file:///a%ff'], 'not UTF-8'],
+    [['a=one', '--backupurl'], 'Did you mean --backup-url?'],
+  ])('in %j is named, and nothing is written', async (args, error) => {
+    await expect(run(...args)).rejects.toThrow(error);
+    expect(fs.readdirSync(parent)).toEqual([]);
+  });
+
+  test('in the folder leaves it alone', async () => {
+    fs.writeFileSync(join(parent, 'notes'), 'mine');
+    await expect(init([parent, ...THREE])).rejects.toThrow('is not empty');
+    await expect(init([join(parent, 'notes'), ...THREE])).rejects.toThrow('is a file');
+    await expect(init(THREE)).rejects.toThrow('the folder comes first');
+    expect(fs.readdirSync(parent)).toEqual(['notes']);
+  });
+
+  test.each([
+    [['a=10.0.0.9'], 'the member a has the host 10.0.0.1'],
+    [['d=10.0.0.4', 'e=10.0.0.1', '--renew'], 'a and e both have the host'],
+  ])('in the later run %j changes nothing', async (args, error) => {
+    await run(...THREE);
+    const before = files();
+    await expect(run(...args)).rejects.toThrow(error);
+    expect(files()).toEqual(before);
+  });
+});
+
+describe('a later run', () => {
+  test('with the same arguments changes nothing, and prints the same commands', async () => {
+    for (const args of [[...THREE, ...BACKUP], [...THREE, 'd=10.0.0.4'], ['--user=shop']]) {
+      const commands = commandsIn(await run(...args));
+      const before = files();
+      expect(commandsIn(await run(...args))).toEqual(commands);
+      expect(files()).toEqual(before);
+    }
+  });
+
+  test("adds a machine, keeps the operator's edits, and names them", async () => {
+    await run(...THREE, ...BACKUP);
+    fs.appendFileSync(join(dir, 'member-a/keel.yaml'), 'quota-backend-bytes: 8GiB\n');
+    fs.appendFileSync(join(dir, 'member-b/keel.service'), '# mine\n');
+    const before = files();
+    const printed = await run('d=10.0.0.4');
+    expect(printed).toContain('You have changed "quota-backend-bytes" for other members');
+    expect(commandsIn(printed).join('\n')).not.toMatch(/member-[abc]|auth enable/);
+    expect(changedSince(before)).toEqual(['operator/cluster.json', 'operator/keelctl.env']);
+    const { member } = await configOf('d');
+    expect(member).toMatchObject({ initialClusterState: 'existing', backupUrl: BACKUP[1] });
+    expect(member.initialCluster).toHaveLength(4);
+    expect(read('operator/keelctl.env')).toContain('https://10.0.0.4:2379');
+  });
+
+  test('renews every certificate but those of the CAs, and nothing else', async () => {
+    await run(...THREE, ...BACKUP, '--user', 'shop');
+    const before = files();
+    await run('--renew');
+    const leaves = Object.keys(before).filter((path) => /(server|peer|root|client)\.crt$/.test(path));
+    expect(changedSince(before)).toEqual([...leaves, 'operator/browser.p12'].sort());
+    for (const name of leaves.map((path) => path.replace('.crt', '')))
+      expect(certificate(name).checkPrivateKey(createPrivateKey(read(`${name}.key`)))).toBe(true);
+  });
+
+  test("adds a backup, and keeps the backup's key for another URL, even if that file was taken away", async () => {
+    await run(...THREE);
+    const printed = await run(...BACKUP);
+    const publicKey = /age1\w+/.exec(read('operator/backup.key'))![0];
+    expect(printed).toContain(`\nbackup-url: "${BACKUP[1]}"\nbackup-encrypt-to: ${publicKey}\n`);
+    fs.rmSync(join(dir, 'operator/backup.key'));
+    expect(await run('--backup-url', 'file:///mnt/other')).toContain(`backup-encrypt-to: ${publicKey}\n`);
+    expect(files()).not.toHaveProperty(['operator/backup.key']);
+  });
+
+  test.each(['ca.key', 'peer-ca.key', 'ca.crt'])('does not replace a missing %s', async (name) => {
+    await run(...THREE);
+    fs.rmSync(join(dir, 'operator', name));
+    const before = files();
+    await expect(run('d=10.0.0.4')).rejects.toThrow(`${name} is missing. Put it back`);
+    expect(files()).toEqual(before);
+  });
+
+  test('renews with the first CA in a file, once the operator has put its key in place', async () => {
+    await run(...THREE);
+    await init([join(parent, 'spare'), 'a=localhost']);
+    const spare = (name: string) => fs.readFileSync(join(parent, 'spare/operator', name), 'utf8');
+    fs.writeFileSync(join(dir, 'operator/ca.crt'), spare('ca.crt') + read('operator/ca.crt'));
+    await expect(run('--renew')).rejects.toThrow('ca.key is not the unencrypted key of');
+    fs.writeFileSync(join(dir, 'operator/ca.key'), spare('ca.key'));
+    await run('--renew');
+    expect(certificate('member-a/server').verify(new X509Certificate(spare('ca.crt')).publicKey)).toBe(true);
+  });
+
+  test('completes an interrupted run, whichever file of a member or user is missing', async () => {
+    const args = ['a=10.0.0.1', ...BACKUP, '--user', 'shop'];
+    fs.mkdirSync(join(dir, '.keel-init-killed'), { recursive: true });
+    await run(...args);
+    expect(fs.readdirSync(dir).sort()).toEqual(['member-a', 'operator', 'user-shop']);
+    const paths = Object.keys(files()).sort();
+    for (const path of paths.filter((one) => !one.startsWith('operator/'))) {
+      fs.renameSync(join(dir, path), join(dir, `${path}.123.new`));
+      await run(...args);
+      expect(Object.keys(files()).sort()).toEqual(paths);
+      for (const name of ['member-a/server', 'member-a/peer', 'user-shop/client'])
+        expect(certificate(name).checkPrivateKey(createPrivateKey(read(`${name}.key`)))).toBe(true);
+    }
+  });
+
+  test('is refused while another one works in the folder', async () => {
+    await run(...THREE);
+    const unlock = lockFile(join(dir, 'operator/lock'), 'exclusive')!;
+    await expect(run('--renew').finally(unlock)).rejects.toThrow('another keel init is working');
+  });
+});
+
+describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
+  test("keeps the machine's edited files, and refuses another member's machine", async () => {
+    const machines = new Machines({ startsMembers: false });
+    try {
+      const install = (member: string, option = '') =>
+        machines.run([`scp -rp ${member} root@one:`, `ssh root@one sh ${member.split('/')[1]}/install.sh ${option}`]);
+      for (const name of ['ours', 'theirs']) await init([join(machines.dir, name), ...THREE]);
+      await expect(install('ours/member-a', '--renew')).rejects.toThrow('is not installed on this machine');
+      await install('ours/member-a');
+      const config = machines.pathOn('one', 'etc/keel/keel.yaml');
+      fs.writeFileSync(config, 'edited');
+      expect(await install('ours/member-a')).toMatch(/kept .*keel.yaml, which differs/);
+      await install('ours/member-a', '--renew');
+      for (const other of ['ours/member-b', 'theirs/member-a'])
+        await expect(install(other)).rejects.toThrow('this machine has the member a of');
+      expect(fs.readFileSync(config, 'utf8')).toBe('edited');
+      const key = fs.readFileSync(machines.pathOn('one', 'etc/keel/peer.key'));
+      expect(key).toEqual(fs.readFileSync(join(machines.dir, 'ours/member-a/peer.key')));
+    } finally {
+      machines.close();
+    }
+  });
+});

@@ -1,0 +1,87 @@
+/**
+ * Machines for the commands that `keel init` prints: each is a folder and a loopback address. The members, keelctl, keelutl and
+ * install.sh are real. Small scripts stand in for ssh, scp, systemctl and the tools that need root.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { KEEL_PROGRAM } from '../../../support/binaries.js';
+
+const COMMANDS_MS = 150_000;
+
+const ON_OPERATOR: Readonly<Record<string, string>> = {
+  // It moves the absolute paths in the copied files into the machine's folder.
+  scp: `host=\${3#root@}; machine=$WORLD/machines/\${host%:}
+    mkdir -p "$machine/root" "$machine/etc/systemd/system"
+    cp -Rp "$2" "$machine/root"; cd "$machine/root/\${2##*/}"
+    for file in install.sh keel.yaml keel.service; do
+      sed -e "s#/etc/#$machine&#g; s#/var/lib/#$machine&#g; s#/usr/local/bin/#$WORLD/bin/#g" $file >moved; mv moved $file
+    done`,
+  ssh: `machine=$WORLD/machines/\${1#root@}; shift; cd "$machine/root"
+    exec env -i MACHINE="$machine" PATH="$WORLD/sbin:$PATH" sh -c "$*"`,
+};
+
+const ON_MACHINE: Readonly<Record<string, string>> = {
+  id: 'echo 0',
+  chown: ':',
+  runuser: 'shift 3; exec "$@"',
+  install: 'cp "$5" "$6"; chmod "$4" "$6"',
+  systemctl: `cd "$MACHINE"
+    case $1 in stop | restart)
+      kill "$(cat pid)"; while [ -e pid ]; do sleep 0.1; done
+    esac
+    case $1 in enable | start | restart)
+      [ ! -e pid ] || exit 0
+      ($(sed -n 's/^ExecStart=//p' etc/systemd/system/keel.service) & echo $! >pid; wait; rm pid) >>log 2>&1 </dev/null &
+      until [ -s pid ]; do sleep 0.1; done
+    esac`,
+};
+
+/** The commands among the lines that `keel init` has printed. */
+export function commandsIn(printed: string): string[] {
+  return printed.split('\n').flatMap((line) => (line.startsWith('    ') ? [line.trim()] : []));
+}
+
+export class Machines {
+  readonly dir = mkdtempSync(join(tmpdir(), 'keel-init-'));
+
+  constructor({ startsMembers = true } = {}) {
+    const node = (name: string) => `exec '${process.execPath}' '${join(dirname(KEEL_PROGRAM), `${name}.js`)}' "$@"`;
+    this.#write('bin', { ...ON_OPERATOR, keel: node('keel'), keelctl: node('keelctl'), keelutl: node('keelutl') });
+    this.#write('sbin', startsMembers ? ON_MACHINE : { ...ON_MACHINE, systemctl: ':' });
+    mkdirSync(join(this.dir, 'machines'));
+  }
+
+  /** Runs commands in the operator's shell, and stops at the first that fails. @returns what they have printed */
+  run(commands: readonly string[]): Promise<string> {
+    const env = { WORLD: this.dir, PATH: `${join(this.dir, 'bin')}:${process.env.PATH}` };
+    // `set -e` does not see a failure before `&&`.
+    const script = commands.map((command) => `{ ${command}\n} || exit`).join('\n');
+    return new Promise((resolve, reject) => {
+      execFile('sh', ['-c', script], { cwd: this.dir, env, timeout: COMMANDS_MS }, (err, stdout, stderr) => {
+        if (err === null) resolve(stdout);
+        else reject(new Error(`${stderr.slice(-3000)}\nafter these commands:\n${commands.join('\n')}`));
+      });
+    });
+  }
+
+  /** The path of a machine's file. `log` and `pid` are those of its member. */
+  pathOn(host: string, path: string): string {
+    return join(this.dir, 'machines', host, path);
+  }
+
+  close(): void {
+    for (const host of readdirSync(join(this.dir, 'machines'))) {
+      const pid = this.pathOn(host, 'pid');
+      if (existsSync(pid)) process.kill(Number(readFileSync(pid, 'utf8')), 'SIGKILL');
+    }
+    rmSync(this.dir, { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  #write(folder: string, scripts: Readonly<Record<string, string>>): void {
+    mkdirSync(join(this.dir, folder));
+    for (const [name, text] of Object.entries(scripts))
+      writeFileSync(join(this.dir, folder, name), `#!/bin/sh\nset -e\n${text}\n`, { mode: 0o755 });
+  }
+}
