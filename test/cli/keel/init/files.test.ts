@@ -137,14 +137,14 @@ describe('a first run', () => {
 
   const withSystemd = { ...extended, ...skipFor(!onPath('systemd-analyze') && 'no systemd-analyze on PATH') };
   test('writes a drop-in for the backup that systemd reads', withSystemd, async () => {
-    await run(...THREE, '--backup-url', "file:///home/it's 100%25n");
+    await run(...THREE, '--backup-url', "file:///mnt/it's 100%25n");
     const unit = join(parent, 'keel.service');
     const text = read('member-a/keel.service').replace('/usr/local/bin/keel', KEEL_PROGRAM);
     fs.writeFileSync(unit, text + read('member-a/backup.conf'));
     const env = { ...process.env, SYSTEMD_LOG_LEVEL: 'debug' };
     const { stdout } = spawnSync('systemd-analyze', ['verify', unit], { env, encoding: 'utf8' });
-    expect(stdout).toContain("ReadWritePaths: /home/it's 100%n\n");
-    expect(stdout).toContain("RequiresMountsFor: /home/it's 100%n ");
+    expect(stdout).toContain("ReadWritePaths: /mnt/it's 100%n\n");
+    expect(stdout).toContain("RequiresMountsFor: /mnt/it's 100%n ");
   });
 });
 
