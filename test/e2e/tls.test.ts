@@ -189,6 +189,11 @@ describe('mutual TLS', () => {
       get(`${member.clientUrls[0]}/v3/auth/user/list`, root, { method: 'POST', headers: { origin } });
     expect((await fromPage(member.clientUrls[0]!))[1]).toContain('etcdserver: user name is empty');
     expect((await fromPage('https://other.example'))[0]).toBe(403);
+    // A browser asks this before a page's gRPC call, which would run as the certificate's user.
+    const preflight = (origin: string) =>
+      get(`${member.clientUrls[0]}/etcdserverpb.KV/Put`, root, { method: 'OPTIONS', headers: { origin } });
+    expect((await preflight('https://other.example'))[0]).toBe(403);
+    expect((await preflight(member.clientUrls[0]!))[0]).toBe(200);
     const bob = ca.issue('bob', { commonName: 'bob' });
     expect((await keelctl(member, bob, 'put', 'app/x', '1')).code).not.toBe(0);
     await member.stop();

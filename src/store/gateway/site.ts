@@ -74,7 +74,7 @@ export class Site {
     const refused = this.#access.refusal(exchange) ?? this.#refusedCertificate(exchange);
     if (refused !== null) return answer(exchange, {}, refused);
     const cors = this.#access.headers(exchange.header('origin'));
-    if (exchange.method === 'OPTIONS') return answer(exchange, cors, { status: 200, headers: {}, body: '' });
+    if (exchange.method === 'OPTIONS') return answer(exchange, cors, this.#preflight(exchange));
     const path = exchange.path.startsWith('/v3beta/') ? `/v3/${exchange.path.slice(8)}` : exchange.path;
     const clean = this.#gateway !== null && path === '/v3' ? '/v3/' : cleanPath(path);
     if (clean !== path) return answer(exchange, cors, moved(exchange, clean));
@@ -93,6 +93,12 @@ export class Site {
   drain(ms: number, cb: () => void): void {
     if (this.#gateway === null) cb();
     else this.#gateway.drain(ms, cb);
+  }
+
+  /** A page of another site may not use its browser's certificate: in a gRPC call, it would be that certificate's user. */
+  #preflight(exchange: HttpExchange): HttpResponse {
+    const refused = exchange.certificateName === '' ? null : this.#access.foreignPage(exchange);
+    return refused ?? { status: 200, headers: {}, body: '' };
   }
 
   /**
