@@ -73,6 +73,8 @@ describe.skipIf(missing !== undefined)(`completion in bash${missing === undefine
     ['keel kube --secure', '--secure-port'],
     ['keel cluster --config x rest', 'restart'],
     ['keel cluster up --t', '--tls'],
+    ['keel ini', 'init'],
+    ['keel init prod a=one --ba', '--backup-url'],
     ['keel completion z', 'zsh'],
   ])('completes "%s" to %s', extended, (line, word) => expect(offered(line)).toEqual([word]));
   test('offers nothing for arguments', () => expect(offered('keelctl get key ')).toEqual([]));

@@ -5,6 +5,7 @@ import { der, explicit, integer, oid, sequence, Tag } from './der.js';
 
 const OID = {
   data: oid('1.2.840.113549.1.7.1'),
+  friendlyName: oid('1.2.840.113549.1.9.20'),
   localKeyId: oid('1.2.840.113549.1.9.21'),
   x509Certificate: oid('1.2.840.113549.1.9.22.1'),
   shroudedKeyBag: oid('1.2.840.113549.1.12.10.1.2'),
@@ -18,12 +19,17 @@ const SHA256_BLOCK_BYTES = 64;
 /** Tells the key derivation that its result is the key of a MAC. */
 const PURPOSE_MAC = 3;
 
-export function pkcs12({ key, cert }: KeyAndCertificate, password: string): Buffer {
+/** @param name what a browser shows in its list of certificates */
+export function pkcs12({ key, cert }: KeyAndCertificate, name: string, password: string): Buffer {
   const certificate = new X509Certificate(cert).raw;
   const encrypted = { type: 'pkcs8', format: 'der', cipher: 'aes-256-cbc', passphrase: password } as const;
-  // This attribute pairs the key with the certificate.
+  // This ID pairs the key with the certificate.
   const id = createHash('sha1').update(certificate).digest();
-  const attributes = der(Tag.SET, sequence(OID.localKeyId, der(Tag.SET, octets(id))));
+  const attributes = der(
+    Tag.SET,
+    sequence(OID.friendlyName, der(Tag.SET, der(Tag.BMP_STRING, utf16(name)))),
+    sequence(OID.localKeyId, der(Tag.SET, octets(id))),
+  );
   const bags = [
     sequence(OID.certBag, explicit(0, sequence(OID.x509Certificate, explicit(0, octets(certificate)))), attributes),
     sequence(OID.shroudedKeyBag, explicit(0, createPrivateKey(key).export(encrypted)), attributes),
@@ -40,6 +46,10 @@ function octets(bytes: Buffer): Buffer {
   return der(Tag.OCTET_STRING, bytes);
 }
 
+function utf16(text: string): Buffer {
+  return Buffer.from(text, 'utf16le').swap16();
+}
+
 function data(bytes: Buffer): Buffer {
   return sequence(OID.data, explicit(0, octets(bytes)));
 }
@@ -48,8 +58,8 @@ function data(bytes: Buffer): Buffer {
 function macKey(password: string, salt: Buffer): Buffer {
   const inBlocks = (bytes: Buffer): Buffer =>
     Buffer.alloc(SHA256_BLOCK_BYTES * Math.ceil(bytes.length / SHA256_BLOCK_BYTES), bytes);
-  const utf16 = Buffer.from(`${password}\0`, 'utf16le').swap16();
-  let key: Buffer = Buffer.concat([Buffer.alloc(SHA256_BLOCK_BYTES, PURPOSE_MAC), inBlocks(salt), inBlocks(utf16)]);
+  const secret = utf16(`${password}\0`);
+  let key: Buffer = Buffer.concat([Buffer.alloc(SHA256_BLOCK_BYTES, PURPOSE_MAC), inBlocks(salt), inBlocks(secret)]);
   for (let i = 0; i < ITERATIONS; i++) key = createHash('sha256').update(key).digest();
   return key;
 }

@@ -56,8 +56,9 @@ export class Certificates {
     const path = `${OPERATOR}/browser.p12`;
     if (this.#folder.has(path) && !this.#renews) return;
     // A browser may show its certificate on behalf of any site, so this one names no user.
-    const pair = this.#issue('ca', { organization: `${token} web UI`, usages: ['client'] });
-    this.#folder.putSecret(path, pkcs12(pair, BROWSER_PASSWORD));
+    const name = `${token} web UI`;
+    const pair = this.#issue('ca', { organization: name, usages: ['client'] });
+    this.#folder.putSecret(path, pkcs12(pair, name, BROWSER_PASSWORD));
   }
 
   forMember(dir: string, { name, host }: Machine): void {

@@ -2,7 +2,7 @@
 import type { Cluster, Member } from './cluster.js';
 import { backupPathOf, shellWord } from './names.js';
 
-/** deploy/systemd/keel.service has the same settings, and a test holds the two together. */
+/** deploy/systemd/keel.service has the same settings except the memory limit, and a test holds the two together. */
 export const UNIT = `# Change this unit with "systemctl edit keel".
 [Unit]
 Description=Keel
@@ -86,7 +86,7 @@ put_certificates() {
   done
 }
 
-[ "$*" = '' ] || [ "$*" = --renew ] || fail 'the only option is --renew'
+[ $# = 0 ] || [ "$*" = --renew ] || fail 'the only option is --renew'
 [ "$(id -u)" = 0 ] || fail 'run this script as root'
 if [ -e /etc/keel/installed ]; then
   [ "$(cat /etc/keel/installed)" = "$member" ] ||
@@ -107,8 +107,9 @@ id keel >/dev/null 2>&1 || useradd --system --user-group --home-dir /var/lib/kee
 (cd / && runuser -u keel -- /usr/local/bin/keel version >/dev/null) ||
   fail 'the user keel cannot run /usr/local/bin/keel; install Node and Keel for all users'
 mkdir -p /etc/keel
-echo "$member" >installed
-put root 644 installed /etc/keel
+echo "$member" >/etc/keel/installed.new
+sync /etc/keel/installed.new
+mv /etc/keel/installed.new /etc/keel/installed
 put_certificates
 for file in ca.crt peer-ca.crt keel.yaml; do put_once root 644 $file /etc/keel; done
 put_once root 644 keel.service /etc/systemd/system

@@ -38,7 +38,7 @@ export function parseMachine(word: string): Machine {
     );
   }
   const given = word.slice(equals + 1);
-  const host = canonicalHost(given).replace(/(?<=[a-z]\w*)\.$/, '');
+  const host = canonicalHost(given).replace(/\.$/, '');
   const flaw = flawOfHost(host);
   if (flaw !== null) throw new InitError(`the host of ${name}, ${JSON.stringify(given)}, ${flaw}`);
   return { name, host };

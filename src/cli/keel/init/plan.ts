@@ -40,6 +40,9 @@ export async function plan(folder: Folder, wishes: Wishes): Promise<Plan> {
     members: withMachines(before.members, wishes.machines),
     ...(wishes.backupUrl === undefined ? {} : { backup: await backupAt(wishes.backupUrl, folder, before) }),
   };
+  const added = cluster.members.slice(before.members.length);
+  const stale = added.map(({ name }) => memberFolder(name)).find((dir) => folder.has(dir));
+  if (stale !== undefined) throw new InitError(`${folder.pathOf(stale)} is left from an earlier member; move it away`);
   // This comes after the backup's key and before the members, so an interrupted run leaves nothing that the next one cannot complete.
   folder.put(CLUSTER_FILE, `${JSON.stringify(cluster, null, 2)}\n`);
 
@@ -56,7 +59,7 @@ export async function plan(folder: Folder, wishes: Wishes): Promise<Plan> {
   }
   const users = withUsers(folder.users(), wishes.users);
   for (const user of users) certificates.forUser(userFolder(user), user);
-  return { cluster, added: cluster.members.slice(before.members.length), users, validUntil: certificates.validUntil };
+  return { cluster, added, users, validUntil: certificates.validUntil };
 }
 
 function readCluster(folder: Folder): Cluster {

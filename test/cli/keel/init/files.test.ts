@@ -128,11 +128,13 @@ describe('a first run', () => {
     expect((await configOf('a')).member.backupUrl).toBe(url);
   });
 
-  test('writes the unit of deploy/systemd', async () => {
+  test('writes the unit of deploy/systemd, with a memory limit', async () => {
     await run(...THREE);
     const afterTitle = (text: string) => text.slice(text.indexOf('[Unit]'));
     const shipped = fs.readFileSync(join(REPO_ROOT, 'deploy/systemd/keel.service'), 'utf8');
-    expect(afterTitle(read('member-a/keel.service'))).toBe(afterTitle(shipped));
+    const unit = afterTitle(read('member-a/keel.service'));
+    expect(unit).toMatch(/^MemoryMax=\d+%$/m);
+    expect(unit.replace(/^#.*\nMemoryMax=.*\n/m, '')).toBe(afterTitle(shipped));
   });
 
   const withSystemd = { ...extended, ...skipFor(!onPath('systemd-analyze') && 'no systemd-analyze on PATH') };
@@ -229,6 +231,17 @@ describe('a later run', () => {
     expect(member).toMatchObject({ initialClusterState: 'existing', backupUrl: BACKUP[1] });
     expect(member.initialCluster).toHaveLength(4);
     expect(read('operator/keelctl.env')).toContain('https://10.0.0.4:2379');
+  });
+
+  test('does not give a new machine the folder of a removed member', async () => {
+    await run(...THREE);
+    const cluster = JSON.parse(read('operator/cluster.json'));
+    cluster.members.pop();
+    fs.writeFileSync(join(dir, 'operator/cluster.json'), JSON.stringify(cluster));
+    await expect(run('c=10.0.0.9')).rejects.toThrow('member-c is left from an earlier member');
+    fs.rmSync(join(dir, 'member-c'), { recursive: true });
+    await run('c=10.0.0.9');
+    expect((await configOf('c')).member.initialClusterState).toBe('existing');
   });
 
   test('renews every certificate but those of the CAs, and nothing else', async () => {
