@@ -16,6 +16,8 @@ export interface UnaryCall {
   readonly isOver: boolean;
   /** The answer is compressed. */
   readonly usesGzip: boolean;
+  /** Number of its stream. A connection's first is 1. */
+  readonly id: number;
   /** Address and certificate name of the client (Socket). */
   readonly remote: string;
   readonly certificateName: string;
@@ -49,6 +51,8 @@ export interface PartedReply {
 
 /** Call in which client, server or both send streams of messages. */
 export interface StreamCall {
+  /** Number of its stream. A connection's first is 1. */
+  readonly id: number;
   readonly deadline: number;
   /** Address and certificate name of the client (Socket). */
   readonly remote: string;

@@ -401,7 +401,6 @@ export class MvccStore {
     const space = this.#space;
     if (revision <= space.compactRev) return 'compacted';
     if (revision > space.currentRev) return 'future';
-    this.applyWork?.add('key-compacted', this.keyCount);
     this.#compactor.schedule(revision);
     this.#wake();
     return { revision: space.currentRev };

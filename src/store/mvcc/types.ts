@@ -16,6 +16,8 @@ export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal
 
 /** Things that a member does for a client. `keelctl top` gives each a cost (src/store/rpc/top/costs.ts). */
 export type WorkKind =
+  | 'connection'
+  | 'hash-round'
   | 'index-step'
   | 'key-counted'
   | 'key-read'
@@ -27,7 +29,10 @@ export type WorkKind =
   | 'byte-logged'
   | 'key-applied'
   | 'key-changed'
+  | 'compaction'
   | 'key-compacted'
+  | 'row-compacted'
+  | 'byte-compacted'
   | 'event-replayed'
   | 'event-sent';
 

@@ -157,8 +157,8 @@ describe('work that leads to a small answer, or to none, ranks above a hundred s
       const stream = caller.watch(null);
       onTestFinished(() => stream.close());
       const request = WatchCreateRequest.make({ key, rangeEnd, startRevision: 1, filters: [FilterType.NOPUT] });
-      for (let i = 0; i < 5; i++) stream.send({ kind: WatchKind.CREATE, request });
-      for (let i = 0; i < 5; i++) await stream.next();
+      for (let i = 0; i < 10; i++) stream.send({ kind: WatchKind.CREATE, request });
+      for (let i = 0; i < 10; i++) await stream.next();
       await expect.poll(() => member.keel.member.watch.unsyncedCount, POLL).toBe(0);
     },
   };
@@ -233,7 +233,7 @@ test('top says that it needs Keel, and counts the Keels of a mixed cluster', nee
   await expect.poll(async () => (await top(both)).out, POLL).toContain('m1 is not counted: it runs etcd');
 });
 
-describe('beside ordinary traffic on 10,000 other prefixes, top names first', extended, () => {
+describe('beside ordinary traffic on 3,000 other prefixes, top names first', extended, () => {
   /** Calls `one` so many times, 50 at a time. */
   async function repeat(count: number, one: (i: number) => Promise<unknown>): Promise<void> {
     for (let at = 0; at < count; at += 50)
@@ -241,13 +241,13 @@ describe('beside ordinary traffic on 10,000 other prefixes, top names first', ex
   }
   const CULPRITS: Record<string, (caller: AuthCaller, user: string, prefix: string) => Promise<unknown>> = {
     'a list loop': (caller, user, prefix) =>
-      repeat(200, () => caller.call(KV.Range, { ...range(prefix, `${prefix}~`), keysOnly: true }, user)),
+      repeat(150, () => caller.call(KV.Range, { ...range(prefix, `${prefix}~`), keysOnly: true }, user)),
     'a flood of writes': (caller, user, prefix) => repeat(2000, (i) => caller.call(KV.Put, put(`${prefix}${i}`), user)),
     'thousands of watches': async (caller, user, prefix) => {
       const stream = caller.watch(user);
       onTestFinished(() => stream.close());
-      for (let i = 0; i < 2000; i++) stream.send(watchOf(`${prefix}${i}`));
-      for (let i = 0; i < 2000; i++) await stream.next();
+      for (let i = 0; i < 3000; i++) stream.send(watchOf(`${prefix}${i}`));
+      for (let i = 0; i < 3000; i++) await stream.next();
     },
     'a flood of logins': (caller, user) => repeat(100, () => caller.login(user, user)),
   };
@@ -268,7 +268,7 @@ describe('beside ordinary traffic on 10,000 other prefixes, top names first', ex
           const key = `/tenants/${u * 1000 + i}/state`;
           return i % 10 === 0 ? caller.call(KV.Put, put(key), user) : caller.call(KV.Range, range(key), user);
         };
-        if (user !== culprit) return repeat(1000, ordinary);
+        if (user !== culprit) return repeat(300, ordinary);
         // It begins when the tables are full.
         await expect.poll(() => member.keel.member.revision, POLL).toBeGreaterThan(100);
         await misbehave(caller, user, prefix);

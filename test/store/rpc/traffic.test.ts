@@ -69,9 +69,10 @@ test('the answers of a stream count for their own key and minute, although the s
 });
 
 test('memory is fixed, a heavy name is found among many, and only figures that are marked are too low', () => {
-  const { call, report } = setUp();
+  const { clock, call, report } = setUp();
   const truth = new Map<string, number>();
   const count = (name: string): void => {
+    clock.at += 0.1;
     truth.set(`/${name}/`, (truth.get(`/${name}/`) ?? 0) + 1);
     call(`/${name}/key`, `${name}:1`);
   };
@@ -100,6 +101,16 @@ test('a row is an estimate if a member that left rows out does not have it', () 
   expect(addReports([cut, other.report()], ALL).prefixes?.rows).toMatchObject([
     { name: '/both/', calls: 3, estimated: false },
     { name: '/rare/', calls: 2, estimated: true },
+  ]);
+});
+
+test('calls that come in a batch are less load than as many that come one by one', () => {
+  const { clock, call, report } = setUp();
+  for (let i = 0; i < 100; i++) call('/batch/a');
+  for (clock.at = 1; clock.at <= 100; clock.at++) call('/alone/a');
+  expect(report().prefixes?.rows).toMatchObject([
+    { name: '/alone/', load: 100 },
+    { name: '/batch/', load: 16 },
   ]);
 });
 

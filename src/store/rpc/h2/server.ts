@@ -20,6 +20,9 @@ const STREAM_WINDOW_MIN = 1 << 20;
 const STREAM_WINDOW_MAX = 16 << 20;
 const CONNECTION_WINDOW = 24 << 20;
 
+/** The work for a new connection counts for its first call, which tells its user. */
+const FIRST_STREAM = 1;
+
 /** Serves the router's rpcs over HTTP/2. */
 export class H2GrpcServer {
   readonly #server: Server;
@@ -119,7 +122,9 @@ class UnaryHandler {
 
   onCall(call: ConstructorParameters<typeof H2Unary>[0]): void {
     this.#callMetrics.take(call.request);
-    this.#router.unary(this.#route, new H2Unary(call, this.#callMetrics));
+    const unary = new H2Unary(call, this.#callMetrics);
+    this.#router.unary(this.#route, unary);
+    if (call.id === FIRST_STREAM) unary.work?.add('connection', 1);
   }
 }
 
@@ -138,6 +143,7 @@ class StreamHandler {
   onOpen(call: ConstructorParameters<typeof H2Stream>[0]): H2Stream {
     const stream = new H2Stream(call, this.#callMetrics);
     this.#router.stream(this.#route, stream);
+    if (call.id === FIRST_STREAM) stream.work?.add('connection', 1);
     return stream;
   }
 }

@@ -5,7 +5,7 @@ import { keyOf } from './prefix.js';
 import type { CountedCall, Traffic } from './traffic.js';
 
 /** Work from which a call shows in the tables before it ends. */
-const PENDING_NANOS_MAX = 1_000_000;
+const PENDING_NANOS_MAX = 2_000_000;
 
 /** Adds up the work for a unary call. A small call is counted in one go at its end, and a long one as it goes. */
 export class CallWork implements WorkMeter {
@@ -38,7 +38,7 @@ export class CallWork implements WorkMeter {
   }
 
   #count(): void {
-    const source = this.#traffic.sourceOf(this.#rpc, this.#call);
+    const source = this.#traffic.sourceOfUnary(this.#rpc, this.#call);
     this.#traffic.count(source, keyOf(this.#rpc, this.#call.decoded), { nanos: this.nanos, keysRead: this.keysRead });
     this.nanos = 0;
     this.keysRead = 0;

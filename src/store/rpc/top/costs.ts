@@ -6,31 +6,37 @@
 import type { WorkKind } from '../../mvcc/index.js';
 
 export const NANOS = {
-  /** A small call, or a request on a stream. It is the unit of a row's `load`. */
-  call: 40_000,
-  login: 4_000_000,
+  /** A small call, or a request on a stream, that has a turn and its system calls to itself. It is the unit of a row's `load`. */
+  call: 100_000,
+  /** The same in a batch of calls. */
+  batchedCall: 15_000,
   /** A response on a stream. */
-  response: 4000,
-  byte: 1,
+  response: 5000,
+  byte: 3,
   /** A byte that is compressed, or turned into JSON. */
-  recodedByte: 15,
+  recodedByte: 25,
 };
 
 export const WORK_NANOS: Readonly<Record<WorkKind, number>> = {
-  'index-step': 30,
+  connection: 600_000,
+  'hash-round': 70_000,
+  'index-step': 60,
   'key-counted': 0,
-  'key-read': 200,
-  'key-sorted': 200,
-  'row-fetched': 200,
-  'row-loaded': 2000,
-  'byte-loaded': 2,
-  'entry-logged': 20_000,
-  'byte-logged': 8,
-  'key-applied': 300,
-  'key-changed': 4000,
-  'key-compacted': 200,
-  'event-replayed': 200,
-  'event-sent': 100,
+  'key-read': 400,
+  'key-sorted': 100,
+  'row-fetched': 800,
+  'row-loaded': 8000,
+  'byte-loaded': 5,
+  'entry-logged': 15_000,
+  'byte-logged': 20,
+  'key-applied': 500,
+  'key-changed': 5000,
+  compaction: 15_000_000,
+  'key-compacted': 100,
+  'row-compacted': 4000,
+  'byte-compacted': 30,
+  'event-replayed': 400,
+  'event-sent': 300,
 };
 
 /** Whether every member does this work, although only the member of the call counts it. */
@@ -40,7 +46,10 @@ export function isReplicated(kind: WorkKind): boolean {
     case 'byte-logged':
     case 'key-applied':
     case 'key-changed':
+    case 'compaction':
     case 'key-compacted':
+    case 'row-compacted':
+    case 'byte-compacted':
       return true;
     default:
       return false;

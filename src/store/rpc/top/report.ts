@@ -6,7 +6,8 @@ import { addRow, newRow, weightOf } from './tally.js';
 export const CHART_SECONDS = 60;
 
 /** In a quieter cluster, shares are of this load. Otherwise whoever makes the only call would have 100 %. */
-const QUIET_LOAD_PER_SECOND = 500;
+const QUIET_LOAD_PER_SECOND = 200;
+const QUIET_SECONDS_MIN = 10;
 
 /** Figure that a request ranks by; undefined if its `sort` is unknown. */
 export function figureOf({ sort }: TopRequest): (typeof TOP_SORTS)[keyof typeof TOP_SORTS] | undefined {
@@ -31,7 +32,7 @@ export function addReports(reports: readonly TopResponse[], request: TopRequest)
     );
   }
   total.load = Math.round(total.load);
-  sum.fullLoad = Math.max(total.load, QUIET_LOAD_PER_SECOND * Math.max(1, sum.seconds));
+  sum.fullLoad = Math.max(total.load, QUIET_LOAD_PER_SECOND * Math.max(QUIET_SECONDS_MIN, sum.seconds));
   return sum;
 }
 

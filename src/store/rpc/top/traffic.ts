@@ -21,7 +21,7 @@ const PERIODS = 7;
 const EXACT_CALLS_PER_SECOND = 1000;
 const SAMPLED_ONE_IN = 8;
 const SMALL_BYTES = 8 << 10;
-const SMALL_NANOS = 10 * NANOS.call;
+const SMALL_NANOS = 4 * NANOS.call;
 
 interface Caller {
   readonly remote: string | undefined;
@@ -36,7 +36,7 @@ export interface CountedCall extends Caller {
 }
 
 interface Counts extends Partial<Pick<TopRow, 'calls' | 'bytesIn' | 'bytesOut' | 'keysRead' | 'errors'>> {
-  /** Cost of all work except for the calls themselves and for reading their requests. */
+  /** Cost of all work except for reading the requests. */
   readonly nanos?: number;
 }
 
@@ -73,6 +73,7 @@ export class Traffic {
   #user = '';
   readonly #callNames = new Map<Rpc, string>();
   #untilSample = 0;
+  #lastCallAt = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'now'>, countMembers: () => number) {
     this.#clock = clock;
@@ -94,6 +95,13 @@ export class Traffic {
     return this.#source;
   }
 
+  /** A login counts for the name that it tries. */
+  sourceOfUnary(rpc: Rpc, call: CountedCall): Source {
+    const source = this.sourceOf(rpc, call);
+    if (rpc !== Auth.Authenticate || call.decoded === null) return source;
+    return { ...source, user: bytesOf((call.decoded as AuthenticateRequest).name) };
+  }
+
   /** Returns the cost of some work to the whole cluster. */
   nanosOf(kind: WorkKind, amount: number): number {
     const nanos = amount * WORK_NANOS[kind];
@@ -107,28 +115,29 @@ export class Traffic {
     const { decoded, work } = call;
     const bytesIn = call.request.length;
     const keysRead = work?.keysRead ?? 0;
-    const isLogin = rpc === Auth.Authenticate && decoded !== null;
-    const workNanos = isLogin ? NANOS.login : (work?.nanos ?? 0);
+    const workNanos = work?.nanos ?? 0;
     work?.end();
+    const callNanos = this.#nanosOfCall(now);
     const isSmall = !isError && bytesIn + bytesOut < SMALL_BYTES && workNanos < SMALL_NANOS;
     const n = isSmall ? this.#weightOfSmallCall(this.#periodAt(now), now) : 1;
     if (n === 0) return;
-    let source = this.sourceOf(rpc, call);
-    if (isLogin) source = { ...source, user: bytesOf((decoded as AuthenticateRequest).name) };
     const figures = this.#measure({
       calls: n,
       bytesIn: n * bytesIn,
       bytesOut: n * bytesOut,
       keysRead: n * keysRead,
       errors: isError ? 1 : 0,
-      nanos: n * (workNanos + nanosToSend(bytesOut, call)),
+      nanos: n * (callNanos + workNanos + nanosToSend(bytesOut, call)),
     });
-    this.#add(source, keyOf(rpc, decoded), figures, now);
+    this.#add(this.sourceOfUnary(rpc, call), keyOf(rpc, decoded), figures, now);
   }
 
   /** Counts what has happened on a stream, or during a long call. */
   count(source: Source, key: string | undefined, counts: Counts): void {
-    this.#add(source, key, this.#measure(counts), this.#clock.now());
+    const now = this.#clock.now();
+    const figures = this.#measure(counts);
+    if (figures.calls > 0) figures.load += (figures.calls * this.#nanosOfCall(now)) / NANOS.call;
+    this.#add(source, key, figures, now);
   }
 
   /** Prepares a run for more counts. A stream adds these up itself, since the tables would make an event a third more expensive. */
@@ -179,6 +188,13 @@ export class Traffic {
     };
   }
 
+  /** Calls that follow each other closely share their turn, so none costs more than the time since the last. */
+  #nanosOfCall(now: number): number {
+    const sinceLastNanos = (now - this.#lastCallAt) * 1e6;
+    this.#lastCallAt = now;
+    return Math.min(NANOS.call, Math.max(NANOS.batchedCall, sinceLastNanos));
+  }
+
   #nameCall(rpc: Rpc): string {
     const name = shortNameOf(rpc);
     this.#callNames.set(rpc, name);
@@ -187,7 +203,7 @@ export class Traffic {
 
   #measure({ calls = 0, bytesIn = 0, bytesOut = 0, keysRead = 0, errors = 0, nanos = 0 }: Counts): TopRow {
     const figures = this.#figures;
-    figures.load = calls + (nanos + bytesIn * NANOS.byte) / NANOS.call;
+    figures.load = (nanos + bytesIn * NANOS.byte) / NANOS.call;
     figures.calls = calls;
     figures.bytesIn = bytesIn;
     figures.bytesOut = bytesOut;

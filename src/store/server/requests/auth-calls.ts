@@ -147,9 +147,12 @@ export class AuthCalls implements AuthApi {
       user,
       host: hostOfRemote(ctx.remote ?? ''),
       run: (hashed) => {
-        if (ctx.isOver !== true) return hash(hashed);
-        hashed();
-        done.fail(refusal('ERR_CANCELED'));
+        if (ctx.isOver === true) {
+          hashed();
+          return done.fail(refusal('ERR_CANCELED'));
+        }
+        ctx.work?.add('hash-round', 2 ** this.#cost);
+        hash(hashed);
       },
       refuse: () => done.fail(refusal(this.#isClosed ? 'ERR_STOPPED' : 'ERR_TOO_MANY_REQUESTS')),
     });

@@ -20,7 +20,7 @@ import {
 } from '../../../base/wire/index.js';
 import type { AuthStore, TokenProvider } from '../../auth/index.js';
 import type { Lessor } from '../../lease/index.js';
-import type { MvccStore, ReadRefusal, WriteRefusal, WriteResult } from '../../mvcc/index.js';
+import type { MvccStore, ReadRefusal, WorkMeter, WriteRefusal, WriteResult } from '../../mvcc/index.js';
 import type { Entry } from '../../raft/index.js';
 import { EntryType } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
@@ -297,9 +297,23 @@ export class Applier {
     if (typeof result === 'string') return refusal(result === 'compacted' ? 'ERR_COMPACTED' : 'ERR_FUTURE_REV');
     this.#parts.log.debug('applied compaction', { revision });
     mvcc.onCompacted(this.#parts.slowApplies.compacting());
+    if (mvcc.applyWork !== undefined) this.#countCompaction(mvcc.applyWork);
     if (!physical || pending === undefined) return result;
     mvcc.onCompacted(() => pending.done.ok(result as never));
     return LATER;
+  }
+
+  /** Most of the work of a compaction is known only at its end. */
+  #countCompaction(work: WorkMeter): void {
+    const { mvcc, backend } = this.#state;
+    const rowsBefore = mvcc.compactedRows;
+    const bytesBefore = backend.sizeInUse;
+    work.add('compaction', 1);
+    work.add('key-compacted', mvcc.keyCount);
+    mvcc.onCompacted(() => {
+      work.add('row-compacted', Math.max(0, mvcc.compactedRows - rowsBefore));
+      work.add('byte-compacted', Math.max(0, bytesBefore - backend.sizeInUse));
+    });
   }
 
   /** Applies lease checkpoints. Leases that are gone are skipped. */
