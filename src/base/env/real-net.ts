@@ -9,6 +9,8 @@ import { tlsErrorText } from './tls/index.js';
 
 /** High-water mark: unsent bytes of a connection above which `write` returns false. */
 const PENDING_BYTES_MAX = 1 << 20;
+/** Bytes up to which copying the chunks of a write into one costs less than queueing each in Node's stream. */
+const JOINED_BYTES_MAX = 4 << 10;
 /** TCP keepalive as in etcd's listeners, to detect a peer whose machine is gone. */
 const TCP_KEEPALIVE_MS = 30_000;
 
@@ -255,8 +257,11 @@ class TcpConn implements Conn {
   write(chunks: Buffer[]): boolean {
     const socket = this.#socket;
     if (socket.destroyed) return false;
+    const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
     if (chunks.length === 1) {
       socket.write(chunks[0] as Buffer);
+    } else if (bytes <= JOINED_BYTES_MAX) {
+      socket.write(Buffer.concat(chunks, bytes));
     } else {
       // Sends all chunks with one writev.
       socket.cork();

@@ -15,9 +15,9 @@ const SLOTS = 512;
 const SLOT_MS = 16;
 
 /**
- * Deadlines of calls, most of which end earlier. Adding and removing touch two links. One timer runs while there is any
- * deadline, and visits the slots that are due. A deadline more than one turn of the wheel away is skipped until its
- * turn.
+ * Deadlines of calls, most of which end earlier. Adding and removing touch two links. One timer sleeps until the first
+ * slot that is in use, and visits the slots that are due. A deadline more than one turn of the wheel away is skipped until
+ * its turn.
  */
 export class DeadlineWheel {
   readonly #clock: Clock;
@@ -27,10 +27,16 @@ export class DeadlineWheel {
   /** Last slot that was visited, in units of SLOT_MS since the clock's zero. */
   #visited = 0;
   #timer: TimerHandle | null = null;
+  /** Slot for which the timer is set, in the same units. */
+  #dueTick = 0;
   readonly #onTimer = (): void => {
     this.#timer = null;
-    this.#visit(this.#clock.now());
-    if (this.#count > 0) this.#arm();
+    const now = this.#clock.now();
+    this.#visit(now);
+    if (this.#count === 0) return;
+    let tick = this.#visited + 1;
+    while (this.#slots[tick % SLOTS] === null) tick++;
+    this.#wakeBy(tick, now);
   };
 
   constructor(clock: Clock, timers: Timers) {
@@ -45,7 +51,8 @@ export class DeadlineWheel {
   add(timed: Timed, now: number): void {
     if (this.#count === 0) this.#visited = Math.floor(now / SLOT_MS);
     // The slot after the deadline, so that it is never visited too early.
-    const slot = (Math.max(Math.floor(timed.deadline / SLOT_MS), this.#visited) + 1) % SLOTS;
+    const tick = Math.max(Math.floor(timed.deadline / SLOT_MS), this.#visited) + 1;
+    const slot = tick % SLOTS;
     const first = this.#slots[slot]!;
     timed.wheelSlot = slot;
     timed.wheelNext = first;
@@ -53,7 +60,7 @@ export class DeadlineWheel {
     if (first !== null) first.wheelPrevious = timed;
     this.#slots[slot] = timed;
     this.#count++;
-    if (this.#timer === null) this.#arm();
+    this.#wakeBy(tick, now);
   }
 
   remove(timed: Timed): void {
@@ -73,8 +80,11 @@ export class DeadlineWheel {
     this.#timer = null;
   }
 
-  #arm(): void {
-    this.#timer = this.#timers.set(SLOT_MS, this.#onTimer);
+  #wakeBy(tick: number, now: number): void {
+    if (this.#timer !== null && this.#dueTick <= tick) return;
+    this.stop();
+    this.#dueTick = tick;
+    this.#timer = this.#timers.set(Math.max(1, Math.ceil(tick * SLOT_MS - now)), this.#onTimer);
   }
 
   #visit(now: number): void {

@@ -50,6 +50,8 @@ export class H2Server implements ConnectionHost {
   #scheduled: Connection[] = [];
   #spare: Connection[] = [];
   #ticker: TimerHandle | null = null;
+  /** The scheduled connections will get their turn, by a deferred call or by an announced `flush`. */
+  #isTurnDue = false;
   #closing = false;
   #graceTimer: TimerHandle | null = null;
   #onClosed: (() => void)[] = [];
@@ -62,6 +64,7 @@ export class H2Server implements ConnectionHost {
   };
   /** Lets every connection with work write once. */
   readonly #turn = (): void => {
+    this.#isTurnDue = false;
     const turns = this.#scheduled;
     this.#scheduled = this.#spare;
     for (const connection of turns) {
@@ -117,9 +120,14 @@ export class H2Server implements ConnectionHost {
     if (this.#closing) connection.drain();
   }
 
+  /** Announces a `flush` in this turn, so that the answers until then need no turn of their own. */
+  expectFlush(): void {
+    this.#isTurnDue = true;
+  }
+
   /** Writes the answers made so far, instead of at the end of the turn, before which more input may be handled. */
   flush(): void {
-    if (this.#scheduled.length > 0) this.#turn();
+    this.#turn();
   }
 
   /**
@@ -141,7 +149,9 @@ export class H2Server implements ConnectionHost {
 
   schedule(connection: Connection): void {
     this.#scheduled.push(connection);
-    if (this.#scheduled.length === 1) this.#timers.defer(this.#turn);
+    if (this.#isTurnDue) return;
+    this.#isTurnDue = true;
+    this.#timers.defer(this.#turn);
   }
 
   closed(connection: Connection): void {

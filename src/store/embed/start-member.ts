@@ -261,6 +261,9 @@ class Running implements RunningMember {
     });
     // Prevents an unhandled rejection if nobody waits for `ready`.
     this.ready.catch(() => {});
+    member.onAnswering = () => {
+      for (const grpc of this.#grpc) grpc.expectFlush();
+    };
     member.onAnswered = () => {
       for (const grpc of this.#grpc) grpc.flush();
     };

@@ -5,7 +5,7 @@ import type { Message } from './message.js';
 import { UNATTENDED } from './message.js';
 import type { Progress } from './progress.js';
 import { confirmReads, leadPostponedReads } from './read-index.js';
-import { bcastHeartbeat, nudge, sendTimeoutNow } from './replication.js';
+import { nudge, sendHeartbeat, sendTimeoutNow } from './replication.js';
 import { ProgressState } from './status.js';
 import { NONE, Role } from './types.js';
 
@@ -23,6 +23,7 @@ export function handleAppendResp(r: Core, m: Message): void {
   assert(m.index <= r.log.lastIndex, () => `raft: ${name(m.from)} has ${m.index}, we lead with ${r.log.lastIndex}`);
   if (p.isUnattended && m.context !== UNATTENDED) r.mustReplicate = true;
   p.isUnattended = m.context === UNATTENDED;
+  p.hasLostEntries = m.session !== 0;
   const moved = p.maybeUpdate(m.index);
   if (!moved && !(p.state === ProgressState.Probe && p.match === m.index)) {
     if (r.leavingIndex > 0) maybeLeave(r, p);
@@ -90,7 +91,7 @@ export function handleHeartbeatResp(r: Core, m: Message): void {
   if (r.leavingIndex > 0) maybeLeave(r, p);
 }
 
-export function tickLeader(r: Core): void {
+export function tickLeader(r: Core, { hasJustSent }: { hasJustSent: boolean }): void {
   r.heartbeatElapsed++;
   r.electionElapsed++;
   if (r.electionElapsed >= r.config.electionTicks) {
@@ -107,12 +108,19 @@ export function tickLeader(r: Core): void {
   }
   if (r.heartbeatElapsed >= r.config.heartbeatTicks) {
     r.heartbeatElapsed = 0;
+    const round = r.reads.hasPending ? r.reads.round : 0;
     for (const p of r.tracker.peers) {
       p.nudge = true;
       if (p.waiting > 0) p.waiting--;
+      if (p.id !== r.id && !(hasJustSent && knowsAll(r, p))) sendHeartbeat(r, p, round);
     }
-    bcastHeartbeat(r, r.reads.hasPending ? r.reads.round : 0, false);
   }
+}
+
+/** Whether a heartbeat and its answer would tell neither side anything. Only they can end a withheld vote. */
+function knowsAll(r: Core, p: Progress): boolean {
+  const hasAll = p.state === ProgressState.Replicate && p.match === r.log.lastIndex;
+  return hasAll && !p.hasLostEntries && !r.reads.hasPending && !r.isChanging;
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Core } from './core.js';
 import { name } from './core.js';
 import { MessageKind } from './message.js';
-import { bcastHeartbeat } from './replication.js';
+import { sendHeartbeat } from './replication.js';
 import type { NodeId } from './types.js';
 
 /** Leader: queues a read of its own or of a follower (thesis 6.4). @returns false if too many wait */
@@ -28,7 +28,7 @@ export function flushReads(r: Core): void {
   r.reads.round++;
   const self = r.tracker.get(r.id);
   if (self !== undefined) self.readRound = r.reads.round;
-  bcastHeartbeat(r, r.reads.round, true);
+  for (const p of r.tracker.peers) if (p.id !== r.id && !p.isLearner) sendHeartbeat(r, p, r.reads.round);
   confirmReads(r);
 }
 

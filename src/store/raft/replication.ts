@@ -144,16 +144,13 @@ function maybeSendSnapshot(r: Core, p: Progress): boolean {
 }
 
 /** @param round of reads to confirm; 0 for none */
-export function bcastHeartbeat(r: Core, round: number, votersOnly: boolean): void {
-  for (const p of r.tracker.peers) {
-    if (p.id === r.id || (votersOnly && p.isLearner)) continue;
-    const m = r.message(MessageKind.Heartbeat, p.id);
-    // The member may have no more than its match index.
-    m.commit = Math.min(p.match, r.log.committed);
-    m.context = round;
-    if (p.match >= p.owed) m.session = p.session;
-    r.send(m);
-  }
+export function sendHeartbeat(r: Core, p: Progress, round: number): void {
+  const m = r.message(MessageKind.Heartbeat, p.id);
+  // The member may have no more than its match index.
+  m.commit = Math.min(p.match, r.log.committed);
+  m.context = round;
+  if (p.match >= p.owed) m.session = p.session;
+  r.send(m);
 }
 
 export function sendTimeoutNow(r: Core, p: Progress): void {

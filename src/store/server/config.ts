@@ -155,7 +155,7 @@ export const BACKUP_PULSE_MS = 10_000;
 
 export const defaultTuning: MemberTuning = {
   walSegmentBytes: 64_000_000,
-  flushIntervalMs: 100,
+  flushIntervalMs: 1000,
   flushBytes: 4 << 20,
   largeRowBytes: 4 << 10,
   valueFileBytes: 64 << 20,

@@ -40,7 +40,7 @@ const TICK_MS = 100;
 /** A step hangs if its clients get nothing for so many ticks. Ticks are counted, so a machine that stands still adds none. */
 const SILENT_TICKS_MAX = 400;
 const STEP_CPU_MS_MAX = 40_000;
-/** Both servers flush their stores within 100 ms. */
+/** Time without work after which a step is over. The last flush of Keel, of at most 4 MiB, may count for the next step. */
 const IDLE_MS = 120;
 const KILL_FROM_MIB = 6000;
 

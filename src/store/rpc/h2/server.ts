@@ -85,6 +85,11 @@ export class H2GrpcServer {
     this.#server.accept(socket);
   }
 
+  /** Announces a `flush` in this turn. */
+  expectFlush(): void {
+    this.#server.expectFlush();
+  }
+
   /** Sends the answers made so far. */
   flush(): void {
     this.#server.flush();

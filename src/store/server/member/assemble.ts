@@ -157,10 +157,11 @@ export function makeMember(opened: MemberParts): Member {
     kept.turnEnded();
     trimmed.turnEnded();
   };
+  const answering = (): void => member.onAnswering?.();
   const answered = (): void => member.onAnswered?.();
   const isAttended = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
   mvcc.watch.onWatched = waker.wake;
-  const pacing = { isAttended, answered, turnEnded, spareGapMs: tuning.spareGapMs };
+  const pacing = { isAttended, answering, answered, turnEnded, spareGapMs: tuning.spareGapMs };
   const pump = new Pump(
     { ...opened, ...pacing, waker, proposals, reads: indexer, applier, leadership, transfer, installer },
     opened.commit,
@@ -192,7 +193,13 @@ export function makeMember(opened: MemberParts): Member {
     new DiskWatch(base),
     ...(backup === null ? [] : [backup]),
   ];
-  const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
+  const clocked = {
+    tick: (now: number) => pump.tickRaft(now, heartbeatMs),
+    get isLeader() {
+      return raft.isLeader;
+    },
+  };
+  const ticker = new Ticker(env, clocked, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers
   const questions = new PeerQuestions({ ...opened, leases, changes, rejoins });

@@ -95,6 +95,7 @@ export class Member implements MemberApi, MemberEvents {
   readonly config: MemberConfig;
   readonly limits: MemberLimits;
   onReady: (() => void) | null = null;
+  onAnswering: (() => void) | null = null;
   onAnswered: (() => void) | null = null;
   onEnded: (() => void) | null = null;
   onLeaseEnded: MemberApi['onLeaseEnded'] = null;

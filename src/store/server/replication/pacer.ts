@@ -13,8 +13,8 @@ const CLOSE_MS = 2;
 const HOLD_MS = 5;
 /** Time after which a round goes to all members again, which also shows which of them are the fastest now. */
 const SPARE_MS = 10;
-/** Longest time until it is written to our log alone. Shorter than until the store is flushed, which should not be ahead of it. */
-const SAVE_MS = 50;
+/** Time after which the commit index is written to our log alone, in the next turn. It is far less than that between flushes. */
+const SAVE_MS = 100;
 /** Upper bound of one gap in the mean. */
 const GAP_MS_MAX = 50;
 const GAP_WEIGHT = 0.25;
@@ -39,8 +39,9 @@ export class Pacer {
   #gathering = false;
   /** Sends the followers what was held back. */
   readonly #release: DelayedAction;
-  /** Writes the commit index to our log. */
-  readonly #commit: DelayedAction;
+  readonly #saveCommit: () => void;
+  /** Time since which the commit index is not in our log. */
+  #commitMovedAt = Number.POSITIVE_INFINITY;
 
   /**
    * @param saveCommit writes the current commit index to the log
@@ -51,7 +52,7 @@ export class Pacer {
     this.#raft = raft;
     this.#env = env;
     this.#wake = wake;
-    this.#commit = new DelayedAction(env, SAVE_MS, saveCommit);
+    this.#saveCommit = saveCommit;
     this.#release = new DelayedAction(env, HOLD_MS, () => {
       if (!raft.hasUnsent) return;
       raft.sendHeld();
@@ -91,16 +92,24 @@ export class Pacer {
   entriesWritten(now: number): void {
     this.#gap += (Math.min(now - this.#writtenAt, GAP_MS_MAX) - this.#gap) * GAP_WEIGHT;
     this.#writtenAt = now;
-    this.#commit.cancel();
+    this.#commitMovedAt = Number.POSITIVE_INFINITY;
   }
 
   /** Called when only the commit index has to be written. That wakes two threads, so it waits for the next entries. */
   commitMoved(now: number): void {
-    this.#commit.schedule(now);
+    this.#commitMovedAt = Math.min(this.#commitMovedAt, now);
   }
 
-  /** Called when all messages of this turn are sent. */
+  /** Leader: whether it has sent entries within the last so many ms. */
+  hasSentWithin(ms: number, now: number): boolean {
+    return now - this.#roundAt < ms;
+  }
+
+  /** Called when all messages of this turn are sent. Each tick has a turn, so the commit index needs no timer. */
   turnEnded(now: number): void {
     if (this.#raft.hasUnsent) this.#release.schedule(now);
+    if (now - this.#commitMovedAt < SAVE_MS) return;
+    this.#commitMovedAt = Number.POSITIVE_INFINITY;
+    this.#saveCommit();
   }
 }

@@ -30,6 +30,8 @@ export interface MemberParts extends ReplicatedState {
 export interface MemberEvents {
   /** The member has published itself: it serves clients from now on. */
   onReady: (() => void) | null;
+  /** Entries are about to be applied. `onAnswered` follows in the same turn. */
+  onAnswering: (() => void) | null;
   /** Entries were applied and reads confirmed: their answers can be sent. */
   onAnswered: (() => void) | null;
   /** The member was removed from the cluster, and has stopped itself. */

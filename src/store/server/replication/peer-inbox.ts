@@ -21,7 +21,7 @@ export interface PeerInboxParts {
   readonly questions: { answer(kind: string, body: unknown, reply: PeerAnswer): void };
   readonly traffic: { answer(from: bigint, kind: 'traffic' | 'limit', body: unknown, reply: PeerAnswer): void };
   readonly backup: { answer(from: bigint, body: unknown, reply: PeerAnswer): void } | null;
-  readonly ticker: { heartbeat(): void; hurry(): void };
+  readonly ticker: { heartbeat(): void; appended(): void; hurry(): void };
   readonly wake: () => void;
   /** Bytes of entries in memory above which a member that is behind in applying takes no more. */
   readonly backlogBytes: number;
@@ -39,14 +39,24 @@ export class PeerInbox implements PeerHandlers {
 
   onMessages(_from: bigint, messages: Message[]): void {
     const { raft, ticker, wake } = this.#parts;
+    const tellsNothingNew = messages.every((message) => this.#isLateAnswer(message));
     for (const message of messages) {
       if (message.kind === MessageKind.Heartbeat) {
         this.#checkLogEnd(message);
         ticker.heartbeat();
-      }
+      } else if (message.kind === MessageKind.App) ticker.appended();
       if (!this.#hasNoRoomFor(message)) raft.step(message);
     }
-    wake();
+    if (!tellsNothingNew || raft.hasReady()) wake();
+  }
+
+  /** Whether a member that lacks nothing answers a leader that has committed all, as the slower follower does for each write. */
+  #isLateAnswer({ kind, index, commit }: Message): boolean {
+    const { lastIndex, commitIndex } = this.#parts.raft;
+    if (commitIndex !== lastIndex) return false;
+    return kind === MessageKind.AppResp
+      ? index === lastIndex
+      : kind === MessageKind.HeartbeatResp && commit === lastIndex;
   }
 
   /** A leader waits only for a quorum, so a slow follower would pile up entries. Raft sends dropped ones again. */

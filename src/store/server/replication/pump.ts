@@ -41,7 +41,8 @@ export interface PumpParts {
   readonly installer: { install(ready: Ready, done: () => void): void };
   /** Whether clients watch or read at this member. */
   readonly isAttended: (now: number) => boolean;
-  /** Called after entries were applied and reads confirmed. */
+  /** Called before and after entries are applied and reads confirmed. */
+  readonly answering: () => void;
   readonly answered: () => void;
   /** Called once all work of a turn is started. */
   readonly turnEnded: (now: number) => void;
@@ -110,6 +111,11 @@ export class Pump {
     return this.#halfApplied !== null;
   }
 
+  /** Advances raft's clock. Followers that have just had entries need no heartbeat. */
+  tickRaft(now: number, heartbeatMs: number): void {
+    this.#raft.tick({ hasJustSent: this.#pacer.hasSentWithin(heartbeatMs / 2, now) });
+  }
+
   #run(): void {
     if (this.#installing) return;
     const now = this.#env.clock.now();
@@ -117,8 +123,12 @@ export class Pump {
     this.#submit(now);
     this.#reads.startRound(now);
     while (!this.#installing && this.#raft.hasReady()) this.#handle(this.#raft.ready());
-    this.#apply();
-    this.#parts.answered();
+    this.#parts.answering();
+    try {
+      this.#apply();
+    } finally {
+      this.#parts.answered();
+    }
     this.#hub.flush();
     if (!this.#installing) this.#parts.turnEnded(now);
     this.#pacer.turnEnded(now);
@@ -202,8 +212,9 @@ export class Pump {
       failpoint('raftAfterSave');
       this.#durable(flight);
       // Acknowledgements leave in this turn, unless others are about to follow.
-      if (this.#inFlight.length === 0) this.#hub.flush();
-      this.#parts.waker.wake();
+      const isLast = this.#inFlight.length === 0;
+      if (isLast) this.#hub.flush();
+      if (!isLast || this.#raft.hasReady()) this.#parts.waker.wake();
     });
   }
 

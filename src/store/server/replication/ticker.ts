@@ -11,8 +11,8 @@ export interface Tickable {
 const SLEEP = 3;
 
 /**
- * Ticks the parts of a member in order, every heartbeat interval. A follower ticks when a heartbeat arrives, and its timer
- * only makes up for missing ones: an idle follower then wakes once an interval and not twice.
+ * Ticks the parts of a member in order, every heartbeat interval. A follower ticks when it hears its leader, and its timer
+ * only makes up for silence: an idle follower then wakes once an interval and not twice.
  */
 export class Ticker {
   /** Heartbeats that this member, as leader, sent late because its event loop was busy. */
@@ -50,6 +50,12 @@ export class Ticker {
     this.#sleep = SLEEP;
     // The timer may have ticked just before, or several heartbeats may arrive together.
     if (!this.#stopped && now - this.#tickedAt >= this.#heartbeatMs / 2) this.#tick(now);
+  }
+
+  /** Called before raft sees a leader's entries, which take the place of heartbeats on a busy cluster. */
+  appended(): void {
+    const now = this.#env.clock.now();
+    if (!this.#stopped && now - this.#tickedAt >= this.#heartbeatMs) this.#tick(now);
   }
 
   /** Called when the leader has changed or may be gone: ticks every interval again. */

@@ -46,6 +46,8 @@ export class ConfChanges {
     if (refused === null) {
       membership.apply(change);
       backend.setConfState(Buffer.from(confStateJson(confState)));
+      // A member whose log is damaged knows its peers from the store alone.
+      backend.flush();
     }
     peers.update();
     const fields = { change: change.kind, member: hex(change.id) };

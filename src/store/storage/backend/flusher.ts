@@ -172,6 +172,11 @@ export class Flusher {
     this.#clearTimers();
   }
 
+  /** Fails the flushes that will never begin, because the store closes within an apply or a swap. */
+  abandon(): void {
+    for (const cb of this.#nextWaiters.splice(0)) cb(new BackendError('ERR_CLOSED', 'backend: closed'));
+  }
+
   #continue(): void {
     if (this.#wanted) this.#maybeFlush();
     else if (this.#dirty && this.#timer === null && !this.#overlay.flushing) this.#armTimer();

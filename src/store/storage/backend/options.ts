@@ -2,7 +2,7 @@ import type { Owner } from './keel-file.js';
 import type { ValueOptions } from './values/value-store.js';
 
 export interface BackendOptions extends ValueOptions {
-  /** Milliseconds from the first apply that a flush takes to its start. Default 100. */
+  /** A flush starts this many milliseconds after the first unflushed write. Default 100. */
   readonly flushMs: number;
   /** Bytes in memory that start a flush earlier. Default 4 MiB. */
   readonly flushBytes: number;

@@ -537,6 +537,7 @@ export class StoredBackend implements Backend {
   }
 
   #closeStore(): void {
+    this.#flusher.abandon();
     this.#store.close((err) => {
       const failure = err === null ? this.#flusher.failed : BackendError.from(err, 'backend: close');
       const waiters = this.#closing ?? [];

@@ -158,20 +158,19 @@ describe('the commit index in our own log', () => {
     for (let i = 0; i < 50; i++) {
       pass(i % 2 === 0 ? 1 : 40, 40);
       pacer.commitMoved(now());
+      pacer.turnEnded(now());
     }
     expect(calls).not.toContain('save');
   });
 
-  it('is written alone after 50 ms without a round', () => {
+  it('is written alone, and once, in the first turn after 100 ms without a round', () => {
     const { pacer, calls, now, pass } = setUp();
-    pass(20, 1);
-    calls.length = 0;
     pacer.commitMoved(now());
-    pass(49.5);
-    expect(calls).toEqual([]);
-    pass(1);
-    expect(calls).toEqual(['save']);
-    pass(100);
-    expect(calls).toEqual(['save']);
+    const savesAfter = (ms: number): number => {
+      pass(ms);
+      pacer.turnEnded(now());
+      return calls.filter((call) => call === 'save').length;
+    };
+    expect([99, 1, 100].map(savesAfter)).toEqual([0, 1, 1]);
   });
 });

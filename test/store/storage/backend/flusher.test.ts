@@ -89,6 +89,16 @@ describe('a flush', () => {
     expect(rig.calls).toEqual(['write']);
   });
 
+  test('that waits for the end of an apply fails if the backend closes first', () => {
+    const { rig, backend } = setUp();
+    const codes: unknown[] = [];
+    backend.put(Bucket.key, b('a'), b('1'));
+    backend.flush((err) => codes.push(err?.code));
+    backend.close();
+    rig.pass(200);
+    expect(codes).toEqual(['ERR_CLOSED']);
+  });
+
   test.each([
     [999, []],
     [1000, ['write']],
