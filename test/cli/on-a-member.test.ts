@@ -51,7 +51,7 @@ test('saving and restoring a snapshot show progress on a terminal only, and eras
   expect((await save(false)).err + (await restore(false)).err).not.toContain('\r');
   expect((await save(true)).err).toMatch(/\rSaving \[[= ]{20}\] \d+% .* kB *\r +\r\{.*fetched snapshot/s);
   expect((await restore(true)).err).toMatch(
-    /\rVerifying \[.*\rChecking \[.*\rRestoring \[.*\r +\r.*restored snapshot/s,
+    /\rChecking \[.*\rRestoring \[.*\r +\r.*restored snapshot/s,
   );
   await member.stop();
   const offline = await runKeelutl(['snapshot', 'save', path('t.db'), '--data-dir', path('a')], true);

@@ -6,6 +6,8 @@ import { BboltError } from '../../store/storage/bbolt/index.js';
 const TRAILER_BYTES = 32;
 const SECTOR_BYTES = 512;
 const CHUNK_BYTES = 256 << 10;
+/** Bytes that the hash reads by itself to keep up with a reader that has skipped some pages. */
+const GAP_BYTES_MAX = 1 << 20;
 
 /** An open database or snapshot file. */
 export class DatabaseFile implements RandomRead {
@@ -40,19 +42,49 @@ export class DatabaseFile implements RandomRead {
     return buf.subarray(0, at);
   }
 
-  /** @returns the SHA-256 in the trailer, and that of the content */
-  checksums(onProgress: (bytes: number) => void): { stored: Buffer; actual: Buffer } {
-    const hash = new Sha256();
-    const memory = Buffer.allocUnsafe(CHUNK_BYTES);
-    for (let at = 0; at < this.size; at += CHUNK_BYTES) {
-      onProgress(at);
-      hash.update(this.read(at, Math.min(CHUNK_BYTES, this.size - at), memory));
-    }
-    return { stored: this.read(this.size, TRAILER_BYTES), actual: hash.digest() };
-  }
-
   close(): void {
     closeSync(this.#fd);
+  }
+}
+
+/** A snapshot that is hashed while its pages are read. Keel writes them in the order of their keys, so little is left to read twice. */
+export class HashedFile implements RandomRead {
+  readonly size: number;
+  readonly #file: DatabaseFile;
+  readonly #hash = new Sha256();
+  readonly #memory = Buffer.allocUnsafe(CHUNK_BYTES);
+  #hashedBytes = 0;
+  #actual: Buffer | null = null;
+
+  constructor(file: DatabaseFile) {
+    this.#file = file;
+    this.size = file.size;
+  }
+
+  read(offset: number, length: number, memory?: Buffer): Buffer {
+    const bytes = this.#file.read(offset, length, memory);
+    const end = Math.min(offset + bytes.length, this.size);
+    if (end <= this.#hashedBytes || offset > this.#hashedBytes + GAP_BYTES_MAX) return bytes;
+    this.#hashUpTo(Math.min(offset, end));
+    this.#hash.update(bytes.subarray(this.#hashedBytes - offset, end - offset));
+    this.#hashedBytes = end;
+    return bytes;
+  }
+
+  /** Hashes what was not read yet. @returns the SHA-256 in the trailer, and that of the content */
+  checksums(onProgress?: (bytes: number) => void): { stored: Buffer; actual: Buffer } {
+    this.#hashUpTo(this.size, onProgress);
+    this.#actual ??= this.#hash.digest();
+    return { stored: this.#file.read(this.size, TRAILER_BYTES), actual: this.#actual };
+  }
+
+  #hashUpTo(end: number, onProgress?: (bytes: number) => void): void {
+    while (this.#hashedBytes < end) {
+      const length = Math.min(CHUNK_BYTES, end - this.#hashedBytes);
+      onProgress?.(this.#hashedBytes);
+      this.#hash.update(this.#file.read(this.#hashedBytes, length, this.#memory));
+      this.#hashedBytes += length;
+    }
   }
 }
 

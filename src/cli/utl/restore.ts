@@ -6,6 +6,7 @@ import type { InitialMember, Restored, RestoreOptions } from '../../index.js';
 import { asListed, beginRestore, restoreMember } from '../../index.js';
 import { logFolder, storeFolder } from '../../store/embed/offline.js';
 import { memberDefaults } from '../../store/embed/start-options.js';
+import type { RandomRead } from '../../store/storage/bbolt/index.js';
 import { BboltError, BboltReader } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
@@ -13,7 +14,7 @@ import { formatBytes } from '../ctl/format-bytes.js';
 import { Progress } from '../ctl/progress.js';
 import { done, withEnv } from './env.js';
 import type { DatabaseFile } from './file.js';
-import { withDatabaseFile } from './file.js';
+import { HashedFile, withDatabaseFile } from './file.js';
 import { log } from './log.js';
 
 /** Runs `snapshot restore`. Reads and verifies the whole file before it writes any row. */
@@ -44,9 +45,8 @@ export async function runRestore(context: Context, args: string[]): Promise<void
       };
       const restored = await withDatabaseFile(path, (file) => {
         if (file.bytes === 0) throw new BboltError('ERR_FORMAT', `seek ${path}: invalid argument`);
-        if (!flags.bool('skip-hash-check')) mustMatch(file, progress);
-        const reader = new BboltReader(file);
-        return done<Restored>((cb) => restoreMember(env, { ...options, onProgress }, reader, cb));
+        if (flags.bool('skip-hash-check')) return restore(env, { ...options, onProgress }, file);
+        return restoreIfHashMatches(env, { ...options, onProgress }, file, progress);
       });
       progress.clear();
       for (const bucket of restored.skipped) log(io, 'warn', "skipped a bucket that is not etcd's", { bucket });
@@ -138,9 +138,30 @@ function mustAgree(name: string, members: readonly InitialMember[], advertised: 
   throw new Fail(Exit.ERROR, complaint);
 }
 
-/** @throws BboltError with etcdutl's text */
-function mustMatch(file: DatabaseFile, progress: Progress): void {
+function restore(env: RealEnv, options: RestoreOptions, file: RandomRead): Promise<Restored> {
+  return done<Restored>((cb) => restoreMember(env, options, new BboltReader(file), cb));
+}
+
+async function restoreIfHashMatches(
+  env: RealEnv,
+  options: RestoreOptions,
+  file: DatabaseFile,
+  progress: Progress,
+): Promise<Restored> {
   if (!file.hasTrailer) throw new BboltError('ERR_FORMAT', 'snapshot missing hash but --skip-hash-check=false');
+  const hashed = new HashedFile(file);
+  const verify = (): void => mustMatch(hashed, progress);
+  try {
+    return await restore(env, { ...options, onChecked: verify }, hashed);
+  } catch (err) {
+    // A wrong hash explains whatever else is wrong with the file.
+    verify();
+    throw err;
+  }
+}
+
+/** @throws BboltError with etcdutl's text */
+function mustMatch(file: HashedFile, progress: Progress): void {
   const { stored, actual } = file.checksums((bytes) => progress.show('Verifying', bytes, file.size, formatBytes));
   if (stored.equals(actual)) return;
   throw new BboltError('ERR_CORRUPT', `expected sha256 [${[...stored].join(' ')}], got [${[...actual].join(' ')}]`);

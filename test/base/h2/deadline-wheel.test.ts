@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Timed } from '../../../src/base/h2/deadline-wheel.js';
 import { DeadlineWheel } from '../../../src/base/h2/deadline-wheel.js';
+import { check } from '../../support/fc.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
 function timed(deadline: number, onDeadline: () => void): Timed {
@@ -10,7 +11,7 @@ function timed(deadline: number, onDeadline: () => void): Timed {
 
 test('each deadline that was not removed is met once, never early, and at most 20 ms late', () => {
   const call = fc.record({ afterMs: fc.nat(3000), timeoutMs: fc.nat(20_000), isRemoved: fc.boolean() });
-  fc.assert(
+  check(
     fc.property(fc.array(call, { maxLength: 30 }), (calls) => {
       const time = new VirtualTime();
       const { clock, timers } = time.env();

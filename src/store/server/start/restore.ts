@@ -43,6 +43,8 @@ export interface RestoreOptions {
   readonly bumpRevision: number;
   /** Called for each row, first while the file is checked and then while it is written. */
   readonly onProgress?: (step: 'check' | 'write', bytes: number, total: number) => void;
+  /** Called when the whole file was read and found valid. It may throw, and then nothing is written. */
+  readonly onChecked?: () => void;
 }
 
 export interface Restored {
@@ -81,6 +83,7 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
   let plan: Plan;
   try {
     plan = makePlan(options, database);
+    options.onChecked?.();
   } catch (err) {
     takeBack();
     throw err;

@@ -1,0 +1,29 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { DatabaseFile, HashedFile } from '../../../src/cli/utl/file.js';
+import { check } from '../../support/fc.js';
+
+test("a snapshot's hash is that of its content, whichever of its parts were read before", () => {
+  const folder = mkdtempSync(join(tmpdir(), 'keel-hashed-'));
+  const content = randomBytes(3 << 20);
+  const hash = createHash('sha256').update(content).digest();
+  writeFileSync(join(folder, 'db'), Buffer.concat([content, hash]));
+  const file = new DatabaseFile(join(folder, 'db'));
+  onTestFinished(() => {
+    file.close();
+    rmSync(folder, { recursive: true });
+  });
+  const read = fc.record({ offset: fc.nat(content.length + 100), length: fc.nat(1 << 20) });
+  check(
+    fc.property(fc.array(read), (reads) => {
+      const hashed = new HashedFile(file);
+      for (const { offset, length } of reads) hashed.read(offset, length);
+      expect(hashed.checksums()).toEqual({ stored: hash, actual: hash });
+    }),
+    { runs: 40 },
+  );
+});
