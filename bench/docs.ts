@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/binaries.js';
 import type { RoundReport } from './metrics.js';
 import type { Report } from './report.js';
-import { ceilingRows, KUBERNETES, summaryRows } from './summary.js';
+import { ceilingRows, KUBERNETES, ORDINARY, summaryRows } from './summary.js';
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);
 
@@ -30,6 +30,10 @@ const KUBERNETES_NOTE = `
 - **Kubernetes** is \`keel bench --work kubernetes\`, which is also the generator of these rows: 40,000 guarded writes for 5,000 nodes
   and 20,000 pods, 200 at a time and spread over all members, beside nine watches with previous values, a list and a compaction.`;
 
+const ORDINARY_NOTE = `
+- **40 and 300 writes a second** are \`keel bench --work ordinary\`: the traffic of Kubernetes for 100 nodes and 2,000 pods of 1 to 20 KB,
+  at random moments, with TLS for clients and peers. Syncs are those of the log and the commits of the store, as the members count them.`;
+
 /** These figures come from another command, so they are kept by hand. */
 const DRAWN_COSTS = `## Costs on drawn workloads
 
@@ -50,7 +54,8 @@ half a second to the first large step of each kind.
 `;
 
 export function markdown({ machine, versions, rounds }: Report): string {
-  const kubernetes = rounds.some(({ name }) => name === KUBERNETES) ? KUBERNETES_NOTE : '';
+  const has = (round: string): boolean => rounds.some(({ name }) => name === round);
+  const kubernetes = (has(ORDINARY.slow) ? ORDINARY_NOTE : '') + (has(KUBERNETES) ? KUBERNETES_NOTE : '');
   return `# Benchmarks
 
 Keel beside etcd ${versions.etcd}. \`npm run bench -- --write-docs\` measures both and writes this page.

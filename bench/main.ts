@@ -12,7 +12,7 @@ import { fullStages } from './full.js';
 import { measureHops } from './hops.js';
 import { kubeStage } from './kube.js';
 import { scheduleRounds } from './kube-schedule.js';
-import { kubernetesStage } from './kubernetes.js';
+import { kubernetesStages } from './kubernetes.js';
 import { largeStages } from './large.js';
 import { lightStages } from './light.js';
 import { manyRounds } from './many.js';
@@ -95,7 +95,7 @@ function firstFigures({ etcd, dir }: BenchOptions): void {
 
 function chosenStages(options: BenchOptions): Stage[] {
   const all: Stage[] = [
-    kubernetesStage(options),
+    ...kubernetesStages(options),
     ...(findProgram('benchmark') ? [...lightStages(options), ...toolStages(options), ...largeStages(options)] : []),
     kubeStage(options),
     ...smallStages(options),

@@ -24,6 +24,7 @@ export interface Metrics {
       | 'peakMiB'
       | 'anonymousMiB'
       | 'diskBytes'
+      | 'syncs'
       | 'storeMicros'
       | 'storeMiB',
       number

@@ -10,6 +10,7 @@ export interface Load {
 /** Names for `--only`. Each is a group of rounds with one subject. */
 export const GROUPS = [
   'kubernetes',
+  'ordinary',
   'light',
   'tool',
   'large',
@@ -55,8 +56,8 @@ export interface BenchOptions {
   watchers: number[];
   /** Keys of the fill. */
   keys: number;
-  /** Flags of `keel bench` that set the sizes of the group `kubernetes`. */
-  kubernetesFlags: string[];
+  /** The groups `kubernetes` and `ordinary` run with about a tenth of their sizes. */
+  isShort: boolean;
   /** Kills of a leader a repetition. */
   kills: number;
   groups: ReadonlySet<Group>;
@@ -84,7 +85,7 @@ export const USAGE = `npm run bench -- [options]
   --match REGEXP      only rounds whose name matches
   --duration SECONDS  of each measurement, default 4
   --tail SECONDS      of each round of the group latency, default three times the duration
-  --quick             one second each, 100,000 keys, and a tenth of the sizes in the group kubernetes
+  --quick             one second each, 100,000 keys, and a tenth of the sizes in the groups kubernetes and ordinary
   --repeat N          rounds of everything, default 1; the median is shown
   --clients LIST      connections x requests in flight on each, default 50x20,500x1
   --matrix LIST       the same for the matrix, default 1x1,10x1,100x1,1000x1,1x100,50x20,1000x2
@@ -156,7 +157,7 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     matrix: values.matrix.split(',').map((text) => parseLoad('--matrix', text)),
     watchers: values.watchers.split(',').map((text) => positive('--watchers', text)),
     keys: values.keys === undefined ? (quick ? 100_000 : 1_000_000) : positive('--keys', values.keys),
-    kubernetesFlags: quick && !values['write-docs'] ? ['--nodes=500', '--pods=2000', '--writes=4000'] : [],
+    isShort: quick && !values['write-docs'],
     kills: positive('--kills', values.kills ?? (isTable ? '1' : '3')),
     groups: parseGroups(values.only),
     match: values.match === undefined ? undefined : new RegExp(values.match),

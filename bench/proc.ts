@@ -1,36 +1,21 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem } from 'node:os';
+import { cpuMicros, statMicros } from '../src/cli/bench/costs.js';
 
-const TICKS_PER_SECOND = 100; // USER_HZ, the same on every Linux that Node runs on
+export { cpuMicros, writtenBytes } from '../src/cli/bench/costs.js';
 
-/** @returns CPU time of a process and all its threads so far, user and system, in microseconds (Linux only) */
-export const cpuMicros = (pid: number): number => statMicros(pid, 14);
-
-/** @returns the same for the children of this process that have ended */
+/** @returns CPU time of the children of this process that have ended */
 export const childrenMicros = (): number => statMicros(process.pid, 16);
 
 /** @returns CPU time of the load generators so far: this process, and its children that have ended */
 export const generatorMicros = (): number => cpuMicros(process.pid) + childrenMicros();
-
-/** Adds two fields of stat, numbered as in proc(5). */
-function statMicros(pid: number, field: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-  // The command in parentheses, field 2, may hold anything.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return ((Number(fields[field - 3]) + Number(fields[field - 2])) * 1e6) / TICKS_PER_SECOND;
-}
 
 /** @returns CPU time of one thread, or of all that live; finer than the 10 ms of `cpuMicros` */
 export function threadMicros(pid: number, thread?: number): number {
   const threads = thread === undefined ? readdirSync(`/proc/${pid}/task`) : [thread];
   const nanos = threads.map((id) => Number.parseInt(readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'latin1'), 10));
   return nanos.reduce((sum, each) => sum + each) / 1000;
-}
-
-/** @returns bytes that a process has had written to storage, in whole pages */
-export function writtenBytes(pid: number): number {
-  return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))?.[1]);
 }
 
 export const residentBytes = (pid: number): number => processMemory(pid).resident;

@@ -21,14 +21,28 @@ const CPU: Figure = { of: (run) => run.cpuMicros, unit: 'µs' };
 const AMOUNT: Figure = { of: (run) => run.amount?.value };
 const PEAK: Figure = { of: (run) => run.figures?.peakMiB, unit: 'MiB', isDifference: true };
 const DISK: Figure = { of: (run) => run.figures?.diskBytes, unit: 'bytes' };
+const SYNCS: Figure = { of: (run) => run.figures?.syncs, unit: 'syncs' };
 const STORE_CPU: Figure = { of: (run) => run.figures?.storeMicros, unit: 'µs' };
 const STORE_MEMORY: Figure = { of: (run) => run.figures?.storeMiB, unit: 'MiB' };
 
 export const KUBERNETES = 'the traffic of Kubernetes';
+export const ORDINARY = {
+  slow: 'an ordinary cluster, 40 writes a second',
+  cold: 'an ordinary cluster in its first minute',
+  busy: 'an ordinary cluster, 300 writes a second',
+};
 const LIGHT = '1,000 puts a second of 3 KB';
 
 /** The published table. A row is named as its round, unless it says otherwise. */
 const ROWS: readonly (readonly [round: string, figure: Figure, work?: string])[] = [
+  [ORDINARY.slow, CPU, '40 writes a second: CPU of three members for a write'],
+  [ORDINARY.cold, CPU, '40 writes a second: the same in the first minute'],
+  [ORDINARY.slow, DISK, '40 writes a second: written to three disks for a write'],
+  [ORDINARY.slow, SYNCS, '40 writes a second: syncs of three members for a write'],
+  [ORDINARY.slow, P99, '40 writes a second: 99th percentile of a write'],
+  [ORDINARY.busy, CPU, '300 writes a second: CPU of three members for a write'],
+  [ORDINARY.busy, DISK, '300 writes a second: written to three disks for a write'],
+  [ORDINARY.busy, SYNCS, '300 writes a second: syncs of three members for a write'],
   [KUBERNETES, RATE, 'Kubernetes: guarded writes, with watches'],
   [KUBERNETES, CPU, 'Kubernetes: CPU of three members for a write'],
   [KUBERNETES, P99, 'Kubernetes: 99th percentile of a write'],
@@ -146,8 +160,8 @@ export function ceilingRows(rounds: readonly RoundReport[]): string[][] {
     const of = (label: string, figure: 'mainMicros' | 'leaderMicros'): number =>
       median((runs[label] ?? []).flatMap(({ figures }) => figures?.[figure] ?? []));
     const main = of('keel', 'mainMicros');
-    // Rounds with one client are bound by latency, and those with a slow disk include the CPU time of strace: no ceiling.
-    if (main === 0 || /1 client$|a sync/.test(name)) return [];
+    // Paced rounds and those with one client are bound by latency, and those with a slow disk include the CPU time of strace: no ceiling.
+    if (main === 0 || /1 client$|a sync|ordinary/.test(name)) return [];
     const leaders = ['keel', 'etcd'].map((label) => (label in runs ? `${number(of(label, 'leaderMicros'))} µs` : ''));
     return [[name, `${number(main)} µs`, `${number(Number((1e6 / main).toPrecision(2)))} /s`, ...leaders]];
   });

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Target } from '../src/cli/bench/options.js';
 import type { StoreKind } from '../test/support/binaries.js';
 import { onPath } from '../test/support/binaries.js';
 import { Authority } from '../test/support/certificates.js';
@@ -161,6 +162,20 @@ export class System {
     this.followerPorts = this.cluster.members.filter((m) => m !== leader).map((m) => m.clientPort);
     const status = await this.cluster.client(leader.name).status(5000);
     if (status.ok) this.version = status.value.version;
+  }
+
+  /** The members as the works of `keel bench` reach them, the leader first. */
+  target(): Target {
+    const leader = this.cluster.member(this.leaderName);
+    const members = [leader, ...this.cluster.members.filter((member) => member !== leader)];
+    if (!this.#ca) return { endpoints: members.map(({ endpoint }) => `http://${endpoint}`) };
+    const { caFile, dir } = this.#ca;
+    const tls = {
+      ca: readFileSync(caFile),
+      cert: readFileSync(`${dir}/both.pem`),
+      key: readFileSync(`${dir}/both.key`),
+    };
+    return { endpoints: members.map(({ tlsEndpoint }) => `https://${tlsEndpoint}`), tls };
   }
 
   /** Flags with which etcd's programs reach the leader. */

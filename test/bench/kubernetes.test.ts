@@ -192,9 +192,14 @@ describe('the traffic of Kubernetes', () => {
 describe('the flags of --work kubernetes', () => {
   test('have defaults whose data fits a quarter of the default quota', () => {
     const load = loadOf('');
-    expect(load).toMatchObject({ nodes: 5000, pods: 20_000, podBytes: 6000, writes: 40_000, clients: 200 });
+    expect(load).toMatchObject({ nodes: 5000, pods: 20_000, writes: 40_000, clients: 200 });
+    expect(load.podBytes).toEqual({ min: 6000, max: 6000 });
     expect(bytesOf(load)).toBeGreaterThan(30_000 * 6000);
     expect(bytesOf(load)).toBeLessThan(2 ** 29);
+  });
+
+  test.each(['20KB-1KB', '1KB-', '-5', '1KB-2KB-3KB', '1-20KB'])('refuse the pod size %s', (size) => {
+    expect(() => loadOf(`--pod-size=${size}`)).toThrow(`--pod-size ${size}: write 6000, 20KiB, 1KB-20KB or so`);
   });
 
   test('compact a running cluster only with --compact', () => {

@@ -15,6 +15,12 @@ export class Histogram {
     if (ms > this.max) this.max = ms;
   }
 
+  clear(): void {
+    this.#counts.fill(0);
+    this.count = 0;
+    this.max = 0;
+  }
+
   /** @param quantile e.g. 0.99 @returns milliseconds, or 0 where nothing was recorded */
   quantile(quantile: number): number {
     let left = Math.ceil(this.count * quantile);

@@ -24,6 +24,16 @@ interface Column {
   readonly figures: readonly Figure[];
 }
 
+/** What is known of the members' machine. */
+interface Host {
+  /** Bytes of values that may be written, whatever the quota. */
+  readonly diskBytes: number;
+  readonly pids: readonly number[];
+}
+
+/** The host of a cluster that runs already. */
+const RUNNING: Host = { diskBytes: Infinity, pids: [] };
+
 const tell = (line: string): void => void process.stderr.write(`${line}\n`);
 
 /** `keel bench ...`. Sets the exit status. @param keel path of this program */
@@ -40,14 +50,14 @@ export async function benchCommand(args: readonly string[], keel: string): Promi
   const stop = new AbortController();
   for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => stop.abort());
   stop.signal.addEventListener('abort', () => tell('Stopping.'));
-  const { load, target, etcd, dir } = options;
+  const { load, target, etcd } = options;
   const work = load.work === 'puts' ? putsWork(load) : kubernetesWork(load);
   const columns: Column[] = [];
   try {
     tell(work.title);
-    if (target !== null) columns.push(await measure('the endpoints', target, work, Infinity, stop.signal));
-    else columns.push(await measureOwn('Keel', [process.execPath, keel, 'server'], work, dir, stop.signal));
-    if (etcd !== undefined) columns.push(await measureOwn('etcd', [etcd], work, dir, stop.signal));
+    if (target !== null) columns.push(await measure('the endpoints', target, work, RUNNING, stop.signal));
+    else columns.push(await measureOwn('Keel', [process.execPath, keel, 'server'], work, options, stop.signal));
+    if (etcd !== undefined) columns.push(await measureOwn('etcd', [etcd], work, options, stop.signal));
   } catch (err) {
     if (!stop.signal.aborted) tell(`Error: ${(err as Error).message}`);
     process.exitCode = 1;
@@ -59,7 +69,7 @@ async function measureOwn(
   name: string,
   command: string[],
   work: Work,
-  dir: string,
+  { dir, hasTls }: BenchOptions,
   signal: AbortSignal,
 ): Promise<Column> {
   signal.throwIfAborted();
@@ -68,10 +78,11 @@ async function measureOwn(
   checkRoom(Math.min(diskBytes, OWN_QUOTA_BYTES / 4), work, name);
   const inMemory = type === TMPFS ? ' That is memory, not a disk: name another folder with --dir.' : '';
   tell(`${name}: starting three members, with their data below ${dir}.${inMemory}`);
-  const members = new Members(dir);
+  const members = new Members(dir, { hasTls });
   try {
     const urls = await members.start(command, signal);
-    return await measure(name, { endpoints: work.usesFollowers ? urls : urls.slice(0, 1) }, work, diskBytes, signal);
+    const target = { ...members.access, endpoints: work.usesFollowers ? urls : urls.slice(0, 1) };
+    return await measure(name, target, work, { diskBytes, pids: members.pids }, signal);
   } catch (err) {
     throw members.failure ?? err;
   } finally {
@@ -79,12 +90,11 @@ async function measureOwn(
   }
 }
 
-/** @param diskBytes of values that may be written, whatever the quota */
 async function measure(
   name: string,
   target: Target,
   work: Work,
-  diskBytes: number,
+  { diskBytes, pids }: Host,
   signal: AbortSignal,
 ): Promise<Column> {
   const client = new KeelClient({ ...target, maxRequestBytes: 2 * VALUE_BYTES_MAX });
@@ -104,6 +114,7 @@ async function measure(
         target,
         token,
         prefix,
+        pids,
         bytesMax,
         signal,
         tell: (line: string) => tell(`${name}: ${line}`),
@@ -141,6 +152,7 @@ async function removePrefix(client: KeelClient, prefix: string, signal: AbortSig
 
 function tableOf(columns: readonly Column[]): string {
   const rows = [['', ...columns.map(({ name }) => name), ...(columns.length > 1 ? ['ratio'] : [])]];
+  // A running cluster has no figures of costs, and comes first.
   for (const [i, { label }] of columns[0]!.figures.entries()) {
     const cells = columns.map(({ figures }) => figures[i]!);
     const ratio = cells.length > 1 ? [`${(cells[0]!.value / cells[1]!.value).toFixed(2)}x`] : [];

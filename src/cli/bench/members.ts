@@ -1,12 +1,14 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { makeCertificate } from '../../base/pki/certificate.js';
 import { KeelClient } from '../../client/index.js';
 import { SUPERVISED } from '../../cluster/index.js';
+import type { Target } from './options.js';
 import { VALUE_BYTES_MAX } from './options.js';
 
 const KEY_BYTES_MAX = 1024;
@@ -16,18 +18,36 @@ export const QUOTA_BYTES = 8 * 2 ** 30;
 
 /** Three members of Keel or etcd on free ports, with their data in a new folder. */
 export class Members {
+  /** What a client needs to be let in. */
+  readonly access: Pick<Target, 'tls'> = {};
   readonly #folder: string;
+  readonly #tlsFlags: string[] = [];
   readonly #children: { readonly child: ChildProcess; readonly ended: Promise<unknown> }[] = [];
   /** Why a member has ended or did not start. */
   #failure: Error | null = null;
 
-  constructor(parent: string) {
+  constructor(parent: string, { hasTls }: { hasTls: boolean }) {
     this.#folder = mkdtempSync(join(parent, 'keel-bench-'));
+    if (!hasTls) return;
+    const issuer = makeCertificate({ commonName: 'keel bench CA', isCa: true });
+    const { cert, key } = makeCertificate({ commonName: 'keel bench', hosts: ['127.0.0.1'], issuer });
+    this.access = { tls: { ca: Buffer.from(issuer.cert), cert: Buffer.from(cert), key: Buffer.from(key) } };
+    for (const [flag, pem] of Object.entries({ 'trusted-ca-file': issuer.cert, 'cert-file': cert, 'key-file': key })) {
+      const path = join(this.#folder, flag);
+      writeFileSync(path, pem, { mode: 0o600 });
+      this.#tlsFlags.push(`--${flag}=${path}`, `--peer-${flag}=${path}`);
+    }
+    this.#tlsFlags.push('--client-cert-auth', '--peer-client-cert-auth');
+  }
+
+  get pids(): number[] {
+    return this.#children.flatMap(({ child }) => child.pid ?? []);
   }
 
   /** @param command the server's program and first arguments @returns the client URLs, the leader's first */
   async start(command: readonly string[], signal: AbortSignal): Promise<string[]> {
-    const urls = (await freePorts(2 * NAMES.length)).map((port) => `http://127.0.0.1:${port}`);
+    const scheme = this.access.tls === undefined ? 'http' : 'https';
+    const urls = (await freePorts(2 * NAMES.length)).map((port) => `${scheme}://127.0.0.1:${port}`);
     const [clients, peers] = [urls.slice(0, NAMES.length), urls.slice(NAMES.length)];
     for (const [i, name] of NAMES.entries()) {
       this.#spawn(name, [
@@ -42,9 +62,10 @@ export class Members {
         `--quota-backend-bytes=${QUOTA_BYTES}`,
         `--max-request-bytes=${VALUE_BYTES_MAX + KEY_BYTES_MAX}`,
         '--log-level=error',
+        ...this.#tlsFlags,
       ]);
     }
-    const client = new KeelClient({ endpoints: clients, requestTimeoutMs: 1000 });
+    const client = new KeelClient({ ...this.access, endpoints: clients, requestTimeoutMs: 1000 });
     try {
       for (const until = Date.now() + START_MS; Date.now() < until; await sleep(100, null, { signal })) {
         const all = await Promise.all(

@@ -13,7 +13,8 @@ export const USAGE = `Usage:
 
 Without --endpoints it starts three members on this machine, and removes them afterwards.
 
-  --work WORK           puts, or kubernetes for the traffic of its API servers. Default puts
+  --work WORK           puts, kubernetes for the traffic of its API servers, or ordinary. Default puts
+  --tls                 clients and peers of the members use TLS, with certificates on both sides
   --etcd PATH           measure three members of this etcd too, and show both
   --dir FOLDER          for the members' data: the disk that is measured. Default: the one for temporary files
 
@@ -31,10 +32,17 @@ compaction. It fails unless every watcher gets every event once and in order, wi
 
   --nodes N             nodes, each of which renews a lease. Default 5000
   --pods N              pods. Default 20000
-  --pod-size SIZE       of each pod. Default 6000
+  --pod-size SIZE       of each pod, or a range such as 1KB-20KB from which each size is drawn. Default 6000
   --writes N            measured writes, after the node leases and the pods have been created. Default 40000
   --clients N           writes in flight. Default 200, and fewer for few nodes, few pods or large pods
+  --rate N              measured writes a second, at random moments. Default: as many as the members take
+  --warm N              writes at full speed before the measured ones, so that Node has compiled its code. Default 0
   --compact             compact the cluster of --endpoints too. This discards the history of ALL its keys
+
+--work ordinary is that traffic as most clusters have it, and takes about a minute. Its defaults are --tls --nodes 100
+--pods 2000 --pod-size 1KB-20KB --rate 40 --writes 1600 --warm 20000 --clients 50.
+
+On Linux, both also show what the three members together spend on a write: CPU time, bytes written to disk, and syncs.
 `;
 
 export interface PutsLoad {
@@ -44,12 +52,21 @@ export interface PutsLoad {
   readonly durationMs: number;
 }
 
+export interface SizeRange {
+  readonly min: number;
+  readonly max: number;
+}
+
 export interface KubernetesLoad {
   readonly work: 'kubernetes';
   readonly nodes: number;
   readonly pods: number;
-  readonly podBytes: number;
+  /** Each write of a pod draws its size from this range. */
+  readonly podBytes: SizeRange;
   readonly writes: number;
+  /** Measured writes a second; Infinity for as many as the members take. */
+  readonly rate: number;
+  readonly warmWrites: number;
   /** At most as many as there are nodes, and as there are pods. */
   readonly clients: number;
   readonly compacts: boolean;
@@ -59,6 +76,8 @@ export interface BenchOptions {
   readonly load: PutsLoad | KubernetesLoad;
   readonly etcd: string | undefined;
   readonly dir: string;
+  /** Whether the members that are started use TLS. */
+  readonly hasTls: boolean;
   /** Cluster that runs already; null if one is to be started. */
   readonly target: Target | null;
 }
@@ -105,8 +124,14 @@ const FLAGS = {
   pods: TEXT,
   'pod-size': TEXT,
   writes: TEXT,
+  rate: TEXT,
+  warm: TEXT,
+  tls: { type: 'boolean' },
   compact: { type: 'boolean' },
 } as const;
+const ORDINARY = { nodes: '100', pods: '2000', 'pod-size': '1KB-20KB', rate: '40', writes: '1600', warm: '20000' };
+const ORDINARY_CLIENTS = 50;
+const KUBERNETES_CLIENTS = 200;
 
 type Given = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>['values'];
 
@@ -114,20 +139,26 @@ type Given = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>['values'];
 export function parseOptions(args: readonly string[]): BenchOptions {
   const given: Given = parseArgs({ args: [...args], options: FLAGS }).values;
   const { work = 'puts', endpoints } = given;
-  if (work !== 'puts' && work !== 'kubernetes') throw new Error(`--work ${work}: write puts or kubernetes`);
-  const load = work === 'puts' ? putsLoad(given) : kubernetesLoad(given);
+  const load = loadOf(work, given);
   if (endpoints === undefined) refuse(given, ['user', 'cacert', 'cert', 'key', 'compact'], 'without --endpoints');
-  else refuse(given, ['dir'], 'with --endpoints');
+  else refuse(given, ['dir', 'tls'], 'with --endpoints');
   const target = endpoints === undefined ? null : { endpoints: endpoints.split(','), ...accessOf(given) };
   for (const endpoint of target?.endpoints ?? []) addressOf(endpoint, target!);
   const { etcd, dir = tmpdir() } = given;
   if (target === null || etcd !== undefined) checkFolder(dir);
   if (etcd !== undefined) checkEtcd(etcd);
-  return { load, etcd, dir, target };
+  return { load, etcd, dir, hasTls: given.tls === true || work === 'ordinary', target };
+}
+
+function loadOf(work: string, given: Given): PutsLoad | KubernetesLoad {
+  if (work === 'puts') return putsLoad(given);
+  if (work === 'kubernetes') return kubernetesLoad(given, KUBERNETES_CLIENTS);
+  if (work === 'ordinary') return kubernetesLoad({ ...ORDINARY, ...given }, ORDINARY_CLIENTS);
+  throw new Error(`--work ${work}: write puts, kubernetes or ordinary`);
 }
 
 function putsLoad(given: Given): PutsLoad {
-  refuse(given, ['nodes', 'pods', 'pod-size', 'writes', 'compact'], 'without --work kubernetes');
+  refuse(given, ['nodes', 'pods', 'pod-size', 'writes', 'rate', 'warm', 'compact'], 'without --work kubernetes');
   const { 'value-size': size = '256', duration = '8s' } = given;
   const valueBytes = bytesOf(size);
   if (!(valueBytes <= VALUE_BYTES_MAX)) throw new Error(`--value-size ${size}: write 256, 4KiB or so, up to 10MiB`);
@@ -138,21 +169,28 @@ function putsLoad(given: Given): PutsLoad {
   return { work: 'puts', valueBytes, clients, durationMs };
 }
 
-function kubernetesLoad(given: Given): KubernetesLoad {
-  refuse(given, ['value-size', 'duration'], 'with --work kubernetes');
+function kubernetesLoad(given: Given, usualClients: number): KubernetesLoad {
+  refuse(given, ['value-size', 'duration'], `with --work ${given.work}`);
   const nodes = countOf('nodes', given.nodes ?? 5000, COUNT_MAX);
   const pods = countOf('pods', given.pods ?? 20_000, COUNT_MAX);
   const writes = countOf('writes', given.writes ?? 40_000, COUNT_MAX);
-  const { 'pod-size': size = '6000' } = given;
-  const podBytes = bytesOf(size);
-  if (!(podBytes >= POD_BYTES_MIN && podBytes <= VALUE_BYTES_MAX))
-    throw new Error(`--pod-size ${size}: write 6000, 20KiB or so, from ${POD_BYTES_MIN} up to 10MiB`);
-  const clientsDefault = Math.min(200, nodes, pods, Math.ceil(IN_FLIGHT_BYTES / podBytes));
+  const rate = given.rate === undefined ? Number.POSITIVE_INFINITY : countOf('rate', given.rate, COUNT_MAX);
+  const { warm = '0', 'pod-size': size = '6000' } = given;
+  const warmWrites = warm === '0' ? 0 : countOf('warm', warm, COUNT_MAX);
+  const podBytes = podSizesOf(size);
+  const clientsDefault = Math.min(usualClients, nodes, pods, Math.ceil(IN_FLIGHT_BYTES / podBytes.max));
   const clients = countOf('clients', given.clients ?? clientsDefault, CLIENTS_MAX);
   if (clients > Math.min(nodes, pods))
     throw new Error(`--clients ${clients}: no two clients write the same object, so use as many --nodes and --pods`);
   const compacts = given.endpoints === undefined || given.compact === true;
-  return { work: 'kubernetes', nodes, pods, podBytes, writes, clients, compacts };
+  return { work: 'kubernetes', nodes, pods, podBytes, writes, rate, warmWrites, clients, compacts };
+}
+
+function podSizesOf(text: string): SizeRange {
+  const sizes = text.split('-').map(bytesOf);
+  const [min = Number.NaN, max = min] = sizes;
+  if (sizes.length <= 2 && POD_BYTES_MIN <= min && min <= max && max <= VALUE_BYTES_MAX) return { min, max };
+  throw new Error(`--pod-size ${text}: write 6000, 20KiB, 1KB-20KB or so, from ${POD_BYTES_MIN} up to 10MiB`);
 }
 
 /** @throws if one of these flags is given */

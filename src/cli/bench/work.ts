@@ -30,6 +30,8 @@ export interface Site {
   readonly target: Target;
   readonly token: string | undefined;
   readonly prefix: string;
+  /** Process ids of the members; none if they were not started for the work. */
+  readonly pids: readonly number[];
   /** Bytes that the work may add to the database. */
   readonly bytesMax: number;
   readonly signal: AbortSignal;

@@ -11,6 +11,7 @@ import { KeelClient } from '../../../src/client/index.js';
 import { startTestMember } from '../../../src/testing/index.js';
 import { findProgram, KEEL_PROGRAM } from '../../support/binaries.js';
 import { withCluster } from '../../support/cluster.js';
+import { needsSystem } from '../../support/systems.js';
 import { needs } from '../../support/tiers.js';
 
 const SHORT = ['--duration', '300ms', '--clients', '4'];
@@ -37,6 +38,15 @@ beforeEach(() => {
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 describe('keel bench', { timeout: 120_000 }, () => {
+  test('paces the writes of an ordinary cluster over TLS, and shows what they cost', needsSystem('linux'), async () => {
+    const { code, out } = await bench(...'--work=ordinary --pods=60 --warm=0 --writes=100 --rate=100'.split(' '));
+    const figure = (label: string) => Number(new RegExp(`^${label} +(\\S+)`, 'm').exec(out)?.[1]?.replaceAll(',', ''));
+    expect(code).toBe(0);
+    expect(figure('writes/s')).toBeLessThan(150);
+    expect(figure('CPU a write, µs')).toBeGreaterThan(0);
+    expect(figure('syncs a write')).toBeGreaterThan(0);
+  });
+
   test(
     'shows Keel and etcd side by side, for values above any window, and leaves nothing',
     needs('etcd-3.7'),
@@ -91,7 +101,7 @@ describe('keel bench', { timeout: 120_000 }, () => {
       findProgram('etcd-3.7')!,
     );
     expect(code, err).toBe(0);
-    expect(out).toMatch(/^ +Keel +etcd +ratio\nwrites\/s +[1-9].*x\n(.*\n){3}events 99 %, ms .*x\n$/);
+    expect(out).toMatch(/^ +Keel +etcd +ratio\nwrites\/s +[1-9].*x\n(.*\n){3}events 99 %, ms .*x\n/);
     for (const name of ['Keel', 'etcd']) {
       expect(err).toContain(`${name}: compacting`);
       expect(err).toContain(`${name}: the watchers got all 600 events`);
@@ -191,14 +201,16 @@ describe('keel bench', { timeout: 120_000 }, () => {
     ['--endpoints unix:socket', 'keel bench needs a TCP port'],
     ['--endpoints 127.0.0.1:1 --cert package.json', '--cert and --key go together'],
     ['--endpoints 127.0.0.1:1 --cert LICENSE --key LICENSE', 'are no certificate with its key'],
-    ['--work reads', '--work reads: write puts or kubernetes'],
+    ['--work reads', '--work reads: write puts, kubernetes or ordinary'],
     ['--pods 5', '--pods has no effect without --work kubernetes'],
     ['--work kubernetes --duration 5s', '--duration has no effect with --work kubernetes'],
     ['--work kubernetes --compact', '--compact has no effect without --endpoints'],
     ['--work kubernetes --writes many', '--writes many: write a whole number'],
     ['--work kubernetes --pod-size 3', '--pod-size 3: write 6000'],
     ['--work kubernetes --nodes 5 --clients 6', '--clients 6: no two clients write the same object'],
-    ['--rate 5', "Unknown option '--rate'"],
+    ['--rate 5', '--rate has no effect without --work kubernetes'],
+    ['--work ordinary --rate 0', '--rate 0: write a whole number'],
+    ['--speed 5', "Unknown option '--speed'"],
   ])('refuses %s before it starts', async (line, text) => {
     expect(await bench(...line.split(' '))).toMatchObject({ code: 2, err: expect.stringContaining(text) });
   });

@@ -1,5 +1,6 @@
 import type { Rng } from '../../../base/util/rng.js';
 import { bytePrefixEnd } from '../../../client/bytes.js';
+import type { SizeRange } from '../options.js';
 import type { Write } from './ledger.js';
 
 /** Enough for the largest size that the flags take. With a fixed number of digits, keys sort as their numbers do. */
@@ -10,17 +11,17 @@ export class Resource {
   readonly name: string;
   readonly prefix: string;
   readonly rangeEnd: string;
-  readonly valueBytes: number;
+  readonly valueBytes: SizeRange;
   /** The etcd lease of every key, or 0n. */
   readonly lease: bigint;
-  /** The acknowledged writes of the measurement. Every watcher of the resource has to get them all. */
+  /** The acknowledged writes since the watches began. Every watcher of the resource has to get them all. */
   readonly measured: Write[] = [];
   /** The last write of each object that no client is writing now. */
   readonly #idle: Write[] = [];
   #count = 0;
 
   /** @param root the benchmark's prefix, which stands for `/registry/` */
-  constructor(root: string, name: string, namespace: string, valueBytes: number, lease = 0n) {
+  constructor(root: string, name: string, namespace: string, valueBytes: SizeRange, lease = 0n) {
     this.name = name;
     this.prefix = `${root}${name}/${namespace}/`;
     this.rangeEnd = bytePrefixEnd(this.prefix);
@@ -35,6 +36,10 @@ export class Resource {
 
   keyAt(index: number): string {
     return this.prefix + String(index).padStart(KEY_DIGITS, '0');
+  }
+
+  drawSize(rng: Rng): number {
+    return rng.between(this.valueBytes.min, this.valueBytes.max);
   }
 
   newKey(): string {

@@ -2,6 +2,7 @@
  * The traffic between the API servers of a Kubernetes cluster and their store. Each endpoint has one API server, which watches
  * every resource with previous values and sends its share of the guarded writes.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Rng } from '../../../base/util/rng.js';
 import { connect } from '../connect.js';
 import { Histogram } from '../histogram.js';
@@ -17,6 +18,8 @@ import { Watcher } from './watcher.js';
 
 const NODE_LEASE_BYTES = 450;
 const EVENT_BYTES = 650;
+/** Pause after the warm-up, in which the members finish its work. */
+const REST_MS = 5000;
 /** kube-apiserver's default for --event-ttl. */
 export const EVENT_TTL_SECONDS = 3600;
 
@@ -33,7 +36,7 @@ export interface TrafficOptions {
   readonly compact: (revision: number) => Promise<unknown>;
   readonly signal: AbortSignal;
   /** Called when the objects exist and the watches are open, right before the first measured write. */
-  readonly onBegin?: () => void;
+  readonly onBegin?: () => void | Promise<void>;
   /** Called about once a second during the measurement. */
   readonly progress?: (result: TrafficResult) => void;
   /** Longest wait for the next event after all writes have been answered. Default 30 s. */
@@ -51,13 +54,13 @@ export interface TrafficResult {
   readonly ownCpu: number;
 }
 
-export const largestValueBytes = ({ podBytes }: KubernetesLoad): number => Math.max(podBytes, EVENT_BYTES);
+export const largestValueBytes = ({ podBytes }: KubernetesLoad): number => Math.max(podBytes.max, EVENT_BYTES);
 
 /** @returns the bytes that a run adds to a database, at most */
-export function bytesOf({ nodes, pods, podBytes, writes }: KubernetesLoad): number {
-  const row = { leases: NODE_LEASE_BYTES + ROW_BYTES, pods: podBytes + ROW_BYTES, events: EVENT_BYTES + ROW_BYTES };
+export function bytesOf({ nodes, pods, podBytes, writes, warmWrites }: KubernetesLoad): number {
+  const row = { leases: NODE_LEASE_BYTES + ROW_BYTES, pods: podBytes.max + ROW_BYTES, events: EVENT_BYTES + ROW_BYTES };
   const turnBytes = MIX.reduce((sum, name) => sum + row[name], 0);
-  return nodes * row.leases + pods * row.pods + Math.ceil(writes / MIX.length) * turnBytes;
+  return nodes * row.leases + pods * row.pods + Math.ceil((warmWrites + writes) / MIX.length) * turnBytes;
 }
 
 /**
@@ -69,6 +72,7 @@ export async function measureTraffic(load: KubernetesLoad, options: TrafficOptio
   try {
     await traffic.fill();
     await traffic.watch();
+    if (load.warmWrites > 0) await traffic.warmUp();
     return await traffic.measure();
   } finally {
     await traffic.close();
@@ -96,9 +100,9 @@ class Traffic {
     this.#ledger = new Ledger(largestValueBytes(load));
     this.#tasks = new Tasks(signal);
     this.#resources = {
-      leases: new Resource(prefix, 'leases', 'kube-node-lease', NODE_LEASE_BYTES),
+      leases: new Resource(prefix, 'leases', 'kube-node-lease', { min: NODE_LEASE_BYTES, max: NODE_LEASE_BYTES }),
       pods: new Resource(prefix, 'pods', 'default', load.podBytes),
-      events: new Resource(prefix, 'events', 'default', EVENT_BYTES, lease),
+      events: new Resource(prefix, 'events', 'default', { min: EVENT_BYTES, max: EVENT_BYTES }, lease),
     };
     this.#servers = target.endpoints.map(
       (endpoint) => new ApiServer(endpoint, connect(endpoint, target, token), (err) => this.#tasks.fail(err)),
@@ -129,23 +133,39 @@ class Traffic {
     await this.#tasks.until(() => this.#watchers.every(({ isCreated }) => isCreated), 'the watches');
   }
 
+  async warmUp(): Promise<void> {
+    this.#startClients(this.#load.warmWrites, (server, n) => this.#writeNext(server, n));
+    await this.#tasks.until(() => this.#tasks.isIdle, 'the writes');
+    await this.#awaitEvents();
+    await sleep(REST_MS, null, { signal: this.#options.signal });
+    this.#latency.clear();
+    this.#lag.clear();
+  }
+
   async measure(): Promise<TrafficResult> {
-    const { writes } = this.#load;
+    const { writes, rate } = this.#load;
     const tasks = this.#tasks;
-    this.#options.onBegin?.();
+    await this.#options.onBegin?.();
     const [began, cpu] = [performance.now(), process.cpuUsage()];
     const result = (): TrafficResult => {
       const [elapsedMs, { user, system }] = [performance.now() - began, process.cpuUsage(cpu)];
       return { latency: this.#latency, lag: this.#lag, elapsedMs, ownCpu: (user + system) / 1000 / elapsedMs };
     };
     let beforeList = 0;
-    this.#startClients(writes, (server, n) => {
+    let dueAt = began;
+    this.#startClients(writes, async (server, n) => {
+      if (Number.isFinite(rate)) {
+        // Clients that do not know of each other leave gaps with an exponential distribution.
+        dueAt -= (Math.log(1 - this.#rng.u32() / 2 ** 32) * 1000) / rate;
+        await sleep(Math.max(0, dueAt - performance.now()), null, { ref: false });
+        if (tasks.isStopping) return;
+      }
       if (n === Math.floor(writes / 3)) {
         beforeList = this.#revision;
         tasks.start(this.#listPods());
       }
       if (n === Math.floor(writes / 2) && this.#load.compacts) tasks.start(this.#compact(beforeList));
-      return this.#writeMeasured(server, this.#resources[MIX[n % MIX.length]!]);
+      return this.#writeNext(server, n);
     });
     const timer = setInterval(() => tasks.isStopping || this.#options.progress?.(result()), 1000);
     await tasks.until(() => this.#latency.count === writes, 'the writes').finally(() => clearInterval(timer));
@@ -170,7 +190,8 @@ class Traffic {
     for (let i = 0; i < this.#load.clients; i++) this.#tasks.start(client(i));
   }
 
-  async #writeMeasured(server: ApiServer, resource: Resource): Promise<void> {
+  async #writeNext(server: ApiServer, n: number): Promise<void> {
+    const resource = this.#resources[MIX[n % MIX.length]!];
     const previous = resource === this.#resources.events ? null : resource.reserve(this.#rng);
     const write = await this.#write(server, resource, previous);
     resource.measured.push(write);
@@ -179,7 +200,7 @@ class Traffic {
 
   /** @param previous the last write of the object to update, or null to create an object */
   async #write(server: ApiServer, resource: Resource, previous: Write | null): Promise<Write> {
-    const write = this.#ledger.add(previous?.key ?? resource.newKey(), resource.valueBytes, previous);
+    const write = this.#ledger.add(previous?.key ?? resource.newKey(), resource.drawSize(this.#rng), previous);
     const revision = await server.write(
       write.key,
       this.#ledger.valueOf(write),
