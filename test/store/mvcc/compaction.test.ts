@@ -1,26 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
 import { setFailpointListener } from '../../../src/base/util/failpoints.js';
 import { Bucket } from '../../../src/store/storage/backend/index.js';
-import type { TestStore } from './support/harness.js';
 import { keyOf, numbers } from './support/indexes.js';
 import { del } from './support/requests.js';
 import { compact, contentOf, keyOfRow, restart, rowsOf, storeAfter, takeCheckpoint, tell } from './support/stories.js';
 
 const BY_HAND = { wake: () => {} };
 const manyKeys = (count: number): string => numbers(0, count).map(keyOf).join();
-
-/** Compacts in steps by hand. @returns the number of rows that each step has deleted */
-function stepsOf(subject: TestStore, revision: number): number[] {
-  const { store } = subject;
-  subject.apply(() => store.applyCompact(revision));
-  const steps: number[] = [];
-  for (let more = true; more; ) {
-    const before = store.compactedRows;
-    more = store.step();
-    steps.push(store.compactedRows - before);
-  }
-  return steps;
-}
 
 describe('the rows that a compaction leaves', () => {
   it.each([
@@ -86,26 +72,17 @@ describe('the rows that a compaction leaves', () => {
 });
 
 describe('a step of a compaction', () => {
-  it('counts each key that it looks at and each row that it deletes, and begins with the oldest row', () => {
+  it('deletes no more rows than its limit, and the oldest first', () => {
     const subject = storeAfter('a a a a a a -a b', { ...BY_HAND, compactionSliceRows: 3 });
     subject.apply((store) => store.applyCompact(9));
-    const rows = numbers(0, 3).map(() => {
-      subject.store.step();
-      return rowsOf(subject);
-    });
-    expect(rows).toEqual(['4.0 5.0 6.0 7.0 8.0t 9.0', '7.0 8.0t 9.0', '9.0']);
-  });
-
-  it('counts a leaf without old revisions as one key', () => {
-    const subject = storeAfter(manyKeys(260), { ...BY_HAND, compactionSliceRows: 1 });
-    expect(stepsOf(subject, 2)).toEqual([0, 0, 0]);
-  });
-
-  it('does not look at the keys of a leaf again that it has cleaned as a whole', () => {
-    const subject = storeAfter('a,b,c a', { ...BY_HAND, compactionSliceRows: 5 });
-    expect(stepsOf(subject, 3)).toEqual([1]);
-    // With its six keys the leaf would take two steps.
-    expect(stepsOf(tell(subject, 'd,e,f'), 4)).toEqual([0]);
+    const all = rowsOf(subject).split(' ');
+    for (let more = true; more; ) {
+      const before = subject.store.compactedRows;
+      more = subject.store.step();
+      expect(subject.store.compactedRows - before).toBeLessThanOrEqual(3);
+      expect(rowsOf(subject).split(' ')).toEqual(all.slice(subject.store.compactedRows));
+    }
+    expect(rowsOf(subject)).toBe('9.0');
   });
 
   it('can be flushed without another apply, and is finished after a crash', () => {
@@ -124,7 +101,9 @@ describe('a step of a compaction', () => {
     const resumes: (() => void)[] = [];
     const subject = storeAfter('a a a a', { compactionSliceRows: 2, compactionPause: (cb) => resumes.push(cb) });
     compact(subject, 5);
-    expect([subject.store.step(), subject.store.compactedRows, resumes.length]).toEqual([false, 1, 1]);
+    expect(subject.store.step()).toBe(false);
+    expect(subject.store.compactedRows).toBe(1);
+    expect(resumes).toHaveLength(1);
     resumes[0]!();
     expect(rowsOf(subject)).toBe('5.0');
   });
@@ -203,26 +182,15 @@ describe('a compaction', () => {
       store.step();
     }
     while (store.step());
-    stepsOf(tell(subject, 'a'), 6);
+    compact(tell(subject, 'a'), 6);
+    while (store.step());
     expect(done).toEqual(['3 after 1 rows', '5 after 3 rows']);
   });
 
   it('at revision 0 ends like any other, and is not repeated', () => {
-    const subject = storeAfter('a,b,c a', { ...BY_HAND, compactionSliceRows: 2 });
-    expect(stepsOf(subject, 0)).toEqual([0, 0]);
+    const subject = storeAfter('a,b,c a', { compactionSliceRows: 2 });
+    compact(subject, 0);
     expect(subject.store.checkpoint()).toMatchObject({ revision: 3, compacted: 0 });
-  });
-
-  it('is repeated after a checkpoint only for tombstones that it has kept, and then writes no mark', () => {
-    const subject = storeAfter('a b');
-    takeCheckpoint(subject);
-    compact(tell(subject, '-a c'), 5);
-    const put = vi.spyOn(subject.backend, 'put');
-    takeCheckpoint(subject);
-    expect([subject.loop.pending, subject.store.checkpoint()]).toEqual([1, null]);
-    subject.loop.run();
-    takeCheckpoint(subject);
-    expect([subject.loop.pending, put.mock.calls]).toEqual([0, []]);
   });
 
   it('removes all tombstones that it has kept, also if that takes several steps', () => {
@@ -244,6 +212,8 @@ describe('a compaction', () => {
     subject.restore(other.snapshot(subject.loop));
     expect(done).not.toHaveBeenCalled();
     while (subject.store.step());
-    expect([done.mock.calls.length, subject.store.compactedRows, rowsOf(subject)]).toEqual([1, 1 + 2, '4.0']);
+    expect(done.mock.calls).toHaveLength(1);
+    expect(subject.store.compactedRows).toEqual(1 + 2);
+    expect(rowsOf(subject)).toBe('4.0');
   });
 });

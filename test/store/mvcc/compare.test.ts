@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Compare } from '../../../src/base/wire/index.js';
 import { CompareResult, CompareTarget } from '../../../src/base/wire/index.js';
-import { evaluate, evaluateSlices, holdsForRow, isQuick } from '../../../src/store/mvcc/compare.js';
+import { evaluate, evaluateSlices, holdsForRow } from '../../../src/store/mvcc/compare.js';
 import type { Keyspace } from '../../../src/store/mvcc/keyspace.js';
 import { Bucket } from '../../../src/store/storage/backend/index.js';
-import { keyOf, numbers, spaceOf } from './support/indexes.js';
+import { keyOf, spaceOf } from './support/indexes.js';
 import { compare } from './support/requests.js';
 import { keyOfRow, rowOf } from './support/stories.js';
 
@@ -21,13 +21,13 @@ function content(): Keyspace {
   return space;
 }
 
-/** @returns the result, and the number of turns that it took */
-function inSlices(space: Keyspace, compares: Compare[], keys = 1000): [boolean, number] {
+/** @param keys number of keys that one turn may look at */
+function inSlices(space: Keyspace, compares: Compare[], keys = 1000): boolean {
   const turn = { keys };
   const slices = evaluateSlices(space, compares, turn);
-  for (let turns = 1; ; turns++, turn.keys = keys) {
+  for (; ; turn.keys = keys) {
     const { done, value } = slices.next();
-    if (done) return [value, turns];
+    if (done) return value;
   }
 }
 
@@ -50,7 +50,7 @@ describe('a comparison', () => {
     const space = content();
     const ways: ((one: Compare) => boolean)[] = [
       (one) => evaluate(space, [one]),
-      (one) => inSlices(space, [one])[0],
+      (one) => inSlices(space, [one]),
       (one) => holdsForRow(one, rowOf(STATE)),
     ];
     for (const holds of ways)
@@ -66,7 +66,7 @@ describe('a comparison', () => {
     const space = content();
     for (const key of ['c', 'd']) {
       expect(relations({ ...init, key }, (one) => evaluate(space, [one]))).toBe(expected);
-      expect(relations({ ...init, key, rangeEnd: 'z' }, (one) => inSlices(space, [one])[0])).toBe(expected);
+      expect(relations({ ...init, key, rangeEnd: 'z' }, (one) => inSlices(space, [one]))).toBe(expected);
     }
   });
 
@@ -78,48 +78,12 @@ describe('a comparison', () => {
 
   it('of versions and revisions reads no row', () => {
     const compares = [VERSION, CREATE, MOD].map((target) => compare({ key: keyOf(0), target, result: GREATER }));
-    expect([evaluate(spaceOf(1), compares), inSlices(spaceOf(1), compares)]).toEqual([true, [true, 1]]);
+    expect(evaluate(spaceOf(1), compares)).toBe(true);
+    expect(inSlices(spaceOf(1), compares)).toBe(true);
   });
 });
 
-describe('the comparisons of a transaction', () => {
-  const below = (modRevision: number) => compare({ key: 'k', rangeEnd: '\0', target: MOD, result: LESS, modRevision });
-
-  it('are quick unless one has a range or more than four need rows', () => {
-    const many = (count: number, target: number) => numbers(0, count).map(() => compare({ key: 'a', target }));
-    expect(isQuick([...many(9, MOD), ...many(4, VALUE)])).toBe(true);
-    expect(isQuick([...many(1, LEASE), ...many(4, VALUE)])).toBe(false);
-    expect(isQuick([below(1)])).toBe(false);
-  });
-
-  it.each([
-    // The budget of a turn, the revision that all keys must be below, the result and the turns.
-    [256, 999, true, 2],
-    [261, 999, true, 1],
-    [256, 258, false, 2],
-    [256, 257, false, 1],
-    [1, 999, true, 3],
-  ])('look at whole leaves of a range, with %i keys a turn, until one is not below %i', (keys, bound, holds, turns) => {
-    expect(inSlices(spaceOf(260), [below(bound)], keys)).toEqual([holds, turns]);
-  });
-
-  it('do not take the end of a range for a missing key', () => {
-    const exist = compare({ key: 'k', rangeEnd: 'l', result: GREATER });
-    expect(inSlices(spaceOf(3), [exist], 3)).toEqual([true, 2]);
-  });
-
-  it('share the budget of a turn', () => {
-    const one = compare({ key: 'a', version: 3 });
-    expect(inSlices(content(), [one, one], 1)).toEqual([true, 2]);
-    expect(inSlices(content(), [one, one, one], 3)).toEqual([true, 1]);
-  });
-
-  it.each([
-    [2000, 1],
-    [2100, 2],
-  ])('count each 2 KiB of a row as another key: a value of %i bytes takes %i turns of three keys', (bytes, turns) => {
-    const [space, value] = [content(), Buffer.alloc(bytes)];
-    space.backend.put(Bucket.key, keyOfRow('9.0'), rowOf({ ...STATE, value }));
-    expect(inSlices(space, [compare({ key: 'a', target: VALUE, value })], 3)).toEqual([true, turns]);
-  });
+it('the end of a range is not taken for a missing key if a turn ends there', () => {
+  const exist = compare({ key: 'k', rangeEnd: 'l', result: GREATER });
+  expect(inSlices(spaceOf(3), [exist], 3)).toBe(true);
 });

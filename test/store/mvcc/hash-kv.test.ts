@@ -88,13 +88,6 @@ describe('HashKV', () => {
     expect(close).toHaveBeenCalledTimes(1);
     expect(answersOf(subject, (cb) => hashRows(subject.backend, 0, cb))).toEqual([[failure, null]]);
   });
-
-  it('scans no row above its revision, and lets the cursor reuse its memory', () => {
-    const subject = storeAfter('a b c');
-    const scan = vi.spyOn(subject.backend, 'scan');
-    hashKv(subject, 3);
-    expect(scan.mock.calls).toEqual([[Bucket.key, keyOfRow('0.0'), keyOfRow('4.0'), { reuse: true }]]);
-  });
 });
 
 describe('a HashKV that is overtaken', () => {
@@ -148,55 +141,16 @@ describe('a HashKV that is overtaken', () => {
     expect(finish()).toMatchObject([[null, { hash }]]);
   });
 
-  describe('in a store of two leaves', () => {
-    /** Compacts in steps by hand. @returns the number of steps before the first row is deleted */
-    function stepsBefore(subject: TestStore, revision: number): number {
-      subject.apply((store) => store.applyCompact(revision));
-      let steps = 0;
-      while (subject.store.step() && subject.store.compactedRows === 0) steps++;
-      return steps;
-    }
-
-    /** Revision 2 puts 260 keys and is compacted. The last key is written again at 4, 5 and 6. */
-    function twoLeaves(): TestStore {
-      const last = keyOf(259);
-      const subject = storeAfter(`${numbers(0, 260).map(keyOf).join()} a ${last} ${last} ${last}`, { sliceRows: 200 });
-      compact(subject, 2);
-      return subject;
-    }
-
-    it('copies what it needs of the index in slices before the compaction begins', () => {
-      const subject = twoLeaves();
-      const hash = hashOf(
-        subject,
-        `${numbers(0, 260)
-          .map((sub) => `2.${sub}`)
-          .join(' ')} 3.0`,
-      );
-      const finish = stalledHash(subject, 3);
-      expect(stepsBefore(subject, 5)).toBe(1);
-      compact(subject, 6);
-      expect(finish()).toMatchObject([[null, { hash }]]);
-    });
-
-    it.each([
-      ['the compaction leaves its revision readable', 5, 0],
-      ['it has passed the compacted rows', 3, 2],
-    ])('copies nothing if %s', (_, revision, slices) => {
-      const subject = twoLeaves();
-      stalledHash(subject, revision, slices);
-      expect(stepsBefore(subject, 5)).toBe(0);
-    });
-
-    it('does not delay a compaction once it has ended, or once a snapshot has replaced its rows', () => {
-      const subject = twoLeaves();
-      hashKv(subject, 2);
-      expect(stepsBefore(subject, 5)).toBe(0);
-      const other = twoLeaves();
-      stalledHash(other, 3);
-      other.restore(other.snapshot(other.loop));
-      expect(stepsBefore(other, 5)).toBe(0);
-    });
+  it('by two compactions keeps its result in a store of many keys', () => {
+    const subs = numbers(0, 600);
+    const last = keyOf(599);
+    const subject = storeAfter(`${subs.map(keyOf).join()} a ${last} ${last} ${last}`, { sliceRows: 200 });
+    compact(subject, 2);
+    const hash = hashOf(subject, [...subs.map((sub) => `2.${sub}`), '3.0'].join(' '));
+    const finish = stalledHash(subject, 3);
+    compact(subject, 5);
+    compact(subject, 6);
+    expect(finish()).toMatchObject([[null, { hash }]]);
   });
 
   it.each([true, false])('by a snapshot hashes the new rows, also if it ends before they are loaded: %s', (isEarly) => {

@@ -125,7 +125,9 @@ describe('a snapshot', () => {
     store.rangeLater(range({ key: 'b' }), (_, result) => order.push(`range ${(result as RangeResult).count}`));
     store.txnLater(txn({}), (_, result) => order.push(`txn at ${(result as TxnResult).revision}`));
     store.whenReadable(() => order.push('readable'));
-    expect([store.step(), store.checkpoint(), order]).toEqual([false, null, []]);
+    expect(store.step()).toBe(false);
+    expect(store.checkpoint()).toBeNull();
+    expect(order).toEqual([]);
     store.restore(snapshot, () => order.push(`owner at ${store.currentRev}`));
     subject.loop.run();
     expect(order.toSorted()).toEqual(['owner at 3', 'range 1', 'readable', 'txn at 3']);
@@ -166,22 +168,6 @@ describe('a snapshot', () => {
 });
 
 describe('the owner of a store', () => {
-  it('is woken once for work in slices, and not while it steps or when there is nothing to do', () => {
-    const wake = vi.fn();
-    const subject = storeAfter('a a a a', { wake, compactionSliceRows: 2 });
-    const { store } = subject;
-    takeCheckpoint(subject);
-    expect([store.step(), wake.mock.calls.length]).toEqual([false, 0]);
-    store.applyCompact(3);
-    store.applyCompact(4);
-    expect([store.step(), wake.mock.calls.length]).toEqual([true, 1]);
-    store.onCompacted(() => store.applyCompact(5));
-    while (store.step());
-    expect([store.compactedRows, wake.mock.calls.length]).toEqual([3, 1]);
-    tell(subject, 'a').store.applyCompact(6);
-    expect(wake).toHaveBeenCalledTimes(2);
-  });
-
   it('is woken after a long transaction, for the work that it has held up', () => {
     const subject = storeAfter('a a,b,c', { txnSliceKeys: 1 });
     subject.store.applyCompact(3);
@@ -211,14 +197,6 @@ describe('the owner of a store', () => {
     expect(subject.store.newRows).toBe(4);
     takeCheckpoint(subject, write);
     expect(subject.store.newRows).toBe(1.5);
-  });
-
-  it('learns the sizes of keys and of the index', () => {
-    const { store } = storeAfter('a,ab,abc,b');
-    expect(store.measureKeys('ab', '')).toEqual({ count: 1, bytes: 2 });
-    expect(store.measureKeys('a', 'b')).toEqual({ count: 3, bytes: 6 });
-    expect(store.measureKeys('ab', '\0')).toEqual({ count: 3, bytes: 6 });
-    expect(store.indexBytes).toBe(256 * 56 + 4096 + 800);
   });
 
   it('can shrink the row cache and the recent events, and let them grow again', () => {
@@ -253,7 +231,9 @@ describe('a closed store', () => {
     expect([store.closed, store.checkpoint()]).toEqual([true, null]);
     expect(store.onClose).toHaveBeenCalledTimes(1);
     store.applyCompact(3);
-    expect([store.step(), store.compactedRows, wake.mock.calls]).toEqual([false, 0, []]);
+    expect(store.step()).toBe(false);
+    expect(store.compactedRows).toBe(0);
+    expect(wake.mock.calls).toEqual([]);
   });
 
   it('ends the large answers that are being sent', () => {

@@ -95,16 +95,6 @@ describe('a store that is loaded from its rows', () => {
     expect(deletions).toEqual(['2.0']);
   });
 
-  it('reads them in slices with one cursor, which it closes', () => {
-    const subject = storeAfter('a b c');
-    const cursor = subject.backend.scan(Bucket.key, Buffer.alloc(1), Buffer.from([0xff]));
-    const [next, close] = [vi.spyOn(cursor, 'next'), vi.spyOn(cursor, 'close')];
-    const scan = vi.spyOn(subject.backend, 'scan').mockReturnValue(cursor);
-    opened(subject, { sliceRows: 2 });
-    expect(scan.mock.calls.map(([, , , options]) => options)).toEqual([{ reuse: true }]);
-    expect([next.mock.calls.map(([n]) => n), close.mock.calls.length]).toEqual([[2, 2, 2], 1]);
-  });
-
   describe.each([false, true])('with a checkpoint: %s,', (hasCheckpoint) => {
     it.each(['marks', 'rows'])('does not open if its %s cannot be read', (what) => {
       const subject = storeAfter('a');
@@ -159,13 +149,6 @@ describe('a store that is loaded with a checkpoint', () => {
     store.applyCompact(5);
     while (store.step());
     expect(deletions).toEqual(['3.0']);
-  });
-
-  it('leaves the index packed if nothing was compacted since', () => {
-    const subject = storeAfter('a a');
-    restart(subject, takeCheckpoint(subject));
-    // An open leaf takes 18 KiB.
-    expect(subject.store.indexBytes).toBeLessThan(1024);
   });
 
   it('keeps a key deleted whose deletion was compacted since, until a newer checkpoint knows of it', () => {

@@ -18,7 +18,9 @@ describe('the key of a row', () => {
     expect(encodeRevision(main, sub, tombstone).toString('hex')).toBe(hex);
     expect(scratchRevision(main, sub, tombstone).toString('hex')).toBe(hex);
     const key = Buffer.from(hex, 'hex');
-    expect([mainOf(key), subOf(key), isTombstone(key)]).toEqual([main, sub, tombstone]);
+    expect(mainOf(key)).toEqual(main);
+    expect(subOf(key)).toEqual(sub);
+    expect(isTombstone(key)).toEqual(tombstone);
   });
 
   it.each([-1, 2 ** 53, Number.NaN])('cannot be made of the number %d', (main) => {

@@ -1,5 +1,7 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RowCache } from '../../../src/store/mvcc/row-cache.js';
+import { check } from '../../support/fc.js';
 
 const ROW = Buffer.alloc(872, 'x'); // 1000 bytes with what a Buffer costs
 
@@ -77,4 +79,41 @@ describe('the row cache', () => {
     expect(cache.get(2, 0)).toBe(null);
     expect(cache.bytes).toBe(0);
   });
+});
+
+it('the row cache gives no wrong row and stays within its limit, whatever is added, read, deleted or resized', () => {
+  const anyStep = fc.record({
+    action: fc.constantFrom('set', 'set', 'set', 'get', 'delete', 'resize'),
+    // Revisions that differ by 2^32 compete for the same slots.
+    main: fc.tuple(fc.nat(20), fc.nat(5)).map(([low, high]) => low + high * 2 ** 32),
+    limit: fc.constantFrom(300, 3000, 1 << 20),
+  });
+  const rowAt = (main: number): Buffer => Buffer.from(`${main} `.repeat(1 + (main % 7)));
+  check(
+    fc.property(fc.array(anyStep, { maxLength: 200, size: 'max' }), (steps) => {
+      const cache = new RowCache(1 << 20);
+      const added = new Set<number>();
+      for (const { action, main, limit } of steps) {
+        if (action === 'set') {
+          cache.set(main, 0, rowAt(main));
+          added.add(main);
+          expect(cache.get(main, 0)).toEqual(rowAt(main));
+        } else if (action === 'delete') {
+          cache.delete(main, 0);
+          added.delete(main);
+        } else if (action === 'resize') cache.resize(limit);
+        expect([null, added.has(main) ? rowAt(main) : null]).toContainEqual(cache.get(main, 0));
+        expect(cache.bytes).toBeLessThanOrEqual(cache.bytesMax);
+      }
+      for (const main of added) cache.delete(main, 0);
+      expect(cache.bytes).toBe(0);
+    }),
+  );
+});
+
+it('the row cache holds nearly as many rows as its limit allows', () => {
+  const cache = new RowCache(1 << 20);
+  const mains = Array.from({ length: 2000 }, (_, i) => i + 2);
+  for (const main of mains) cache.set(main, 0, Buffer.alloc(100));
+  expect(mains.filter((main) => cache.get(main, 0) !== null).length).toBeGreaterThan(1800);
 });

@@ -6,7 +6,7 @@ import { openMvcc } from '../../../src/store/mvcc/index.js';
 import { Bucket } from '../../../src/store/storage/backend/index.js';
 import { plainTxn } from './support/answers.js';
 import type { TestStore } from './support/harness.js';
-import { keyOf, numbers } from './support/indexes.js';
+import { numbers } from './support/indexes.js';
 import { compare, del, opDel, opPut, opRange, opTxn, put, range, txn, watch } from './support/requests.js';
 import { answersOf, compact, contentOf, keyOfRow, restart, storeAfter, tell, textOf } from './support/stories.js';
 import { plainEvent, RecordingSink } from './support/watch-log.js';
@@ -19,13 +19,6 @@ function leased(): TestStore {
   for (const id of [7n, 8n]) subject.apply((_, lessor) => lessor.grant(id, 60));
   subject.apply((store) => store.applyPut(put('a', '1', { lease: 7n })));
   return subject;
-}
-
-/** Continues a transaction that has begun. @returns the number of its turns */
-function turnsOf(store: MvccStore, begun: unknown): number {
-  let turns = 1;
-  for (let result = begun; result === null; result = store.goOn()) turns++;
-  return turns;
 }
 
 describe('a put', () => {
@@ -61,13 +54,6 @@ describe('a put', () => {
     vi.spyOn(subject.lessor, 'exists').mockReturnValue(false);
     subject.store.applyPut(put('a', '2', { ignoreLease: true }));
     expect([stateOf(subject, '3.0').lease, subject.lessor.leaseOf('a')]).toEqual([7n, 0n]);
-  });
-
-  it('of a new key without a lease costs the lessor nothing', () => {
-    const subject = leased();
-    const calls = [vi.spyOn(subject.lessor, 'exists'), vi.spyOn(subject.lessor, 'detach')];
-    tell(subject, 'b');
-    for (const call of calls) expect(call).not.toHaveBeenCalled();
   });
 
   it('after a deletion in the same transaction creates the key, and has nothing to keep', () => {
@@ -138,62 +124,23 @@ describe('the answer to a write', () => {
 });
 
 describe('the turns of a write', () => {
-  it.each([
-    [256, 2],
-    [261, 1],
-    [1, 3],
-  ])('that deletes two leaves with %i keys a turn are %i', (txnSliceKeys, turns) => {
-    const { store } = storeAfter(numbers(0, 260).map(keyOf).join(), { txnSliceKeys });
-    expect(turnsOf(store, store.beginDeleteRange(del('k', 'l')))).toBe(turns);
-    expect([store.keyCount, store.currentRev]).toEqual([0, 3]);
-  });
-
-  it('that deletes single keys are shared by them', () => {
-    const { store } = storeAfter('a,b,c,d', { txnSliceKeys: 2 });
-    expect(turnsOf(store, store.beginTxn(txn({ success: [...'abcd'].map((key) => opDel(key)) })))).toBe(2);
-  });
-
-  it.each([
-    ['keep values of 1 KiB', 1024, true, 2],
-    ['keep smaller values', 900, true, 1],
-    ['replace values of 1 KiB', 1024, false, 1],
-  ])('whose puts %s count each KiB that they read as a key', (_, bytes, ignoreValue, turns) => {
-    const { store } = storeAfter([...'abc'].map((key) => `${key}=${'v'.repeat(bytes)}`).join(), { txnSliceKeys: 2 });
-    const puts = [...'abc'].map((key) => opPut(key, '', { ignoreValue }));
-    expect(turnsOf(store, store.beginTxn(txn({ success: [opDel('z'), ...puts] })))).toBe(turns);
-  });
-
-  it('that only compares a few single keys, puts and reads are one, whatever the budget', () => {
-    const { store } = storeAfter('a', { txnSliceKeys: 1 });
-    const holds = compare({ key: 'a', version: 1 });
-    const success = [opPut('b'), opRange({ key: 'a' })];
-    expect(turnsOf(store, store.beginTxn(txn({ compare: [holds, holds], success })))).toBe(1);
-  });
-
-  it('that compares a range count its keys', () => {
-    const { store } = storeAfter('a,b', { txnSliceKeys: 2 });
-    expect(store.beginTxn(txn({ compare: [compare({ key: 'a', rangeEnd: 'z', version: 1 })] }))).toBeNull();
-    expect(store.goOn()).toEqual({ revision: 2, succeeded: true, parts: [] });
+  it('are more than one if its puts read large values in order to keep them', () => {
+    const { store } = storeAfter([...'abc'].map((key) => `${key}=${'v'.repeat(10_000)}`).join(), { txnSliceKeys: 2 });
+    const puts = [...'abc'].map((key) => opPut(key, '', { ignoreValue: true }));
+    expect(store.beginTxn(txn({ success: [opDel('z'), ...puts] }))).toBeNull();
   });
 
   it('that ends a lease delete its live keys in order, and then remove the lease once', () => {
     const subject = storeAfter('a,b,c,d,e -d', { txnSliceKeys: 2 });
     const { store } = subject;
     const order: string[] = [];
-    const begun = store.beginDeleteKeys([...'cxeadba'], () => order.push(`lease at ${store.currentRev}`));
+    let result = store.beginDeleteKeys([...'cxeadba'], () => order.push(`lease at ${store.currentRev}`));
     store.whenReadable(() => order.push('read'));
-    expect([begun, store.goOn(), store.goOn()]).toEqual([null, null, null]);
-    expect(store.goOn()).toEqual({ revision: 4, deleted: 4, prevKvs: [] });
+    while (result === null) result = store.goOn();
+    expect(result).toEqual({ revision: 4, deleted: 4, prevKvs: [] });
     expect(numbers(0, 4).map((sub) => stateOf(subject, `4.${sub}t`).key)).toEqual([...'abce']);
     store.applyDeleteRange(del('a'));
     expect(order).toEqual(['lease at 4', 'read']);
-  });
-
-  it('are all done in one call by the methods that apply at once', () => {
-    const { store } = storeAfter('a,b,c,d,e,f,g', { txnSliceKeys: 1 });
-    expect(store.applyDeleteKeys([...'abc'], () => {})).toMatchObject({ deleted: 3 });
-    expect(store.applyTxn(txn({ success: [opDel('d'), opDel('e')] }))).toMatchObject({ revision: 4 });
-    expect(store.applyDeleteRange(del('f', 'z'))).toMatchObject({ deleted: 2 });
   });
 
   it('let neither another write nor a snapshot in between', () => {

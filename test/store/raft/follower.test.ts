@@ -39,7 +39,9 @@ describe('a follower that gets a snapshot', () => {
   ])('keeps its log and reports its commit index if the snapshot is one %s', (_, snapshot, line) => {
     const d = three();
     expect(d.step(K.Snap, 2, { snapshot })).toEqual(['1->2 MsgAppResp term=2 index=2 commit=2']);
-    expect([d.raft.firstIndex, d.raft.lastIndex, d.traced]).toEqual([1, 3, [line]]);
+    expect(d.raft.firstIndex).toBe(1);
+    expect(d.raft.lastIndex).toBe(3);
+    expect(d.traced).toEqual([line]);
   });
 
   it('only commits if it has the last entry of the snapshot', () => {
@@ -52,9 +54,13 @@ describe('a follower that gets a snapshot', () => {
     const d = three();
     d.holdsWrites = true;
     expect(d.step(K.Snap, 2, { snapshot: snapshotAt(2, 9, [2, 4], [1]) })).toEqual([]);
-    expect([d.raft.isLearner, d.raft.appliedIndex, d.raft.stableIndex]).toEqual([false, 2, 2]);
+    expect(d.raft.isLearner).toBe(false);
+    expect(d.raft.appliedIndex).toBe(2);
+    expect(d.raft.stableIndex).toBe(2);
     expect(d.persist()).toEqual(['1->2 MsgAppResp term=2 index=9 commit=9']);
-    expect([d.raft.isLearner, d.raft.appliedIndex, d.raft.stableIndex]).toEqual([true, 9, 9]);
+    expect(d.raft.isLearner).toBe(true);
+    expect(d.raft.appliedIndex).toBe(9);
+    expect(d.raft.stableIndex).toBe(9);
     expect(d.raft.confState).toEqual({ voters: [2n, 4n], learners: [1n] });
   });
 

@@ -20,7 +20,9 @@ describe('a leader that holds notices back', () => {
   function holding(): Driver {
     const d = leader();
     d.input((raft) => raft.holdNotices(true));
-    expect([d.raft.hasUnsent, commit(d), d.raft.hasUnsent]).toEqual([false, [], true]);
+    expect(d.raft.hasUnsent).toBe(false);
+    expect(commit(d)).toEqual([]);
+    expect(d.raft.hasUnsent).toBe(true);
     return d;
   }
 

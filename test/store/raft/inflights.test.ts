@@ -23,6 +23,8 @@ describe('the window of appends in flight', () => {
     const window = new Inflights(1, 100);
     window.add(1, 100);
     window.reset();
-    expect([window.count, window.bytes, window.full]).toEqual([0, 0, false]);
+    expect(window.count).toBe(0);
+    expect(window.bytes).toBe(0);
+    expect(window.full).toBe(false);
   });
 });

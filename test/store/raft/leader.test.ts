@@ -72,7 +72,9 @@ describe('a proposal', () => {
   ])('is refused with %s by a member that does not lead', (reason, make) => {
     const d = make();
     d.propose('a');
-    expect([d.result, d.raft.confChangeRefusal(), d.raft.lastIndex]).toEqual([reason, reason, 0]);
+    expect(d.result).toEqual(reason);
+    expect(d.raft.confChangeRefusal()).toEqual(reason);
+    expect(d.raft.lastIndex).toBe(0);
   });
 
   // Each entry counts 32 bytes beside its data.
@@ -93,7 +95,9 @@ describe('a proposal', () => {
     const d = leader({ maxUncommittedBytes: 10 });
     d.propose('x'.repeat(100));
     expect(d.result).toBe('accepted');
-    expect([d.propose(), d.result, d.raft.lastIndex]).toEqual([[], 'accepted', 2]);
+    expect(d.propose()).toEqual([]);
+    expect(d.result).toBe('accepted');
+    expect(d.raft.lastIndex).toBe(2);
   });
 });
 
@@ -107,7 +111,9 @@ describe('a transfer of leadership', () => {
     ['already-leader', 1n, () => leader()],
   ])('is refused with %s for member %i', (reason, id, make) => {
     const d = make();
-    expect([transfer(d, id), d.result, d.raft.status().leadTransferee]).toEqual([[], reason, NONE]);
+    expect(transfer(d, id)).toEqual([]);
+    expect(d.result).toEqual(reason);
+    expect(d.raft.status().leadTransferee).toEqual(NONE);
   });
 
   it('tells a target with the whole log to campaign, once', () => {

@@ -24,7 +24,11 @@ describe('a compacted RaftLog', () => {
   it('keeps its counts when entries are replaced and committed', () => {
     const l = log([1, 1, 1, 1]);
     l.maybeAppend(11, 1, entries([1, 2], 12));
-    expect([l.lastIndex, l.stable, l.offered, l.bytes, l.uncommittedBytes]).toEqual([13, 12, 12, 96, 96]);
+    expect(l.lastIndex).toBe(13);
+    expect(l.stable).toBe(12);
+    expect(l.offered).toBe(12);
+    expect(l.bytes).toBe(96);
+    expect(l.uncommittedBytes).toBe(96);
     l.commitTo(12);
     expect(l.uncommittedBytes).toBe(32);
     expect(indexes(l.offer(1, 0).entries)).toEqual([13]);
@@ -56,7 +60,11 @@ describe('a compacted RaftLog', () => {
   it('can be compacted again', () => {
     const l = log([1, 2, 3], 13, 12);
     l.compact(12);
-    expect([l.firstIndex, l.lastIndex, l.term(12), l.at(13).term, l.bytes]).toEqual([13, 13, 2, 3, 32]);
+    expect(l.firstIndex).toBe(13);
+    expect(l.lastIndex).toBe(13);
+    expect(l.term(12)).toBe(2);
+    expect(l.at(13).term).toBe(3);
+    expect(l.bytes).toBe(32);
   });
 
   it('hands out committed entries up to a limit of bytes that are not applied', () => {
@@ -78,7 +86,9 @@ describe('a compacted RaftLog', () => {
     l.maybeAppend(20, 2, entries([2], 21));
     l.offer(1, 0);
     l.maybePersisted(1);
-    expect([l.stable, l.applied, l.hasPendingSnapshot]).toEqual([20, 20, false]);
+    expect(l.stable).toBe(20);
+    expect(l.applied).toBe(20);
+    expect(l.hasPendingSnapshot).toBe(false);
   });
 
   it('counts an earlier write only for its own entries when those of a later write are replaced', () => {

@@ -26,19 +26,25 @@ describe('a read at the leader', () => {
   it('is confirmed by its own round or a later one, and not by an earlier one', () => {
     const d = leader();
     for (const ctx of [5, 6, 7]) read(d, ctx);
-    expect([confirm(d, 2, 1), confirm(d, 3, 1), confirm(d, 3, 3)]).toEqual([[5], [], [6, 7]]);
+    expect(confirm(d, 2, 1)).toEqual([5]);
+    expect(confirm(d, 3, 1)).toEqual([]);
+    expect(confirm(d, 3, 3)).toEqual([6, 7]);
   });
 
   it('is not confirmed by a learner', () => {
     const d = leader({ learners: [4, 5] });
     read(d, 5);
-    expect([confirm(d, 4, 1), confirm(d, 5, 1), confirm(d, 2, 1)]).toEqual([[], [], [5]]);
+    expect(confirm(d, 4, 1)).toEqual([]);
+    expect(confirm(d, 5, 1)).toEqual([]);
+    expect(confirm(d, 2, 1)).toEqual([5]);
   });
 
   it('keeps a confirmation when an older answer of the same member arrives late', () => {
     const d = leader({ voters: [1, 2, 3, 4, 5] });
     for (const ctx of [5, 6]) read(d, ctx);
-    expect([confirm(d, 2, 2), confirm(d, 2, 1), confirm(d, 3, 2)]).toEqual([[], [], [5, 6]]);
+    expect(confirm(d, 2, 2)).toEqual([]);
+    expect(confirm(d, 2, 1)).toEqual([]);
+    expect(confirm(d, 3, 2)).toEqual([5, 6]);
   });
 
   it('has its round repeated by the regular heartbeats until it is confirmed', () => {

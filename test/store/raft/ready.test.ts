@@ -147,8 +147,12 @@ describe('the log of a member', () => {
   it('can be read, measured and compacted by the server', () => {
     const raft = following({ log: entries([1, 1, 1]), commit: 2 });
     raft.applied(2);
-    expect([raft.logBytes, raft.appliedIndex, raft.compactableTo(64)]).toEqual([96, 2, 1]);
+    expect(raft.logBytes).toBe(96);
+    expect(raft.appliedIndex).toBe(2);
+    expect(raft.compactableTo(64)).toBe(1);
     raft.compact(1);
-    expect([raft.logBytes, raft.firstIndex, raft.entryAt(2).index]).toEqual([64, 2, 2]);
+    expect(raft.logBytes).toBe(64);
+    expect(raft.firstIndex).toBe(2);
+    expect(raft.entryAt(2).index).toBe(2);
   });
 });

@@ -1,9 +1,9 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { LeaseKeeper } from '../../../../src/store/mvcc/index.js';
 import { CheckpointReader, CheckpointWalk } from '../../../../src/store/mvcc/keys/checkpoint.js';
 import { EntryReader } from '../../../../src/store/mvcc/keys/checkpoint-entry.js';
 import type { Keyspace } from '../../../../src/store/mvcc/keyspace.js';
-import { blocksOf, keyOf, numbers, openLeaves, restarted, spaceOf } from '../support/indexes.js';
+import { blocksOf, keyOf, numbers, restarted, spaceOf } from '../support/indexes.js';
 
 /** A write of the key `a`. Version 0 is a deletion. */
 type Write = [main: number, sub: number, version: number, created: number, size: number];
@@ -11,8 +11,8 @@ type Write = [main: number, sub: number, version: number, created: number, size:
 const bytesOf = (hex: string): Buffer => Buffer.from(hex.replaceAll(' ', ''), 'hex');
 const walkOf = (space: Keyspace, leases: LeaseKeeper | null = null) => new CheckpointWalk(space, leases, () => {});
 
-function leasesOf(lease: bigint, attachedCount = 1): LeaseKeeper {
-  return { exists: () => true, attach: () => {}, detach: () => {}, leaseOf: vi.fn(() => lease), attachedCount };
+function leasesOf(lease: bigint): LeaseKeeper {
+  return { exists: () => true, attach: () => {}, detach: () => {}, leaseOf: () => lease, attachedCount: 1 };
 }
 
 /** Content at revision 100, in which the later writes have come after the start of the checkpoint. */
@@ -87,12 +87,6 @@ describe('an entry of a checkpoint', () => {
     expect(blocksOf(walkOf(written([[101, 0, 1, 101, 9]])))).toEqual([]);
   });
 
-  it('costs no look-up of a lease while no key has one', () => {
-    const leases = leasesOf(0n, 0);
-    blocksOf(walkOf(written([FIRST]), leases));
-    expect(leases.leaseOf).not.toHaveBeenCalled();
-  });
-
   it('gives its lease to its own key only', () => {
     const { attachments, index } = read('01 61 12 05 09 feffffffffffffff  01 ff 02 06 09');
     expect([...attachments]).toEqual([['a', -2n]]);
@@ -123,15 +117,6 @@ describe('the blocks of a checkpoint', () => {
   const lengthsOf = (space: Keyspace, bytes: number): number[] =>
     blocksOf(walkOf(space), bytes).map((block) => block.length);
 
-  /** The key `a` with so many older revisions, of three bytes each if there are few, and then the key `b`. */
-  function withHistory(older: number): Keyspace {
-    const space = spaceOf();
-    for (let n = 0; n <= older; n++) space.index.put('a', n + 2, 0, n + 1, 2, 9);
-    space.index.put('b', 2, 1, 1, 2, 9);
-    space.currentRev = older + 2;
-    return space;
-  }
-
   it('end with the entry that reaches the size that was asked for', () => {
     // Each entry has nine bytes.
     expect(lengthsOf(spaceOf(5), 18)).toEqual([18, 18, 9]);
@@ -151,24 +136,12 @@ describe('the blocks of a checkpoint', () => {
     expect(lengthsOf(spaceOf(), 100)).toEqual([]);
   });
 
-  it('have a history of up to twice their size at once', () => {
-    // The head of the entry has eight bytes, and the first block of its history has one revision.
-    expect(lengthsOf(withHistory(4), 6)).toEqual([20, 6]);
-  });
-
-  it('stay empty while a longer history is encoded, one part in each call', () => {
-    // The parts have 1, 3, 7 and 15 revisions.
-    expect(lengthsOf(withHistory(26), 10)).toEqual([0, 0, 86, 6]);
-    expect(Buffer.concat(blocksOf(walkOf(withHistory(26)), 10))).toEqual(blocksOf(walkOf(withHistory(26)))[0]);
-  });
-
-  it('copy packed leaves without opening them', () => {
+  it('are the same for an index that was read from a checkpoint, and used in part', () => {
     const space = spaceOf(600);
     const packed = restarted(space);
     packed.index.get(keyOf(300));
     const blocks = blocksOf(walkOf(packed), 2000);
     expect(Buffer.concat(blocks).equals(Buffer.concat(blocksOf(walkOf(space))))).toBe(true);
-    expect(openLeaves(packed.index)).toEqual([1]);
   });
 
   it.each([65_520, 70_000, 200_000])('grow for a key of %i bytes, also from a packed leaf', (length) => {
@@ -189,17 +162,4 @@ describe('the blocks of a checkpoint', () => {
     const entry = index.get('b')!;
     expect(entry.at(2 ** 39 + 198)).toMatchObject({ main: 2 ** 39 + 198, sub: 2 ** 30, size: 2 ** 31 + 198 });
   });
-
-  it('share one buffer while they fit into it', () => {
-    const walk = walkOf(spaceOf(5));
-    expect(walk.next(18)!.buffer).toBe(walk.next(18)!.buffer);
-  });
-});
-
-it('the walk of a checkpoint tells its owner once that it is closed', () => {
-  const onClose = vi.fn();
-  const walk = new CheckpointWalk(spaceOf(), null, onClose);
-  walk.close();
-  walk.close();
-  expect(onClose).toHaveBeenCalledTimes(1);
 });

@@ -1,7 +1,4 @@
 import { CheckpointReader, CheckpointWalk } from '../../../../src/store/mvcc/keys/checkpoint.js';
-import type { KeyIndex } from '../../../../src/store/mvcc/keys/key-index.js';
-import { Leaf } from '../../../../src/store/mvcc/keys/leaf.js';
-import type { PackedLeaf } from '../../../../src/store/mvcc/keys/packed-leaf.js';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.js';
 import { MemoryBackend } from '../../../../src/store/storage/backend/index.js';
 
@@ -31,18 +28,6 @@ export function restarted(space: Keyspace, revision = 2 ** 40): Keyspace {
   const reader = new CheckpointReader(copy, new Map(), revision);
   for (const block of blocksOf(new CheckpointWalk(space, null, () => {}))) reader.add(block);
   return copy;
-}
-
-/** Lists the leaves of an index without opening one. */
-export function leavesOf(index: KeyIndex): (Leaf | PackedLeaf)[] {
-  const leaves: (Leaf | PackedLeaf)[] = [];
-  for (let leaf = index.firstLeaf; leaf !== undefined; leaf = index.leafAfter(leaf.last)) leaves.push(leaf);
-  return leaves;
-}
-
-/** Numbers of the leaves that are not packed. */
-export function openLeaves(index: KeyIndex): number[] {
-  return leavesOf(index).flatMap((leaf, n) => (leaf instanceof Leaf ? [n] : []));
 }
 
 /** The numbers from `from` up to `to`, which is excluded. */

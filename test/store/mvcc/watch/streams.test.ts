@@ -14,7 +14,9 @@ describe('a watch stream', () => {
     client.stream.refuse('permission denied');
     client.resume();
     subject.put('k');
-    expect([client.said(), client.stream.watcherCount, subject.hub.isWatched]).toEqual([[], 0, false]);
+    expect(client.said()).toEqual([]);
+    expect(client.stream.watcherCount).toBe(0);
+    expect(subject.hub.isWatched).toBe(false);
   });
 
   it('starts no watcher if the created response has closed it', () => {

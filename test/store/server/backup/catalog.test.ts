@@ -116,6 +116,8 @@ describe('in a destination', () => {
     const { machine, objects } = setUp(snapshot(1, { history: 'b' }), log(1, 2, { history: 'a' }));
     objects.set('v2/c/pulse');
     const histories = (only?: string) => machine.run(readCatalogs(objects, only)).map(({ history }) => history);
-    expect([histories(), histories('b'), histories('d')]).toEqual([['a', 'b'], ['b'], []]);
+    expect(histories()).toEqual(['a', 'b']);
+    expect(histories('b')).toEqual(['b']);
+    expect(histories('d')).toEqual([]);
   });
 });

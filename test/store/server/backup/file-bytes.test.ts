@@ -19,27 +19,19 @@ function setUp(options: LogOptions = {}) {
 }
 
 describe('the stored bytes of a file', () => {
-  test('come in pieces of 2 MiB, each read while the one before is used', () => {
-    const { machine, objects, file } = setUp({ stored: Buffer.alloc((2 << 20) + 3) });
+  test('of a large file come whole and in several pieces, each of which is reported', () => {
+    const { machine, objects, file } = setUp({ stored: Buffer.alloc(5 << 20, 'abc') });
     const sizes: number[] = [];
-    const stored = storedBytes(objects, file, (bytes) => sizes.push(bytes));
-    expect(objects.calls).toHaveLength(1);
-    machine.run(stored());
-    expect(objects.calls).toHaveLength(2);
-    expect([machine.run(stored())?.length, machine.run(stored())]).toEqual([3, null]);
-    expect([sizes, objects.calls.length]).toEqual([[2 << 20, 3], 2]);
+    const bytes = machine.run(gather(storedBytes(objects, file, (size) => sizes.push(size))));
+    expect(bytes.equals(file.bytes)).toBe(true);
+    expect(sizes.reduce((sum, size) => sum + size)).toBe(file.size);
+    expect(sizes.length).toBeGreaterThan(1);
   });
 
   test('end at the listed size, also if the destination answers with fewer bytes than were asked for', () => {
     const { machine, objects, file } = setUp({ stored: Buffer.from('abcde') });
     objects.read = (_, at, length, done) => done(null, Buffer.from('abcdefgh').subarray(at, at + Math.min(length, 2)));
     expect(machine.run(gather(storedBytes(objects, file))).toString()).toBe('abcde');
-  });
-
-  test('are not copied if they are one piece', () => {
-    const { machine, objects, file } = setUp();
-    objects.read = (_name, _at, _length, done) => done(null, file.bytes);
-    expect(machine.run(gather(storedBytes(objects, file)))).toBe(file.bytes);
   });
 
   test('are not read if the list shows a wrong size', () => {

@@ -80,12 +80,10 @@ describe('the link of an entry', () => {
 
   test('is never 0, which stands for an unknown link that differs from no other', () => {
     expect(linkOf(new Entry(0, 0, 1, Buffer.alloc(0)))).toBe(1);
-    expect([linksDiffer(1, 2), linksDiffer(2, 2), linksDiffer(0, 2), linksDiffer(2, 0)]).toEqual([
-      true,
-      false,
-      false,
-      false,
-    ]);
+    expect(linksDiffer(1, 2)).toBe(true);
+    expect(linksDiffer(2, 2)).toBe(false);
+    expect(linksDiffer(0, 2)).toBe(false);
+    expect(linksDiffer(2, 0)).toBe(false);
   });
 });
 

@@ -51,18 +51,18 @@ describe('a member without a history', () => {
     const { member, ownership, writers, ends, asked, tickAfter } = start();
     tickAfter(0, false);
     ownership.save();
-    expect([asked.count, ownership.claim.state, ownership.writer]).toEqual([0, 'none', null]);
+    expect(asked.count).toBe(0);
+    expect(ownership.claim.state).toBe('none');
+    expect(ownership.writer).toBeNull();
     tickAfter();
     tickAfter();
     expect([asked.count, writers]).toEqual([1, []]);
     member.pass(10);
     const history = readHistory(member.disk, '/data');
     expect(ownership.claim).toMatchObject({ state: 'owned', history: { ...history, epoch: 1 } });
-    expect([asked.count, ends, writers]).toEqual([
-      2,
-      [null],
-      [{ history: history?.name, isNew: true, isClosed: false }],
-    ]);
+    expect(asked.count).toBe(2);
+    expect(ends).toEqual([null]);
+    expect(writers).toEqual([{ history: history?.name, isNew: true, isClosed: false }]);
     expect(member.lines).toEqual([
       { level: 'info', msg: 'backing up', fields: { 'backup-url': URL, history: history?.name } },
     ]);
@@ -76,11 +76,9 @@ describe('a member without a history', () => {
     tickAfter();
     ownership.heard(OURS, isOwned);
     member.pass(100);
-    expect([ownership.claim, ends, readHistory(member.disk, '/data')]).toMatchObject([
-      { state, history: OURS },
-      [],
-      OURS,
-    ]);
+    expect(ownership.claim).toMatchObject({ state, history: OURS });
+    expect(ends).toEqual([]);
+    expect(readHistory(member.disk, '/data')).toEqual(OURS);
   });
 
   test('gives up its attempt when it is no longer in charge', () => {
@@ -149,7 +147,10 @@ describe('a member that starts again', () => {
     member.objects.disturb(/^list/, away);
     tickAfter();
     tickAfter(1009);
-    expect([asked.count, ends, ownership.failure, ownership.claim.state]).toEqual([1, [away], away, 'doubted']);
+    expect(asked.count).toBe(1);
+    expect(ends).toEqual([away]);
+    expect(ownership.failure).toEqual(away);
+    expect(ownership.claim.state).toBe('doubted');
     tickAfter(1);
     member.pass(10);
     expect([asked.count, member.lines.length]).toEqual([2, 1]);

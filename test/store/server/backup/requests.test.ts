@@ -80,7 +80,9 @@ describe('a request for a snapshot', () => {
     const { member, objects, askForSnapshot, stop } = leader();
     objects.disturb(/^write/, 5000);
     const answers = askForSnapshot();
-    expect([stop(), answers, member.openPins]).toEqual([[0], ['ERR_STOPPED: ERR_STOPPED'], 0]);
+    expect(stop()).toEqual([0]);
+    expect(answers).toEqual(['ERR_STOPPED: ERR_STOPPED']);
+    expect(member.openPins).toBe(0);
   });
 });
 
@@ -93,7 +95,9 @@ describe('a member that stops', () => {
     member.apply();
     const ends = stop();
     member.pass(5000);
-    expect([ends, uploads(), objects.count(/^close/)]).toEqual([[200], 2, 1]);
+    expect(ends).toEqual([200]);
+    expect(uploads()).toBe(2);
+    expect(objects.count(/^close/)).toBe(1);
   });
 
   test('waits for one second at most, and not for entries that are applied later', () => {
@@ -130,7 +134,9 @@ describe('a member that stops', () => {
     expect(stop()).toEqual([0]);
     tell(2n);
     run(3000, 1000);
-    expect([status().history, member.reads.rounds, member.objects.calls]).toEqual([null, 1, ['close']]);
+    expect(status().history).toBeNull();
+    expect(member.reads.rounds).toBe(1);
+    expect(member.objects.calls).toEqual(['close']);
   });
 
   test('saves the ages of the snapshots for its next start', () => {

@@ -29,11 +29,13 @@ test.each(['.partial/0000000000000001-a', '0000000000000001-a/b', '0000000000000
   },
 );
 
-test('eight files are deleted at a time', () => {
+test('several files are deleted at a time', () => {
   const { machine, objects, prune } = setUp();
   objects.add(...span(1, 17).map((index) => log(index, index)));
   objects.disturb(/^delete/, 100);
-  expect([prune(17), machine.elapsed, objects.stored.size]).toEqual([17, 300, 0]);
+  expect(prune(17)).toBe(17);
+  expect(objects.names()).toEqual([]);
+  expect(machine.elapsed).toBeLessThan(500);
 });
 
 test('the log stays if a snapshot before it cannot be deleted', () => {

@@ -92,7 +92,9 @@ describe('the leader', () => {
     run();
     expect(backup.metrics().failures).toBe(1);
     run(10_000, 5000);
-    expect([member.logged('warn').at(-1)?.reason, pulses(), member.fatals]).toEqual(['full', before + 1, []]);
+    expect(member.logged('warn').at(-1)?.reason).toBe('full');
+    expect(pulses()).toEqual(before + 1);
+    expect(member.fatals).toEqual([]);
   });
 
   test('stops the member for a bug, and does not count it as a failure of the destination', () => {
@@ -123,7 +125,9 @@ describe('a follower', () => {
   test('asks the leader once a pulse while nothing waits, and makes no request to the destination', () => {
     const { member, objects, run, backup } = follower();
     run(20_000, 1000);
-    expect([askedAt(member), objects.calls, backup.metrics().lagSeconds]).toEqual([[0, 10_000, 20_000], [], 0]);
+    expect(askedAt(member)).toEqual([0, 10_000, 20_000]);
+    expect(objects.calls).toEqual([]);
+    expect(backup.metrics().lagSeconds).toBe(0);
   });
 
   test.each([
@@ -229,7 +233,9 @@ describe('a follower', () => {
     const { member, run, tell, backup, status } = follower();
     run(30_000, 30_000);
     run(1);
-    expect([backup.metrics().lagSeconds, status().progress, member.logged('warn')]).toEqual([30.001, null, []]);
+    expect(backup.metrics().lagSeconds).toBe(30.001);
+    expect(status().progress).toBeNull();
+    expect(member.logged('warn')).toEqual([]);
     tell(2n);
     expect([backup.metrics().lagSeconds, status().progress]).toEqual([0, progressAt(10)]);
   });

@@ -16,17 +16,14 @@ function exportOf(chunks: Buffer[], recycled: Buffer[] = []): never {
   return { next, recycle: (chunk: Buffer) => recycled.push(chunk) } as never;
 }
 
-test('each chunk is written after its length, in memory that is used again', () => {
+test('each chunk is written after its length, and given back to its source', () => {
   const machine = new Machine();
   const chunks = ['a', 'long', 'same', 'b'].map((text) => Buffer.from(text));
   const recycled: Buffer[] = [];
   const next = snapshotBytes(exportOf([...chunks], recycled));
-  const memories = chunks.map((chunk) => {
-    const piece = machine.run(next())!;
-    expect(piece).toEqual(framed([chunk]));
-    return piece.buffer;
-  });
-  expect([machine.run(next()), new Set(memories).size, recycled]).toEqual([null, 2, chunks]);
+  for (const chunk of chunks) expect(machine.run(next())).toEqual(framed([chunk]));
+  expect(machine.run(next())).toBeNull();
+  expect(recycled).toEqual(chunks);
 });
 
 describe('a snapshot file', () => {
@@ -65,14 +62,16 @@ describe('the pin for a snapshot', () => {
     const member = new Member();
     const tail = new Tail(member.env.clock, member.raft, { index: 10, revision: 110 }, 1 << 20);
     member.onApplied = (entries) => tail.add(entries, member.mvcc.currentRev, 0);
-    return { member, tail, task: pinStore(member.backend as never, tail) };
+    return { member, task: pinStore(member.backend as never, tail) };
   }
 
   test('has the moment of the entries that were applied during the flush', () => {
-    const { member, tail, task } = setUp();
+    const { member, task } = setUp();
     member.env.timers.defer(() => member.apply(2));
     const { pin, moment } = member.run(task);
-    expect([pin.index, moment.index, moment.revision, member.openPins, tail.onApplied]).toEqual([12, 12, 112, 1, null]);
+    expect(pin.index).toBe(12);
+    expect(moment).toMatchObject({ index: 12, revision: 112 });
+    expect(member.openPins).toBe(1);
   });
 
   test('is released if a snapshot from the leader has replaced the store', () => {

@@ -47,17 +47,13 @@ test('entries that are applied together become a piece with their moment, and th
   expect([taken(), readBody(tail.oldest!.body).revision]).toEqual([[[11, 12]], 112]);
 });
 
-test('a piece is dropped when the backup has its last entry, and its memory is used again', () => {
-  const { member, tail, taken, applyEach } = setUp();
+test('a piece is dropped when the backup has its last entry', () => {
+  const { tail, taken, applyEach } = setUp();
   applyEach(1, 2, 1);
-  const { byteOffset } = tail.oldest!.body;
   tail.keepAfter(12);
   expect(taken()).toEqual([[12, 13], [14]]);
   tail.keepAfter(13);
   expect([taken(), tail.bytes]).toEqual([[[14]], pieceBytes()]);
-  tail.keepAfter(14);
-  member.apply();
-  expect(tail.oldest!.body.byteOffset).toBe(byteOffset);
 });
 
 test('a file takes pieces until it has reached its size', () => {

@@ -73,7 +73,9 @@ test('a snapshot is due when the log since the last one reaches both its limit a
     run(2000, 1000);
     return snapshots();
   };
-  expect([snapshotsAfter(3000), snapshotsAfter(3000), snapshotsAfter(3000)]).toEqual([0, 1, 1]);
+  expect(snapshotsAfter(3000)).toBe(0);
+  expect(snapshotsAfter(3000)).toBe(1);
+  expect(snapshotsAfter(3000)).toBe(1);
   member.backend.sizeInUse = 8000;
   expect([snapshotsAfter(3000), snapshotsAfter(3000)]).toEqual([1, 2]);
 });

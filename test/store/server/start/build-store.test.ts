@@ -49,7 +49,9 @@ describe("a store that is built of etcd's rows", () => {
     const own = ['consistent_index', 'term', 'confState', 'storageVersion'].map((key): Row => [key, uint64(9)]);
     build(host, { meta: [...own, ['finishedCompactRev', 'kept']] });
     const store = host.openStore();
-    expect([store.rowCount, store.appliedIndex, store.confState]).toEqual([1, 0, undefined]);
+    expect(store.rowCount).toBe(1);
+    expect(store.appliedIndex).toBe(0);
+    expect(store.confState).toBeUndefined();
     expect(store.get(Bucket.meta, Buffer.from('finishedCompactRev'))?.toString()).toBe('kept');
   });
 

@@ -228,7 +228,9 @@ describe('a start that meets damage', () => {
     const host = served();
     host.node.stores.failNext('open', 'ERR_CORRUPT');
     const member = open(host);
-    expect([setAside(host), member.inside.backend.appliedIndex, isWithheld(member)]).toEqual([['store'], 0, false]);
+    expect(setAside(host)).toEqual(['store']);
+    expect(member.inside.backend.appliedIndex).toBe(0);
+    expect(isWithheld(member)).toBe(false);
   });
 
   test('rebuilds a store whose keys cannot be loaded', () => {

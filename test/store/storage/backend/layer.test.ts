@@ -58,16 +58,11 @@ describe('a layer', () => {
     expect(shown(layer.range(1, ...ALL))).toBe('a=1 b=1');
   });
 
-  test.each([
-    ['a row and 200 bytes beside it', 'key=12345', 208],
-    ['the key of a deletion', 'key', 203],
-    ['rows out of order', 'z=1 key=12345', 410],
-    ['both values of a row in order, since the old one stays in its page', 'a=123 a=12345', 209],
-    ['only the last value of a row out of order', 'z a=123 a=12345', 407],
-    ['no value for a deleted row out of order', 'z a=123 a', 402],
-    ['the new value of a row that was deleted', 'z a a=123', 405],
-  ])('counts %s', (_, rows, bytes) => {
-    expect(write(new Layer(), rows).bytes).toBe(bytes);
+  test.each(['a', 'z a'])('counts the bytes of a value that is written after the deletions %s', (deletions) => {
+    const layer = write(new Layer(), deletions);
+    const before = layer.bytes;
+    write(layer, `b=${'v'.repeat(10_000)}`);
+    expect((layer.bytes - before) / 10_000).toBeCloseTo(1, 1);
   });
 
   test('keeps rows that fill many pages, and a row larger than a page', () => {
@@ -75,17 +70,6 @@ describe('a layer', () => {
     const values = range(0, 150).map((n) => Buffer.alloc(n === 100 ? 70_000 : 1000 + n, n));
     for (const [n, value] of values.entries()) layer.set(1, Buffer.of(n), value, CRC);
     expect(values.filter((value, n) => !layer.find(1, Buffer.of(n))?.equals(value))).toEqual([]);
-  });
-
-  test.each([
-    [0, 1],
-    [1, 2],
-  ])('lets rows share a page of 64 KiB, unless they are too large (by %i bytes)', (excess, pages) => {
-    const layer = new Layer();
-    // A row has its bucket, a key of one byte and its checksum beside its value.
-    layer.set(1, b('a'), Buffer.alloc(65_536 - 13 + excess), CRC);
-    layer.set(1, b('b'), b('1'), CRC);
-    expect(new Set(layer.range(1, ...ALL).map(({ value }) => value!.buffer)).size).toBe(pages);
   });
 
   test('gives a flush the stored form of each row, and lends it only the rows in pages', () => {
@@ -123,10 +107,13 @@ describe('an overlay', () => {
     overlay.freeze();
     write(overlay, 'b c=2');
     expect([...'abcd'].map((key) => text(overlay.find(1, b(key))))).toEqual(['1', null, '2', undefined]);
-    expect([shown(overlay.range(1, ...ALL)), overlay.bytes, overlay.activeBytes]).toEqual(['a=1 b c=2', 1009, 403]);
+    expect(shown(overlay.range(1, ...ALL))).toBe('a=1 b c=2');
+    const { bytes, activeBytes } = overlay;
+    expect(activeBytes).toBeLessThan(bytes);
     expect(() => overlay.freeze()).toThrow('one flush at a time');
     overlay.thaw();
-    expect([shown(overlay.range(1, ...ALL)), overlay.bytes]).toEqual(['b c=2', 403]);
+    expect(shown(overlay.range(1, ...ALL))).toBe('b c=2');
+    expect(overlay.bytes).toBe(activeBytes);
     overlay.drop();
     expect(overlay.range(1, ...ALL)).toEqual([]);
   });

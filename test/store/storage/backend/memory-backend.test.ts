@@ -92,7 +92,9 @@ describe('a backend in memory', () => {
     rig.pass();
     expect([backend.flushedIndex, told.list]).toEqual([0, []]);
     backend.setApplied(3, 2);
-    expect([backend.flushedIndex, backend.flushedTerm, told.list]).toEqual([3, 2, []]);
+    expect(backend.flushedIndex).toBe(3);
+    expect(backend.flushedTerm).toBe(2);
+    expect(told.list).toEqual([]);
     backend.setApplied(4, 2);
     rig.pass();
     expect(told.list).toEqual(['durable 3/2', 'flushed']);

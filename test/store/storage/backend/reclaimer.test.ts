@@ -115,6 +115,8 @@ describe('a reclaimer', () => {
     rig.pass();
     rig.close(rig.store);
     release();
-    expect([told.list, rig.take('compact'), rig.log]).toEqual([['purged ERR_CLOSED'], ['compact 01-02'], []]);
+    expect(told.list).toEqual(['purged ERR_CLOSED']);
+    expect(rig.take('compact')).toEqual(['compact 01-02']);
+    expect(rig.log).toEqual([]);
   });
 });

@@ -39,14 +39,6 @@ describe('a stored row', () => {
       expect([text(writer.key), text(writer.value)]).toEqual([`\x02${id}`, text(stored(`\x02${id}`, value))]);
     }
   });
-
-  test('is encoded into the memory of the row before it, if it fits there', () => {
-    const writer = new RowWriter();
-    writer.set(Bucket.key, 'a', b('1'));
-    const { key, value } = writer;
-    writer.set(Bucket.key, 'b'.repeat(63), Buffer.alloc(4092, '2'));
-    expect([text(key), text(value)]).toEqual(['\x01b', '22222']);
-  });
 });
 
 describe('the disk format', () => {

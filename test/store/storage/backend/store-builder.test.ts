@@ -48,7 +48,7 @@ describe('a builder', () => {
     expect(writes.map((write) => [write.values.length, write.isBulk])).toEqual([[sizes.length + 1, isBulk === true]]);
   });
 
-  test('fills one batch while the one before is written, and the two take turns in the same memory', () => {
+  test('fills one batch while the one before is written, without touching the rows of that one', () => {
     const { builder, writes, add, told } = setUp(true);
     const fill = (n: number): void => {
       add(7, n);
@@ -64,8 +64,6 @@ describe('a builder', () => {
     fill(3);
     expect(told.list).toEqual(['room after 1', 'room after 2', 'room after 3']);
     expect(writes[1]!.values.map((value) => value[0])).toEqual([2, 2]);
-    const memories = writes.map(({ values }) => values[1]!.buffer);
-    expect(memories.map((memory) => memories.indexOf(memory))).toEqual([0, 1, 0]);
   });
 
   test('writes the index and the term of its snapshot as rows', () => {

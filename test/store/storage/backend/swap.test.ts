@@ -33,7 +33,9 @@ describe('the swap of a store', () => {
     swap();
     const position = { appliedIndex: 9, appliedTerm: 4, flushedIndex: 9, flushedTerm: 4 };
     expect(backend).toMatchObject({ ...position, ...SIZES, stateHash: 77, overlayBytes: 0 });
-    expect([text(backend.confState), text(backend.flushedConfState), rig.timers.size]).toEqual(['{}', '{}', 0]);
+    expect(text(backend.confState)).toBe('{}');
+    expect(text(backend.flushedConfState)).toBe('{}');
+    expect(rig.timers.size).toBe(0);
     expect(rig.rows(backend.scan(Bucket.key, ...ALL))).toEqual(['new=1']);
     rig.pass();
     expect(readKeelFile(rig.disk, DIR)).toEqual({ format: 2, store: 'db-2', owner: OWNER });

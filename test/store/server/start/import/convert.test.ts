@@ -46,7 +46,9 @@ describe('the store of an import', () => {
     const buckets = { ...etcd36At(4), members, members_removed: [['ff', ''] as const] };
     const store = storeOf(etcdHost(buckets, logWith(addLearner('d')).commit(4)));
     expect(store.owner).toEqual({ memberId: OWN.nodeId, clusterId: OWN.clusterId });
-    expect([store.appliedIndex, store.appliedTerm, store.stateHash]).toEqual([4, 2, UNKNOWN_HASH]);
+    expect(store.appliedIndex).toBe(4);
+    expect(store.appliedTerm).toBe(2);
+    expect(store.stateHash).toEqual(UNKNOWN_HASH);
     expect(parseConfState(store.confState)).toEqual({ voters: idsOf('ab'), learners: idsOf('d') });
     expect(store.get(Bucket.key, putAt(2)[0])).toEqual(putAt(2)[1]);
     const rows = idsOf('ade').map((id) => store.get(Bucket.members, Buffer.from(hex(id)))?.toString());
@@ -67,7 +69,9 @@ describe('the store of an import', () => {
       }),
       (bytes) => written.push(bytes),
     );
-    expect([store.rowCount, store.confState, written]).toEqual([2, undefined, [3, 5]]);
+    expect(store.rowCount).toBe(2);
+    expect(store.confState).toBeUndefined();
+    expect(written).toEqual([3, 5]);
   });
 });
 

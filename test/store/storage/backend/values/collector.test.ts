@@ -10,7 +10,9 @@ describe('a collection', () => {
     const rig = new ValueRig([7]);
     rig.delete([0, 1]);
     rig.collect();
-    expect([rig.calls, rig.log, rig.timers.size]).toEqual([[], [], 0]);
+    expect(rig.calls).toEqual([]);
+    expect(rig.log).toEqual([]);
+    expect(rig.timers.size).toBe(0);
   });
 
   test('removes dead files without a copy, once the new catalog is in a table', () => {
@@ -384,7 +386,9 @@ describe('a collection that fails', () => {
     rig.pass();
     expect(told.list).toEqual(['collected ERR_CLOSED', 'closed']);
     expect(rig.take('append', 'discard')).toEqual(['append 2 0+1000', 'discard 2']);
-    expect([rig.log, rig.timers.size, rig.descriptors]).toEqual([[], 0, []]);
+    expect(rig.log).toEqual([]);
+    expect(rig.timers.size).toBe(0);
+    expect(rig.descriptors).toEqual([]);
   });
 
   test('during the close does not use LevelDB again when it is asked for after the close', () => {

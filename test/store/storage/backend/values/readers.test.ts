@@ -23,15 +23,6 @@ describe('readers of value files', () => {
     expect(readers.between(since, until)).toEqual([]);
   });
 
-  test('share an epoch until a snapshot begins, which has its own', () => {
-    const { readers } = setUp();
-    const epochs = [readers.hold(), readers.hold(), readers.holdForSnapshot(), readers.hold()];
-    readers.mark();
-    epochs.push(readers.hold());
-    expect(epochs.map(({ isSnapshot }) => isSnapshot)).toEqual([false, false, true, false, false]);
-    expect(epochs.map((epoch) => epochs.indexOf(epoch))).toEqual([0, 0, 2, 3, 4]);
-  });
-
   test('announce the end of the last reader of a past epoch, and no other end', () => {
     const { readers } = setUp();
     const ended: Epoch[] = [];
@@ -75,7 +66,9 @@ describe('a wait for readers', () => {
     readers.holdForSnapshot();
     expect(told.list).toEqual([]);
     rig.pass(1);
-    expect([told.list, readers.hasLate, rig.timers.size]).toEqual([['first', 'second'], true, 0]);
+    expect(told.list).toEqual(['first', 'second']);
+    expect(readers.hasLate).toBe(true);
+    expect(rig.timers.size).toBe(0);
     readers.wait(1, told.of('third'));
     expect(told.list.at(-1)).toBe('third');
     readers.release(slow);

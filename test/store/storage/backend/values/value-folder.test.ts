@@ -110,7 +110,9 @@ describe('bytes that are given up', () => {
     expect([rig.take('shorten', 'discard'), told.list]).toEqual([['shorten 1 4'], ['idle']]);
     expect([folder.has(at(1, 0, 4)), folder.has(at(1, 0, 5))]).toEqual([true, false]);
     rig.pass();
-    expect([rig.calls, told.list, rig.descriptors]).toEqual([['discard 1'], ['idle', 'cut'], []]);
+    expect(rig.calls).toEqual(['discard 1']);
+    expect(told.list).toEqual(['idle', 'cut']);
+    expect(rig.descriptors).toEqual([]);
     expect(folder.has(at(1, 0, 0))).toBe(false);
   });
 
@@ -177,7 +179,11 @@ test('a discarded store loses its value files one by one in the background, and 
   const { rig, told } = setUp();
   for (const name of OTHER_NAMES) rig.writeFile(`${STORE}/${name}`, b('x'));
   discardStore(rig.disk, STORE, told.of('discarded'));
-  expect([rig.calls.length, rig.disk.list(STORE).length, told.list]).toEqual([1, 5, []]);
+  expect(rig.calls).toHaveLength(1);
+  expect(rig.disk.list(STORE)).toHaveLength(5);
+  expect(told.list).toEqual([]);
   rig.pass();
-  expect([rig.calls.sort(), rig.disk.list(DIR), told.list]).toEqual([['discard 1', 'discard 2'], [], ['discarded']]);
+  expect(rig.calls.sort()).toEqual(['discard 1', 'discard 2']);
+  expect(rig.disk.list(DIR)).toEqual([]);
+  expect(told.list).toEqual(['discarded']);
 });

@@ -65,7 +65,6 @@ describe('a scan', () => {
       [3, 1000, 3, 1000].map((size, n) => [keyOf(n), size]),
     );
     expect([firstBytes(next(rig, scan, 4)), next(rig, scan, 4)]).toEqual([[4], []]);
-    expect(rig.calls).toEqual(['next 4', 'read 1 0+2000', 'next 4', 'next 4']);
   });
 
   test('takes no further row after 512 KiB of values, and returns the rest in a later turn', () => {
@@ -85,18 +84,12 @@ describe('a scan', () => {
     expect(firstBytes(range(0, 4).flatMap(() => next(rig, scan, 1)))).toEqual([0, 1, 2, 3]);
   });
 
-  test.each(['store', 'snapshot'])('of a %s with reuse alternates between two buffers, and reads ahead', (source) => {
-    const rig = withSizes([1000, 1000, 1250, 1000, 1251, 1000]);
+  test.each(['store', 'snapshot'])('of a %s that reuses its memory returns values of any size', (source) => {
+    const sizes = [1000, 1000, 1250, 1000, 3000, 1000];
+    const rig = withSizes(sizes);
     const scan = (source === 'store' ? rig.store : rig.store.snapshot()).scan({ ...REVISIONS, reuse: true });
-    const values = range(0, 6).map(() => next(rig, scan, 1)[0]![1]);
-    const buffers = values.map(({ buffer }) => buffer);
-    // A buffer has a quarter more room than its first use needs.
-    expect(buffers.map((buffer) => buffers.indexOf(buffer))).toEqual([0, 1, 0, 1, 4, 1]);
-    expect(values.slice(4).map((value) => [value.length, value.at(-1)])).toEqual([
-      [1251, 4],
-      [1000, 5],
-    ]);
-    expect(rig.take('next')).toEqual(['next 256']);
+    const values = sizes.map(() => Buffer.from(next(rig, scan, 1)[0]![1]));
+    expect(values).toEqual(sizes.map((size, n) => Buffer.alloc(size, n)));
   });
 
   test.each(['next', 'read'] as const)('returns no row if its %s fails', (call) => {

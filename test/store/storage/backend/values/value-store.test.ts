@@ -130,7 +130,9 @@ describe('a batch', () => {
     rig.write([], [], told.of('third'));
     expect(told.list).toEqual(['first ENOSPC', 'second ENOSPC']);
     rig.pass();
-    expect([told.list.at(-1), rig.numbers(), rig.take('append')]).toEqual(['third ENOSPC', [], ['append 1 0+1000']]);
+    expect(told.list.at(-1)).toBe('third ENOSPC');
+    expect(rig.numbers()).toEqual([]);
+    expect(rig.take('append')).toEqual(['append 1 0+1000']);
   });
 });
 
