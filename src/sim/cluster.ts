@@ -51,8 +51,8 @@ export class SimCluster {
   grow: ((leader: SimNode, count: number) => string[]) | null = null;
   /** Makes a client write many large values now. Null if no client does that. */
   burst: (() => void) | null = null;
-  /** Whether the state of a member was made to diverge. */
-  skewed = false;
+  /** The process whose state was made to diverge, if any. */
+  skewedMember: Member | null = null;
   /** Called for each machine that is added later. */
   onNode: ((node: SimNode) => void) | null = null;
   readonly #make: (name: string, joins: readonly InitialMember[] | null) => SimNode;
@@ -94,6 +94,10 @@ export class SimCluster {
       return new SimNode(this.engine, this.net, root.split(name), { config, driftPpm, logger, disk, store, objects });
     };
     this.nodes = names.map((name) => this.#make(name, null));
+  }
+
+  get skewed(): boolean {
+    return this.skewedMember !== null;
   }
 
   /**

@@ -4,7 +4,8 @@ import { ConfChange, ConfChangeType } from '../../base/wire/index.js';
 const LEARNERS_MAX = 1;
 
 interface Known {
-  readonly url: string;
+  readonly id: bigint;
+  readonly peerUrls: readonly string[];
   readonly isLearner: boolean;
 }
 
@@ -17,17 +18,18 @@ export class Configurations {
   readonly #removed = new Set<bigint>();
   /** Indexes of the changes, ascending, and the configuration from each of them on. */
   readonly #indexes: number[] = [0];
-  readonly #texts: string[] = [''];
+  readonly #lists: (readonly Known[])[] = [[]];
 
   /** Applies the next committed change. @returns the violation, or null */
   apply(index: number, data: Buffer): string | null {
     const before = this.#voters();
     const change = ConfChange.decode(data);
     const context = change.context.length === 0 ? {} : parse(change.context.toString());
-    const url = context.peerURLs?.[0] ?? '';
+    const peerUrls = context.peerURLs ?? [];
     const id = change.nodeId;
     const known = this.#members.get(id);
-    const taken = [...this.#members].some(([other, member]) => other !== id && member.url === url);
+    const others = [...this.#members.values()].filter((member) => member.id !== id);
+    const taken = others.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
     if (!this.#removed.has(id)) {
       switch (change.type) {
         case ConfChangeType.REMOVE_NODE:
@@ -35,7 +37,7 @@ export class Configurations {
           if (before.some((voter) => voter !== id) && this.#members.delete(id)) this.#removed.add(id);
           break;
         case ConfChangeType.UPDATE_NODE:
-          if (known !== undefined && !taken) this.#members.set(id, { ...known, url });
+          if (known !== undefined && !taken) this.#members.set(id, { ...known, peerUrls });
           break;
         default: {
           const isLearner = change.type === ConfChangeType.ADD_LEARNER_NODE;
@@ -46,15 +48,13 @@ export class Configurations {
             !taken &&
             !(isLearner && this.#learners() >= (context.maxLearners ?? LEARNERS_MAX))
           ) {
-            this.#members.set(id, { url, isLearner });
+            this.#members.set(id, { id, peerUrls, isLearner });
           }
         }
       }
     }
     this.#indexes.push(index);
-    this.#texts.push(
-      configurationText([...this.#members].map(([member, { isLearner }]) => ({ id: member, isLearner }))),
-    );
+    this.#lists.push([...this.#members.values()]);
     const after = this.#voters();
     const changed =
       before.filter((voter) => !after.includes(voter)).length + after.filter((v) => !before.includes(v)).length;
@@ -66,10 +66,10 @@ export class Configurations {
   }
 
   /** Returns the configuration at this index. */
-  at(index: number): string {
+  at(index: number): readonly Known[] {
     let i = this.#indexes.length - 1;
     while ((this.#indexes[i] as number) > index) i--;
-    return this.#texts[i] as string;
+    return this.#lists[i] as readonly Known[];
   }
 
   #learners(): number {
@@ -84,6 +84,13 @@ export class Configurations {
 export function configurationText(members: readonly { readonly id: bigint; readonly isLearner: boolean }[]): string {
   return members
     .map(({ id, isLearner }) => `${isLearner ? 'learner' : 'voter'} ${id.toString(16)}`)
+    .sort()
+    .join(', ');
+}
+
+export function peerUrlsText(members: readonly Known[]): string {
+  return members
+    .flatMap(({ id, peerUrls }) => peerUrls.map((url) => `${id.toString(16)} at ${url}`))
     .sort()
     .join(', ');
 }

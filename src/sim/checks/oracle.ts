@@ -6,7 +6,7 @@ import type { Violation } from '../checkers/index.js';
 import type { Rule } from '../checkers/rules.js';
 import type { SimNode } from '../node.js';
 import { authText } from './auth-model.js';
-import { Configurations, configurationText } from './configurations.js';
+import { Configurations, configurationText, peerUrlsText } from './configurations.js';
 import { LogWatch } from './log-watch.js';
 import { ReplicaModel } from './replica-model.js';
 
@@ -115,7 +115,8 @@ export class Oracle {
         if (index < applied) this.report('I9 applied index', `${name} fell from ${applied} to ${index} by a snapshot`);
         applied = index;
         this.#stateIs(name, 'installed a snapshot', applied, member);
-        this.#configurationIs(name, 'installed a snapshot', applied, member, false);
+        // Raft gets the new configuration a moment later.
+        this.#membersAre(name, 'installed a snapshot', applied, member);
         done();
       });
     };
@@ -156,14 +157,22 @@ export class Oracle {
     return this.#configurations.isRemoved(id);
   }
 
-  /** @param withRaft false right after a snapshot, when raft is updated a moment later */
-  #configurationIs(name: string, when: string, index: number, member: Member, withRaft = true): void {
-    const expected = this.#configurations.at(index);
-    const members = configurationText(member.members());
-    if (members !== expected) {
-      this.report('I14 configurations', `${name} ${when}: at index ${index} it has ${members}; these are ${expected}`);
+  #membersAre(name: string, when: string, index: number, member: Member): void {
+    for (const textOf of [configurationText, peerUrlsText]) {
+      const expected = textOf(this.#configurations.at(index));
+      const found = textOf(member.members());
+      if (found === expected) continue;
+      return this.report(
+        'I14 configurations',
+        `${name} ${when}: at index ${index} it has ${found}; these are ${expected}`,
+      );
     }
-    if (!withRaft) return;
+  }
+
+  /** Checks the list of members, and raft's voters and learners. */
+  #configurationIs(name: string, when: string, index: number, member: Member): void {
+    this.#membersAre(name, when, index, member);
+    const expected = configurationText(this.#configurations.at(index));
     const { voters, learners } = member.configuration;
     const raft = configurationText([
       ...voters.map((id) => ({ id, isLearner: false })),

@@ -1,5 +1,3 @@
-import { joinTimeoutMs, requestTimeoutMs } from '../../store/server/config.js';
-import { memoryShares } from '../../store/server/memory-shares.js';
 import type { SimCluster } from '../cluster.js';
 import type { FaultInjector } from '../faults/injector.js';
 import type { SimNode } from '../node.js';
@@ -13,6 +11,21 @@ const LOOK_MS = 100;
 const ROUNDS_MAX = 5;
 /** Share of the slowest line that writes may take. Above it no member has to get level. */
 const LOAD_MAX = 0.4;
+
+// The check states its own limits. If it took them from the members' code, a mistake there would widen the limits too.
+/** Bytes that a leader must be able to have in flight to one member: this much, or this share of a smaller memory budget. */
+const WINDOW_BYTES = 64 << 20;
+const WINDOW_SHARE = 1 / 128;
+
+/** etcd's timeout of a request. */
+function requestTimeoutMs({ electionMs }: SimNode['config']): number {
+  return 5000 + 2 * electionMs;
+}
+
+/** Time for which a new member asks the others for its id. */
+function joinTimeoutMs({ electionMs }: SimNode['config']): number {
+  return Math.max(10_000, 5 * electionMs);
+}
 
 /** `shown`: all that was due has happened. Else nothing was due, for the reason given, or a rule was broken. */
 export type Verdict = 'shown' | 'no quorum' | 'overloaded' | 'unsteady' | 'not checked' | 'failed';
@@ -152,8 +165,8 @@ class Bounds {
     const { active, bytesPerSecond, lookUpUs, roundTripUs } = conditions;
     this.#oracle = oracle;
     this.#tuning = (configs[0] as SimNode['config']).tuning;
-    const windows = configs.map(({ memoryBudget }) => memoryShares(memoryBudget).inflight);
-    this.#windowBytes = Math.max(this.#tuning.maxAppendBytes, Math.min(...windows));
+    const budget = Math.min(...configs.map(({ memoryBudget }) => memoryBudget || Number.POSITIVE_INFINITY));
+    this.#windowBytes = Math.max(this.#tuning.maxAppendBytes, Math.min(WINDOW_BYTES, WINDOW_SHARE * budget));
     // An append is answered after a sync.
     this.#roundTripMs = (roundTripUs + Math.max(...active.map((node) => node.disk.options.syncUs[1]))) / 1000;
     this.#bytesPerMs = bytesPerSecond / 1000;

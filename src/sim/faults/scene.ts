@@ -2,6 +2,7 @@ import type { Rng } from '../../base/util/rng.js';
 import type { SimCluster } from '../cluster.js';
 import type { LineShape } from '../net-line.js';
 import type { SimNode } from '../node.js';
+import { mayStillDiverge } from './skew-row.js';
 
 /** Access of faults to the cluster, with helpers for effects that end by themselves. */
 export class FaultScene {
@@ -96,14 +97,14 @@ export class FaultScene {
 
   /**
    * Whether a member's disk may be damaged. At most one member per run may be, in a cluster of at least three that does
-   * not change: a quorum must stay undamaged. After a skew none may be: a snapshot can pass the skew on, and then
+   * not change: a quorum must stay undamaged. While a skew lasts none may be: a snapshot can pass the skew on, and then
    * it is the third member that rebuilds its store.
    */
   mayDamage(node: SimNode): boolean {
     const { nodes } = this.cluster;
     return (
       !this.cluster.changing &&
-      !this.cluster.skewed &&
+      !mayStillDiverge(this.cluster) &&
       nodes.length >= 3 &&
       !nodes.some((other) => (other.rotten || other.rejoins) && other !== node)
     );

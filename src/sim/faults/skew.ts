@@ -6,9 +6,7 @@ import { AS_ROOT } from '../caller.js';
 import type { SimCluster } from '../cluster.js';
 import type { SimNode } from '../node.js';
 import type { FaultSpec } from './kinds.js';
-
-/** Key and value of a row that no entry has written, and that neither etcd nor Keel reads. */
-const SKEW = Buffer.from('skew');
+import { hasSkew, SKEW } from './skew-row.js';
 
 /**
  * Makes a member diverge: it applies an entry with an additional row, which no response shows. Its state hash must
@@ -24,7 +22,7 @@ export const skew: FaultSpec = {
     if (member === null || !node.ready || node.rotten || !scene.mayDamage(node)) return;
     if (node.config.tuning.stateHashEvery !== 1) return;
     node.rotten = true;
-    scene.cluster.skewed = true;
+    scene.cluster.skewedMember = member;
     const { backend, applier } = member.inside;
     const apply = applier.apply.bind(applier);
     applier.apply = (entries) => {
@@ -42,8 +40,8 @@ export const skew: FaultSpec = {
 export function skewed({ nodes, skewed: ever }: SimCluster): string | null {
   if (!ever) return null;
   const up = nodes.filter((node) => node.ready && !node.leaving);
-  const has = (node: SimNode): boolean => node.member?.inside.backend.get(Bucket.meta, SKEW) !== undefined;
-  const [some, none] = [up.filter(has), up.filter((node) => !has(node))];
+  const some = up.filter(hasSkew);
+  const none = up.filter((node) => !hasSkew(node));
   if (some.length === 0 || none.length === 0) return disarm(up);
   // The diverged state reached the majority before it was detected. The others have rebuilt theirs from their logs,
   // differ again and have raised the alarm. An operator must decide then.

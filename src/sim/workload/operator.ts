@@ -10,6 +10,8 @@ import { pickNode } from './workload.js';
 const MEMBERS_MAX = 6;
 const LOOK_MS = 300;
 const CALL_MS = 8000;
+/** Peer URLs at which nobody listens. Members compete for them. They sort last, so a member's first URL stays the same. */
+const SPARE_URLS = ['http://spare1:2380', 'http://spare2:2380'];
 /** Errors that tell the caller that a member was not added. */
 const REFUSALS: ReadonlySet<string> = new Set([
   'ERR_TOO_MANY_LEARNERS',
@@ -23,9 +25,9 @@ const REFUSALS: ReadonlySet<string> = new Set([
 const PROMOTIONS = new WeakMap<Workload, Map<bigint, number>>();
 
 /**
- * An operator who changes the cluster: adds voters and learners, promotes, removes, replaces, moves the leader, and in
- * some seeds several of these at a time. Machines are started once they are members in the list, whatever the response
- * was.
+ * An operator who changes the cluster: adds voters and learners, promotes, removes, replaces, changes peer URLs and moves the
+ * leader. In some seeds several of these run at a time. Machines are started once they are members in the list, whatever the
+ * response was.
  */
 class Operator implements SimClient {
   readonly #work: Workload;
@@ -73,6 +75,9 @@ class Operator implements SimClient {
     const voters = members.filter((member) => !member.isLearner);
     const learner = members.find((member) => member.isLearner);
     const mayLeave = voters.length - voters.filter(({ id }) => this.#unwanted.has(id)).length >= 2;
+    // A member that has not started yet must find itself in the list by its peer URLs.
+    const started = members.filter(({ name }) => name !== '');
+    if (started.length > 0 && this.#rng.chance(1, 6)) return this.#update(this.#rng.pick(started));
     const dice = this.#rng.below(10);
     if (learner !== undefined && dice < 4) return this.#promote(learner.id);
     if (dice < 6 && members.length + this.#wanted.size < MEMBERS_MAX) return this.#add(this.#rng.chance(1, 2));
@@ -95,6 +100,13 @@ class Operator implements SimClient {
         },
       }),
     );
+  }
+
+  /** Gives a member a spare URL beside its own, or takes that away. The update is refused if another member has the URL. */
+  #update({ id, peerUrls }: MemberInfo): void {
+    const own = peerUrls.filter((url) => !SPARE_URLS.includes(url));
+    const wanted = own.length < peerUrls.length ? own : [...own, this.#rng.pick(SPARE_URLS)];
+    this.#call((member, done) => member.memberUpdate(id, wanted, AS_ROOT, done));
   }
 
   #lied(message: string): void {
