@@ -7,6 +7,7 @@ import { clusterIdOf, memberIdOf, rejoinIdsOf } from '../ids.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
 import { urlsKey } from '../requests/peer-urls.js';
 import type { Decision, Facts, Flags, Heard, Listed, Peer } from './facts.js';
+import * as refuse from './refusals.js';
 
 type Answered = Peer & { readonly answer: MembersAnswer };
 
@@ -36,13 +37,13 @@ export function offeredVolume({ volume, hasListened, clusters }: Heard): string 
 export function decideEmpty({ files, store, heard }: Facts, flags: Flags): Decision {
   const trace = files.traces[0] ?? (store?.owner ? storeFolder(flags.dataDir) : undefined);
   if (trace !== undefined && flags.initialClusterState === 'new') {
-    return `${flags.dataDir} has no log and no data, but ${trace} shows that it had some; put the missing files back, or mount their disk. To begin anew, empty ${flags.dataDir}`;
+    return refuse.dataIsGone(trace, flags);
   }
   if (heard === null) return { kind: 'ask' };
   const answered = heard.peers.filter((peer): peer is Answered => peer.answer !== null);
   if (flags.initialClusterState === 'new' && !flags.autoRejoin) return decideFounding(heard, answered, flags);
   const why = answered.map(({ answer }) => incompatible(answer.clusterVersion)).find((text) => text !== null);
-  if (why) return `incompatible with current running cluster: ${why}; start a release that supports it`;
+  if (why) return refuse.incompatibleCluster(why);
   return flags.autoRejoin ? decideRejoin(heard, answered, flags) : decideJoin(heard, answered, flags);
 }
 
@@ -56,32 +57,20 @@ export function incompatible(clusterVersion: string | null): string | null {
   return `the running cluster version(${clusterVersion}) is higher than the maximum cluster version(${ETCD_VERSION}) supported`;
 }
 
-/** A member that has run before has lost its votes and the entries that it acknowledged, and could vote twice in a term. */
-function refuseWiped({ id }: Listed): Decision {
-  return `member ${id} has already been bootstrapped, and its data directory is empty; mount its disk, or replace the member (keelctl member remove, member add)`;
-}
-
 function decideFounding({ peers }: Heard, answered: readonly Answered[], flags: Flags): Decision {
   const id = hex(foundingOf(flags).nodeId);
   const wiped = answered.flatMap(({ answer, own }) => [own, answer.members.find((one) => one.id === id)]).find(hasRun);
-  if (wiped !== undefined) return refuseWiped(wiped);
+  if (wiped !== undefined) return refuse.wipedMember(wiped);
   return peers.some(({ isPending }) => isPending) ? { kind: 'ask' } : { kind: 'found', founders: [], term: 1 };
 }
 
 /** One peer that knows this member is enough. Another may lag, and may never learn of it if the quorum needs its vote. */
 function decideJoin({ peers }: Heard, answered: readonly Answered[], flags: Flags): Decision {
   const wiped = answered.map(({ own }) => own).find(hasRun);
-  if (wiped !== undefined) return refuseWiped(wiped);
+  if (wiped !== undefined) return refuse.wipedMember(wiped);
   for (const { own, answer } of answered) if (own !== undefined) return joinAs(own, answer);
   if (peers.some(({ isPending }) => isPending)) return { kind: 'ask' };
-  if (answered[0] !== undefined) {
-    return `the cluster has no member with the peer URLs ${flags.advertisePeerUrls.join()}; add it first${answered[0].error}`;
-  }
-  const why =
-    peers.length === 0
-      ? '--initial-cluster names no other member'
-      : `${peers.flatMap(({ urls }) => urls).join()}: ${peers.at(-1)?.error}`;
-  return `cannot fetch cluster info from peer urls: ${why}; start those members, or correct --initial-cluster`;
+  return answered[0] === undefined ? refuse.noPeerAnswers(peers) : refuse.notListed(answered[0], flags);
 }
 
 function joinAs(own: Listed, { clusterId }: MembersAnswer): Decision {
@@ -96,8 +85,8 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags)
 
   // The member with the lowest ID founds the cluster, so that no two do it with different volumes.
   const volumes = [offeredVolume(heard), ...heard.peers.map(({ answer }) => answer?.rejoin?.volume ?? null)];
-  if (ids.every((id) => id >= nodeId) && volumes.every((volume) => volume !== null))
-    return { kind: 'found', founders: volumes, term };
+  const hasLowestId = ids.every((id) => id >= nodeId);
+  if (hasLowestId && volumes.every((volume) => volume !== null)) return { kind: 'found', founders: volumes, term };
   // The others follow if their own volume is among the founders.
   const isUnclaimed =
     !heard.givenUp.includes(hex(nodeId)) &&
@@ -115,7 +104,8 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags)
     const { own, answer } = peer;
     if (own === undefined || heard.givenUp.includes(own.id)) continue;
     const isCurrent = leader === undefined || peer === leader;
-    if (!heard.newIds.includes(own.id) && !(isCurrent && isUnused(own, answer, answered, nodeId))) continue;
+    const mayTakeId = heard.newIds.includes(own.id) || (isCurrent && isUnused(own, answer, answered, nodeId));
+    if (!mayTakeId) continue;
     const isFounder =
       own.id === hex(nodeId) && answer.clusterId === hex(clusterId) && flags.initialClusterState === 'new';
     return isFounder ? { kind: 'found', founders: [], term } : joinAs(own, answer);

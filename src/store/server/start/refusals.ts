@@ -5,7 +5,7 @@ import type { Metadata } from '../../../base/wire/index.js';
 import type { DamagedPart } from '../data-dir/damage.js';
 import type { Files } from '../data-dir/inspect.js';
 import { logFolder, memberFolder, notePath, snapFolder } from '../data-dir/paths.js';
-import type { Flags, KnownMember } from './facts.js';
+import type { Flags, KnownMember, Listed, Peer } from './facts.js';
 
 function nameOf({ nodeId, clusterId }: Metadata): string {
   return `member ${hex(nodeId)} of cluster ${hex(clusterId)}`;
@@ -127,6 +127,40 @@ export function flagsOfAnother(own: KnownMember, { clusterId }: Metadata, { data
     `${dataDir} belongs to member "${own.name}" (${hex(own.id)} of cluster ${hex(clusterId)}), not "${name}"; ` +
     'correct --data-dir or --name. If the other members are lost for good, start it once with --force-new-cluster'
   );
+}
+
+// An empty directory that gets no identity.
+
+/** @param trace a file that only a member with data leaves behind */
+export function dataIsGone(trace: string, { dataDir }: Flags): string {
+  return (
+    `${dataDir} has no log and no data, but ${trace} shows that it had some; ` +
+    `put the missing files back, or mount their disk. To begin anew, empty ${dataDir}`
+  );
+}
+
+/** A member that has run before has lost its votes and the entries that it acknowledged, and could vote twice in a term. */
+export function wipedMember({ id }: Listed): string {
+  return (
+    `member ${id} has already been bootstrapped, and its data directory is empty; ` +
+    'mount its disk, or replace the member (keelctl member remove, member add)'
+  );
+}
+
+export function incompatibleCluster(why: string): string {
+  return `incompatible with current running cluster: ${why}; start a release that supports it`;
+}
+
+export function notListed({ error }: Peer, { advertisePeerUrls }: Flags): string {
+  return `the cluster has no member with the peer URLs ${advertisePeerUrls.join()}; add it first${error}`;
+}
+
+export function noPeerAnswers(peers: readonly Peer[]): string {
+  const why =
+    peers.length === 0
+      ? '--initial-cluster names no other member'
+      : `${peers.flatMap(({ urls }) => urls).join()}: ${peers.at(-1)?.error}`;
+  return `cannot fetch cluster info from peer urls: ${why}; start those members, or correct --initial-cluster`;
 }
 
 // Damage that is not repaired. These texts follow the description of the damage.
