@@ -24,7 +24,8 @@ export const GUARD_ALIASES = { ...conditionAliases('guard'), lock: 'guard: lock.
 
 /** Also refuses null, which a program would pass for a lock that it does not have. */
 export function checkGuard(guard: unknown): void {
-  if (guard === undefined || (guard instanceof Object && 'targetUnion' in guard)) return;
+  const isCondition = guard instanceof Object && 'targetUnion' in guard;
+  if (guard === undefined || isCondition) return;
   throw wrongType('guard', 'a condition, such as lock.guard()', guard);
 }
 

@@ -104,7 +104,9 @@ export class Rewrite {
     const fields: Fields = {};
     for (const [name, value] of Object.entries(next)) fields[name] = this.#merge(old[name], known[name], value);
     for (const [name, value] of Object.entries(old)) {
-      if (name in next || (name in known && identity(known[name] as Tagged) === identity(value))) continue;
+      if (name in next) continue;
+      const wasSeen = name in known && identity(known[name] as Tagged) === identity(value);
+      if (wasSeen) continue;
       this.hidden.push({ name, from: old, to: fields });
     }
     return fields;

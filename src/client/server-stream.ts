@@ -58,7 +58,10 @@ export async function* serverStream(
         return;
       } else {
         const { timers } = core.env;
-        const timer = timeoutMs > 0 ? timers.set(timeoutMs, () => stream.abort(deadlineExceeded(true, null))) : null;
+        const timer =
+          timeoutMs > 0
+            ? timers.set(timeoutMs, () => stream.abort(deadlineExceeded({ sent: true, cause: null })))
+            : null;
         await new Promise<void>((resolve) => {
           wake = resolve;
         });

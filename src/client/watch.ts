@@ -257,16 +257,20 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
     this.#warn();
   }
 
+  /** Whether the caller has got the error as an event, or gets it from its loop. */
+  get #hasToldCaller(): boolean {
+    return this.#isReported || this.#iterated;
+  }
+
   #report(): void {
-    if (this.#error === null || this.#isReported || this.#iterated || this.listenerCount('error') === 0) return;
+    if (this.#error === null || this.#hasToldCaller || this.listenerCount('error') === 0) return;
     this.#isReported = true;
     this.#emit('error', this.#error);
   }
 
   #warn(): void {
     const error = this.#error;
-    if (error === null || error.code === 'ERR_CANCELED' || this.#isReported || this.#iterated || !this.#listened)
-      return;
+    if (error === null || error.code === 'ERR_CANCELED' || this.#hasToldCaller || !this.#listened) return;
     this.#isReported = true;
     this.#context.runInAsyncScope(() => tellStopped<WatchEvents>(this, 'a watch', 'WARN_WATCH_FAILED', error));
   }

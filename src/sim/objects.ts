@@ -86,7 +86,8 @@ export class SimObjects {
       const answer = (afterUs: number, err: Error | null, value: T): void =>
         schedule(afterUs, () => isClosed || done(err, value));
       const failure = new Error(`simulated destination ${kind}`);
-      if (kind === 'fails' || (kind === 'full' && verb === 'write')) return answer(delayUs, failure, none);
+      const hasNoRoom = kind === 'full' && verb === 'write';
+      if (kind === 'fails' || hasNoRoom) return answer(delayUs, failure, none);
       if (kind === 'hangs') answer(OBJECTS_LIMIT_MS * 1000, failure, none);
       if (kind === 'hangs' && this.#rng.chance(1, 2)) return;
       this.#engine.schedule(kind === 'hangs' ? this.#rng.between(1, 2 * OBJECTS_LIMIT_MS) * 1000 : delayUs, () => {

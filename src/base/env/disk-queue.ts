@@ -145,7 +145,8 @@ export class DiskQueue {
 
   /** Ends the worker after all queued operations. */
   stop(cb: () => void): void {
-    if (this.#dead !== null || (this.#worker === null && this.#tail === 0)) {
+    const wasNeverUsed = this.#worker === null && this.#tail === 0;
+    if (this.#dead !== null || wasNeverUsed) {
       queueMicrotask(cb);
       return;
     }
@@ -156,7 +157,8 @@ export class DiskQueue {
 
   /** Whether the worker has finished and reported everything, and the rest is quickly done. */
   #mayRunInline(unsynced = 0): boolean {
-    if (this.#policy === null || this.#handedOver > 0 || this.#waiting.length > 0 || this.#dead !== null) return false;
+    const isBusy = this.#handedOver > 0 || this.#waiting.length > 0;
+    if (this.#policy === null || isBusy || this.#dead !== null) return false;
     const { control } = this.#shared;
     const head = Atomics.load(control, HEAD);
     // Only the worker knows which files have failed.

@@ -167,7 +167,8 @@ export function folderWorker(load: (name: string) => unknown): void {
           into.push({ name: dir + name, size: stat.size, modifiedAt: Math.floor(stat.mtimeMs) });
       }
       if (names.length < wanted) return;
-      [after, holder] = [names.at(-1) as string, ''];
+      after = names.at(-1) as string;
+      holder = '';
     }
   };
 

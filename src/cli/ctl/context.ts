@@ -140,7 +140,9 @@ function tlsOptions(flags: Flags, prefix: string): TlsOptions | null {
       throw badArgs(`empty string is passed to --${name} option`);
     return given;
   };
-  const [certFile, keyFile, caFile] = [path('cert'), path('key'), path('cacert')];
+  const certFile = path('cert');
+  const keyFile = path('key');
+  const caFile = path('cacert');
   if ((certFile === '') !== (keyFile === '')) {
     throw badArgs(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
   }

@@ -179,7 +179,8 @@ export class Place {
     };
     const result = await client.caller.cleanUp((caller) => this.#send(new KvService(caller), txn));
     const [own, first] = result.responses.slice(-2).map(firstKeyOf);
-    if (first === undefined || (own === undefined && waits)) throw sessionExpired();
+    const hasLostPlace = own === undefined && waits;
+    if (first === undefined || hasLostPlace) throw sessionExpired();
     this.revision = own?.createRevision ?? 0;
     return { header: result.header, first };
   }

@@ -173,20 +173,20 @@ class Attempt<Out, In> implements Transaction<Out, In> {
     // The guard has an outer transaction of its own, so that its failure does not look like a conflict.
     const isGuarded = guard !== undefined && this.#writes.size > 0;
     const txn = isGuarded ? { compare: [guard], success: [Op.txn({ compare, success })] } : { compare, success };
-    const send = async (idempotent: boolean): Promise<boolean> => {
+    const send = async ({ idempotent }: { idempotent: boolean }): Promise<boolean> => {
       const { succeeded, responses } = await this.#client.txn(txn, { ...this.#call, idempotent });
       if (!isGuarded) return succeeded;
       if (responses[0]?.type !== 'txn') throw guardFailed();
       return responses[0].succeeded;
     };
     try {
-      return await send(false);
+      return await send({ idempotent: false });
     } catch (err) {
       // A transaction that changes a key whose revision it compares can succeed only once. If it succeeds now, the first
       // did not. If it fails, nobody can tell whether the first or another writer was the cause.
       const isOnce = [...this.#writes.keys()].some((name) => (seen.get(name) ?? 0) > 0);
       if (!isOnce || !isTransient(err) || !err.mayHaveHappened) throw err;
-      if (await send(true).catch(() => false)) return true;
+      if (await send({ idempotent: true }).catch(() => false)) return true;
       throw err;
     }
   }

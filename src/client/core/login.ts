@@ -51,7 +51,7 @@ export class Login {
     const { password } = this.#credentials;
     if (typeof password === 'string') return this.#authenticate(password, done);
     const late = makeStatus(GrpcCode.UNAUTHENTICATED, 'the function auth.password has not answered', false);
-    const timer = this.#after(this.#timeoutMs, () => done(deadlineExceeded(false, late), ''));
+    const timer = this.#after(this.#timeoutMs, () => done(deadlineExceeded({ sent: false, cause: late }), ''));
     password((given) => {
       if (this.#timer !== timer) return;
       this.stop();
@@ -76,7 +76,7 @@ export class Login {
 
   #refused(status: Status, done: LoginDone): void {
     if (!this.#mayChange) return done(status, '');
-    this.#after(REFUSED_WAIT_MS, () => done(deadlineExceeded(false, { ...status, sent: false }), ''));
+    this.#after(REFUSED_WAIT_MS, () => done(deadlineExceeded({ sent: false, cause: { ...status, sent: false } }), ''));
   }
 
   #after(ms: number, fn: () => void): TimerHandle {

@@ -54,7 +54,7 @@ export function makeStatus(code: number, message: string, sent = true): Status {
  * @param sent false if no attempt can have been executed
  * @param cause failure of the last attempt, if it was being retried
  */
-export function deadlineExceeded(sent: boolean, cause: Status | null): Status {
+export function deadlineExceeded({ sent, cause }: { sent: boolean; cause: Status | null }): Status {
   const status = { code: GrpcCode.DEADLINE_EXCEEDED, message: 'context deadline exceeded', sent };
   return cause === null ? status : { ...status, cause };
 }

@@ -198,7 +198,7 @@ export class UnaryCall implements Call, ConnectionUser {
     else if (status.code !== GrpcCode.DEADLINE_EXCEEDED) endpoints.good(endpoint);
     if (status.code === GrpcCode.DEADLINE_EXCEEDED && this.#deadlineAt <= this.#link.env.clock.now() + 1) {
       endpoints.suspect(endpoint);
-      this.#finish(deadlineExceeded(true, this.#lastFailure), null);
+      this.#finish(deadlineExceeded({ sent: true, cause: this.#lastFailure }), null);
       return;
     }
     // A learner's refusal is final if no other member can be asked.
@@ -257,7 +257,10 @@ export class UnaryCall implements Call, ConnectionUser {
   #onDeadline(): void {
     if (this.#finished) return;
     if (this.#attemptEndpoint !== null) this.#link.endpoints.suspect(this.#attemptEndpoint);
-    this.#finish(deadlineExceeded(this.#mayBeExecuted, this.#lastFailure ?? this.#link.tokens.delayedBy), null);
+    this.#finish(
+      deadlineExceeded({ sent: this.#mayBeExecuted, cause: this.#lastFailure ?? this.#link.tokens.delayedBy }),
+      null,
+    );
   }
 
   #endAttempt(): void {

@@ -75,7 +75,7 @@ export function checkCollectionOptions(call: string, options: object): void {
 }
 
 function isOneSegment(name: unknown): boolean {
-  if (typeof name === 'string') return name !== '' && name !== '.' && name !== '..' && !name.includes('/');
+  if (typeof name === 'string') return !['', '.', '..'].includes(name) && !name.includes('/');
   return typeof name === 'bigint' || Number.isFinite(name);
 }
 

@@ -265,8 +265,8 @@ export class Kubelet {
       const query = { gracePeriodSeconds: 0, preconditions: { uid } };
       await this.#context.client.resource(PODS).delete(namespace, name, query);
     } catch (err) {
-      // Deleted already, or replaced by a pod of the same name.
-      if (isNotFound(err) || (err instanceof ApiStatusError && err.code === 409)) return;
+      const isReplaced = err instanceof ApiStatusError && err.code === 409;
+      if (isNotFound(err) || isReplaced) return;
       throw err;
     }
   }

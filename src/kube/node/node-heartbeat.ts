@@ -116,7 +116,7 @@ export class NodeHeartbeat {
     const { clock } = this.#options;
     // Claim an existing Lease first: pods of an earlier process wait for their kubelet.
     if (!this.#held && this.#options.process !== undefined) {
-      const taken = await this.#renew(false);
+      const taken = await this.#renew({ create: false });
       if (taken === false) return;
       if (taken) this.#onLease();
     }
@@ -126,7 +126,7 @@ export class NodeHeartbeat {
       this.#statusAt = 0;
       if (!(await this.#sendStatus())) return;
     }
-    if (await this.#renew(true)) this.#onLease();
+    if (await this.#renew({ create: true })) this.#onLease();
   }
 
   #onLease(): void {
@@ -201,7 +201,7 @@ export class NodeHeartbeat {
   }
 
   /** @returns whether this process holds the Lease; null if there is none and `create` is false */
-  async #renew(create: boolean): Promise<boolean | null> {
+  async #renew({ create }: { create: boolean }): Promise<boolean | null> {
     const { client, clock, facts, leaseMs = BEAT_MS } = this.#options;
     const leases = client.resource(LEASES);
     const { name } = facts;

@@ -141,14 +141,14 @@ class Drill {
   }
 
   #frozenLists(): void {
-    for (let i = 0; i < 200; i++) this.#connect().call(KV.Range.path, RangeRequest.encode(ALL), false);
+    for (let i = 0; i < 200; i++) this.#connect().call(KV.Range.path, RangeRequest.encode(ALL), { isRead: false });
     this.#watchMemory(200);
     this.#mustSucceed([this.#connect().call(KV.Range.path, RangeRequest.encode({ ...ALL, limit: 2 }))], PROMPT_MS);
   }
 
   #frozenWatch(): void {
     const client = this.#connect();
-    this.#watch(client, { ...ALL, startRevision: 1 }, false);
+    this.#watch(client, { ...ALL, startRevision: 1 }, { isRead: false });
     this.#watchMemory(100);
     this.#mustRenew(client, 5, PROMPT_MS);
     this.#mustSucceed([client.call(KV.Range.path, RangeRequest.encode({ key: 'none' }))], PROMPT_MS);
@@ -161,7 +161,7 @@ class Drill {
 
   #manyWatchers(): void {
     const client = this.#connect();
-    const watches = Array.from({ length: 40 }, () => this.#watch(client, { key: 'one' }, false));
+    const watches = Array.from({ length: 40 }, () => this.#watch(client, { key: 'one' }, { isRead: false }));
     this.#cluster.run(PROMPT_MS, () => watches.every((watch) => watch.messages > 0));
     const put = PutRequest.encode({ key: 'one', value: Buffer.alloc(120_000, 'v') });
     this.#mustSucceed([this.#connect().call(KV.Put.path, put)]);
@@ -170,17 +170,17 @@ class Drill {
   #writeAndList(): void {
     const put = makeRequestOp(OpKind.PUT, PutRequest.make({ key: 'one' }));
     const success = [put, makeRequestOp(OpKind.RANGE, RangeRequest.make(ALL))];
-    this.#connect().call(KV.Txn.path, TxnRequest.encode({ success }), false);
+    this.#connect().call(KV.Txn.path, TxnRequest.encode({ success }), { isRead: false });
     this.#watchMemory(200);
   }
 
   #deleteWithPreviousValues(): void {
-    this.#connect().call(KV.DeleteRange.path, DeleteRangeRequest.encode({ ...ALL, prevKv: true }), false);
+    this.#connect().call(KV.DeleteRange.path, DeleteRangeRequest.encode({ ...ALL, prevKv: true }), { isRead: false });
     this.#watchMemory(200);
   }
 
   #deleteUnderWatch(): void {
-    const watch = this.#watch(this.#connect(), { ...ALL, prevKv: true }, this.#rng.chance(1, 2));
+    const watch = this.#watch(this.#connect(), { ...ALL, prevKv: true }, { isRead: this.#rng.chance(1, 2) });
     this.#cluster.run(PROMPT_MS, () => watch.messages > 0);
     this.#deleteAll();
     this.#watchMemory(200);
@@ -188,7 +188,7 @@ class Drill {
 
   #singleDeletesUnderWatch(): void {
     const client = this.#connect();
-    const watch = this.#watch(client, { ...ALL, prevKv: true }, true);
+    const watch = this.#watch(client, { ...ALL, prevKv: true }, { isRead: true });
     for (let i = 0; i < DATA_BYTES / this.#value.length; i++) {
       // The watcher keeps up: it has its created response, and the event of each earlier delete.
       this.#cluster.run(PROMPT_MS, () => watch.messages > i);
@@ -200,7 +200,7 @@ class Drill {
   #catchUp(): void {
     this.#deleteAll();
     const startRevision = this.#node.member?.revision ?? 0;
-    this.#watch(this.#connect(), { ...ALL, startRevision, prevKv: true }, this.#rng.chance(1, 2));
+    this.#watch(this.#connect(), { ...ALL, startRevision, prevKv: true }, { isRead: this.#rng.chance(1, 2) });
     this.#watchMemory(200);
   }
 
@@ -226,8 +226,8 @@ class Drill {
     this.#mustSucceed([this.#connect().call(KV.DeleteRange.path, DeleteRangeRequest.encode(ALL))]);
   }
 
-  #watch(client: SimH2Client, create: Partial<WatchCreateRequest>, isRead: boolean): H2Call {
-    const watch = client.call(Watch.Watch.path, null, isRead);
+  #watch(client: SimH2Client, create: Partial<WatchCreateRequest>, options: { isRead: boolean }): H2Call {
+    const watch = client.call(Watch.Watch.path, null, options);
     watch.send(WatchRequest.encode(makeWatchRequest(WatchKind.CREATE, WatchCreateRequest.make(create))));
     return watch;
   }

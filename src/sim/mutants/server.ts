@@ -31,7 +31,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/server/member/member.js',
-        from: 'this.#reads.read({ ready: now, fail: (err) => done.fail(err) }, true);',
+        from: 'this.#reads.read({ ready: now, fail: (err) => done.fail(err) }, { serializable: true });',
         to: 'now();',
       },
     ],

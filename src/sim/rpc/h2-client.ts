@@ -69,7 +69,7 @@ export class SimH2Client implements Socket {
   }
 
   /** @param request of a unary call; null opens a stream */
-  call(path: string, request: Buffer | null, isRead = true): H2Call {
+  call(path: string, request: Buffer | null, { isRead = true } = {}): H2Call {
     const id = this.#nextId;
     this.#nextId += 2;
     const send = (message: Buffer): void => {

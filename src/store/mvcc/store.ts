@@ -266,7 +266,8 @@ export class MvccStore {
    */
   checkpoint(): CheckpointWalk | null {
     const space = this.#space;
-    if (this.#closed || this.#waiting !== null || this.#walks > 0 || this.#compactor.pending) return null;
+    const isBusy = this.#waiting !== null || this.#walks > 0 || this.#compactor.pending;
+    if (this.#closed || isBusy) return null;
     this.#walks++;
     this.#rowsSinceWalk = 0;
     // Holds from now on: a restart may find the new checkpoint before `checkpointed` is called.
@@ -299,14 +300,14 @@ export class MvccStore {
     const refusal = refusePut(space, this.#leases, req);
     if (refusal !== null) return refusal;
     this.#counts.put(req);
-    return this.#commit(executePut(this.#openTxn(isAnswered), req, { revision: 0, prevKv: null }));
+    return this.#commit(executePut(this.#openTxn({ isAnswered }), req, { revision: 0, prevKv: null }));
   }
 
   /** @returns null: not done yet. Nothing else may be applied until `goOn` returns the result, and reads wait */
   beginDeleteRange(req: DeleteRangeRequest, isAnswered = true): DeleteRangeResult | null {
     this.#counts.deleteRange(req);
     return this.#run(
-      deleteRange(this.#openTxn(isAnswered), req, this.#turn, { revision: 0, deleted: 0, prevKvs: NONE }),
+      deleteRange(this.#openTxn({ isAnswered }), req, this.#turn, { revision: 0, deleted: 0, prevKvs: NONE }),
     );
   }
 
@@ -319,15 +320,15 @@ export class MvccStore {
   beginDeleteKeys(keys: string[], then: () => void): DeleteRangeResult | null {
     this.#then = then;
     this.#counts.deleteKeys(keys.length);
-    return this.#run(deleteKeys(this.#openTxn(false), keys, this.#turn));
+    return this.#run(deleteKeys(this.#openTxn({ isAnswered: false }), keys, this.#turn));
   }
 
   /** Applies a transaction completely or not at all. @returns as `beginDeleteRange` */
   beginTxn(req: TxnRequest, isAnswered = true): TxnResult | WriteRefusal | null {
     const path = chooseSimplePath(this.#space, req);
-    if (path === null) return this.#run(this.#inSlices(this.#openTxn(isAnswered), req));
+    if (path === null) return this.#run(this.#inSlices(this.#openTxn({ isAnswered }), req));
     const refusal = refusePath(this.#space, this.#leases, path);
-    return refusal ?? this.#counted(req, this.#commit(executeSimple(this.#openTxn(isAnswered), path)));
+    return refusal ?? this.#counted(req, this.#commit(executeSimple(this.#openTxn({ isAnswered }), path)));
   }
 
   *#inSlices(txn: WriteTxn, req: TxnRequest): Slices<TxnResult | WriteRefusal> {
@@ -340,7 +341,7 @@ export class MvccStore {
     return result;
   }
 
-  #openTxn(isAnswered: boolean): WriteTxn {
+  #openTxn({ isAnswered }: { isAnswered: boolean }): WriteTxn {
     this.watch.recorded.begin(this.watch.isWatched);
     this.#txn.begin(this.#space, isAnswered ? this.#answerRows : null);
     return this.#txn;
@@ -482,8 +483,8 @@ export class MvccStore {
     }
     const job = new HashKvJob(space, resolved, this.#options.sliceRows, (err, result) => {
       this.#hashes.delete(job);
-      // A snapshot may have replaced the rows during the hash.
-      if ((space !== this.#space || this.#waiting !== null) && !this.#closed) this.hashKv(revision, cb);
+      const isReplacedBySnapshot = space !== this.#space || this.#waiting !== null;
+      if (isReplacedBySnapshot && !this.#closed) this.hashKv(revision, cb);
       else cb(err, result);
     });
     this.#hashes.add(job);

@@ -81,7 +81,8 @@ export class WriteTxn {
     space.index.put(key, main, sub, kv.version, kv.createRevision, row.length);
     // A new row is cached only if it is likely to be read: a bulk load would evict everything else.
     const wasCached = before !== null && space.cache.delete(before.main, before.sub);
-    if (wasCached || (isWantedAsPrevious && row.length < PREVIOUS_ROW_BYTES_MAX)) space.cache.set(main, sub, row);
+    const isSmallAndWanted = isWantedAsPrevious && row.length < PREVIOUS_ROW_BYTES_MAX;
+    if (wasCached || isSmallAndWanted) space.cache.set(main, sub, row);
     const leases = this.#leases;
     if (leases === null) return;
     if (live) leases.detach(key);

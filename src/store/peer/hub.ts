@@ -282,7 +282,8 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
 
   /** Whether an unlisted member gets a link of its own. */
   #mayAdd(from: bigint, peerUrls: readonly string[]): boolean {
-    if (this.#closed || from === 0n || from === this.identity.memberId || this.#links.has(from)) return false;
+    const isOtherMember = from !== 0n && from !== this.identity.memberId;
+    if (this.#closed || !isOtherMember || this.#links.has(from)) return false;
     if (peerUrls.length === 0 || this.#unlisted.size >= UNLISTED_MAX) return false;
     this.#unlisted.add(from);
     return true;

@@ -182,8 +182,9 @@ export class Core {
       this.leader === NONE || this.leader === from,
       () => `raft: both ${name(this.leader)} and ${name(from)} lead term ${this.term}`,
     );
+    const hasJustElectedIt = this.role === Role.Follower && this.vote === from && this.leader === NONE;
     // A voter has kept its timeout through the election, and that was the longer one: it would delay the next election.
-    if (this.eagerCampaigns > 0 || (this.role === Role.Follower && this.vote === from && this.leader === NONE)) {
+    if (this.eagerCampaigns > 0 || hasJustElectedIt) {
       this.eagerCampaigns = 0;
       this.#resetTimer();
     }

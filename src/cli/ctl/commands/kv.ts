@@ -23,10 +23,12 @@ export function keyOf(text: string): string {
 
 /** @returns key and range end, from the arguments and the flags --prefix and --from-key. @throws Fail (128) */
 function rangeOf(flags: Flags, args: readonly string[], command: string): { key: string; rangeEnd: string } {
-  const [prefix, fromKey] = [flags.bool('prefix'), flags.bool('from-key')];
+  const prefix = flags.bool('prefix');
+  const fromKey = flags.bool('from-key');
   if (prefix && fromKey) throw badArgs('`--prefix` and `--from-key` cannot be set at the same time, choose one');
+  const hasTooMany = args.length > 2 && command === 'del';
   // As in etcdctl, get ignores a third argument.
-  if (args.length === 0 || (args.length > 2 && command === 'del')) {
+  if (args.length === 0 || hasTooMany) {
     throw badArgs(`${command} command needs one argument as key and an optional argument as range_end`);
   }
   if (args.length > 1 && (prefix || fromKey)) {
@@ -79,7 +81,8 @@ export function getRequest(flags: Flags, args: readonly string[]): wire.RangeReq
 /** @returns the lowest and the highest revision of a filter, 0 for none. @throws Fail (4) */
 function bounds(flags: Flags, kind: 'Create' | 'Mod'): [number, number] {
   const bound = (end: string): number => Math.max(0, flags.int(`${end}-${kind.toLowerCase()}-rev`));
-  const [min, max] = [bound('min'), bound('max')];
+  const min = bound('min');
+  const max = bound('max');
   if (max > 0 && min > max) throw new Fail(Exit.BAD_FEATURE, `getMin${kind}Rev(=${min}) > getMax${kind}Rev(=${max})`);
   return [min, max];
 }

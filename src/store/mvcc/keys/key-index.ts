@@ -151,7 +151,8 @@ export class KeyIndex {
       leaf.insert(position, key);
       if (version === 0) leaf.garbage = true;
     } else {
-      const [oldMain, oldSub] = [leaf.main(position), leaf.sub(position)];
+      const oldMain = leaf.main(position);
+      const oldSub = leaf.sub(position);
       assert(main > oldMain || (main === oldMain && sub > oldSub), 'key index: a revision goes back');
       wasLive = leaf.version(position) !== 0;
       const mark = oldSub * 2 + (wasLive ? 0 : 1);
@@ -264,7 +265,8 @@ export class KeyIndex {
   /** Counts the keys that exist now in [key, end), and their bytes. A whole leaf counts with the mean length of its keys. */
   measure(key: string, end: string): { count: number; bytes: number } {
     const sum = { count: 0, bytes: 0 };
-    const [first, last] = [this.#leafIndex(key), end === '' ? this.#leaves.length - 1 : this.#leafIndex(end)];
+    const first = this.#leafIndex(key);
+    const last = end === '' ? this.#leaves.length - 1 : this.#leafIndex(end);
     for (let index = first; index <= last; index++) {
       if (index > first && index < last) {
         const { live, keyBytes, count } = this.#leaves[index] as Leaf | PackedLeaf;
@@ -320,7 +322,8 @@ export class KeyIndex {
     let previous: string | undefined;
     for (let i = 0; i < this.#leaves.length; i++) {
       const leaf = this.#leafAt(i);
-      const [low, high] = [this.#bounds[i] as string, this.#bounds[i + 1]];
+      const low = this.#bounds[i] as string;
+      const high = this.#bounds[i + 1];
       let live = 0;
       assert(leaf.count > 0 || this.#leaves.length === 1, 'key index: empty leaf');
       for (let k = 0; k < leaf.count; k++) {
@@ -360,18 +363,20 @@ export class KeyIndex {
     let left = budget;
     for (; index < this.#leaves.length; index++, position = 0) {
       const next = this.#leaves[index] as Leaf | PackedLeaf;
-      if (next instanceof PackedLeaf && left > 0 && hits.length >= limit && whole >= next.mainMax) {
-        if (end === '' || next.last < end) {
-          hits.count += next.live;
-          left--;
-          continue;
-        }
+      // Beyond the limit, a whole leaf without newer changes is only counted.
+      const isCountEnough = hits.length >= limit && whole >= next.mainMax;
+      const isPackedAndInRange = next instanceof PackedLeaf && (end === '' || next.last < end);
+      if (isCountEnough && isPackedAndInRange && left > 0) {
+        hits.count += next.live;
+        left--;
+        continue;
       }
       const leaf = this.#leafAt(index);
       const { count } = leaf;
       if (left <= 0 && position < count) return leaf.key(position);
       const stop = stopOf(leaf, end);
-      if (hits.length >= limit && position === 0 && stop === count && whole >= leaf.mainMax) {
+      const isInRange = position === 0 && stop === count;
+      if (isCountEnough && isInRange) {
         hits.count += leaf.live;
         left--;
         continue;
@@ -397,7 +402,8 @@ export class KeyIndex {
       let main = leaf.main(i);
       let sub = 0;
       let unit = 0;
-      if (main < revision || (main === revision && leaf.sub(i) < subs)) {
+      const isNewestVisible = main < revision || (main === revision && leaf.sub(i) < subs);
+      if (isNewestVisible) {
         if (leaf.version(i) === 0) continue;
         sub = leaf.sub(i);
       } else {

@@ -125,7 +125,8 @@ export class Budget {
     for (const account of this.#line) {
       const share = firstOf(account);
       const passes = account.isBrief && this.#usedByBrief === 0;
-      if (!passes && (share.bytes > largest || !this.#isWithinClientMax(share))) continue;
+      const isTooLarge = share.bytes > largest || !this.#isWithinClientMax(share);
+      if (!passes && isTooLarge) continue;
       if (!passes && this.#used + share.bytes > this.#max) {
         largest = this.#max * PASSING_PART;
         continue;

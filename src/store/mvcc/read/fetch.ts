@@ -51,7 +51,11 @@ export class Fetch {
   }
 
   /** Reads the missing rows as they are at this call, without blocking. */
-  complete(from: Pick<BackendView, 'getMany'>, fillCache: boolean, cb: (err: BackendError | null) => void): void {
+  complete(
+    from: Pick<BackendView, 'getMany'>,
+    { fillCache }: { fillCache: boolean },
+    cb: (err: BackendError | null) => void,
+  ): void {
     const missing = this.#missing;
     const keys: Buffer[] = [];
     for (let at = 0; at < missing.length; at += 4)

@@ -153,14 +153,15 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   }
 
   /** Gets a share, or enlarges it. A plan needs none while it is that of a small read. @returns false if the read must wait */
-  protected maybeHold(need: Need, isComplete: boolean): boolean {
+  protected maybeHold(need: Need, { isComplete }: { isComplete: boolean }): boolean {
     const { budget, limits } = this.owner;
     const pieces = (need.planBytes + need.rowBytes) / limits.readPieceBytes;
     if (pieces <= 1 && !isComplete) return true;
     const isBrief = pieces <= BRIEF_PIECES;
     const bytes = this.memoryOf(need);
     if (this.#share !== null) {
-      if ((isBrief || !this.#share.account.isBrief) && budget.maybeGrow(this.#share, bytes)) return true;
+      const keepsAccount = isBrief || !this.#share.account.isBrief;
+      if (keepsAccount && budget.maybeGrow(this.#share, bytes)) return true;
       budget.release(this.#share);
     }
     // Room for twice the plan keeps the number of attempts small.

@@ -62,14 +62,14 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
         const need = needOf(plans, limits);
         if (this.memoryOf(need) > limits.oneReadBytesMax) return 'no-memory';
         if (plans.at(-1)!.isComplete) break;
-        if (!this.maybeHold(need, false)) return null;
+        if (!this.maybeHold(need, { isComplete: false })) return null;
         yield;
       }
     }
     const need = needOf(plans, limits);
     const answerBytes = sumOf(plans, ({ bytes }) => bytes);
     const isSmall = !this.hasShare && this.owner.admitSmall(answerBytes, this.caller);
-    return isSmall || this.maybeHold(need, true) ? plans : null;
+    return isSmall || this.maybeHold(need, { isComplete: true }) ? plans : null;
   }
 
   *#walk(plan: RangePlan): Work<void> {

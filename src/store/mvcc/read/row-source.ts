@@ -44,7 +44,7 @@ export class RowSource {
     wanted.reportTo(this.work);
     if (wanted.isComplete) return wanted.rows;
     this.#owner.fetching(1);
-    wanted.complete(this.view ?? space.backend, this.fillsCache && this.view === null, (err) => {
+    wanted.complete(this.view ?? space.backend, { fillCache: this.fillsCache && this.view === null }, (err) => {
       this.#owner.fetching(-1);
       this.#onFetched(err);
     });

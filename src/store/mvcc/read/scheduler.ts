@@ -68,8 +68,11 @@ export class ReadScheduler implements ReadOwner {
   }
 
   #maybeReadAtOnce(space: Keyspace, reading: Reading, caller: Caller, cb: ReadCallback<ReadingResult>): boolean {
-    for (const compare of reading.compare)
-      if (compare.rangeEnd !== '' || (needsRows(compare) && !space.isInMemory(compare.key))) return false;
+    for (const compare of reading.compare) {
+      if (compare.rangeEnd !== '') return false;
+      const needsDisk = needsRows(compare) && !space.isInMemory(compare.key);
+      if (needsDisk) return false;
+    }
     const succeeded = evaluate(space, reading.compare);
     const revision = space.currentRev;
     const plans = planBranch(space, reading, { succeeded, at: space, limits: this.limits, pageSize: caller.pageSize });
@@ -99,7 +102,7 @@ export class ReadScheduler implements ReadOwner {
       return true;
     }
     this.#smallFetchedBytes += bytes;
-    wanted.complete(space.backend, true, (err) => {
+    wanted.complete(space.backend, { fillCache: true }, (err) => {
       if (space.retired) cb(null, null);
       else cb(err, err === null ? resultOf() : null);
     });

@@ -165,7 +165,7 @@ export function completeChanges(
     cb(err);
   };
   if (wanted.isComplete) fetched(null);
-  else wanted.complete(from, false, fetched);
+  else wanted.complete(from, { fillCache: false }, fetched);
 }
 
 function encodeAll(changes: readonly Change[], rows: readonly Buffer[]): void {

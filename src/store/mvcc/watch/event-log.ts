@@ -49,7 +49,8 @@ export class EventLog {
 
   /** Drops the oldest revisions until the rest fits into so many bytes. */
   trim(bytesMax: number): void {
-    while (this.#revisions.length > this.#revisionsMax || (this.#bytes > bytesMax && this.#revisions.length > 0)) {
+    const isTooLarge = (): boolean => this.#revisions.length > this.#revisionsMax || this.#bytes > bytesMax;
+    while (this.#revisions.length > 0 && isTooLarge()) {
       this.#bytes -= bytesOfChanges(this.#revisions.shift() as Changes);
       this.#first++;
     }

@@ -210,7 +210,8 @@ export class Backup {
     if (this.#wasLeader && !raft.isLeader) this.#become('following');
     this.#wasLeader = raft.isLeader;
     if (this.#role === 'following') {
-      if (raft.isLeader || (isBehind && now - this.#roleSince > STAND_IN_MS)) this.#become('standing-in');
+      const isLeaderLate = isBehind && now - this.#roleSince > STAND_IN_MS;
+      if (raft.isLeader || isLeaderLate) this.#become('standing-in');
       else if (!isBehind) this.#roleSince = now;
     }
     if (this.#role === 'following') return;

@@ -70,7 +70,8 @@ export class Catalog {
   #extendStretches(file: BackupFile): void {
     let from = file;
     for (let last = this.#stretches.at(-1); last !== undefined && from.first <= last.to.index + 1; ) {
-      if (last.from.first < from.first || (last.from.first === from.first && last.from.isResumed)) from = last.from;
+      const resumesAtSameEntry = last.from.first === from.first && last.from.isResumed;
+      if (last.from.first < from.first || resumesAtSameEntry) from = last.from;
       this.#stretches.pop();
       last = this.#stretches.at(-1);
     }
@@ -121,7 +122,8 @@ export function* visitFiles(store: ObjectStore, history: string, visit: (file: B
   const logs = new LogListing(store, history);
   for (;;) {
     const file = yield* logs.next();
-    while (snapshots.length > 0 && (file === null || (snapshots.at(-1) as BackupFile).index < file.index)) {
+    const nextLogEnd = file?.index ?? Number.POSITIVE_INFINITY;
+    while (snapshots.length > 0 && (snapshots.at(-1) as BackupFile).index < nextLogEnd) {
       visit(snapshots.pop() as BackupFile);
     }
     if (file === null) return;

@@ -47,6 +47,7 @@ export function decide(facts: Facts): Decision {
   const lagMs = waiting === null && isVouched ? 0 : Math.max(1, now - behindSince);
   // Before it has a coverage, the folder may still turn out to be another cluster's.
   const mayWrite = history !== null && history.coverage !== null;
+  const mustReadClock = duty === 'upload' && history?.knowsClock === false;
   const isWorking = duty !== 'none' || wantsSnapshot;
   return {
     restorable,
@@ -54,7 +55,7 @@ export function decide(facts: Facts): Decision {
     isVouched,
     lagMs,
     uploadsLog: mayWrite && duty !== 'none' && history.knowsKeys && history.knowsClock,
-    writesPulse: mayWrite && (duty === 'all' || (duty === 'upload' && !history.knowsClock)),
+    writesPulse: mayWrite && (duty === 'all' || mustReadClock),
     action: history !== null && isWorking ? nextAction(facts, history) : WAIT,
   };
 }

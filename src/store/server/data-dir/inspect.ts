@@ -49,7 +49,9 @@ export interface Files {
 /** @throws BackendError ERR_FORMAT for a directory of a later format, about which nothing can be known */
 export function inspect(disk: Disk, folders: Folders): Files {
   const { dataDir } = folders;
-  const [member, store, log] = [paths.memberFolder(dataDir), paths.storeFolder(dataDir), paths.logFolder(folders)];
+  const member = paths.memberFolder(dataDir);
+  const store = paths.storeFolder(dataDir);
+  const log = paths.logFolder(folders);
   const ownerOfStore = storeOwner(disk, store);
   const names = disk.list(member);
   const marker = readMarker(disk, dataDir);
@@ -95,11 +97,14 @@ function useByEtcd(disk: Disk, snap: string): Files['etcd'] {
   if (disk.list(snap).some((name) => /\.snap(\.db)?$/.test(name))) return 'used';
   if (size < 0) return 'none';
   // No database is smaller than a page. A crash can leave a new one as zeros.
-  if (size < 4096 || (size <= 1 << 20 && disk.read(`${snap}/db`, 0, size).every((byte) => byte === 0))) return 'unused';
+  if (size < 4096) return 'unused';
+  const isAllZeros = size <= 1 << 20 && disk.read(`${snap}/db`, 0, size).every((byte) => byte === 0);
+  if (isAllZeros) return 'unused';
   try {
     for (const bucket of new BboltReader(blockReader(disk, `${snap}/db`, 4096)).buckets()) {
       for (const [key, value] of bucket.name === 'key' || bucket.name === 'meta' ? bucket.rows() : []) {
-        if (bucket.name === 'key' || (String(key) === 'consistent_index' && value.some(Boolean))) return 'used';
+        const hasApplied = String(key) === 'consistent_index' && value.some(Boolean);
+        if (bucket.name === 'key' || hasApplied) return 'used';
       }
     }
     return 'unused';
@@ -113,7 +118,8 @@ function walDirOf(disk: Disk, folders: Folders): Files['walDir'] {
   const { dataDir } = folders;
   const noted = readNote(disk, dataDir, 'wal.path');
   if (!noted && !paths.hasSeparateLog(folders)) return null;
-  const [dir, last] = [resolve(paths.logFolder(folders)), noted || paths.logFolder({ dataDir })];
+  const dir = resolve(paths.logFolder(folders));
+  const last = noted || paths.logFolder({ dataDir });
   const isInStore = (dir + sep).startsWith(resolve(paths.storeFolder(dataDir)) + sep);
   return { last, isLeftThere: resolve(last) !== dir && Wal.exists(disk, last), isInStore };
 }
@@ -143,11 +149,9 @@ export interface Remains {
 
 /** @param applied index of the store; 0 if it is unknown */
 export function inspectRemains(disk: Disk, folders: Folders, applied: number): Remains {
-  const [log, mark, member] = [
-    paths.logFolder(folders),
-    paths.markFile(folders.dataDir),
-    paths.memberFolder(folders.dataDir),
-  ];
+  const log = paths.logFolder(folders);
+  const mark = paths.markFile(folders.dataDir);
+  const member = paths.memberFolder(folders.dataDir);
   const owner = readOwner(disk, log);
   const { confState, changes, isWhole } = readLoggedMembers(disk, log);
   const members = [...membersAt(confState ?? { voters: [], learners: [] }, changes)];

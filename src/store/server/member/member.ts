@@ -189,7 +189,7 @@ export class Member implements MemberApi, MemberEvents {
 
   range(req: RangeRequest, ctx: CallContext, done: Completion<RangeResult>): void {
     const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
-    this.#reads.read(new RangeRead(this.inside.mvcc, req, timed, ctx, this.#gate), req.serializable);
+    this.#reads.read(new RangeRead(this.inside.mvcc, req, timed, ctx, this.#gate), req);
   }
 
   put(req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void {
@@ -207,7 +207,9 @@ export class Member implements MemberApi, MemberEvents {
     if (!this.#fitsLater(txnLeaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
     if (!isTxnReadonly(req)) return this.#proposer.propose(InternalKind.TXN, raw, done, ctx);
     const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
-    this.#reads.read(new TxnRead(this.inside.mvcc, req, timed, ctx, this.#gate), isTxnSerializable(req));
+    this.#reads.read(new TxnRead(this.inside.mvcc, req, timed, ctx, this.#gate), {
+      serializable: isTxnSerializable(req),
+    });
   }
 
   /** This is decided before the proposal, since every member must apply what is in the log, and again after each restart. */
@@ -415,7 +417,7 @@ export class Member implements MemberApi, MemberEvents {
       });
     };
     // Wait for the install of a snapshot: it is about to replace the store.
-    this.#reads.read({ ready: now, fail: (err) => done.fail(err) }, true);
+    this.#reads.read({ ready: now, fail: (err) => done.fail(err) }, { serializable: true });
   }
 
   snapshot(done: Completion<SnapshotFile>): void {

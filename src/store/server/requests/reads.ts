@@ -32,7 +32,7 @@ export class ReadRequests {
   }
 
   /** Runs a serializable read on the local state, any other after a round of ReadIndex. */
-  read(reader: Reader, serializable: boolean): void {
+  read(reader: Reader, { serializable }: { readonly serializable: boolean }): void {
     if (!this.#open) return reader.fail(refusal('ERR_STOPPED'));
     const { indexer, local, clock, wake } = this.#parts;
     const now = clock.now();
@@ -52,7 +52,7 @@ export class ReadRequests {
 
   /** Calls `go` after a round of ReadIndex: all that was committed before is applied here. */
   whenCurrent(refused: Refused, go: () => void): void {
-    this.read({ ready: go, fail: (err) => refused.fail(err) }, false);
+    this.read({ ready: go, fail: (err) => refused.fail(err) }, { serializable: false });
   }
 
   tick(now: number): void {

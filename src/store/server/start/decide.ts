@@ -18,9 +18,9 @@ export function decide(facts: Facts, flags: Flags): Decision {
   if (!facts.isLocked) return { kind: 'lock' };
 
   const hadLog = files.hasLog || files.promise !== null;
+  const hadData = files.hasStore || hadLog || files.noted !== null;
   // Opening creates a missing store. An empty directory gets one only when it has an identity.
-  if (store === null && damage === null && (files.hasStore || hadLog || files.noted !== null))
-    return { kind: 'open-store' };
+  if (store === null && damage === null && hadData) return { kind: 'open-store' };
   const misfit = checkStore(facts, flags);
   if (misfit !== null) return misfit;
   if (damage !== null) return decideRepair(facts, damage, flags);
@@ -87,7 +87,8 @@ function decideRepair(facts: Facts, damage: Damage & Remains, flags: Flags): Dec
   const forces = wantsForce(files, flags);
   // A member with peers must not start from a copy: they count on its vote, and on the entries that it has acknowledged.
   const isAlone = evidence === 'alone' && files.logOwner !== null && damage.logHasPeers !== true;
-  if (files.noted === null && damage.endOfCopy !== null && (isAlone || forces)) return { kind: 'accept-copy' };
+  const looksLikeCopy = files.noted === null && damage.endOfCopy !== null;
+  if (looksLikeCopy && (isAlone || forces)) return { kind: 'accept-copy' };
   const isLogGone = files.noted === null && damage.part === 'log' && !files.hasLog && files.promise !== null;
   if (isLogGone && hasPeers) return { kind: 'replace-log' };
   if (repaired.includes(damage.part)) return stop(refuse.DAMAGED_AGAIN);
@@ -155,7 +156,8 @@ export function mistakenMember(owner: Metadata, members: readonly KnownMember[],
   const own = members.find(({ id }) => id === owner.nodeId);
   if (own === undefined || own.name === '' || own.name === flags.name) return null;
   const isNameTaken = members.some(({ name }) => name === flags.name);
-  if (!isNameTaken && (own.clientUrls.length === 0 || keepsPeerUrl(own, flags))) return null;
+  const mayBeRenamed = own.clientUrls.length === 0 || keepsPeerUrl(own, flags);
+  if (!isNameTaken && mayBeRenamed) return null;
   return refuse.flagsOfAnother(own, owner, flags);
 }
 

@@ -210,7 +210,8 @@ export function mustBeEmpty({ disk }: Pick<Env, 'disk'>, dataDir: string, walDir
   const names = [dataDir, member, log].flatMap((dir) => disk.list(dir).map((name) => `${dir}/${name}`));
   if (names.some((name) => !name.endsWith('/lost+found') && !allowed.includes(name))) throw notEmpty(dataDir);
   if (!paths.hasSeparateLog({ dataDir, walDir }) || disk.size(walDir) < 0) return;
-  if (!disk.isDirectory(walDir) || disk.list(walDir).some((name) => name !== 'lost+found' && name !== 'lock')) {
+  const isInTheWay = (name: string): boolean => name !== 'lost+found' && name !== 'lock';
+  if (!disk.isDirectory(walDir) || disk.list(walDir).some(isInTheWay)) {
     throw new ConfigError(`wal-dir ${JSON.stringify(walDir)} exists`);
   }
 }

@@ -226,7 +226,8 @@ class Start {
     setNote(disk, config.dataDir, 'volume.id', null);
     if (ignoresForce !== undefined) this.#log.warn('--force-new-cluster is ignored', { reason: ignoresForce });
     const own = store?.members.find(({ id }) => id === log.metadata.nodeId);
-    if (own !== undefined && !keepsPeerUrl(own, config) && (config.forceNewCluster || own.name !== config.name)) {
+    const mayHaveMoved = config.forceNewCluster || own?.name !== config.name;
+    if (own !== undefined && !keepsPeerUrl(own, config) && mayHaveMoved) {
       this.#log.warn('the cluster still lists the old peer URLs of this member; update them before you add a member', {
         'listed-peer-urls': own.peerUrls,
         command: `keelctl member update ${hex(own.id)} --peer-urls=${config.advertisePeerUrls.join()}`,
@@ -240,7 +241,9 @@ class Start {
 /** Adds the way out to the errors of a directory that this process cannot use. */
 function withWayOut(err: Error, { dataDir }: MemberConfig): Error {
   if (/EROFS|read-only file system/i.test(err.message)) {
-    err.message += `; a member must write to its data directory: mount it read-write, copy it to another disk, or save its keys with "keelutl snapshot save FILE --data-dir ${dataDir}"`;
+    err.message +=
+      '; a member must write to its data directory: mount it read-write, copy it to another disk, ' +
+      `or save its keys with "keelutl snapshot save FILE --data-dir ${dataDir}"`;
   } else if (/EACCES|EPERM|permission denied/i.test(err.message) && !/listen|auth-token/.test(err.message)) {
     err.message += `; run Keel as the user that owns ${dataDir}, or give the directory and its files to Keel's user (chown -R)`;
   }

@@ -79,7 +79,9 @@ export class Storage {
 
   /** @throws BackendError if the log is intact, but the store that it continues from is missing */
   openLog(): void {
-    const [{ disk, log }, dir, from] = [this.#env, logFolder(this.#config), this.#applied()];
+    const { disk, log } = this.#env;
+    const dir = logFolder(this.#config);
+    const from = this.#applied();
     const hadMark = Wal.promise(disk, dir, markFile(this.#config.dataDir)) !== null;
     try {
       this.#take(Wal.open(disk, dir, from, this.#logOptions()));
@@ -128,7 +130,9 @@ export class Storage {
   /** Closes both before a repair or after a refusal, when an error of closing would only hide the cause. */
   *close(): Task<void> {
     for (const part of [this.#log?.wal, this.#backend]) if (part) yield* wait((done) => part.close(() => done(null)));
-    [this.#backend, this.#store, this.#log] = [null, null, null];
+    this.#backend = null;
+    this.#store = null;
+    this.#log = null;
   }
 
   #take(log: WalOpened<Wal>): void {

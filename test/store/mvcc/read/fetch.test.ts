@@ -17,7 +17,7 @@ function fetchOf(subject: ObservedStore, ...pieces: number[][]): Fetch {
 
 function complete(subject: ObservedStore, wanted: Fetch, fillCache = false): unknown[] {
   const told: unknown[] = [];
-  wanted.complete(subject.disk, fillCache, (err) => told.push(err));
+  wanted.complete(subject.disk, { fillCache }, (err) => told.push(err));
   subject.loop.run();
   return told;
 }

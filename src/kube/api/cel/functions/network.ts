@@ -76,9 +76,9 @@ const NO_NETWORK = 'network address parse error during conversion from string';
 function parseCidr(text: string): Cidr | Failure {
   const [address = '', bits = ''] = text.split('/');
   const family = isIP(address);
-  const valid =
-    family !== 0 && !address.includes('%') && /^(0|[1-9]\d{0,2})$/.test(bits) && text === `${address}/${bits}`;
-  if (!valid || Number(bits) > (family === 4 ? 32 : 128)) {
+  const isAddress = family !== 0 && !address.includes('%');
+  const isLength = /^(0|[1-9]\d{0,2})$/.test(bits) && Number(bits) <= (family === 4 ? 32 : 128);
+  if (!isAddress || !isLength || text !== `${address}/${bits}`) {
     const why = `netip.ParsePrefix(${JSON.stringify(text)}): no valid prefix`;
     return new Failure(`${NO_NETWORK}: ${NO_NETWORK}: ${why}`);
   }

@@ -272,7 +272,8 @@ export class ValueStore implements KvStore {
       }
       const entry = (number: number, size: number, part: readonly LiveValue[]): ValueFile[] => {
         if (part.length === 0) return [];
-        const [first, last] = [part[0]!.key.toString('latin1'), part.at(-1)!.key.toString('latin1')];
+        const first = part[0]!.key.toString('latin1');
+        const last = part.at(-1)!.key.toString('latin1');
         return [{ number, first, last, size, dead: size - bytesOf(part.filter((value) => !deleted.has(value))) }];
       };
       const files = [...this.#files];
