@@ -63,6 +63,9 @@ Keel beside etcd ${versions.etcd}. \`npm run bench -- --write-docs\` measures bo
 Three members of each store share one machine with the load generator, and sync their logs to its disk. Only the ratios apply to
 other machines. Each figure is a median of runs in which Keel and etcd alternate, on members that have been warmed up.
 
+**Compare the figures within a row, not between rows.** Rows are measured at different times, and the machine's speed varies. So puts
+with TLS or with a slower disk can seem to beat plain puts.
+
 ## Results
 
 ${publishedTable(rounds)}
