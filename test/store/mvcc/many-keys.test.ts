@@ -132,13 +132,30 @@ test('the index gives most memory back when nine of ten keys are deleted and com
   expect(growthBy(numbers(3000, 6000))).toBeLessThan(storeAfter(manyKeys(3000)).store.indexBytes / 2);
 });
 
-test('a restart from a checkpoint and a count of all keys take a fraction of the memory of the index', () => {
+test('after a restart from a checkpoint, counts, compactions and checkpoints leave the index at a fraction of its memory', () => {
   const subject = storeAfter(manyKeys(5000));
   const full = subject.store.indexBytes;
   restart(subject, takeCheckpoint(subject));
   expect(subject.store.range(range({ ...ALL, countOnly: true }))).toMatchObject({ count: 5000 });
   expect(subject.store.measureKeys('k', 'l')).toEqual({ count: 5000, bytes: 5000 * 'k0000'.length });
+  compact(subject, 2);
+  takeCheckpoint(subject);
   expect(subject.store.indexBytes).toBeLessThan(full / 3);
+});
+
+test('the size of a range, which limits its deletion, leaves out the keys that a compaction has removed', () => {
+  const deletions = numbers(0, 1000).map((n) => `-${keyOf(3 * n)}`);
+  const subject = storeAfter(`${manyKeys(3000)} ${deletions.join()} a`);
+  compact(subject, 4);
+  expect(subject.store.measureKeys('k', 'l')).toEqual({ count: 2000, bytes: 2000 * 'k0000'.length });
+});
+
+test('a compaction costs next to nothing for keys without older revisions', () => {
+  const { store } = storeAfter(manyKeys(5000), { wake: () => {}, compactionSliceRows: 100 });
+  store.applyCompact(2);
+  let steps = 1;
+  while (store.step()) steps++;
+  expect(steps).toBeLessThan(3);
 });
 
 test.each<[string, (subject: TestStore) => unknown]>([

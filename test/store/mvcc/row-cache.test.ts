@@ -117,3 +117,18 @@ it('the row cache holds nearly as many rows as its limit allows', () => {
   for (const main of mains) cache.set(main, 0, Buffer.alloc(100));
   expect(mains.filter((main) => cache.get(main, 0) !== null).length).toBeGreaterThan(1800);
 });
+
+it('the row cache gives back the memory between its rows after most of them were deleted', () => {
+  const cache = new RowCache(64 << 20);
+  const mains = Array.from({ length: 2000 }, (_, i) => i + 2);
+  for (const main of mains) cache.set(main, 0, Buffer.alloc(4096));
+  for (const main of mains) if (main % 4 !== 0) cache.delete(main, 0);
+  // The cache moves a few rows with each new one.
+  for (let i = 0; i < 500; i++) {
+    cache.set(9000, 0, Buffer.alloc(1));
+    cache.delete(9000, 0);
+  }
+  const buffers = new Set(mains.flatMap((main) => cache.get(main, 0)?.buffer ?? []));
+  const heldBytes = [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
+  expect(heldBytes).toBeLessThan(3 * cache.bytes);
+});

@@ -44,7 +44,7 @@ describe('an entry of a checkpoint', () => {
     ['a first version with another create revision', [[7, 0, 1, 0, 9]], '00 07 09 01 00'],
     ['a tombstone', [[7, 0, 0, 0, 3]], '01 07 03'],
     ['a key with a history', [FIRST, [6, 2, 0, 0, 3], [8, 0, 1, 8, 10]], '22 08 0a 02 05 00 09 06 05 03'],
-    ['the largest number of two bytes', [[5, 0, 1, 5, 16383]], '02 05 ff7f'],
+    ['the largest number of two bytes', [[7, 0, 3, 5, 16383]], '00 07 ff7f 03 05'],
     ['numbers around 128', [[5, 127, 128, 300, 16384]], '08 05 7f 808001 8001 ac02'],
     [
       'numbers beyond 31 bits',
