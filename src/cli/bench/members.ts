@@ -48,7 +48,8 @@ export class Members {
   async start(command: readonly string[], signal: AbortSignal): Promise<string[]> {
     const scheme = this.access.tls === undefined ? 'http' : 'https';
     const urls = (await freePorts(2 * NAMES.length)).map((port) => `${scheme}://127.0.0.1:${port}`);
-    const [clients, peers] = [urls.slice(0, NAMES.length), urls.slice(NAMES.length)];
+    const clients = urls.slice(0, NAMES.length);
+    const peers = urls.slice(NAMES.length);
     for (const [i, name] of NAMES.entries()) {
       this.#spawn(name, [
         ...command,

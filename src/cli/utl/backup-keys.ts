@@ -69,8 +69,7 @@ export async function runRestoreKeys(context: Context, args: string[]): Promise<
       withState(backup, job, async (replica, { revision, time }) => {
         const counts = await restoreAll(context, keysOf(replica, prefix), choices);
         const state = `revision ${revision} (${isoTime(time)})`;
-        if (counts.size === 0)
-          throw new Fail(Exit.ERROR, `${state} has no key with the prefix ${shownName(prefix, false)}`);
+        if (counts.size === 0) throw new Fail(Exit.ERROR, `${state} has no key with the prefix ${shownName(prefix)}`);
         const summary = Object.entries(OUTCOMES).flatMap(([outcome, words]) =>
           counts.has(outcome as Outcome) ? [`${counts.get(outcome as Outcome)} ${words}`] : [],
         );
@@ -118,7 +117,7 @@ async function restoreAll({ client, flags, io }: Context, keys: Generator<KeyVal
   // The workers share the generator. One that leaves its loop ends it for all.
   const work = async (): Promise<void> => {
     for (const kv of keys) {
-      const name = shownName(kv.key, flags.bool('hex'));
+      const name = shownName(kv.key, { hex: flags.bool('hex') });
       try {
         const outcome = await restoreKey(client, kv, choices);
         counts.set(outcome, (counts.get(outcome) ?? 0) + 1);

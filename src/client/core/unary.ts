@@ -245,7 +245,8 @@ export class UnaryCall implements Call, ConnectionUser {
 
   /** Stops waiting for the attempt of a read. @returns its endpoint */
   #setAside(): Endpoint {
-    const [endpoint, attempt] = [this.#attemptEndpoint as Endpoint, this.#attempt as Call];
+    const endpoint = this.#attemptEndpoint as Endpoint;
+    const attempt = this.#attempt as Call;
     const slow = (this.#slow ??= new Map<Endpoint, Call>());
     if (slow.has(endpoint)) attempt.cancel();
     else slow.set(endpoint, attempt);

@@ -9,7 +9,7 @@ import { NONE, Role } from './types.js';
 export const FOR_TRANSFER = 1;
 
 /** Starts an election, if this member may campaign now. */
-export function maybeCampaign(r: Core, transfer = false): void {
+export function maybeCampaign(r: Core, { transfer = false } = {}): void {
   if (r.role === Role.Leader) return;
   if (!r.promotable) {
     r.trace?.('does not campaign: not a voter, or a snapshot is being installed, or its vote is withheld');

@@ -104,7 +104,7 @@ function maybeRestore(r: Core, s: SnapshotMeta): boolean {
 export function handleTimeoutNow(r: Core, m: Message): void {
   if (r.role !== Role.Follower) return;
   r.trace?.(`is told by ${name(m.from)} to campaign`);
-  maybeCampaign(r, true);
+  maybeCampaign(r, { transfer: true });
 }
 
 export function tickElection(r: Core): void {

@@ -357,7 +357,7 @@ export class Raft {
     r.log.appliedTo(index);
     if (r.campaignWhenApplied && !r.log.hasUnappliedConfChange()) {
       r.campaignWhenApplied = false;
-      maybeCampaign(r, true);
+      maybeCampaign(r, { transfer: true });
     }
   }
 

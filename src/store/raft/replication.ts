@@ -20,7 +20,7 @@ export function flushAppends(r: Core): void {
   for (let i = 0; i < peers.length; i++) {
     const p = peers[i] as Progress;
     if (p.id === r.id) continue;
-    while (maybeSendAppend(r, p, false)) {
+    while (maybeSendAppend(r, p)) {
       // until its window is full or nothing is left
     }
   }
@@ -42,31 +42,31 @@ export function hasUnsent(r: Core): boolean {
  * @param evenIfEmpty sends an append without entries or news, to get an answer
  * @returns true if a message was sent
  */
-export function maybeSendAppend(r: Core, p: Progress, evenIfEmpty: boolean): boolean {
+function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): boolean {
   if (p.isPaused) {
     // An empty append finds out whether the messages that fill the window were lost.
     if (!(evenIfEmpty && p.state === ProgressState.Replicate)) return false;
-    return sendAppend(r, p, false);
+    return sendAppend(r, p, { withEntries: false });
   }
-  if (evenIfEmpty) return sendAppend(r, p, true);
+  if (evenIfEmpty) return sendAppend(r, p);
   const hasEntries = p.next <= r.log.lastIndex;
   // A spared member learns the commit index later, and then applies many entries in one turn.
-  if (isSpared(r, p)) return hasEntries && p.isInQuorum && sendAppend(r, p, true, p.sentCommit);
-  if (hasEntries) return sendAppend(r, p, true);
+  if (isSpared(r, p)) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
+  if (hasEntries) return sendAppend(r, p);
   if (p.sentCommit >= r.log.committed || !isTold(r, p)) return false;
   // A probe needs its answer, and a leader that leaves must learn who knows of the change.
-  return sendAppend(r, p, true, r.log.committed, p.state === ProgressState.Replicate && !r.isChanging);
+  return sendAppend(r, p, { isNotice: p.state === ProgressState.Replicate && !r.isChanging });
 }
 
 /** Asks a member where its log is, in case an append or its answer was lost. */
 export function nudge(r: Core, p: Progress): void {
   if (p.state === ProgressState.Probe && p.paused && !lacksLittle(r, p)) {
     // On a thin line the first probe may still be on its way, and a copy for each heartbeat would fill the line.
-    sendAppend(r, p, false);
+    sendAppend(r, p, { withEntries: false });
     return;
   }
   p.paused = false;
-  if (p.state === ProgressState.Probe || p.match < r.log.lastIndex) maybeSendAppend(r, p, true);
+  if (p.state === ProgressState.Probe || p.match < r.log.lastIndex) maybeSendAppend(r, p, { evenIfEmpty: true });
 }
 
 function lacksLittle(r: Core, p: Progress): boolean {
@@ -88,7 +88,11 @@ function isSpared(r: Core, p: Progress): boolean {
 }
 
 /** @param isNotice the append has no entries, and its answer would tell us nothing */
-function sendAppend(r: Core, p: Progress, withEntries: boolean, commit = r.log.committed, isNotice = false): boolean {
+function sendAppend(
+  r: Core,
+  p: Progress,
+  { withEntries = true, commit = r.log.committed, isNotice = false } = {},
+): boolean {
   const prev = p.next - 1;
   const isOlder = p.next < r.log.firstIndex;
   const prevTerm = isOlder ? (r.olderLog?.termAt(p.id, prev) ?? -1) : r.log.term(prev);

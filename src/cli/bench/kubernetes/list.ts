@@ -20,7 +20,9 @@ export async function list(
 ): Promise<void> {
   const fault = (what: string) => new Error(`the list of ${resource.name} at ${server.endpoint} ${what}`);
   const limit = Math.min(PAGE_KEYS, Math.ceil(PAGE_BYTES_MAX / resource.valueBytes.max));
-  let [from, revision, count] = [resource.prefix, 0, 0];
+  let from = resource.prefix;
+  let revision = 0;
+  let count = 0;
   do {
     const { header, kvs, more } = await server.page(from, resource.rangeEnd, limit, revision);
     revision ||= header!.revision;

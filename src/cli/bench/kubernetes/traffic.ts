@@ -146,9 +146,11 @@ class Traffic {
     const { writes, rate } = this.#load;
     const tasks = this.#tasks;
     await this.#options.onBegin?.();
-    const [began, cpu] = [performance.now(), process.cpuUsage()];
+    const began = performance.now();
+    const cpu = process.cpuUsage();
     const result = (): TrafficResult => {
-      const [elapsedMs, { user, system }] = [performance.now() - began, process.cpuUsage(cpu)];
+      const elapsedMs = performance.now() - began;
+      const { user, system } = process.cpuUsage(cpu);
       return { latency: this.#latency, lag: this.#lag, elapsedMs, ownCpu: (user + system) / 1000 / elapsedMs };
     };
     let beforeList = 0;

@@ -11,9 +11,10 @@ export function columnLines({ header, rows }: Rows, leastWidths: readonly number
 }
 
 /** Quotes a name that has control characters or is not UTF-8, or that could be taken for a sum. */
-export function shownName(name: string, hex: boolean): string {
+export function shownName(name: string, { hex = false } = {}): string {
   const bytes = Buffer.from(name, 'latin1');
   if (hex) return bytes.toString('hex').replace(/../g, '\\x$&');
-  const [text, quoted] = [bytes.toString(), quoteLatin1(name)];
+  const text = bytes.toString();
+  const quoted = quoteLatin1(name);
   return quoted === `"${text}"` && !/^\(|\s/.test(text) ? text : quoted;
 }

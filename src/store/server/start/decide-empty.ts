@@ -137,7 +137,10 @@ function reasonToWait(heard: Heard, answered: readonly Answered[]): string {
   if (offeredVolume(heard) !== null)
     return 'a new cluster starts when all members of --initial-cluster answer, and none has data';
   if (answered.some(({ answer }) => answer.rejoin === undefined)) {
-    return 'not all members run Keel with --auto-rejoin; give them the flag, or remove this member and add it again (keelctl member remove, member add)';
+    return (
+      'not all members run Keel with --auto-rejoin; give them the flag, ' +
+      'or remove this member and add it again (keelctl member remove, member add)'
+    );
   }
   return 'it can only rejoin a cluster that has a leader; if most members have lost their data, see "The quorum is lost" in the runbook';
 }

@@ -41,5 +41,5 @@ export function memberJson({ id, name, error, limits }: TopMember): object {
 }
 
 function shownText(text: string): string {
-  return shownName(Buffer.from(text).toString('latin1'), false);
+  return shownName(Buffer.from(text).toString('latin1'));
 }

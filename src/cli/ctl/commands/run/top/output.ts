@@ -70,7 +70,7 @@ function cellsOf(row: TopRow, { total, fullLoad }: TopResponse): string[] {
 
 function nameOf({ name }: TopRow, table: Table, hex: boolean): string {
   if (name === '') return table === 'users' ? '(anonymous)' : '(none)';
-  return shownName(name, hex && table === 'prefixes');
+  return shownName(name, { hex: hex && table === 'prefixes' });
 }
 
 function jsonOf({ name, load, calls, bytesIn, bytesOut, keysRead, errors, watches, backlog, estimated }: TopRow) {

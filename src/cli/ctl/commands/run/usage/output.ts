@@ -46,7 +46,7 @@ function rowsOf({ ranking: { largest, others, total } }: Report, hex: boolean): 
   return {
     header: ['keys', 'size', 'old revisions', 'old size', 'prefix'],
     rows: [
-      ...largest.map((group) => row(group, shownName(group.name, hex))),
+      ...largest.map((group) => row(group, shownName(group.name, { hex }))),
       ...(others.groups > 0 ? [row(others, `(${others.groups} more)`)] : []),
       row(total, '(total)'),
     ],
