@@ -25,6 +25,7 @@ import { Authority } from '../../support/certificates.js';
 import { Cluster } from '../../support/cluster.js';
 import { runKeelctl } from '../../support/ctl.js';
 import { Members } from '../../support/members.js';
+import { PacedClient } from '../../support/memory/paced-client.js';
 import { freePorts } from '../../support/ports.js';
 import { needs } from '../../support/tiers.js';
 import { AuthCaller } from '../auth/support/caller.js';
@@ -165,6 +166,18 @@ test('a limit of 0 ends the streams of a user, also of a deleted one, and leaves
       expect.objectContaining({ user: 'ann', rpc: 'Watch.Watch', code: 2, client_limit: 'user:ann=0' }),
     ]),
   );
+});
+
+test('a limit of 0 ends the watches of a client that has stopped reading', async () => {
+  const member = await start();
+  const frozen = new PacedClient(new URL(urlOf(member)).host, { pace: 'frozen' });
+  onTestFinished(() => frozen.close());
+  frozen.open(Watch.Watch.path, { staysOpen: true }).send(Watch.Watch.request.encode(watchOf('a')));
+  await expect.poll(() => member.member.watch.watcherCount, POLL).toBe(1);
+  const caller = connect(urlOf(member));
+  await caller.call(KV.Put, put('a', { value: Buffer.alloc(1_000_000) }));
+  await caller.call(Keel.Limit, { set: ['address:127.0.0.1=0'] });
+  expect(member.member.watch.watcherCount).toBe(0);
 });
 
 test('watches beyond a limit are refused in their order on an old stream, whose other watches go on', async () => {
