@@ -2,10 +2,13 @@
 import { KV, Watch, WatchCreateRequest, WatchKind, WatchResponse } from '../../src/base/wire/index.js';
 import { valueAt } from './memory/data.js';
 import type { PacedClient } from './memory/paced-client.js';
-import { messageReader } from './workloads/messages.js';
+import { Fields, messageReader } from './workloads/messages.js';
 
 /** The key that the other client reads and writes. The keys of the store lie between `k` and `l`. */
 export const POLITE_KEY = 'config';
+
+/** Numbers of fields in a WatchResponse. */
+const RESPONSE = { watchId: 2, events: 11 };
 
 export interface Flood {
   /** Calls a second that an operator would allow this client. */
@@ -37,11 +40,16 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
     loops: 32,
     once(client) {
       const create = watchOf({ key: 'k', rangeEnd: 'l', startRevision: 1 });
-      let lastId: WatchResponse['watchId'] = -1;
+      let lastId = -1;
       const onData = messageReader((message) => {
-        const { watchId, created, canceled, events } = WatchResponse.decode(message);
-        if (created && canceled) stream.send(create);
-        if (events.length === 0 || watchId === lastId) return;
+        // A client that decoded the events would be slower than the member.
+        if (!new Fields(message).find(RESPONSE.events)) {
+          const { created, canceled } = WatchResponse.decode(message);
+          if (created && canceled) stream.send(create);
+          return;
+        }
+        const watchId = new Fields(message).numberOf(RESPONSE.watchId);
+        if (watchId === lastId) return;
         lastId = watchId;
         stream.send(Watch.Watch.request.encode({ kind: WatchKind.CANCEL, request: { watchId } }));
         stream.send(create);
