@@ -17,6 +17,12 @@ import { rowCrc } from './row.js';
 /** Bytes in LevelDB's log, and so in its memory, that are moved to a table after REST_MS without a flush. */
 const REST_BYTES = 4 << 20;
 const REST_MS = 2000;
+/**
+ * Bytes of rows from which a flush waits for only a tenth of its time. Its fixed costs no longer matter then, and rows that
+ * stay in memory for long are freed only by a full garbage collection.
+ */
+const HURRY_BYTES = 256 << 10;
+const HURRY_PART = 1 / 10;
 
 export type Done = (err: BackendError | null) => void;
 
@@ -64,6 +70,8 @@ export class Flusher {
   #dirty = false;
   #wanted = false;
   #timer: TimerHandle | null = null;
+  /** The timer was set for many rows. */
+  #isHurried = false;
   /** Callbacks for the end of the flush in flight, and of the next one. */
   #inFlightWaiters: Done[] = [];
   #nextWaiters: Done[] = [];
@@ -178,12 +186,17 @@ export class Flusher {
   }
 
   #continue(): void {
-    if (this.#wanted) this.#maybeFlush();
-    else if (this.#dirty && this.#timer === null && !this.#overlay.flushing) this.#armTimer();
+    if (this.#wanted) return this.#maybeFlush();
+    if (!this.#dirty || this.#overlay.flushing) return;
+    const hasMany = this.#overlay.activeBytes >= HURRY_BYTES;
+    if (this.#timer !== null && hasMany === this.#isHurried) return;
+    this.#isHurried = hasMany;
+    this.#armTimer(this.#options.flushMs * (hasMany ? HURRY_PART : 1));
   }
 
-  #armTimer(): void {
-    this.#timer = this.#timers.set(this.#options.flushMs, () => {
+  #armTimer(ms: number): void {
+    if (this.#timer !== null) this.#timers.clear(this.#timer);
+    this.#timer = this.#timers.set(ms, () => {
       this.#timer = null;
       this.#wanted = true;
       this.#maybeFlush();
