@@ -11,7 +11,7 @@ import { previousOf } from './watch/change.js';
 import type { ChangeList } from './watch/change-list.js';
 
 /** A larger row is not cached for the sake of its next event. It is one read of a value file, which the system caches. */
-const PREVIOUS_ROW_BYTES_MAX = 4 << 10;
+const PREVIOUS_ROW_BYTES_MAX = 2 << 10;
 
 /**
  * Transaction that writes. All its changes share one main revision and are numbered by sub. It writes at once and

@@ -157,7 +157,7 @@ export const defaultTuning: MemberTuning = {
   walSegmentBytes: 64_000_000,
   flushIntervalMs: 1000,
   flushBytes: 4 << 20,
-  largeRowBytes: 4 << 10,
+  largeRowBytes: 2 << 10,
   valueFileBytes: 64 << 20,
   maxAppendBytes: 1 << 20,
   maxInflightMessages: 512,

@@ -31,7 +31,7 @@ export function backendOptions(options: Partial<BackendOptions> = {}): BackendOp
     overlayBytesMax: Math.max(options.overlayBytesMax ?? 32 << 20, 2 * flushBytes),
     sliceRows: options.sliceRows ?? 1000,
     numbersMax: options.numbersMax ?? 4096,
-    largeRowBytes: options.largeRowBytes ?? 4 << 10,
+    largeRowBytes: options.largeRowBytes ?? 2 << 10,
     valueFileBytes: options.valueFileBytes ?? 64 << 20,
     owner: options.owner,
     mayFlush: options.mayFlush,

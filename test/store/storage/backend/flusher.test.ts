@@ -25,7 +25,7 @@ const flushNumbers = (rig: Rig) =>
 
 test('the options have their documented defaults, and the overlay has room for two flushes', () => {
   const flushes = { flushMs: 100, flushBytes: 4 << 20, overlayBytesMax: 32 << 20, sliceRows: 1000, numbersMax: 4096 };
-  expect(backendOptions()).toEqual({ ...flushes, largeRowBytes: 4096, valueFileBytes: 64 << 20, paranoid: false });
+  expect(backendOptions()).toEqual({ ...flushes, largeRowBytes: 2048, valueFileBytes: 64 << 20, paranoid: false });
   expect(backendOptions({ flushBytes: 100, overlayBytesMax: 150 }).overlayBytesMax).toBe(200);
 });
 
@@ -77,6 +77,16 @@ describe('a flush', () => {
     rig.pass();
     backend.endLocal();
     expect([backend.flushedIndex, rig.timers.size]).toEqual([2, 0]);
+  });
+
+  test('of many rows waits for only a tenth of its time', () => {
+    const { rig, backend } = setUp({ flushMs: 1000 });
+    apply(backend, { a: '1' });
+    rig.pass(200);
+    expect(backend.flushedIndex).toBe(0);
+    apply(backend, { b: 'x'.repeat(300_000) });
+    rig.pass(200);
+    expect(backend.flushedIndex).toBe(2);
   });
 
   test('that is due during an apply begins at the end of that apply', () => {

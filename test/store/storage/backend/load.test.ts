@@ -146,9 +146,9 @@ describe('the file KEEL', () => {
     const json = '{"keel":1,"store":"db-1","member":"1","cluster":"2"}';
     rig.writeFile(`${DIR}/KEEL`, b(`${json} ${(crc32c(b(json)) >>> 0).toString(16).padStart(8, '0')}\n`));
     const backend = rig.open();
-    apply(backend, { d: 'x'.repeat(4095) });
+    apply(backend, { d: 'x'.repeat(2047) });
     expect(readKeelFile(rig.disk, DIR)?.format).toBe(1);
-    apply(backend, { e: 'x'.repeat(4096) });
+    apply(backend, { e: 'x'.repeat(2048) });
     expect(readKeelFile(rig.disk, DIR)).toEqual({ format: 2, store: 'db-1', owner: OWNER });
   });
 });

@@ -25,7 +25,7 @@ import { ValueFolder } from './value-folder.js';
 import { getValues, ValueScan } from './value-reads.js';
 
 export interface ValueOptions {
-  /** Bytes of a revision's row from which it goes to a value file. Default 4 KiB. */
+  /** Bytes of a revision's row from which it goes to a value file. Default 2 KiB. */
   readonly largeRowBytes: number;
   /** Size of a value file from which the next is begun. Default 64 MiB. */
   readonly valueFileBytes: number;
