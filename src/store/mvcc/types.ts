@@ -18,11 +18,13 @@ export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal
 export type WorkKind =
   | 'connection'
   | 'hash-round'
+  | 'index-walk'
   | 'index-step'
   | 'key-counted'
   | 'key-read'
   | 'key-sorted'
   | 'row-fetched'
+  | 'disk-read'
   | 'row-loaded'
   | 'byte-loaded'
   | 'entry-logged'

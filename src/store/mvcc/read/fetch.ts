@@ -46,6 +46,7 @@ export class Fetch {
     const missing = this.#missing;
     let bytes = 0;
     for (let at = 0; at < missing.length; at += 4) bytes += Math.abs(missing[at + 3]!);
+    work.add('disk-read', 1);
     work.add('row-loaded', missing.length / 4);
     work.add('byte-loaded', bytes);
   }

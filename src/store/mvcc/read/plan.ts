@@ -134,10 +134,13 @@ export class RangePlan {
   /** Tells a meter of the work for the last slice. */
   reportTo(work: WorkMeter | undefined): void {
     if (work === undefined) return;
+    work.add('index-walk', 1);
     // Beyond its limit, a range counts whole leaves of the index without a look at their keys.
     work.add('index-step', Math.min(this.#sliceCount, this.#limits.readSliceKeys));
     if (this.req.countOnly) work.add('key-counted', this.#sliceCount);
     else work.add('key-read', this.#sliceStates);
+    // The plan itself makes the rows without values.
+    if (this.req.keysOnly) work.add('row-fetched', this.#sliceStates);
     if (!isInKeyOrder(this.req)) work.add('key-sorted', this.#sliceStates);
   }
 

@@ -14,24 +14,26 @@ export const NANOS = {
   response: 5000,
   byte: 3,
   /** A byte that is compressed, or turned into JSON. */
-  recodedByte: 25,
+  recodedByte: 20,
 };
 
 export const WORK_NANOS: Readonly<Record<WorkKind, number>> = {
   connection: 600_000,
   'hash-round': 70_000,
+  'index-walk': 10_000,
   'index-step': 60,
   'key-counted': 0,
   'key-read': 400,
   'key-sorted': 100,
   'row-fetched': 800,
+  'disk-read': 200_000,
   'row-loaded': 8000,
   'byte-loaded': 5,
   'entry-logged': 15_000,
   'byte-logged': 20,
   'key-applied': 500,
   'key-changed': 5000,
-  compaction: 15_000_000,
+  compaction: 5_000_000,
   'key-compacted': 100,
   'row-compacted': 4000,
   'byte-compacted': 30,
