@@ -35,6 +35,7 @@ export type WorkKind =
   | 'key-compacted'
   | 'row-compacted'
   | 'byte-compacted'
+  | 'replay-read'
   | 'event-replayed'
   | 'event-sent';
 

@@ -107,7 +107,7 @@ export class CatchUp implements LargeRevisionOwner {
     // A turn that stands for a whole step has walked one slice of the index.
     work?.add('event-replayed', Math.min(events, this.#responseLimits.events));
     if (this.#history.readRows === readRows) return events;
-    work?.add('disk-read', 1);
+    work?.add('replay-read', 1);
     work?.add('row-loaded', this.#history.readRows - readRows);
     work?.add('byte-loaded', this.#history.readBytes - readBytes);
     return events;

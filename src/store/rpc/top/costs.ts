@@ -26,7 +26,7 @@ export const WORK_NANOS: Readonly<Record<WorkKind, number>> = {
   'key-read': 400,
   'key-sorted': 100,
   'row-fetched': 800,
-  'disk-read': 200_000,
+  'disk-read': 40_000,
   'row-loaded': 8000,
   'byte-loaded': 5,
   'entry-logged': 15_000,
@@ -37,6 +37,7 @@ export const WORK_NANOS: Readonly<Record<WorkKind, number>> = {
   'key-compacted': 100,
   'row-compacted': 4000,
   'byte-compacted': 30,
+  'replay-read': 400_000,
   'event-replayed': 400,
   'event-sent': 300,
 };
