@@ -76,6 +76,17 @@ describe('old pulses', () => {
     expect(world.names('/pulse')).toEqual([]);
   });
 
+  test('are also deleted after a restart beside a foreign object, which stays', () => {
+    const world = single().start();
+    writeFor(world, 10_000);
+    world.leader.crash('process');
+    const foreign = `v2/${world.catalogs()[0]!.history}/pulses/notes`;
+    world.store(foreign, Buffer.alloc(0));
+    world.start().cluster.run(21 * MINUTE);
+    expect(pulsesOf(world).length).toBeLessThan(16);
+    expect(pulsesOf(world)).toContain(foreign);
+  });
+
   test('that are locked for some time are deleted when they are older than the retention time', () => {
     const world = single(5 * MINUTE).start();
     const { objects } = world.cluster;

@@ -115,9 +115,10 @@ describe('the reader of the log', () => {
     expect(reads()).toBe(100);
   });
 
-  test('reads only a few large files ahead', () => {
+  test('reads only a few large files ahead, and gives all of them', () => {
     const { machine, reader, reads } = setUp(9, 4 << 20);
     machine.run(reader.next());
     expect(reads()).toBeLessThan(4);
+    expect(machine.run(all(reader))).toHaveLength(8);
   });
 });

@@ -192,6 +192,15 @@ describe('a member that owns a history', () => {
     expect(readState(member.disk, '/data', OURS).ages).toEqual([[5, ms]]);
   });
 
+  test('remembers after a crash that it could read its files, also if the first read came after the first snapshot', () => {
+    const { member, ownership, tickAfter } = restart('exit');
+    tickAfter();
+    if (ownership.claim.state === 'owned') ownership.claim.readAccess.allowed();
+    tickAfter(100);
+    member.disk.crash('process');
+    expect(start(member).ownership.claim).toMatchObject({ readAccess: { readAgeMs: 100 } });
+  });
+
   test('goes on with a warning if its disk takes no note', () => {
     const { member, ownership } = restart('exit');
     member.disk.open = () => {
