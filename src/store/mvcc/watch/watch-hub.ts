@@ -19,8 +19,10 @@ import type { Watcher } from './watcher.js';
 
 /** Pieces' worth of changes above which a revision is not recorded, unless the event log is smaller still. */
 const RECORDED_PIECES_MAX = 12;
-/** Events of one revision, or of one turn, over all watchers, that are sent at once. The others follow in steps. */
+/** Events of one revision, over all watchers, that are sent in the turn of its apply. The others follow in steps. */
 const LIVE_EVENTS_MAX = 100_000;
+/** Events of one turn after which further revisions follow in steps. It is lower, since each may be a response of its own. */
+const TURN_EVENTS_MAX = 20_000;
 /** Bytes of the event log while no watcher is late. Events that are dropped this soon cost no full garbage collection. */
 const CALM_LOG_BYTES = 512 << 10;
 /** Interval at which memory and pins are taken from watchers that do not read, ms. */
@@ -139,9 +141,9 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     if (this.roster.liveCount === 0) return;
     const sentSinceStep = this.eventsSent - this.#sentAtStep;
     if (changes === null) return this.#leaveBehind(main);
-    if (sentSinceStep >= LIVE_EVENTS_MAX) return this.#leaveBehindOn(main, changes);
+    if (sentSinceStep >= TURN_EVENTS_MAX) return this.#leaveBehindOn(main, changes);
     // A step begins the count again. A quiet member needs none after each of its turns.
-    if (sentSinceStep >= LIVE_EVENTS_MAX / 2) this.#options.wake();
+    if (sentSinceStep >= TURN_EVENTS_MAX / 2) this.#options.wake();
     if (changes.length > 1) {
       for (const [watcher, own] of this.roster.matchLive(changes, LIVE_EVENTS_MAX)) this.#offer(watcher, main, own);
       return;

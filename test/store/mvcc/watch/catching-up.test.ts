@@ -220,7 +220,7 @@ it('a burst of puts reaches many watchers whole, but not all within the turn of 
   const clients = numbers(0, 300).map(() => subject.watch());
   subject.put('k', '', 2000);
   const sentAtOnce = subject.hub.eventsSent;
-  expect(sentAtOnce).toBeLessThan(150_000);
+  expect(sentAtOnce).toBeLessThan(30_000);
   expect(new Set(clients.map((client) => client.events().length))).toEqual(new Set([2000]));
   expect(subject.hub.unsyncedCount).toBe(0);
 });
