@@ -172,9 +172,9 @@ describe('the row of a write', () => {
   });
 
   it.each([
-    [4095, true, true],
-    [4096, true, false],
-    [4095, false, false],
+    [2047, true, true],
+    [2048, true, false],
+    [2047, false, false],
   ])('of %i bytes, for a watcher that wants previous rows: %s, is cached: %s', (bytes, prevKv, expected) => {
     const subject = storeAfter('a');
     subject.store.watch.openStream(new RecordingSink()).create(watch({ key: 'a', prevKv }));
