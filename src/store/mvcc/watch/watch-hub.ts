@@ -22,7 +22,7 @@ const RECORDED_PIECES_MAX = 12;
 /** Events of one revision, over all watchers, that are sent in the turn of its apply. The others follow in steps. */
 const LIVE_EVENTS_MAX = 100_000;
 /** Events of one turn after which further revisions follow in steps. It is lower, since each may be a response of its own. */
-const TURN_EVENTS_MAX = 20_000;
+const TURN_EVENTS_MAX = 10_000;
 /** Bytes of the event log while no watcher is late. Events that are dropped this soon cost no full garbage collection. */
 const CALM_LOG_BYTES = 512 << 10;
 /** Interval at which memory and pins are taken from watchers that do not read, ms. */
