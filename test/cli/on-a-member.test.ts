@@ -50,9 +50,7 @@ test('saving and restoring a snapshot show progress on a terminal only, and eras
     runKeelutl(['snapshot', 'restore', path('s.db'), '--data-dir', path(`to-${isTerminal}`)], isTerminal);
   expect((await save(false)).err + (await restore(false)).err).not.toContain('\r');
   expect((await save(true)).err).toMatch(/\rSaving \[[= ]{20}\] \d+% .* kB *\r +\r\{.*fetched snapshot/s);
-  expect((await restore(true)).err).toMatch(
-    /\rChecking \[.*\rRestoring \[.*\r +\r.*restored snapshot/s,
-  );
+  expect((await restore(true)).err).toMatch(/\rChecking \[.*\rRestoring \[.*\r +\r.*restored snapshot/s);
   await member.stop();
   const offline = await runKeelutl(['snapshot', 'save', path('t.db'), '--data-dir', path('a')], true);
   expect(offline.err).toMatch(/^\rSaving \[.*\r +\r/s);
