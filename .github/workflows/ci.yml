@@ -89,3 +89,17 @@ jobs:
             fuzz-findings/
             sim-ledger.jsonl
           if-no-files-found: ignore
+
+  guest:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # The guest's kernel is a package of Debian, and keeps the guest's memory in /dev/shm.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init --tmpfs /dev/shm:exec,size=5g
+    steps:
+      - uses: actions/checkout@v5
+      - run: apt-get update && apt-get install --yes --no-install-recommends mmdebstrap user-mode-linux qemu-user buildah iproute2
+      # buildah needs a folder that is not on the container's own overlay file system.
+      - run: XDG_CACHE_HOME="$RUNNER_TEMP" npm run test:guest

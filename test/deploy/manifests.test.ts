@@ -16,6 +16,7 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { startTestMember } from '../../src/testing/index.js';
+import { Section } from '../suites/guest/manual/page.js';
 import { findProgram, KEEL_PROGRAM, onPath, REPO_ROOT } from '../support/binaries.js';
 import { linkAsEtcd } from '../support/etcd-links.js';
 import { ApiServer } from '../support/kube-apiserver.js';
@@ -208,6 +209,13 @@ describe('the unit of systemd', needsSystem('posix'), () => {
       expect(stderr).not.toContain('keel.service');
     },
   );
+
+  test("has its settings for readiness and restarts also in the manual's drop-in for etcd's unit", () => {
+    const [dropIn] = new Section('deploy/systemd.md', 'Keeping the unit of an etcd').blocks;
+    const settings = (text = '') => text.match(/^(NotifyAccess|Restart|TimeoutStartSec)=.*/gm)?.sort();
+    expect(settings(dropIn)).toEqual(settings(unit));
+    expect(settings(dropIn)).toContain('Restart=on-failure');
+  });
 
   test('has a command and a configuration file that form a cluster', async () => {
     const command = /^ExecStart=(.*)/m.exec(unit)![1]!.split(' ');

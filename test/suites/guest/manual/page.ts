@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { REPO_ROOT } from '../../../support/binaries.js';
+
+/** The text below one heading of the manual, from which the suite takes its commands. */
+export class Section {
+  readonly #name: string;
+  readonly #text: string;
+
+  constructor(page: string, heading: string) {
+    this.#name = `"${heading}" in docs/${page}`;
+    const sections = readFileSync(join(REPO_ROOT, 'docs', page), 'utf8').split(/^## /m);
+    const text = sections.find((section) => section.startsWith(`${heading}\n`));
+    assert(text !== undefined, `there is no section ${this.#name}`);
+    this.#text = text;
+  }
+
+  /** The fenced blocks, also those within lists. */
+  get blocks(): string[] {
+    const fences = [...this.#text.matchAll(/^( *)```\w+\n(.*?)\n\1```$/gms)];
+    assert(fences.length > 0, `${this.#name} has no commands`);
+    return fences.map(([, indent, text = '']) => text.replace(new RegExp(`^${indent}`, 'gm'), ''));
+  }
+
+  /** Returns a command or an address that a sentence gives. @throws if the section no longer has it */
+  inline(code: string): string {
+    assert(this.#text.includes(`\`${code}\``), `${this.#name} does not say \`${code}\``);
+    return code;
+  }
+}

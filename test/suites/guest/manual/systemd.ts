@@ -1,0 +1,45 @@
+/** The part `systemd`: the commands that `keel init` prints, on three machines, then a reboot and the page's restore. */
+import assert from 'node:assert/strict';
+import type { Guest } from '../guest.js';
+import { Section } from './page.js';
+
+const HOSTS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const BACKUP = 'file:///srv/backup';
+/** The guest is slow. */
+const PATIENT = 'export ETCDCTL_DIAL_TIMEOUT=1m';
+const OPERATOR = `${PATIENT}; cd cluster; . operator/keelctl.env`;
+
+export async function systemdPage(guest: Guest): Promise<void> {
+  await guest.run('bash /share/keel/test/suites/guest/manual/machines.sh');
+  for (const host of HOSTS) await guest.eventually(`ssh root@${host} true`);
+
+  const members = HOSTS.map((host, i) => `${'abc'[i]}=${host}`).join(' ');
+  const printed = await guest.run(`keel init cluster ${members} --backup-url ${BACKUP} --user app`);
+  await guest.run([PATIENT, ...(printed.match(/^ {4}.*/gm) as string[])].join('\n'));
+  const asApp = (command: string) =>
+    `${OPERATOR}; ETCDCTL_CERT=user-app/client.crt ETCDCTL_KEY=user-app/client.key keelctl ${command}`;
+  await guest.run(asApp('put app/greeting hello'));
+  assert.match((await guest.attempt(asApp('put other value'))).output, /permission denied/);
+  await expectServing(guest);
+
+  await guest.reboot();
+  await expectServing(guest);
+
+  await guest.eventually(`${OPERATOR}; keelctl backup now --command-timeout 10m`);
+  assert.match((await guest.attempt(`keelutl backup export ${BACKUP} without-key.db`)).output, /--identity/);
+  const [, exporting, restoring] = new Section('deploy/systemd.md', 'Restoring the backup').blocks;
+  await guest.run([PATIENT, 'cd cluster', `BACKUP=${BACKUP} MEMBERS='${members}'`, exporting, restoring].join('\n'));
+  await expectServing(guest);
+  assert.match(await guest.run(`${OPERATOR}; keelctl get none --write-out fields`), /"Revision" : 1\d{9}\b/);
+}
+
+/** Each member has the key, and has reported to systemd that it is ready, without a restart. */
+async function expectServing(guest: Guest): Promise<void> {
+  for (const host of HOSTS) {
+    await guest.eventually(`ssh root@${host} systemctl is-active keel`);
+    assert.equal(await guest.run(`ssh root@${host} systemctl show keel --value --property=NRestarts`), '0');
+    assert.equal(await guest.run(`ssh root@${host} ps -o comm= -u keel`), 'keel');
+    const get = `ETCDCTL_ENDPOINTS=https://${host}:2379 keelctl get app/greeting --print-value-only`;
+    assert.equal(await guest.eventually(`${OPERATOR}; ${get}`), 'hello');
+  }
+}
