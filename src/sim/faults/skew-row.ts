@@ -3,7 +3,7 @@ import type { SimCluster } from '../cluster.js';
 import type { SimNode } from '../node.js';
 
 /** Key and value of a row that no entry has written, and that neither etcd nor Keel reads. */
-export const SKEW = Buffer.from('skew');
+export const SKEW: Buffer = Buffer.from('skew');
 
 export function hasSkew({ member }: SimNode): boolean {
   return member?.inside.backend.get(Bucket.meta, SKEW) !== undefined;

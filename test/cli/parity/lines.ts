@@ -378,7 +378,7 @@ export const LINES: readonly Line[] = [
 
   { args: 'completion', hide: OWN_FLAG },
   { args: 'completion nope', hide: OWN_FLAG },
-  { args: '__complete l' },
+  { args: '__complete lo' },
   { args: "__complete lease ''" },
   { args: '__completeNoDesc lease g' },
   { args: '__complete del --pre' },

@@ -17,7 +17,7 @@ export interface Source {
 /** Counts of some seconds. */
 export class Period {
   readonly number: number;
-  readonly callsBySecond = new Float64Array(PERIOD_SECONDS);
+  readonly callsBySecond: Float64Array = new Float64Array(PERIOD_SECONDS);
   /** Some calls were counted by a sample. */
   isSampled = false;
   readonly #total = newRow();
