@@ -43,7 +43,8 @@ export class DiskLab {
       size,
       logger: memoryLogger(this.lines),
       config: { snapshotCount: 40, snapshotCatchUpEntries: 10, maxWals: 1, ...config },
-      tuning: { walSegmentBytes: 16 * 1024, ...tuning },
+      // The loads last for less than a second, and must reach the store in several flushes.
+      tuning: { walSegmentBytes: 16 * 1024, flushIntervalMs: 100, ...tuning },
     });
     for (const node of this.cluster.nodes) {
       node.onFailure = (err) => this.failures.push({ node: node.name, err });
