@@ -13,7 +13,7 @@ const CLOSE_MS = 2;
 const HOLD_MS = 5;
 /** Time after which a round goes to all members again, which also shows which of them are the fastest now. */
 const SPARE_MS = 10;
-/** Time after which the commit index is written to our log alone, in the next turn. It is far less than that between flushes. */
+/** Time after which the commit index is written to our log alone, in the next turn. A flush may be ahead of it, which a start allows. */
 const SAVE_MS = 100;
 /** Upper bound of one gap in the mean. */
 const GAP_MS_MAX = 50;
