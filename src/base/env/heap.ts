@@ -3,7 +3,8 @@ import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'n
 import { usesTrick } from '../util/tricks.js';
 
 const GROWTH_PERCENT_MAX = 400;
-const ADJUST_MS = 5000;
+/** V8's own rule allows at least this growth. The flag selects that rule with 0. */
+const GROWTH_PERCENT_MIN = 30;
 
 /**
  * Stops the growth of the young generation, which costs a member memory. V8's own limit cannot be set after the start.
@@ -32,11 +33,14 @@ function youngBytes(): number {
  */
 export function growHeapFreely(garbageBytes: number): void {
   if (!usesTrick('heap-growth')) return;
+  let percent = 0;
   const adjust = (): void => {
-    const percent = Math.min(GROWTH_PERCENT_MAX, Math.floor((100 * garbageBytes) / getHeapStatistics().used_heap_size));
-    // 0 selects V8's own rule, which allows at least 30 %.
-    setFlagsFromString(`--heap-growing-percent=${percent < 30 ? 0 : percent}`);
+    const fitting = Math.floor((100 * garbageBytes) / getHeapStatistics().used_heap_size);
+    const wanted = fitting < GROWTH_PERCENT_MIN ? 0 : Math.min(fitting, GROWTH_PERCENT_MAX);
+    if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
+    percent = wanted;
   };
   adjust();
-  setInterval(adjust, ADJUST_MS).unref();
+  // The heap can double within a second, as at a start, and the same percentage would then allow twice the garbage.
+  new PerformanceObserver(adjust).observe({ entryTypes: ['gc'] });
 }

@@ -44,6 +44,26 @@ test('the trick heap-growth makes V8 set a higher limit for the next full collec
   expect(on).toBeGreaterThan(off! + 0.5);
 });
 
+test('the trick heap-growth allows no more garbage than it was given, also right after the heap has grown', async () => {
+  const program = `import { setFlagsFromString } from 'node:v8';
+     import { runInNewContext } from 'node:vm';
+     import { growHeapFreely, keepYoungGenerationSmall } from ${built('dist/base/env/heap.js')};
+     keepYoungGenerationSmall(8 << 20);
+     growHeapFreely(48 << 20);
+     globalThis.kept = [];
+     for (let turn = 0; turn < 200; turn++) {
+       kept.push(Array.from({ length: 5000 }, (_, i) => ({ i })));
+       await new Promise(setImmediate);
+     }
+     setFlagsFromString('--trace-gc-verbose');
+     setFlagsFromString('--expose-gc');
+     runInNewContext('gc')();`;
+  const [trace] = await onAndOff('heap-growth', program);
+  const [, sizeKiB, limitKiB] = /old size: (\d+) KB, new limit: (\d+) KB/.exec(trace!) ?? [];
+  // V8 adds the size of the young generation to the limit.
+  expect((Number(limitKiB) - Number(sizeKiB)) / 1024).toBeLessThan(48 + 20);
+});
+
 test('the trick small-young keeps the young generation of a member from growing to its limit', async () => {
   const program = `import { getHeapSpaceStatistics } from 'node:v8';
      import { keepYoungGenerationSmall } from ${built('dist/base/env/heap.js')};
