@@ -53,6 +53,7 @@ test('the trick heap-growth allows no more garbage than it was given, also right
      globalThis.kept = [];
      for (let turn = 0; turn < 200; turn++) {
        kept.push(Array.from({ length: 5000 }, (_, i) => ({ i })));
+       globalThis.garbage = new Array(10_000).fill(turn);
        await new Promise(setImmediate);
      }
      setFlagsFromString('--trace-gc-verbose');
