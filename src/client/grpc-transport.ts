@@ -67,7 +67,7 @@ export class GrpcDialer implements Dialer {
       const options = { ...this.#options, target, tls, firstAddress, names: new Names() };
       return new GrpcConnection(loadGrpc(), withoutUser(endpoint), options);
     } catch (err) {
-      return new FailedConnection(makeStatus(GrpcCode.UNAVAILABLE, (err as Error).message, false));
+      return new FailedConnection(makeStatus(GrpcCode.UNAVAILABLE, (err as Error).message, { sent: false }));
     }
   }
 }
@@ -166,7 +166,7 @@ class GrpcConnection implements Connection {
     this.#closed = true;
     this.#channel.close();
     this.#options.names.close();
-    for (const call of [...this.#waiting]) call.refuse(makeStatus(GrpcCode.CANCELLED, CLOSING, false));
+    for (const call of [...this.#waiting]) call.refuse(makeStatus(GrpcCode.CANCELLED, CLOSING, { sent: false }));
     this.#waiting.clear();
   }
 
@@ -200,14 +200,14 @@ class GrpcConnection implements Connection {
     }
     // Node opens no stream on a connection whose server has said GOAWAY.
     if (code === GrpcCode.INTERNAL && details.startsWith('Failed to start HTTP/2 stream')) {
-      return makeStatus(GrpcCode.UNAVAILABLE, details, false);
+      return makeStatus(GrpcCode.UNAVAILABLE, details, { sent: false });
     }
     // Node 24 fails the write of a large request before grpc-js sees that the server has refused its stream.
     if (code === GrpcCode.UNAVAILABLE && /^Write error: .*NGHTTP2_REFUSED_STREAM$/.test(details)) {
-      return makeStatus(code, 'Stream refused by server', false);
+      return makeStatus(code, 'Stream refused by server', { sent: false });
     }
     if (code !== GrpcCode.UNAVAILABLE || !NEVER_SENT.test(details)) return makeStatus(code, details);
-    return makeStatus(code, connectError(details, this.#endpoint, this.#options.tls !== null), false);
+    return makeStatus(code, connectError(details, this.#endpoint, this.#options.tls !== null), { sent: false });
   }
 
   /** @internal removes a cancelled call from the queue */
@@ -224,7 +224,7 @@ class GrpcConnection implements Connection {
 
   #whenReady(call: Waiting): void {
     if (this.#closed) {
-      setImmediate(() => call.refuse(makeStatus(GrpcCode.CANCELLED, CLOSING, false)));
+      setImmediate(() => call.refuse(makeStatus(GrpcCode.CANCELLED, CLOSING, { sent: false })));
       return;
     }
     const { READY, TRANSIENT_FAILURE } = this.#grpc.connectivityState;
@@ -268,7 +268,7 @@ class GrpcConnection implements Connection {
       this.#waiting.clear();
       const late = `no connection to ${this.#endpoint} within ${this.#options.dialTimeoutMs} ms`;
       for (const call of waiting) {
-        if (err) call.refuse(makeStatus(GrpcCode.UNAVAILABLE, late, false));
+        if (err) call.refuse(makeStatus(GrpcCode.UNAVAILABLE, late, { sent: false }));
         else call.start();
       }
     });

@@ -11,6 +11,6 @@ describe('a failed write tells whether it may have been applied', () => {
     [GrpcCode.INVALID_ARGUMENT, 'etcdserver: key is not provided', false],
   ])('gRPC code %i with "%s": %s', (code, message, may) => {
     expect(KeelError.fromStatus(makeStatus(code, message)).mayHaveHappened).toBe(may);
-    expect(KeelError.fromStatus(makeStatus(code, message, false)).mayHaveHappened).toBe(false);
+    expect(KeelError.fromStatus(makeStatus(code, message, { sent: false })).mayHaveHappened).toBe(false);
   });
 });

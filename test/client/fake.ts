@@ -39,7 +39,7 @@ export class FakeCall implements Call {
   }
 
   fail(code: number, message: string, sent = true): void {
-    this.#end(makeStatus(code, message, sent), null);
+    this.#end(makeStatus(code, message, { sent }), null);
   }
 
   cancel(): void {
@@ -90,7 +90,7 @@ export class FakeStream implements Stream {
     this.#env.timers.defer(() => {
       if (this.canceled || this.ended) return;
       this.ended = true;
-      this.#handlers.end(makeStatus(code, message, sent));
+      this.#handlers.end(makeStatus(code, message, { sent }));
     });
   }
 

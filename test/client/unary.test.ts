@@ -32,7 +32,7 @@ function setUp(options: { urls?: string[]; balance?: Balance; auth?: boolean } =
 
 describe("the client's retry policy", () => {
   const table: [status: Status, read: string, write: string][] = [
-    [makeStatus(14, 'connection refused', false), 'retry', 'retry'],
+    [makeStatus(14, 'connection refused', { sent: false }), 'retry', 'retry'],
     [makeStatus(14, 'etcdserver: no leader'), 'retry', 'retry'],
     [makeStatus(9, 'etcdserver: rpc not supported for learner'), 'retry', 'retry'],
     [makeStatus(9, 'etcdserver: not capable'), 'retry', 'retry'],

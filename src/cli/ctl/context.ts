@@ -75,7 +75,7 @@ export class Context {
   }
 
   get printer(): Printer {
-    this.#printer ??= new Printer(this.flags.string('write-out'), this.flags.bool('hex'), this.io);
+    this.#printer ??= new Printer(this.flags.string('write-out'), this.io, { hex: this.flags.bool('hex') });
     return this.#printer;
   }
 

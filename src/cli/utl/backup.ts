@@ -84,7 +84,7 @@ async function readIdentities(path: string, io: Io): Promise<string[]> {
 export async function runList(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
   if (args.length !== 1) throw badArgs('backup list requires exactly one argument, the URL');
-  const printer = new Printer(flags.string('write-out'), false, io);
+  const printer = new Printer(flags.string('write-out'), io);
   await withBackup(context, args[0]!, async ({ catalogs }) => {
     printer.print(LIST, catalogs);
     for (const problem of catalogs.flatMap(({ problems }) => problems)) io.err(`Warning: ${problem}\n`);

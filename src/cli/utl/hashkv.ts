@@ -23,7 +23,7 @@ interface Hash {
 /** Runs `hashkv` on a snapshot, the database file of a stopped etcd member, or the data folder of a stopped Keel member. */
 export async function runHashKv(context: Context, args: string[]): Promise<void> {
   if (args.length !== 1) throw new FlagError(`accepts 1 arg(s), received ${args.length}`);
-  const printer = new Printer(context.flags.string('write-out'), false, context.io);
+  const printer = new Printer(context.flags.string('write-out'), context.io);
   const path = args[0]!;
   if (!existsSync(path)) throw new Fail(Exit.ERROR, `stat ${path}: no such file or directory`);
   const revision = context.flags.int('rev');

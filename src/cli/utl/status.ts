@@ -12,7 +12,7 @@ import { withDatabaseFile } from './file.js';
 /** Runs `snapshot status` on a snapshot or the database file of a stopped etcd member. */
 export async function runStatus(context: Context, args: string[]): Promise<void> {
   if (args.length !== 1) throw badArgs('snapshot status requires exactly one argument');
-  const printer = new Printer(context.flags.string('write-out'), false, context.io);
+  const printer = new Printer(context.flags.string('write-out'), context.io);
   const path = args[0]!;
   if (!existsSync(path)) throw new Fail(Exit.ERROR, `stat ${path}: no such file or directory`);
   printer.print(STATUS, await withDatabaseFile(path, (file) => fileStatus(new BboltReader(file))));

@@ -68,7 +68,7 @@ export class ClientCore {
       // A cleanup may need a new token.
       const settings = { repeat: 'read', timeoutMs: authTimeoutMs, requireLeader: false, isCleanup: true } as const;
       const onRetry = (_: string, reason: string) =>
-        (tokens.delayedBy = makeStatus(GrpcCode.UNAVAILABLE, reason, false));
+        (tokens.delayedBy = makeStatus(GrpcCode.UNAVAILABLE, reason, { sent: false }));
       this.#start(AUTHENTICATE_PATH, request, { ...settings, endpoint: null, anonymous: true, onRetry }, done);
     };
     const login = credentials && new Login(env, credentials, authTimeoutMs, send);

@@ -50,7 +50,7 @@ export class Login {
   run(done: LoginDone): void {
     const { password } = this.#credentials;
     if (typeof password === 'string') return this.#authenticate(password, done);
-    const late = makeStatus(GrpcCode.UNAUTHENTICATED, 'the function auth.password has not answered', false);
+    const late = makeStatus(GrpcCode.UNAUTHENTICATED, 'the function auth.password has not answered', { sent: false });
     const timer = this.#after(this.#timeoutMs, () => done(deadlineExceeded({ sent: false, cause: late }), ''));
     password((given) => {
       if (this.#timer !== timer) return;

@@ -46,7 +46,7 @@ export const CLOSED: Status = Object.freeze({
   sent: true,
 });
 
-export function makeStatus(code: number, message: string, sent = true): Status {
+export function makeStatus(code: number, message: string, { sent = true } = {}): Status {
   return { code, message, sent };
 }
 

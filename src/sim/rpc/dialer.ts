@@ -76,7 +76,7 @@ class SimConnection implements Connection {
     const call = new ClientCall(this, ++this.#ids, kind, path, options, handlers);
     this.#calls.set(call.id, call);
     if (this.#closed) {
-      const status = makeStatus(GrpcCode.CANCELLED, 'grpc: the client connection is closing', false);
+      const status = makeStatus(GrpcCode.CANCELLED, 'grpc: the client connection is closing', { sent: false });
       this.timers.defer(() => call.ends(status));
     } else if (this.#conn === null) this.#dial();
     return call;
@@ -125,7 +125,7 @@ class SimConnection implements Connection {
     this.#open = false;
     const calls = [...this.#calls.values()];
     this.#calls.clear();
-    for (const call of calls) call.ends(makeStatus(GrpcCode.UNAVAILABLE, why, call.sent));
+    for (const call of calls) call.ends(makeStatus(GrpcCode.UNAVAILABLE, why, { sent: call.sent }));
   }
 }
 
@@ -159,7 +159,7 @@ class ClientCall implements Stream {
     this.#timer = connection.timers.set(timeoutMs, () => {
       const { sent } = this;
       this.#tell({ kind: 'cancel', id });
-      this.ends(makeStatus(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', sent));
+      this.ends(makeStatus(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', { sent }));
     });
   }
 

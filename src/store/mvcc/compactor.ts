@@ -231,7 +231,7 @@ export class Compactor {
       this.#budget--;
       this.removed++;
       if (cut.main < this.#lowest) this.#lowest = cut.main;
-      const key = encodeRevision(cut.main, cut.mark >>> 1, (cut.mark & 1) === 1);
+      const key = encodeRevision(cut.main, cut.mark >>> 1, { isTombstone: (cut.mark & 1) === 1 });
       backend.del(Bucket.key, key, rowsMayBeGone ? -1 : cut.size);
     }
   }
@@ -252,7 +252,7 @@ export class Compactor {
       failpoint('compactAfterSetFinishedCompact');
     }
     if (lowest <= target) {
-      space.backend.reclaim(Bucket.key, encodeRevision(lowest, 0, false), encodeRevision(target + 1, 0, false));
+      space.backend.reclaim(Bucket.key, encodeRevision(lowest, 0), encodeRevision(target + 1, 0));
     }
     const waiting = this.#waiting;
     this.#waiting = waiting.filter(({ revision }) => revision > target);
@@ -261,7 +261,7 @@ export class Compactor {
 }
 
 function putMark({ backend, markBytes }: Keyspace, key: Buffer, revision: number): void {
-  const value = encodeRevision(revision, 0, false);
+  const value = encodeRevision(revision, 0);
   backend.put(Bucket.meta, key, value, markBytes.get(key) ?? -1);
   markBytes.set(key, value.length);
 }

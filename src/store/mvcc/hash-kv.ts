@@ -49,8 +49,8 @@ export class HashKvJob {
     this.#keptAt = space.index.someAt(revision) ? revision : space.compactRev;
     this.#sliceRows = sliceRows;
     this.#cb = cb;
-    const end = encodeRevision(revision + 1, 0, false);
-    this.#cursor = space.backend.scan(Bucket.key, encodeRevision(0, 0, false), end, { reuse: true });
+    const end = encodeRevision(revision + 1, 0);
+    this.#cursor = space.backend.scan(Bucket.key, encodeRevision(0, 0), end, { reuse: true });
     this.#next();
   }
 

@@ -62,7 +62,9 @@ export class Keyspace {
 
   /** Row of a state if it is in memory, else null. */
   rowInMemory(main: number, sub: number, isTombstone = false): Buffer | null {
-    return this.cache.get(main, sub) ?? this.backend.peek(Bucket.key, scratchRevision(main, sub, isTombstone)) ?? null;
+    return (
+      this.cache.get(main, sub) ?? this.backend.peek(Bucket.key, scratchRevision(main, sub, { isTombstone })) ?? null
+    );
   }
 
   /** Whether the current row of a key is in memory, or the key does not exist. */

@@ -113,7 +113,7 @@ function scanRows(
   cb: (err: BackendError | null, loaded: Loaded | null) => void,
 ): void {
   let count = 0;
-  const cursor = space.backend.scan(Bucket.key, encodeRevision(from, 0, false), END, { reuse: true });
+  const cursor = space.backend.scan(Bucket.key, encodeRevision(from, 0), END, { reuse: true });
   const next = (): void => {
     cursor.next(sliceRows, (err, rows) => {
       if (err === null && rows.length > 0) {

@@ -13,10 +13,10 @@ const UNDERSCORE = 0x5f;
 const TOMBSTONE = 0x74;
 
 /** @returns a new 17- or, for a tombstone, 18-byte key */
-export function encodeRevision(main: number, sub: number, tombstone: boolean): Buffer {
-  const buf = Buffer.allocUnsafe(tombstone ? REVISION_BYTES + 1 : REVISION_BYTES);
+export function encodeRevision(main: number, sub: number, { isTombstone = false } = {}): Buffer {
+  const buf = Buffer.allocUnsafe(isTombstone ? REVISION_BYTES + 1 : REVISION_BYTES);
   write(buf, main, sub);
-  if (tombstone) buf[REVISION_BYTES] = TOMBSTONE;
+  if (isTombstone) buf[REVISION_BYTES] = TOMBSTONE;
   return buf;
 }
 
@@ -24,9 +24,9 @@ const scratchTombstone = Buffer.alloc(REVISION_BYTES + 1, TOMBSTONE);
 const scratch = scratchTombstone.subarray(0, REVISION_BYTES);
 
 /** Key of a row, to be used at once: the next call overwrites it. */
-export function scratchRevision(main: number, sub: number, tombstone = false): Buffer {
+export function scratchRevision(main: number, sub: number, { isTombstone = false } = {}): Buffer {
   write(scratch, main, sub);
-  return tombstone ? scratchTombstone : scratch;
+  return isTombstone ? scratchTombstone : scratch;
 }
 
 function write(buf: Buffer, main: number, sub: number): void {

@@ -134,7 +134,7 @@ function isBefore(a: Write | undefined, b: Write): boolean {
 }
 
 function deletionOf({ main, sub, key }: Write): KvRow {
-  const id = rowKey(Bucket.key, encodeRevision(main, sub, true));
+  const id = rowKey(Bucket.key, encodeRevision(main, sub, { isTombstone: true }));
   return [id, sealed(id, encodeKeyValueKeyOnly(key!))];
 }
 

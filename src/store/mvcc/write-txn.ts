@@ -123,7 +123,7 @@ export class WriteTxn {
     const key = entry.key;
     const row = scratchKeyOnly(key);
     const size = row.length;
-    space.backend.put(Bucket.key, scratchRevision(main, sub, true), row, -1);
+    space.backend.put(Bucket.key, scratchRevision(main, sub, { isTombstone: true }), row, -1);
     if (this.#changes.isRecording) {
       const previous = previousOf(entry.at(main - 1), { isDelete: true, isCreatedInRevision: entry.created === main });
       this.#changes.add(space, key, { main, sub, size, isDelete: true }, encodeDeletedKeyValue(key, main), previous);

@@ -40,7 +40,7 @@ describeNewestEtcd('keelutl beside etcdutl', () => {
     const rows: Row[] = [];
     for (let i = 2; i < 300; i++) {
       const kv = { key: `k${i % 50}`, createRevision: i, modRevision: i, version: 1, value: Buffer.alloc(i * 7, 'v') };
-      rows.push(['key', encodeRevision(i, 0, false), KeyValue.encode(kv as never)]);
+      rows.push(['key', encodeRevision(i, 0), KeyValue.encode(kv as never)]);
     }
     rows.push(['meta', Buffer.from('storageVersion'), Buffer.from('3.6.0')]);
     const db = await write(rows);

@@ -30,7 +30,7 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 const kv = (key: string, revision: number, version: number, created: number, value: string): Row => [
   'key',
-  encodeRevision(revision, 0, false),
+  encodeRevision(revision, 0),
   KeyValue.encode({
     key,
     createRevision: created,
@@ -47,7 +47,7 @@ const ROWS: readonly Row[] = [
   kv('b', 3, 1, 3, 'two'),
   kv('a', 4, 2, 2, 'three'),
   kv('c', 5, 1, 5, 'x'.repeat(6000)),
-  ['key', encodeRevision(6, 0, true), KeyValue.encode({ key: 'b' } as never)],
+  ['key', encodeRevision(6, 0, { isTombstone: true }), KeyValue.encode({ key: 'b' } as never)],
   ['lease', Buffer.from('0000000000000007', 'hex'), Buffer.from('0807103c', 'hex')],
   ['authUsers', Buffer.from('root'), Buffer.from([0x0a, 0x04, 0x72, 0x6f, 0x6f, 0x74])],
   ['members', Buffer.from('1'), Buffer.from('{"id":1,"peerURLs":["http://old:1"]}')],
@@ -227,10 +227,7 @@ describe('keelutl snapshot restore', () => {
     };
     await refused(Buffer.alloc(20_000, 0x41), 'Error: invalid database');
     await refused(await write([['key', Buffer.from('hello'), Buffer.alloc(1)]]), 'not a revision in bucket key');
-    await refused(
-      await write([['key', encodeRevision(2, 0, false), Buffer.from([0x0a, 0x7f])]]),
-      'cannot unmarshal value',
-    );
+    await refused(await write([['key', encodeRevision(2, 0), Buffer.from([0x0a, 0x7f])]]), 'cannot unmarshal value');
     await refused(await write([['lease', Buffer.from('xyz'), Buffer.alloc(0)]]), "not a lease's id");
     await refused(
       await write([['meta', Buffer.from('storageVersion'), Buffer.from('3.8.0')]]),

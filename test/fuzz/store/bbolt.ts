@@ -53,7 +53,7 @@ const keyRows = fc
   .map(
     (sizes): Rows =>
       sizes.map((size, i) => [
-        encodeRevision(i + 2, 0, size === 0),
+        encodeRevision(i + 2, 0, { isTombstone: size === 0 }),
         KeyValue.encode({ key: `k${i % 3}`, version: size, modRevision: i + 2, value: Buffer.alloc(size) }),
       ]),
   );
@@ -64,7 +64,7 @@ const longKeys = fc
 
 const files = fc.tuple(longKeys, keyRows, bytes(), fc.boolean()).map(([authUsers, key, value, hasFreelist]) => {
   const meta: Rows = [
-    [Buffer.from('finishedCompactRev'), encodeRevision(2, 0, false)],
+    [Buffer.from('finishedCompactRev'), encodeRevision(2, 0)],
     [Buffer.from('storageVersion'), Buffer.from('3.6.0')],
   ];
   return pagesOf({ authUsers, key, lease: [[Buffer.alloc(8, 1), value]], meta }, hasFreelist);

@@ -14,7 +14,7 @@ function reclaimed(subject: TestStore, revision: number): string[] {
   return from;
 }
 
-const at = (revision: number): string => encodeRevision(revision, 0, false).toString('hex');
+const at = (revision: number): string => encodeRevision(revision, 0).toString('hex');
 
 describe('the range that a compaction reclaims in the backend', () => {
   it('begins at the lowest revision that was removed, and is empty if none was', () => {

@@ -15,8 +15,8 @@ describe('the key of a row', () => {
     [2 ** 32 + 1, 2 ** 33 + 2, false, '00000001000000015f0000000200000002'],
     [Number.MAX_SAFE_INTEGER, 2 ** 31, false, '001fffffffffffff5f0000000080000000'],
   ])("has etcd's bytes for revision %i.%i, as a tombstone: %s", (main, sub, tombstone, hex) => {
-    expect(encodeRevision(main, sub, tombstone).toString('hex')).toBe(hex);
-    expect(scratchRevision(main, sub, tombstone).toString('hex')).toBe(hex);
+    expect(encodeRevision(main, sub, { isTombstone: tombstone }).toString('hex')).toBe(hex);
+    expect(scratchRevision(main, sub, { isTombstone: tombstone }).toString('hex')).toBe(hex);
     const key = Buffer.from(hex, 'hex');
     expect(mainOf(key)).toEqual(main);
     expect(subOf(key)).toEqual(sub);
@@ -24,7 +24,7 @@ describe('the key of a row', () => {
   });
 
   it.each([-1, 2 ** 53, Number.NaN])('cannot be made of the number %d', (main) => {
-    expect(() => encodeRevision(main, 0, false)).toThrow('not a revision');
+    expect(() => encodeRevision(main, 0)).toThrow('not a revision');
   });
 
   it('is not read from other bytes', () => {
@@ -33,13 +33,13 @@ describe('the key of a row', () => {
   });
 
   it('is a tombstone only if it ends with one more byte, a t', () => {
-    const followedBy = (text: string): Buffer => Buffer.concat([encodeRevision(5, 0, false), Buffer.from(text)]);
+    const followedBy = (text: string): Buffer => Buffer.concat([encodeRevision(5, 0), Buffer.from(text)]);
     expect(['t', 'x', 'tt'].map((text) => isTombstone(followedBy(text)))).toEqual([true, false, false]);
   });
 
   it('is a void deletion if it is a tombstone below the compact revision', () => {
-    expect(isVoidDeletion(encodeRevision(4, 0, true), 5)).toBe(true);
-    expect(isVoidDeletion(encodeRevision(5, 0, true), 5)).toBe(false);
-    expect(isVoidDeletion(encodeRevision(4, 0, false), 5)).toBe(false);
+    expect(isVoidDeletion(encodeRevision(4, 0, { isTombstone: true }), 5)).toBe(true);
+    expect(isVoidDeletion(encodeRevision(5, 0, { isTombstone: true }), 5)).toBe(false);
+    expect(isVoidDeletion(encodeRevision(4, 0), 5)).toBe(false);
   });
 });

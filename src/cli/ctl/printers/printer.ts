@@ -40,7 +40,7 @@ export class Printer {
   readonly #io: Io;
 
   /** @throws Fail (4) for an unknown format */
-  constructor(format: string, hex: boolean, io: Io) {
+  constructor(format: string, io: Io, { hex = false } = {}) {
     const known = Object.hasOwn(FORMATS, format) ? FORMATS[format] : undefined;
     if (known === undefined) throw new Fail(Exit.BAD_FEATURE, 'unsupported output format');
     this.#name = format;

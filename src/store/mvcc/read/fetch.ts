@@ -60,7 +60,7 @@ export class Fetch {
     const missing = this.#missing;
     const keys: Buffer[] = [];
     for (let at = 0; at < missing.length; at += 4)
-      keys.push(encodeRevision(missing[at + 1]!, missing[at + 2]!, missing[at + 3]! < 0));
+      keys.push(encodeRevision(missing[at + 1]!, missing[at + 2]!, { isTombstone: missing[at + 3]! < 0 }));
     from.getMany(Bucket.key, keys, (err, rows) => {
       if (err !== null) return cb(err);
       for (let k = 0, at = 0; k < keys.length; k++, at += 4) {

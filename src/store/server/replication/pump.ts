@@ -207,7 +207,7 @@ export class Pump {
     failpoint('raftBeforeSave');
     if (hardState !== null) this.#commitWritten = hardState.commit;
     if (entries.length > 0) this.#pacer.entriesWritten(this.#env.clock.now());
-    this.#wal.save(hardState, entries as never, true, (err) => {
+    this.#wal.save(hardState, entries as never, { sync: true }, (err) => {
       if (err !== null) return this.#env.fatal(err);
       failpoint('raftAfterSave');
       this.#durable(flight);
@@ -238,7 +238,7 @@ export class Pump {
       return err !== null;
     };
     failpoint('raftBeforeSaveSnap');
-    this.#wal.save(before, [], before !== null, (saveError) => {
+    this.#wal.save(before, [], { sync: before !== null }, (saveError) => {
       if (failed(saveError)) return;
       this.#parts.installer.install(ready, () => {
         this.#wal.saveSnapshot(
@@ -247,7 +247,7 @@ export class Pump {
             if (failed(recordError)) return;
             failpoint('raftAfterSaveSnap');
             if (hardState !== null) this.#commitWritten = hardState.commit;
-            this.#wal.save(hardState, [], hardState !== null, (err) => {
+            this.#wal.save(hardState, [], { sync: hardState !== null }, (err) => {
               if (failed(err)) return;
               failpoint('raftBeforeApplySnap');
               this.#installing = false;

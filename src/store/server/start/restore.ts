@@ -251,7 +251,7 @@ function putClusterRows(backend: StoredBackend, plan: Plan): void {
   }
   if (plan.bump > 0) {
     // As etcdutl does: an empty row makes the bumped revision the newest one, and hashes equal etcd's.
-    const revision = encodeRevision(plan.revision, 0, false);
+    const revision = encodeRevision(plan.revision, 0);
     backend.put(Bucket.key, revision, Buffer.alloc(0), -1);
     backend.put(Bucket.meta, SCHEDULED_COMPACT, revision);
   }
@@ -265,7 +265,9 @@ function* writeLog(wal: Wal, { boot: { entries }, members, confState }: Plan): T
   for (const entry of entries) entryWire(entry);
   try {
     // Vote for the first member, as etcdutl does, so that no other can be elected in term 1.
-    yield* wait((done) => wal.save({ term, vote: members[0]!.id, commit: index }, entries as never, true, done));
+    yield* wait((done) =>
+      wal.save({ term, vote: members[0]!.id, commit: index }, entries as never, { sync: true }, done),
+    );
     yield* wait((done) => wal.saveSnapshot(walSnapshot({ index, term, confState }), done));
   } finally {
     yield* wait((done) => wal.close(done));

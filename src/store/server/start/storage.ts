@@ -122,7 +122,7 @@ export class Storage {
   *append(hardState: HardState, entries: readonly Entry[]): Task<void> {
     const { log } = this;
     for (const entry of entries) entryWire(entry);
-    yield* wait((done) => log.wal.save(hardState, entries as never, true, done));
+    yield* wait((done) => log.wal.save(hardState, entries as never, { sync: true }, done));
     if (log.uncertain) log.wal.settle();
     this.#log = { ...log, hardState, entries: [...log.entries, ...entries], uncertain: false };
   }

@@ -282,7 +282,7 @@ export class Wal {
    * @param sync must be true if entries, term or vote changed: the callback then means durable. False: handed to the
    *   system.
    */
-  save(hardState: HardState | null, entries: readonly Entry[], sync: boolean, cb: IoCallback): void {
+  save(hardState: HardState | null, entries: readonly Entry[], { sync }: { sync: boolean }, cb: IoCallback): void {
     if (this.#refuse(cb)) return;
     const encoder = this.#encoder;
     const state = hardState ?? this.#deferred;
@@ -321,7 +321,7 @@ export class Wal {
   /** Writes the hard state of `defer`, unless a later write has included it. Not synced. */
   saveDeferred(cb: IoCallback): void {
     if (this.#deferred === null || this.#failed !== null || this.#closed) return;
-    this.save(this.#deferred, [], false, cb);
+    this.save(this.#deferred, [], { sync: false }, cb);
   }
 
   /**

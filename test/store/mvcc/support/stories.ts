@@ -54,7 +54,7 @@ export function nameOfRow(key: Buffer): string {
 /** Inverse of `nameOfRow`. */
 export function keyOfRow(name: string): Buffer {
   const [main, sub] = name.split('.').map((part) => Number.parseInt(part, 10));
-  return encodeRevision(main!, sub!, name.endsWith('t'));
+  return encodeRevision(main!, sub!, { isTombstone: name.endsWith('t') });
 }
 
 /** Names of the rows in the backend, as in `2.0 3.0t`. First runs the loop until it rests. */

@@ -90,7 +90,7 @@ export function framed(chunks: readonly Buffer[]): Buffer {
 /** Returns the chunks of a store whose only key, `base`, has the revision of that index. */
 export function snapshotChunks(index: number): Buffer[] {
   const { revision } = markAt(index);
-  const key = encodeRevision(revision, 0, false);
+  const key = encodeRevision(revision, 0);
   const kv = { ...makeKeyValue(), key: 'base', createRevision: revision, modRevision: revision, version: 1 };
   const value = encodeKeyValue(kv);
   const sizeInUse = EMPTY_BYTES + rowBytes(key.length, value.length);

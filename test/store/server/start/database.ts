@@ -32,7 +32,7 @@ export function databaseOf(buckets: Buckets): Buffer {
   return Buffer.concat([metaPage(0, { ...meta, txid: 0n }), metaPage(1, { ...meta, txid: 1n }), ...pages]);
 }
 
-export const revisionKey = (revision: number): Buffer => encodeRevision(revision, 0, false);
+export const revisionKey = (revision: number): Buffer => encodeRevision(revision, 0);
 
 /** The row of the put that has made this revision. */
 export function putAt(revision: number): readonly [Buffer, Buffer] {

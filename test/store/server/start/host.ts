@@ -138,7 +138,7 @@ export class Host {
     const wal = Wal.create(this.disk, LOG_DIR, owner, { markFile: MARK, segmentBytes: 4096 });
     const { index = 1, term = 0 } = entries[0] ?? {};
     if (index > 1) this.wait((cb) => wal.saveSnapshot({ index: index - 1, term, confState: null }, cb));
-    this.wait((cb) => wal.save(hardState, entries, true, cb));
+    this.wait((cb) => wal.save(hardState, entries, { sync: true }, cb));
     this.wait((cb) => wal.close(cb));
   }
 

@@ -305,7 +305,7 @@ describe('a start that meets damage', () => {
     host.writeLog({ term: 2, vote: OWN.nodeId, commit: 2 }, emptyEntries(1, copied));
     const copy = host.disk.read(SEGMENT, 0, 4096);
     const { wal } = Wal.open(host.disk, LOG_DIR, { index: 0, term: 0 }, { markFile: MARK, segmentBytes: 4096 });
-    host.wait((cb) => wal.save(null, emptyEntries(copied + 1, 9), true, cb));
+    host.wait((cb) => wal.save(null, emptyEntries(copied + 1, 9), { sync: true }, cb));
     host.wait((cb) => wal.close(cb));
     host.write(SEGMENT, Buffer.from(copy));
     expect(open(host).inside.raft.lastIndex).toBe(lastIndex);

@@ -67,7 +67,7 @@ class Scenario {
     for (const e of entries) this.records.push({ kind: 'entry', entry: e });
     if (hs !== null) this.records.push({ kind: 'state', state: hs });
     const end = this.records.length;
-    this.wal.save(hs, entries, sync, (err) => {
+    this.wal.save(hs, entries, { sync }, (err) => {
       if (err === null && sync) this.acked = Math.max(this.acked, end);
     });
   }
@@ -321,7 +321,7 @@ describe('a failed write-ahead log', () => {
     const said: string[] = [];
     // More than a segment, so that the cut is under way as well.
     for (let i = 2; i < 40; i++) {
-      wal.save(null, [entry(i, 1, 60)], i % 3 > 0, (err) =>
+      wal.save(null, [entry(i, 1, 60)], { sync: i % 3 > 0 }, (err) =>
         said.push(`${i} ${(err as { code?: string } | null)?.code}`),
       );
     }
@@ -329,7 +329,7 @@ describe('a failed write-ahead log', () => {
       said.push(`s ${(err as { code?: string } | null)?.code}`),
     );
     time.run();
-    wal.save(null, [], false, (err) => said.push(`e ${(err as { code?: string } | null)?.code}`));
+    wal.save(null, [], { sync: false }, (err) => said.push(`e ${(err as { code?: string } | null)?.code}`));
     time.run();
     expect(said).toEqual([...Array.from({ length: 38 }, (_, i) => i + 2), 's', 'e'].map((n) => `${n} ERR_WAL_IO`));
     expect(wal.failed).toMatchObject({ code: 'ERR_WAL_IO', cause: { code: 'EIO' } });
@@ -365,7 +365,7 @@ describe('a disk that fills up at any point', () => {
         try {
           const wal = Wal.create(disk, DIR, IDENTITY, { segmentBytes: 9000 });
           for (let n = 1; wal.failed === null; n++) {
-            wal.save(null, [entry(n, 1, 900)], true, (err) => {
+            wal.save(null, [entry(n, 1, 900)], { sync: true }, (err) => {
               if (err === null) acked = n;
             });
             time.run(n % 4);

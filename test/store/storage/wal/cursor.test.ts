@@ -16,7 +16,7 @@ function written(batches: readonly { back: number; count: number; bytes: number 
     for (let i = 0; i < count; i++) {
       const next = entry(log.length + 1, n + 1, bytes, n + 1);
       log.push(next);
-      wal.save({ term: n + 1, vote: 0n, commit: 0 }, [next], true, (err) => expect(err).toBeNull());
+      wal.save({ term: n + 1, vote: 0n, commit: 0 }, [next], { sync: true }, (err) => expect(err).toBeNull());
     }
     time.run();
   }

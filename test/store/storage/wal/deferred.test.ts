@@ -9,7 +9,7 @@ const nothing = (err: Error | null) => expect(err).toBeNull();
 function log() {
   const { time, disk } = simDisk(1);
   const wal = Wal.create(disk, DIR, IDENTITY, { segmentBytes: 4096 });
-  wal.save(state(0), [entry(1, 1), entry(2, 1)], true, nothing);
+  wal.save(state(0), [entry(1, 1), entry(2, 1)], { sync: true }, nothing);
   time.run();
   const reopened = (index = 0) => {
     const { wal: again, ...content } = Wal.open(disk, DIR, { index, term: index === 0 ? 0 : 1 });
@@ -32,7 +32,7 @@ describe('a deferred hard state, whose commit index alone is new,', () => {
     const { time, wal, reopened } = log();
     wal.defer(state(1));
     wal.defer(state(2));
-    wal.save(null, [entry(3, 1)], true, nothing);
+    wal.save(null, [entry(3, 1)], { sync: true }, nothing);
     time.run();
     const { hardState, entries } = reopened();
     expect(hardState).toEqual(state(2));
@@ -42,7 +42,7 @@ describe('a deferred hard state, whose commit index alone is new,', () => {
   test('is dropped when a newer one is saved', () => {
     const { time, wal, commitNow } = log();
     wal.defer(state(1));
-    wal.save(state(2), [], true, nothing);
+    wal.save(state(2), [], { sync: true }, nothing);
     wal.saveDeferred(() => expect.unreachable());
     time.run();
     expect(commitNow()).toBe(2);
@@ -78,9 +78,9 @@ describe('a deferred hard state, whose commit index alone is new,', () => {
   test('is written after a cut too', () => {
     const { time, wal, reopened } = log();
     wal.defer(state(1));
-    wal.save(null, [entry(3, 1, 5000)], true, nothing);
+    wal.save(null, [entry(3, 1, 5000)], { sync: true }, nothing);
     wal.defer(state(3));
-    wal.save(null, [entry(4, 1)], true, nothing);
+    wal.save(null, [entry(4, 1)], { sync: true }, nothing);
     time.run();
     expect(reopened()).toMatchObject({ hardState: state(3), entries: [1, 2, 3, 4].map((index) => ({ index })) });
   });

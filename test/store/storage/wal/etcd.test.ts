@@ -70,7 +70,7 @@ describe('a real etcd and Keel', needs('etcd'), () => {
     const request = PutRequest.encode({ key: 'keel' as never, value: Buffer.from('was here') });
     const data = encodeInternalRequest(77n, '', 0, InternalKind.PUT, request);
     const entry = new Entry(0, last.term, last.index + 1, data);
-    await saved(opened.wal, { ...opened.hardState!, commit: entry.index }, [entry], true);
+    await saved(opened.wal, { ...opened.hardState!, commit: entry.index }, [entry], { sync: true });
     await closed(opened.wal);
 
     // The whole of it once more, in many segments of our own.
@@ -79,9 +79,9 @@ describe('a real etcd and Keel', needs('etcd'), () => {
     const options: WalOptions = { segmentBytes: 600 };
     const ours = Wal.create(disk, wal, opened.metadata, options);
     for (const e of [...opened.entries, entry]) {
-      await saved(ours, { ...opened.hardState!, term: e.term, commit: e.index - 1 }, [e], true);
+      await saved(ours, { ...opened.hardState!, term: e.term, commit: e.index - 1 }, [e], { sync: true });
     }
-    await saved(ours, { ...opened.hardState!, commit: entry.index }, [], true);
+    await saved(ours, { ...opened.hardState!, commit: entry.index }, [], { sync: true });
     await closed(ours);
     expect(readdirSync(wal).length).toBeGreaterThan(5);
 

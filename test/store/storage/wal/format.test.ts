@@ -225,7 +225,7 @@ describe('WAL segments', () => {
     const wal = Wal.create(disk, DIR, IDENTITY, options);
     let done = 0;
     for (let i = 1; i <= 200; i++)
-      wal.save({ term: 1, vote: 1n, commit: i - 1 }, [entry(i, 1, 50)], true, (err) => {
+      wal.save({ term: 1, vote: 1n, commit: i - 1 }, [entry(i, 1, 50)], { sync: true }, (err) => {
         expect(err).toBeNull();
         expect(++done).toBe(i);
       });
@@ -311,7 +311,7 @@ describe('snapshot records', () => {
       const opened = Wal.open(disk.disk, DIR, { index, term });
       expect(opened.entries).toEqual([]);
       expect(opened.hardState!.commit).toBe(index);
-      opened.wal.save({ term: 4, vote: 0n, commit: index }, [entry(index + 1, 4)], true, () => {});
+      opened.wal.save({ term: 4, vote: 0n, commit: index }, [entry(index + 1, 4)], { sync: true }, () => {});
       opened.wal.close(() => {});
       disk.time.run();
       expect(read(disk, index, term)).toBe(`${index + 1}:4`);
@@ -353,6 +353,6 @@ describe('the write-ahead log refuses', () => {
   test('an entry that would leave a gap', () => {
     const { disk } = simDisk(1);
     const wal = Wal.create(disk, DIR, IDENTITY);
-    expect(() => wal.save(null, [entry(2, 1)], true, () => {})).toThrow(/entry 2 behind 0/);
+    expect(() => wal.save(null, [entry(2, 1)], { sync: true }, () => {})).toThrow(/entry 2 behind 0/);
   });
 });

@@ -93,7 +93,7 @@ export function saveNow(
   sync = true,
 ): Error | null {
   let result: Error | null | undefined;
-  wal.save(state, entries, sync, (err) => (result = err));
+  wal.save(state, entries, { sync }, (err) => (result = err));
   time.run();
   if (result === undefined) throw new Error('save did not call back');
   return result;

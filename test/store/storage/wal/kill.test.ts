@@ -41,16 +41,16 @@ function stream() {
   const entries = [next()];
   while (entries.length < 1 + index % 3) entries.push(next());
   const last = index;
-  wal.save({ term: 1, vote: 1n, commit: last - 1 }, entries, true, (err) => { must(err); say('acked ' + last); goOn(); });
+  wal.save({ term: 1, vote: 1n, commit: last - 1 }, entries, { sync: true }, (err) => { must(err); say('acked ' + last); goOn(); });
 }
 // The pipe to a slow test would fill up.
 let left = 150;
 const goOn = () => (left-- > 0 ? stream() : setInterval(() => {}, 1000));
 if (what === 'stream') { stream(); stream(); }
 else {
-  wal.save({ term: 1, vote: 1n, commit: 0 }, [next(), next(), next(), next(), next()], true, (err) => {
+  wal.save({ term: 1, vote: 1n, commit: 0 }, [next(), next(), next(), next(), next()], { sync: true }, (err) => {
     must(err);
-    wal.save(null, [next(), next(), next(), next(), next()], false, (err2) => { must(err2); say('ready'); setInterval(() => {}, 1000); });
+    wal.save(null, [next(), next(), next(), next(), next()], { sync: false }, (err2) => { must(err2); say('ready'); setInterval(() => {}, 1000); });
   });
 }
 `;

@@ -18,7 +18,8 @@ function written(entries: Entry[], more?: (wal: Wal, ok: (err: Error | null) => 
   const time = new VirtualTime();
   const disk = new SimDisk({ schedule: time.schedule, rng: new Rng(1) });
   const wal = Wal.create(disk, DIR, { nodeId: 1n, clusterId: 2n }, { segmentBytes: 2048 });
-  for (const e of entries) wal.save({ term: e.term, vote: 0n, commit: 0 }, [e], true, (err) => expect(err).toBeNull());
+  for (const e of entries)
+    wal.save({ term: e.term, vote: 0n, commit: 0 }, [e], { sync: true }, (err) => expect(err).toBeNull());
   more?.(wal, (err) => expect(err).toBeNull());
   wal.close((err) => expect(err).toBeNull());
   time.run();
@@ -69,7 +70,7 @@ describe('entries before the point from which a log is opened', () => {
       [1, 2, 3, 4].map((index) => entry(1, index)),
       (wal, ok) => {
         wal.saveSnapshot({ index: 3, term: 2, confState: null }, ok, true);
-        wal.save({ term: 2, vote: 0n, commit: 3 }, [entry(2, 4), entry(2, 5)], true, ok);
+        wal.save({ term: 2, vote: 0n, commit: 3 }, [entry(2, 4), entry(2, 5)], { sync: true }, ok);
       },
     );
     expect(names(open(disk, 5, 2, 10).older)).toEqual(['2.4', '2.5']);

@@ -12,7 +12,7 @@ function written(seed: number, last = 20) {
   const wal = Wal.create(disk, DIR, IDENTITY, OPTIONS);
   const save = (hs: HardState | null, entries = [] as ReturnType<typeof entry>[]): void => {
     let saved = false;
-    wal.save(hs, entries, true, (err) => {
+    wal.save(hs, entries, { sync: true }, (err) => {
       expect(err).toBeNull();
       saved = true;
     });
@@ -53,7 +53,7 @@ describe('a lost log', () => {
       uncertain: true,
       entries: [],
     });
-    wal.save({ term: 3, vote: 7n, commit: 13 }, [entry(13, 3)], true, () => {});
+    wal.save({ term: 3, vote: 7n, commit: 13 }, [entry(13, 3)], { sync: true }, () => {});
     time.run();
     disk.crash('none');
     const again = Wal.open(disk, DIR, { index: 12, term: 2 }, OPTIONS);

@@ -54,7 +54,7 @@ describe('a save', () => {
     (next) => {
       const { disk, time, wal } = votedLog();
       let slots: unknown[] = [];
-      wal.save(next, [], true, () => {
+      wal.save(next, [], { sync: true }, () => {
         slots = [0, 4096].map((at) => decodeMark(disk.readDurable(MARK, at, 84)));
       });
       time.run();
@@ -89,17 +89,17 @@ describe('a save', () => {
     const wal = Wal.create(disk, DIR, IDENTITY);
     const file = [...disk.openFiles].find(({ path }) => path === FIRST)!;
     file.sync = (cb) => file.flushed((err) => cb(err, 250));
-    wal.save(null, [entry(1, 1)], true, () => {});
+    wal.save(null, [entry(1, 1)], { sync: true }, () => {});
     disk.time.run();
     expect([wal.syncTimes.count, wal.syncTimes.sum]).toEqual([1, 0.25]);
   });
 
   test('is answered in the order of the calls, over elections and cuts', () => {
     const { time, wal, answer, answers } = runningLog();
-    wal.save(state(1), [entry(1, 1, 1024)], true, answer('a'));
-    wal.save(state(1, 0n, 1), [], false, answer('b'));
+    wal.save(state(1), [entry(1, 1, 1024)], { sync: true }, answer('a'));
+    wal.save(state(1, 0n, 1), [], { sync: false }, answer('b'));
     wal.saveSnapshot(snapshot(1, 1), answer('c'));
-    wal.save(state(2, 7n, 1), [], true, answer('d'));
+    wal.save(state(2, 7n, 1), [], { sync: true }, answer('d'));
     wal.close(answer('close'));
     expect(answers).toEqual([]);
     time.run();
@@ -142,7 +142,7 @@ describe('a log whose sync has failed', () => {
   function failedLog() {
     const log = votedLog();
     log.disk.inject({ kind: 'sync-error', path: (path) => path === FIRST });
-    log.wal.save(null, [entry(2, 2)], true, log.answer('first'));
+    log.wal.save(null, [entry(2, 2)], { sync: true }, log.answer('first'));
     log.time.run();
     return log;
   }
@@ -159,7 +159,7 @@ describe('a log whose sync has failed', () => {
     const [first, stats, { writtenBytes }] = [wal.failed, { ...disk.stats }, wal];
     const errors: unknown[] = [];
     const note: IoCallback = (err) => void errors.push(err === first);
-    wal.save(state(3), [entry(3, 3)], true, note);
+    wal.save(state(3), [entry(3, 3)], { sync: true }, note);
     wal.saveSnapshot(snapshot(1, 2), note);
     wal.defer(state(2, 7n, 1));
     wal.saveDeferred(() => expect.unreachable());
@@ -174,7 +174,7 @@ describe('a log whose sync has failed', () => {
 describe('closing a log', () => {
   test('makes unsynced writes and the mark durable, closes all files and removes the prepared segment', () => {
     const { disk, time, wal, answer, answers } = votedLog();
-    wal.save(null, [entry(2, 2)], false, answer('save'));
+    wal.save(null, [entry(2, 2)], { sync: false }, answer('save'));
     wal.close(answer('close'));
     time.run();
     expect([answers, disk.openFiles.size, disk.list(DIR).length]).toEqual([['save: ok', 'close: ok'], 0, 1]);

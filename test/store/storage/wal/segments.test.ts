@@ -54,7 +54,7 @@ describe('the next segment', () => {
       type = disk.readDurable(from, 9, 1)[0];
       rename(from, to);
     };
-    wal.save(null, [entry(1, 1, 1024)], true, () => {});
+    wal.save(null, [entry(1, 1, 1024)], { sync: true }, () => {});
     time.run();
     expect(type).toBe(crcRecord().type);
   });
@@ -64,7 +64,7 @@ describe('the next segment', () => {
     const { offset } = readMark(disk, DIR)!;
     const { wal } = Wal.open(disk, DIR, START, { segmentBytes: 1024 });
     const large = entry(1, 1, 1024);
-    wal.save(null, [large], true, () => {});
+    wal.save(null, [large], { sync: true }, () => {});
     time.run();
     expect(disk.size(FIRST)).toBe(offset + Math.ceil((large.wire!.length + 19) / 8) * 8);
   });
@@ -72,7 +72,7 @@ describe('the next segment', () => {
   test('gets no name if the end of the segment before could not be synced', () => {
     const { disk, time, wal, segments } = runningLog();
     disk.inject({ kind: 'sync-error', path: (path) => path === FIRST });
-    wal.save(null, [entry(1, 1, 1024)], false, () => {});
+    wal.save(null, [entry(1, 1, 1024)], { sync: false }, () => {});
     time.run();
     expect([segments(), wal.failed?.code]).toEqual(['0-0', 'ERR_WAL_IO']);
   });
@@ -80,7 +80,7 @@ describe('the next segment', () => {
   test.each([10, 1024])('ends the log if it cannot be created after a save of %i bytes', (bytes) => {
     const { disk, time, wal, answer, answers } = runningLog();
     disk.mkdirp(`${DIR}/1.tmp`);
-    wal.save(null, [entry(1, 1, bytes)], true, answer('save'));
+    wal.save(null, [entry(1, 1, bytes)], { sync: true }, answer('save'));
     time.run();
     expect(answers).toEqual(['save: ERR_WAL_IO']);
     expect(wal.failed).toMatchObject({ cause: { code: 'EISDIR' } });
@@ -120,7 +120,7 @@ describe('a release', () => {
 
   test('keeps a segment until the cut after it is durable', () => {
     const { time, wal, segments } = runningLog({ maxWals: 1 });
-    wal.save(null, [entry(1, 1, 1024)], true, () => wal.release(9));
+    wal.save(null, [entry(1, 1, 1024)], { sync: true }, () => wal.release(9));
     time.run();
     expect(segments()).toBe('0-0 1-2');
   });
@@ -130,7 +130,7 @@ describe('a release', () => {
     fill(1);
     if (end === 'failed') {
       disk.inject({ kind: 'sync-error', path: () => true });
-      wal.save(null, [entry(2, 1)], true, () => {});
+      wal.save(null, [entry(2, 1)], { sync: true }, () => {});
     } else wal.close(() => {});
     time.run();
     wal.release(9);

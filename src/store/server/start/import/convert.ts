@@ -94,7 +94,7 @@ export function* writeLog({ disk }: Env, config: MemberConfig, data: EtcdData): 
     if (applied.index > 0)
       yield* wait((done) => wal.saveSnapshot(walSnapshot({ ...applied, confState: confStateOf(data) }), done));
     yield* saveInSlices(wal, entries.slice(older));
-    if (term > 0) yield* wait((done) => wal.save(hardState, [], true, done));
+    if (term > 0) yield* wait((done) => wal.save(hardState, [], { sync: true }, done));
   } finally {
     yield* wait((done) => wal.close(done));
   }
@@ -103,6 +103,6 @@ export function* writeLog({ disk }: Env, config: MemberConfig, data: EtcdData): 
 function* saveInSlices(wal: Wal, all: readonly Entry[]): Task<void> {
   for (let from = 0, to = 0; from < all.length; from = to) {
     for (let bytes = 0; to < all.length && bytes < SLICE_BYTES; to++) bytes += entryWire(all[to]!).length;
-    yield* wait((done) => wal.save(null, all.slice(from, to), false, done));
+    yield* wait((done) => wal.save(null, all.slice(from, to), { sync: false }, done));
   }
 }

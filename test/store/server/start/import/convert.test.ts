@@ -133,7 +133,7 @@ describe('the log of an import', () => {
     try {
       host.disk.mkdirp(NEW_STORE);
       host.run(writeLog(host.env, flagsOf(), dataOf(host)));
-      expect(save.mock.calls.map(([, entries, sync]) => [entries.length, sync])).toEqual([
+      expect(save.mock.calls.map(([, entries, { sync }]) => [entries.length, sync])).toEqual([
         [5, false],
         [1, false],
         [0, true],
