@@ -10,7 +10,17 @@ import { ROW_BYTES } from './piece.js';
 import { Ranking } from './ranking.js';
 import { RowList } from './row-list.js';
 import type { RowSource, Work } from './row-source.js';
-import { fetchLimit, isInKeyOrder, needsDetails, passesFilters, passesModFilter, signOf, sortKeyOf } from './select.js';
+import {
+  choosesByDetails,
+  fetchLimit,
+  isInKeyOrder,
+  needsDetails,
+  passesFilters,
+  passesModFilter,
+  signOf,
+  sortKeyOf,
+  withinLimit,
+} from './select.js';
 import type { KeyState } from './states.js';
 import { FoundStates } from './states.js';
 import { VALUE_ORDER_ROW_BYTES, ValueOrder } from './value-order.js';
@@ -128,7 +138,21 @@ export class RangePlan {
     this.count += found.count;
     this.#sliceCount = found.count;
     this.#sliceStates = found.length;
-    return found.states;
+    return this.#canPreselect(found.states) ? this.#preselect(found.states) : found.states;
+  }
+
+  #canPreselect(states: readonly KeyState[]): boolean {
+    if (this.#ranking === null || this.isByValue || states.length <= this.#limit) return false;
+    return !choosesByDetails(this.req) || states.every(({ knownFrom }) => knownFrom !== null);
+  }
+
+  /** Drops the states that others of their slice push beyond the limit, so that their rows are neither read nor made. */
+  #preselect(states: readonly KeyState[]): readonly KeyState[] {
+    const passing = states.filter((state) => passesFilters(this.req, state));
+    const kept = withinLimit(this.req, passing);
+    this.#passed += passing.length - kept.length;
+    this.#passedBytes += memoryOfRows(passing) - memoryOfRows(kept);
+    return kept;
   }
 
   /** Tells a meter of the work for the last slice. */
@@ -228,4 +252,8 @@ export class RangePlan {
     this.hasDroppedRows ||= !isKept;
     return { main, sub, storedBytes, bytes: row.length, ready: isKept ? row : null };
   }
+}
+
+function memoryOfRows(states: readonly KeyState[]): number {
+  return states.reduce((sum, { storedBytes }) => sum + storedBytes + ROW_BYTES, 0);
 }

@@ -19,8 +19,12 @@ export function isInKeyOrder(req: RangeRequest): boolean {
 
 /** Whether the answer depends on the create revisions, the versions or the leases of the keys. */
 export function needsDetails(req: RangeRequest): boolean {
-  const { keysOnly, sortTarget } = req;
-  return keysOnly || hasCreateFilter(req) || sortTarget === SortTarget.VERSION || sortTarget === SortTarget.CREATE;
+  return req.keysOnly || choosesByDetails(req);
+}
+
+/** Whether the choice or the order of the keys depends on their create revisions or versions. */
+export function choosesByDetails(req: RangeRequest): boolean {
+  return hasCreateFilter(req) || req.sortTarget === SortTarget.VERSION || req.sortTarget === SortTarget.CREATE;
 }
 
 /** Number of keys to look at. One more than the limit tells `more`. Like etcd, a target without an order sorts only these. */
@@ -48,6 +52,16 @@ export function sortKeyOf({ sortTarget }: RangeRequest, kv: KeyValue, position: 
   if (sortTarget === SortTarget.VERSION) return kv.version;
   if (sortTarget === SortTarget.CREATE) return kv.createRevision;
   return sortTarget === SortTarget.MOD ? kv.modRevision : position;
+}
+
+/**
+ * Keeps the keys that a sort puts within the request's limit, and those that tie with the last of them. They stay in key order.
+ * The sort must not be by value.
+ */
+export function withinLimit<T extends KeyValue>(req: RangeRequest, kvs: readonly T[]): readonly T[] {
+  const sortKeys = new Float64Array(kvs.map((kv, position) => signOf(req) * sortKeyOf(req, kv, position)));
+  const last = sortKeys.slice().sort()[req.limit - 1];
+  return last === undefined ? kvs : kvs.filter((_, position) => sortKeys[position]! <= last);
 }
 
 /** Makes the answer to a range, within one turn, from the rows that `fetchLimit` asks for. */

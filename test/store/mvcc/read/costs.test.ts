@@ -82,6 +82,14 @@ describe('the rows that a range reads from the disk', () => {
     expect({ kvs: read(subject, init).kvs.length, fetched: subject.disk.rowsFetched }).toEqual(wanted);
   });
 
+  test('are few for the last key at a revision since which all keys have changed', () => {
+    const subject = filled();
+    subject.write(...Array.from({ length: KEYS }, (_, i) => opPut(`k${10_000 + i}`)));
+    const { kvs } = read(subject.toDisk(), { limit: 1, keysOnly: true, revision: 31, ...DESCEND });
+    expect(kvs.map((row) => decodeKeyValue(row))).toMatchObject([{ key: 'k12999', version: 1 }]);
+    expect(subject.disk.rowsFetched).toBeLessThan(KEYS / 50);
+  });
+
   test('are few passes for a sort of values that are prefixes of each other', () => {
     const subject = filled({}, (i) => 'v'.repeat(i));
     const { kvs } = read(subject, { ...BY_VALUE, ...DESCEND, keysOnly: true });
