@@ -25,7 +25,7 @@ const POLL_MS_MAX = 200;
 export class Refusal extends Error {}
 
 interface Begun {
-  /** Resolves when every call has got its first byte. The content of all answers is decided by then. */
+  /** Resolves when the content of all answers is decided. For most calls that is at their first byte. */
   readonly decided: Promise<unknown>;
   /** The text of a successful call is the summary of its answer. */
   readonly endings: Promise<Ending[]>;
@@ -77,12 +77,13 @@ export class Clients {
   /** Reads overlap freely. A write begins once the answers before it are decided, and so does whatever follows a write. */
   async play(step: Step): Promise<Ending[][]> {
     const begun: Begun[] = [];
+    const stepCompacts = step.some(({ rpc }) => rpc === COMPACT);
     for (const [at, action] of step.entries()) {
       if (step.slice(0, at + 1).some(writes)) await Promise.all(begun.map(({ decided }) => decided));
       // Other clients go on writing, so a compaction also passes revisions that concern none of the watchers.
       if (action.rpc === COMPACT) await repeat(2, 1, () => this.#must('KV/Put', { key: MARKER }));
       await this.#catchUpMembers();
-      begun.push(action.rpc === WATCH ? this.#watch(action) : this.#call(action));
+      begun.push(action.rpc === WATCH ? this.#watch(action) : this.#call(action, { stepCompacts }));
     }
     const endings = await Promise.all(begun.map((action) => action.endings));
     await this.#catchUpWatchers();
@@ -105,7 +106,7 @@ export class Clients {
     for (const closable of this.#closables) closable.close();
   }
 
-  #call(action: Action): Begun {
+  #call(action: Action, { stepCompacts }: { stepCompacts: boolean }): Begun {
     const { rpc, clients, calls, atOnce, gzip, breaksAfter } = action;
     const { path, request: type } = method(rpc);
     const connect = this.#connector(action);
@@ -157,7 +158,9 @@ export class Clients {
       return endings;
     });
     // The next action may name the revision of this compaction.
-    return { decided: rpc === COMPACT ? ended : decided, endings: ended };
+    if (rpc === COMPACT) return { decided: ended, endings: ended };
+    // On both servers, a compaction ends a RangeStream between two chunks.
+    return { decided: rpc === 'KV/RangeStream' && stepCompacts ? ended : decided, endings: ended };
   }
 
   #watch(action: Action): Begun {
