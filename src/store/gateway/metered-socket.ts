@@ -16,6 +16,10 @@ export interface Meter {
 
 /** Time in which the count of a client's recent bytes halves, ms. */
 const HALF_LIFE_MS = 3000;
+/** A socket has no backlog any more once its writes have passed for so many ms. */
+const BACKLOG_ENDS_MS = 100;
+/** Bytes that are counted on to keep a client busy whose queue was found empty. */
+const HUNGRY_BYTES = 32 << 10;
 
 /**
  * A client's socket whose writes reach the kernel only as far as the budget has room for them. It stands below gRPC, HTTP/1.1
@@ -34,6 +38,9 @@ export class MeteredSocket {
   /** The last measurement found bytes in the kernel. */
   #wasBusy = false;
   #measuredAt: number;
+  /** Time since which the writes are held back again and again, and the last measurement that found one waiting. */
+  #backlogSince = 0;
+  #waitedAt = Number.NEGATIVE_INFINITY;
   readonly #socket: Socket;
   readonly #tcp: Socket;
   readonly #meter: Meter;
@@ -81,6 +88,20 @@ export class MeteredSocket {
     this.queued = queued;
     this.#wasBusy = queued > 0;
     this.#measuredAt = now;
+    if (this.#held !== null) this.#waitedAt = now;
+  }
+
+  /**
+   * Returns the ms for which a held write can wait before its client runs out of bytes, with a margin. The client's speed is
+   * not known when a backlog begins, so this is never longer than the backlog has lasted.
+   */
+  patienceMs(now: number): number {
+    if (now - this.#waitedAt > BACKLOG_ENDS_MS) this.#backlogSince = now;
+    const backlogMs = now - this.#backlogSince;
+    const msPerByte = Math.min(backlogMs, HALF_LIFE_MS) / Math.max(this.recentBytes, 1);
+    // A client that has emptied its queue may be far faster than its window has let it be.
+    const bytes = this.#wasBusy ? this.queued : Math.min(this.queued, HUNGRY_BYTES);
+    return Math.min(backlogMs, (bytes * msPerByte) / 2);
   }
 
   /** Ends the connection with a reset. After an ordinary close the kernel would keep the unsent bytes for minutes. */

@@ -15,8 +15,8 @@ const LEAST_WINDOW_MAX = 32 << 10;
 /** Bytes that a client's system takes even if the client reads nothing. Only those beyond them earn a larger window. */
 const RECEIVE_BUFFER_BYTES = 256 << 10;
 /** A measurement is followed by a pause of so many times its duration, which grows with the sockets of the machine. */
-const PAUSE_FACTOR = 2;
-/** The pause doubles while no client takes anything, up to this many ms. */
+const PAUSE_FACTOR = 4;
+/** While only slow clients wait, the pause is longer, up to this many ms. */
 const PAUSE_MS_MAX = 500;
 
 export interface SocketBudgetParts {
@@ -49,7 +49,6 @@ export class SocketBudget implements Meter {
   /** Time at which the timer is due, and the earliest time for the next measurement. */
   #measureAt = 0;
   #pauseEndsAt = 0;
-  #heldAt = 0;
 
   constructor(bytesMax: number, parts: SocketBudgetParts) {
     this.#bytesMax = bytesMax;
@@ -95,8 +94,8 @@ export class SocketBudget implements Meter {
 
   hold(socket: MeteredSocket): void {
     this.#held.add(socket);
-    this.#heldAt = this.#parts.clock.now();
-    this.#measureBy(this.#pauseEndsAt);
+    const now = this.#parts.clock.now();
+    this.#measureBy(Math.max(this.#pauseEndsAt, now + Math.min(socket.patienceMs(now), PAUSE_MS_MAX)));
   }
 
   // --- measuring ---
@@ -126,13 +125,10 @@ export class SocketBudget implements Meter {
     this.#measure();
     this.#closeStopped();
     for (const socket of [...this.#held]) {
-      if (this.roomFor(socket) < this.#leastWindow / 2) continue;
       this.#held.delete(socket);
-      socket.resume();
+      if (this.roomFor(socket) < this.#leastWindow / 2) this.hold(socket);
+      else socket.resume();
     }
-    if (this.#held.size === 0) return;
-    const now = this.#parts.clock.now();
-    this.#measureBy(Math.max(this.#pauseEndsAt, now + Math.min(now - this.#heldAt, PAUSE_MS_MAX)));
   };
 
   #measure(): void {
@@ -141,10 +137,9 @@ export class SocketBudget implements Meter {
     const all = [...this.#families].flatMap((family) => queues.read(family));
     const ours = all.filter(({ localPort }) => this.#ports.has(localPort));
     const bytesOf = new Map(ours.map(({ localPort, remote, bytes }) => [`${localPort} ${remote}`, bytes]));
-    for (const socket of this.#sockets)
-      socket.measured(bytesOf.get(`${socket.localPort} ${socket.remote}`) ?? 0, start);
-    this.#total = ours.reduce((sum, { bytes }) => sum + bytes, 0);
     const end = clock.now();
+    for (const socket of this.#sockets) socket.measured(bytesOf.get(`${socket.localPort} ${socket.remote}`) ?? 0, end);
+    this.#total = ours.reduce((sum, { bytes }) => sum + bytes, 0);
     this.#pauseEndsAt = end + PAUSE_FACTOR * (end - start);
   }
 
