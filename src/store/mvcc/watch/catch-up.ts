@@ -63,10 +63,11 @@ export class CatchUp implements LargeRevisionOwner {
     this.#hub = hub;
     this.#wake = wake;
     this.#history = new History(eventLogBytes, () => this.#hasWork && wake());
-    this.#responseLimits = { bytes: 2 * readPieceBytes, events: 4 * readSliceKeys };
+    // The objects of more events would outlive V8's young generation, and pile up until a full collection.
+    this.#responseLimits = { bytes: 2 * readPieceBytes, events: readSliceKeys };
     this.#largeLimits = {
       bytes: Math.min(readPieceBytes, watchFragmentBytes - ENVELOPE_BYTES),
-      events: 4 * readSliceKeys,
+      events: readSliceKeys,
     };
     this.#stepBytes = eventLogBytes / 4;
   }
