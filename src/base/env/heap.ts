@@ -3,7 +3,7 @@ import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'n
 import { usesTrick } from '../util/tricks.js';
 
 const GROWTH_PERCENT_MAX = 400;
-/** V8's own rule allows at least this growth. The flag selects that rule with 0. */
+/** V8's own rule allows at least this growth too. */
 const GROWTH_PERCENT_MIN = 30;
 
 /**
@@ -27,16 +27,15 @@ function youngBytes(): number {
 
 /**
  * Makes full collections rarer. Most memory of a member is outside its heap of some 20 MB. V8 lets such a small heap only
- * double, and counts new buffers against that limit, so that large values cause collections all the time. The larger the
- * heap, the more V8's own rule applies.
- * @param garbageBytes garbage that may accumulate before a full collection
+ * double, and counts new buffers against that limit, so that large values cause collections all the time.
+ * @param garbageBytes returns the garbage that may now accumulate before a full collection
  */
-export function growHeapFreely(garbageBytes: number): void {
+export function growHeapFreely(garbageBytes: () => number): void {
   if (!usesTrick('heap-growth')) return;
   let percent = 0;
   const adjust = (): void => {
-    const fitting = Math.floor((100 * garbageBytes) / getHeapStatistics().used_heap_size);
-    const wanted = fitting < GROWTH_PERCENT_MIN ? 0 : Math.min(fitting, GROWTH_PERCENT_MAX);
+    const fitting = Math.floor((100 * garbageBytes()) / getHeapStatistics().used_heap_size);
+    const wanted = Math.max(GROWTH_PERCENT_MIN, Math.min(fitting, GROWTH_PERCENT_MAX));
     if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
     percent = wanted;
   };

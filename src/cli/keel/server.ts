@@ -131,11 +131,13 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
     const budget = memoryBudgetOf(config.member.memoryBudget);
     const { garbage, heapGrowth, young } = memoryShares(budget, backupBytesOf(config.member));
     keepYoungGenerationSmall(young);
-    growHeapFreely(heapGrowth);
+    let keeper = { scale: 1 };
+    growHeapFreely(() => heapGrowth * keeper.scale);
     collectBuffers(garbage, budget);
     member = await startMember({ ...config.options, config: config.member, logger });
     // This program is the member alone, so even a budget from the flag is that of the whole process.
     member.member.memory.measure = usedBytes;
+    keeper = member.member.memory;
   } catch (err) {
     log.error('failed to start the member', { error: (err as Error).message });
     process.exitCode = 1;

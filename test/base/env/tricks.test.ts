@@ -32,7 +32,7 @@ test('the trick heap-growth makes V8 set a higher limit for the next full collec
   const program = `import { setFlagsFromString } from 'node:v8';
      import { runInNewContext } from 'node:vm';
      import { growHeapFreely } from ${built('dist/base/env/heap.js')};
-     growHeapFreely(96 << 20);
+     growHeapFreely(() => 96 << 20);
      globalThis.kept = new Array(2 << 20).fill(0);
      setFlagsFromString('--trace-gc-verbose');
      setFlagsFromString('--expose-gc');
@@ -49,7 +49,7 @@ test('the trick heap-growth allows no more garbage than it was given, also right
      import { runInNewContext } from 'node:vm';
      import { growHeapFreely, keepYoungGenerationSmall } from ${built('dist/base/env/heap.js')};
      keepYoungGenerationSmall(8 << 20);
-     growHeapFreely(48 << 20);
+     growHeapFreely(() => 48 << 20);
      globalThis.kept = [];
      for (let turn = 0; turn < 200; turn++) {
        kept.push(Array.from({ length: 5000 }, (_, i) => ({ i })));
@@ -98,6 +98,21 @@ test('the trick buffer-gc makes V8 begin to mark the heap after a few MiB of old
      }
      for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
      console.log(hasBegun);`;
+  expect(await onAndOff('buffer-gc', program)).toEqual(['true', 'false']);
+});
+
+test('the trick buffer-gc frees young objects that have outgrown the room for garbage in a budget', async () => {
+  const program = `import { getHeapSpaceStatistics } from 'node:v8';
+     import { collectBuffers } from ${built('dist/base/env/buffer-gc.js')};
+     const youngBytes = () => getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_used_size;
+     let look = null;
+     globalThis.setTimeout = (fn) => ((look = fn), { unref() {} });
+     collectBuffers(1 << 20, 1 << 20);
+     const kept = [];
+     while (youngBytes() < 9 << 20) kept.push(JSON.parse('[{}, {}, {}, {}]'));
+     kept.length = 0;
+     look?.();
+     console.log(youngBytes() < 1 << 20);`;
   expect(await onAndOff('buffer-gc', program)).toEqual(['true', 'false']);
 });
 

@@ -44,7 +44,7 @@ export class MemoryKeeper {
     this.shares = shares;
   }
 
-  /** Part of their shares that the caches and the intake may use now, at most 1. */
+  /** Part of their shares that the caches, the intake and the heap's garbage may use now, at most 1. */
   get scale(): number {
     return this.#scale;
   }
