@@ -28,6 +28,8 @@ export class KeysOnlyRows {
       at = rows.indexOf(null, at);
       rows[at] = withoutValue(row, bytes);
     });
+    const last = rows.at(-1);
+    if (last && this.#source.view !== null) this.#from = `${decodeKeyValue(last).key}\0`;
     return rows as Buffer[];
   }
 
@@ -38,6 +40,16 @@ export class KeysOnlyRows {
       at = this.#fillFromSlice(planned, rows, at);
       if (at === planned.length) return;
       yield;
+    }
+    this.#fillUnchanged(planned, rows);
+  }
+
+  /** The index still has the rows of those keys that have not changed since the plan's revision. */
+  #fillUnchanged(planned: readonly PlannedRow[], rows: (Buffer | null)[]): void {
+    const positions = new Map(planned.map(({ main, sub }, at) => [`${main}.${sub}`, at]));
+    for (const state of this.#plan.currentStatesFrom(this.#from, planned.length)) {
+      const at = positions.get(`${state.main}.${state.sub}`);
+      if (at !== undefined && state.knownFrom === 'index') rows[at] ??= encodeKeyValue(state);
     }
   }
 

@@ -31,6 +31,11 @@ const SLACK_SLICES = 1;
 const VALUE_SLACK_SLICES = 16;
 const NO_STATES: readonly KeyState[] = [];
 
+interface Walked {
+  readonly found: FoundStates;
+  readonly next: string | undefined;
+}
+
 export interface PlanOptions {
   /** If the request names no revision, the plan is of `currentRev` after its first `subs` changes. */
   readonly currentRev: number;
@@ -121,12 +126,22 @@ export class RangePlan {
   }
 
   /** Walks a slice of the range from a key on, whatever the filters say. @returns its first states, and the key behind it */
-  walkFrom(from: string, statesMax: number): { found: FoundStates; next: string | undefined } {
+  walkFrom(from: string, statesMax: number): Walked {
+    return this.#walkAt({ revision: this.#revision, subs: this.#subs }, from, statesMax);
+  }
+
+  /** Walks a slice as the store has it now. It finds nothing once a snapshot has replaced the content of the plan. */
+  currentStatesFrom(from: string, statesMax: number): readonly KeyState[] {
+    if (this.#space.retired) return NO_STATES;
+    return this.#walkAt({ revision: this.#space.currentRev, subs: ALL }, from, statesMax).found.states;
+  }
+
+  #walkAt({ revision, subs }: { revision: number; subs: number }, from: string, statesMax: number): Walked {
     const { key, rangeEnd, keysOnly } = this.req;
     const found = new FoundStates(this.#space, { withKeys: keysOnly });
     const end = rangeEndOf(rangeEnd) ?? `${key}\0`;
     const { readSliceKeys } = this.#limits;
-    const next = this.#space.index.walk(from, end, this.#revision, statesMax, readSliceKeys, found, this.#subs);
+    const next = this.#space.index.walk(from, end, revision, statesMax, readSliceKeys, found, subs);
     return { found, next };
   }
 

@@ -90,6 +90,17 @@ describe('the rows that a range reads from the disk', () => {
     expect(subject.disk.rowsFetched).toBeLessThan(KEYS / 50);
   });
 
+  test('are few for a list of keys that a compaction overtakes', () => {
+    const subject = filled();
+    const reader = ask(subject, { keysOnly: true });
+    subject.loop.run();
+    subject.write(opPut('k12500')).compact();
+    readAll(subject, [reader]);
+    const { kvs } = reader.outcome as RangeResult;
+    expect(kvs.map((row) => decodeKeyValue(row).version)).toEqual(new Array(KEYS).fill(1));
+    expect(subject.disk.rowsFetched).toBeLessThan(KEYS / 10);
+  });
+
   test('are few passes for a sort of values that are prefixes of each other', () => {
     const subject = filled({}, (i) => 'v'.repeat(i));
     const { kvs } = read(subject, { ...BY_VALUE, ...DESCEND, keysOnly: true });
