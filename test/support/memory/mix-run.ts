@@ -53,6 +53,8 @@ const READ_BYTES_MAX = 300 << 20;
 const LINGER_MS = 700;
 /** Time after which a call counts as hanging. */
 const HANG_MS = 120_000;
+/** Time after which the readers leave. A large answer may wait behind them for minutes, but must come once they have left. */
+const READERS_STAY_MS = HANG_MS / 2;
 
 const LISTS: Readonly<Record<ListHow, Partial<RangeRequest>>> = {
   all: {},
@@ -99,6 +101,7 @@ class MixRun {
   readonly #endpoint: string;
   readonly #keys: number;
   readonly #clients: PacedClient[] = [];
+  readonly #readers: PacedClient[] = [];
   #readBytes = 0;
   #isRestarting = false;
 
@@ -115,12 +118,16 @@ class MixRun {
     this.#gauge?.take();
     await this.#within('writing the data', this.#fill());
     const running: Promise<unknown>[] = [];
+    const leaving = setTimeout(() => {
+      for (const reader of this.#readers) reader.close();
+    }, READERS_STAY_MS);
     for (const action of this.#mix.actions) {
       if (this.#hasLostMember) break;
       running.push(this.#within(action.kind, this.#act(action)));
       if (action.waits || action.kind === 'restart') await running.at(-1);
     }
     await Promise.all(running);
+    clearTimeout(leaving);
     await this.#within('a client beside the mix', this.#bystander());
     await sleep(LINGER_MS);
     this.#notePauses();
@@ -223,6 +230,7 @@ class MixRun {
     const { pace, calls = 1 } = how;
     const connections = pace === 'stalled' ? calls : Math.min(calls, 30);
     const clients = Array.from({ length: connections }, () => this.#connect(pace));
+    this.#readers.push(...clients);
     const ends = Array.from({ length: calls }, (_, i) =>
       this.#counted((clients[i % clients.length] as PacedClient).call(path, request(i), options)),
     );
