@@ -38,16 +38,25 @@ const ORDINARY_NOTE = `
 const DRAWN_COSTS = `## Costs on drawn workloads
 
 \`npm run test:workloads\` [draws large workloads](process-suites.md#drawn-workloads-beside-etcd), and reports each step for which Keel
-needs more than twice etcd's CPU time plus 200 ms. These costs are known. \`--seed N --runs 1\` replays one.
+needs more than twice etcd's CPU time plus 200 ms. These kinds of cost are known. \`--seed N --runs 1\` replays one.
 
 | work | budget | Keel | etcd | to etcd | seed | likely reason |
 |---|---|---|---|---|---|---|
-| writing 20 MB in values of 33 KB | 128 MiB | 680 ms | 200 ms | 3.4x | 2082 | A small budget makes Keel flush and collect garbage more often. etcd has no budget |
-| writing 50 MB in values of 25 KB | 128 MiB | 1,120 ms | 350 ms | 3.2x | 2071 | The same |
-| writing 300 MB in values of 100 KB | 128 MiB | 5,560 ms | 2,090 ms | 2.7x | 2074 | The same |
+| writing 50 MB in values of 1 or 25 KB | 128 MiB | 2,650 ms | 1,090 ms | 2.4x | 571508642 | A small budget makes Keel flush and collect garbage more often. etcd has no budget |
+| writing 10 MB in values of 33 KB, on three members | 128 MiB | 1,130 ms | 390 ms | 2.9x | 571508653 | The same |
 | 9 lists of 10 MB, beside 20 sorts of them by value | 128 MiB | 1,150 ms | 300 ms | 3.8x | 2075 | Keel reads and checks each row that is not in its cache. etcd maps its file into memory |
-| 20 sorts by value of ten values of 1 MB, on three members | none | 590 ms | 190 ms | 3.1x | 2084 | The same |
-| 4 watchers that replay 13 MB, each from another revision | none | 780 ms | 230 ms | 3.4x | 2077 | The same. etcd also collects new watchers for 100 ms, and reads once for all |
+| two sorts of 50 MB by value, and a compaction | none | 3,050 ms | 980 ms | 3.1x | 570590358 | The same |
+| two sorts of 75,000 keys by version, and a compaction | none | 2,310 ms | 790 ms | 2.9x | 571508639 | The same |
+| three streamed lists of 10 MB, and a compaction | 128 MiB | 770 ms | 250 ms | 3.1x | 571508645 | The same |
+| 300 pages over a slow line | 128 MiB | 1,290 ms | 480 ms | 2.7x | 570590334 | The same |
+| 168 lists with \`keys_only\` of 300 keys, half at an older revision | 128 MiB | 500 ms | 130 ms | 3.8x | 570590382 | Keys that have changed since are read with their values, and gzip runs in another thread |
+| 480 small sorted lists with gzip | 128 MiB | 1,160 ms | 360 ms | 3.2x | 570590379 | gzip runs in another thread |
+| transactions that delete most keys, and read them | 256 MiB | 1,560 ms | 420 ms | 3.7x | 570590377 | Keel writes a row for each deleted key to LevelDB, and reads the old rows from there |
+| a delete of 38,000 keys with their previous values | 128 MiB | 1,420 ms | 450 ms | 3.2x | 570590335 | The same |
+| 9 watchers that replay small events, each from another revision | 128 MiB | 1,030 ms | 270 ms | 3.8x | 571508649 | Half of the time is V8's compiler and garbage collector. etcd reads once for all new watchers |
+| one watcher with gzip that replays 300,000 small events | 128 MiB | 4,590 ms | 1,430 ms | 3.2x | 571508652 | Keel makes several objects for each event |
+| one watcher with gzip that replays 50 MB over a slow line | 128 MiB | 3,280 ms | 980 ms | 3.3x | 570590341 | Garbage collection, and gzip in another thread |
+| 60 watchers on a slow line get 70 MB | 128 MiB | 790 ms | 220 ms | 3.6x | 570590328 | Keel reads the kernel's table of sockets, to [keep them within the budget](memory.md#sockets) |
 
 These figures are from members that have done the same work before. A new member also has to compile its code, which adds up to about
 half a second to the first large step of each kind.
