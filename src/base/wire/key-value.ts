@@ -218,7 +218,7 @@ export function modRevisionBytes(revision: number): number {
 /** Bytes of a row of `length` bytes as a field: tag, length and row. */
 export function rowFieldBytes(length: number): number {
   let bytes = 2 + length;
-  for (let rest = length; rest > 127; rest = Math.floor(rest / 128)) bytes++;
+  for (let rest = length; rest > 127; rest >>>= 7) bytes++;
   return bytes;
 }
 

@@ -1,6 +1,7 @@
 import { scratchKeyValue } from '../../../base/wire/key-value.js';
 import type { RangeRequest } from '../../../base/wire/range.js';
 import { SortTarget } from '../../../base/wire/range.js';
+import type { HitList } from '../keys/key-index.js';
 import type { Keyspace } from '../keyspace.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { Slices } from '../slices.js';
@@ -14,6 +15,7 @@ import {
   choosesByDetails,
   fetchLimit,
   isInKeyOrder,
+  isPlain,
   needsDetails,
   passesFilters,
   passesModFilter,
@@ -22,7 +24,7 @@ import {
   withinLimit,
 } from './select.js';
 import type { KeyState } from './states.js';
-import { FoundStates } from './states.js';
+import { FoundRows, FoundStates } from './states.js';
 import { VALUE_ORDER_ROW_BYTES, ValueOrder } from './value-order.js';
 
 const ALL = Number.POSITIVE_INFINITY;
@@ -34,6 +36,12 @@ const NO_STATES: readonly KeyState[] = [];
 interface Walked {
   readonly found: FoundStates;
   readonly next: string | undefined;
+}
+
+/** The store at a revision, after the first `subs` changes of that revision. */
+interface Moment {
+  readonly revision: number;
+  readonly subs: number;
 }
 
 export interface PlanOptions {
@@ -61,8 +69,7 @@ export class RangePlan {
   hasDroppedRows = false;
   readonly #space: Keyspace;
   readonly #limits: ReadLimits;
-  readonly #revision: number;
-  readonly #subs: number;
+  readonly #moment: Moment;
   readonly #limit: number;
   readonly #readyBytesMax: number;
   readonly #pageBytes: number;
@@ -85,8 +92,8 @@ export class RangePlan {
     this.req = req;
     this.#space = space;
     this.#limits = limits;
-    this.#revision = req.revision <= 0 ? options.currentRev : req.revision;
-    this.#subs = req.revision <= 0 ? (options.subs ?? ALL) : ALL;
+    const current = { revision: options.currentRev, subs: options.subs ?? ALL };
+    this.#moment = req.revision <= 0 ? current : { revision: req.revision, subs: ALL };
     this.#limit = req.limit > 0 ? req.limit : ALL;
     this.#readyBytesMax = options.readyBytesMax ?? 0;
     this.#slicesLeft = options.pageSize ?? ALL;
@@ -127,32 +134,40 @@ export class RangePlan {
 
   /** Walks a slice of the range from a key on, whatever the filters say. @returns its first states, and the key behind it */
   walkFrom(from: string, statesMax: number): Walked {
-    return this.#walkAt({ revision: this.#revision, subs: this.#subs }, from, statesMax);
+    const found = this.#newStates();
+    const next = this.#walkAt(this.#moment, from, statesMax, found);
+    return { found, next };
   }
 
   /** Walks a slice as the store has it now. It finds nothing once a snapshot has replaced the content of the plan. */
   currentStatesFrom(from: string, statesMax: number): readonly KeyState[] {
     if (this.#space.retired) return NO_STATES;
-    return this.#walkAt({ revision: this.#space.currentRev, subs: ALL }, from, statesMax).found.states;
+    const found = this.#newStates();
+    this.#walkAt({ revision: this.#space.currentRev, subs: ALL }, from, statesMax, found);
+    return found.states;
   }
 
-  #walkAt({ revision, subs }: { revision: number; subs: number }, from: string, statesMax: number): Walked {
-    const { key, rangeEnd, keysOnly } = this.req;
-    const found = new FoundStates(this.#space, { withKeys: keysOnly });
+  #newStates(): FoundStates {
+    return new FoundStates(this.#space, { withKeys: this.req.keysOnly });
+  }
+
+  /** @returns the key behind the slice */
+  #walkAt({ revision, subs }: Moment, from: string, hitsMax: number, hits: HitList): string | undefined {
+    const { key, rangeEnd } = this.req;
     const end = rangeEndOf(rangeEnd) ?? `${key}\0`;
-    const { readSliceKeys } = this.#limits;
-    const next = this.#space.index.walk(from, end, revision, statesMax, readSliceKeys, found, subs);
-    return { found, next };
+    return this.#space.index.walk(from, end, revision, hitsMax, this.#limits.readSliceKeys, hits, subs);
   }
 
-  /** Walks the next slice. @returns its states, for `add` */
+  /** Walks the next slice. @returns its states, for `add`. A plain range has none, since its rows are added at once. */
   nextSlice(): readonly KeyState[] {
-    const { found, next } = this.walkFrom(this.#next!, this.#wanted);
-    this.#next = next;
+    const found = isPlain(this.req) ? new FoundRows(this) : this.#newStates();
+    const isFull = this.more && !this.needsSort;
+    this.#next = this.#walkAt(this.#moment, this.#next!, isFull ? 0 : this.#wanted, found);
     this.#wanted -= found.length;
     this.count += found.count;
     this.#sliceCount = found.count;
     this.#sliceStates = found.length;
+    if (found instanceof FoundRows) return NO_STATES;
     return this.#canPreselect(found.states) ? this.#preselect(found.states) : found.states;
   }
 
@@ -195,19 +210,30 @@ export class RangePlan {
     const ranking = this.#ranking;
     for (const state of states) {
       if (!passesFilters(req, state)) continue;
-      this.#passedBytes += state.storedBytes + ROW_BYTES;
-      this.more = ++this.#passed > this.#limit || this.#isPageFull;
+      this.#pass(state.storedBytes);
       if (ranking !== null) {
         const sortKey = signOf(req) * sortKeyOf(req, state, this.#passed);
         if (ranking.admits(sortKey)) ranking.add(this.#rowOf(state), sortKey);
       } else if (this.more) {
-        this.#wanted = 0;
         break;
       } else {
         this.#rows.add(this.#rowOf(state));
       }
     }
     this.isComplete = this.#next === undefined || --this.#slicesLeft === 0 || this.#isPageFull;
+  }
+
+  /** Adds a row of a plain range, unless the answer is full. */
+  addPlain(main: number, sub: number, storedBytes: number): void {
+    if (this.more) return;
+    this.#pass(storedBytes);
+    if (!this.more) this.#rows.add({ main, sub, storedBytes, bytes: storedBytes, ready: null });
+  }
+
+  /** Counts a key that has passed the filters. */
+  #pass(storedBytes: number): void {
+    this.#passedBytes += storedBytes + ROW_BYTES;
+    this.more = ++this.#passed > this.#limit || this.#isPageFull;
   }
 
   /** Drops the rows that a sort with a limit no longer needs. */

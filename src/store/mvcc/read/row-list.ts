@@ -1,5 +1,6 @@
 import { rowFieldBytes } from '../../../base/wire/key-value.js';
-import type { PlannedRow } from './piece.js';
+import type { PlannedRow, RowPiece } from './piece.js';
+import { STRIDE } from './piece.js';
 
 const FIRST_CHUNK_BYTES = 256;
 const CHUNK_BYTES = 16 << 10;
@@ -27,7 +28,7 @@ export class RowList {
   /** Address of the first row that was not taken, and of the row after the one that was read last. */
   #first = 0;
   #following = 0;
-  /** Offset of the next varint in the chunk that is being read or written. */
+  /** Offset of the next varint in the chunk that is being read. */
   #at = 0;
 
   /** Copies a row into the list. @returns its address */
@@ -35,13 +36,12 @@ export class RowList {
     const last = this.#makeRoom(NUMBERS_BYTES_MAX + (ready?.length ?? 0));
     const chunk = this.#chunks[last]!;
     const start = this.#ends[last]!;
-    this.#at = start;
-    this.#write(chunk, main);
-    this.#write(chunk, sub);
-    this.#write(chunk, storedBytes);
-    this.#write(chunk, bytes * 2 + (ready === null ? 0 : 1));
-    if (ready !== null) chunk.set(ready, this.#at);
-    this.#ends[last] = this.#at + (ready?.length ?? 0);
+    let at = writeVarint(chunk, start, main);
+    at = writeVarint(chunk, at, sub);
+    at = writeVarint(chunk, at, storedBytes);
+    at = writeVarint(chunk, at, bytes * 2 + (ready === null ? 0 : 1));
+    if (ready !== null) chunk.set(ready, at);
+    this.#ends[last] = at + (ready?.length ?? 0);
     const fieldBytes = rowFieldBytes(bytes);
     this.length++;
     this.bytes += fieldBytes;
@@ -89,14 +89,44 @@ export class RowList {
       rows.push(row);
       this.bytes -= rowFieldBytes(row.bytes);
     });
-    this.length -= rows.length;
+    this.#drop(rows.length);
+    return rows;
+  }
+
+  /** Takes the same rows as `take` from a list in which none is ready. It is faster, since it makes no object for a row. */
+  takePiece(bytesMax: number, rowsMax: number): RowPiece {
+    const piece = new Float64Array(Math.min(rowsMax, this.length) * STRIDE);
+    let number = Math.floor(this.#first / CHUNK_BYTES);
+    let offset = this.#first - number * CHUNK_BYTES;
+    let bytes = 0;
+    let at = 0;
+    for (; at < piece.length; at += STRIDE) {
+      const chunk = this.#chunks[number]!;
+      this.#at = offset;
+      piece[at] = this.#read(chunk);
+      piece[at + 1] = this.#read(chunk);
+      piece[at + 2] = this.#read(chunk);
+      const fieldBytes = rowFieldBytes(this.#read(chunk) >>> 1);
+      if (bytes + fieldBytes > bytesMax && at > 0) break;
+      bytes += fieldBytes;
+      offset = this.#at < this.#ends[number]! ? this.#at : 0;
+      if (offset === 0) number++;
+    }
+    this.bytes -= bytes;
+    this.#following = number * CHUNK_BYTES + offset;
+    this.#drop(at / STRIDE);
+    return at === piece.length ? piece : piece.subarray(0, at);
+  }
+
+  /** Frees the rows that were just read, which are so many. */
+  #drop(count: number): void {
+    this.length -= count;
     const usedUp = Math.floor(this.#following / CHUNK_BYTES);
     for (let number = Math.floor(this.#first / CHUNK_BYTES); number < usedUp; number++) {
       this.memoryBytes -= this.#chunks[number]!.length;
       this.#chunks[number] = NO_CHUNK;
     }
     this.#first = this.#following;
-    return rows;
   }
 
   /** @returns the number of the last chunk, which then has room for so many bytes */
@@ -112,18 +142,28 @@ export class RowList {
     return last + 1;
   }
 
-  #write(chunk: Buffer, value: number): void {
-    let rest = value;
-    for (; rest > 127; rest = Math.floor(rest / 128)) chunk[this.#at++] = (rest & 127) | 128;
-    chunk[this.#at++] = rest;
-  }
-
   #read(chunk: Buffer): number {
-    let value = 0;
-    for (let unit = 1; ; unit *= 128) {
-      const byte = chunk[this.#at++]!;
+    let at = this.#at;
+    let byte = chunk[at++]!;
+    let value = byte & 127;
+    for (let unit = 128; byte > 127; unit *= 128) {
+      byte = chunk[at++]!;
       value += (byte & 127) * unit;
-      if (byte < 128) return value;
     }
+    this.#at = at;
+    return value;
   }
+}
+
+/** @returns the offset behind the varint */
+function writeVarint(chunk: Buffer, offset: number, value: number): number {
+  let at = offset;
+  let rest = value;
+  while (rest > 127) {
+    chunk[at++] = (rest & 127) | 128;
+    // A shift is much faster than a division, but it holds only 32 bits.
+    rest = rest < 2 ** 31 ? rest >> 7 : Math.floor(rest / 128);
+  }
+  chunk[at] = rest;
+  return at + 1;
 }

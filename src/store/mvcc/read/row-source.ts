@@ -72,7 +72,7 @@ export class RowSource {
    */
   *fetchFirst(list: RowList, bytesMax = this.#owner.limits.readPieceBytes): Work<Buffer[]> {
     const { budget, limits } = this.#owner;
-    const piece = pieceOf(list.take(bytesMax, this.#ahead?.value?.rowsOfNextPiece ?? limits.readSliceKeys));
+    const piece = list.takePiece(bytesMax, this.#ahead?.value?.rowsOfNextPiece ?? limits.readSliceKeys);
     if (!this.#ahead?.value) yield* this.#readAhead(piece, list);
     const ahead = this.#ahead?.value;
     if (!ahead) return yield* this.fetch(piece);

@@ -5,8 +5,7 @@ import type { Caller, ReadCallback } from '../types.js';
 import { Budget } from './budget.js';
 import { Fetch } from './fetch.js';
 import type { LargeRead, ReadOwner } from './large-read.js';
-import type { PlannedRow, ReadLimits } from './piece.js';
-import { pieceOf } from './piece.js';
+import type { ReadLimits } from './piece.js';
 import type { RangePlan } from './plan.js';
 import { LargeRangeRead } from './range-read.js';
 import type { Reading, ReadingResult } from './reading.js';
@@ -89,12 +88,12 @@ export class ReadScheduler implements ReadOwner {
     }
     if (!this.admitSmall(bytes, caller)) return false;
     const wanted = new Fetch(space);
-    const planned = plans.map(({ rows }) => rows.take(ALL, ALL));
-    for (const [i, { req }] of plans.entries()) if (!req.keysOnly) wanted.add(pieceOf(planned[i]!));
+    const counts = plans.map(({ rows }) => rows.length);
+    for (const { req, rows } of plans) if (!req.keysOnly) wanted.add(rows.takePiece(ALL, ALL));
     for (const plan of plans) plan.reportTo(caller.work);
     wanted.reportTo(caller.work);
     const resultOf = (): ReadingResult => {
-      const ranges = plans.map((plan, i) => plan.result(revision, rowsOf(plan, planned[i]!, wanted.rows)));
+      const ranges = plans.map((plan, i) => plan.result(revision, rowsOf(plan, counts[i]!, wanted.rows)));
       return { revision, succeeded, ranges };
     };
     if (wanted.isComplete) {
@@ -182,8 +181,8 @@ function maybePlanAtOnce(plan: RangePlan): boolean {
 }
 
 /** Gives a range of a small read its rows. @param fetched the rows of this range and the later ones, which it takes off */
-function rowsOf({ req }: RangePlan, planned: readonly PlannedRow[], fetched: Buffer[]): Buffer[] {
-  return req.keysOnly ? planned.map(({ ready }) => ready!) : fetched.splice(0, planned.length);
+function rowsOf({ req, rows }: RangePlan, count: number, fetched: Buffer[]): Buffer[] {
+  return req.keysOnly ? rows.take(ALL, ALL).map(({ ready }) => ready!) : fetched.splice(0, count);
 }
 
 /** Opens one view for those of the reads that have none. The last of them closes it. */

@@ -17,6 +17,11 @@ export function isInKeyOrder(req: RangeRequest): boolean {
   return req.sortTarget === SortTarget.KEY && req.sortOrder !== SortOrder.DESCEND;
 }
 
+/** Whether the answer is the first rows of the range, as they are stored. */
+export function isPlain(req: RangeRequest): boolean {
+  return isInKeyOrder(req) && !hasFilter(req) && !req.keysOnly;
+}
+
 /** Whether the answer depends on the create revisions, the versions or the leases of the keys. */
 export function needsDetails(req: RangeRequest): boolean {
   return req.keysOnly || choosesByDetails(req);

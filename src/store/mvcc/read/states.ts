@@ -71,3 +71,23 @@ export class FoundStates implements HitList {
     state.knownFrom = 'index';
   }
 }
+
+interface PlainRows {
+  addPlain(main: number, sub: number, storedBytes: number): void;
+}
+
+/** Passes on what a walk finds. Most ranges are plain, and a state for each key would make them a tenth slower. */
+export class FoundRows implements HitList {
+  count = 0;
+  length = 0;
+  readonly #rows: PlainRows;
+
+  constructor(rows: PlainRows) {
+    this.#rows = rows;
+  }
+
+  add(main: number, sub: number, size: number): void {
+    this.length++;
+    this.#rows.addPlain(main, sub, size);
+  }
+}
