@@ -27,15 +27,15 @@ export class Fetch {
 
   /** @param piece a negative size in it stands for the row of a tombstone */
   add(piece: RowPiece): void {
+    for (let at = 0; at < piece.length; at += STRIDE) this.addRow(piece[at]!, piece[at + 1]!, piece[at + 2]!);
+  }
+
+  addRow(main: number, sub: number, size: number): void {
     const { rows } = this;
-    let position = rows.length;
-    rows.length += piece.length / STRIDE;
-    for (let at = 0; at < piece.length; at += STRIDE) {
-      const row = this.#space.rowInMemory(piece[at]!, piece[at + 1]!, piece[at + 2]! < 0);
-      if (row === null) this.#missing.push(position, piece[at]!, piece[at + 1]!, piece[at + 2]!);
-      else mustMatch(row, piece[at + 2]!);
-      rows[position++] = row ?? NO_ROW;
-    }
+    const row = this.#space.rowInMemory(main, sub, size < 0);
+    if (row === null) this.#missing.push(rows.length, main, sub, size);
+    else mustMatch(row, size);
+    rows[rows.length] = row ?? NO_ROW;
   }
 
   /** Tells a meter of the rows that were added, and of those among them that the backend has to read. */

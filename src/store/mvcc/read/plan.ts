@@ -6,6 +6,7 @@ import type { Keyspace } from '../keyspace.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { Slices } from '../slices.js';
 import type { RangeResult, WorkMeter } from '../types.js';
+import type { Fetch } from './fetch.js';
 import type { PlannedRow, ReadLimits } from './piece.js';
 import { ROW_BYTES } from './piece.js';
 import { Ranking } from './ranking.js';
@@ -52,6 +53,8 @@ export interface PlanOptions {
   readonly pageSize?: number | undefined;
   /** Bytes of the rows without values that the plan may hold, so that they need not be fetched. */
   readonly readyBytesMax?: number;
+  /** Fetch of a small read. A plain range gives its rows straight to it, and only counts them in its own list. */
+  readonly fetch?: Fetch | undefined;
 }
 
 /**
@@ -73,6 +76,7 @@ export class RangePlan {
   readonly #limit: number;
   readonly #readyBytesMax: number;
   readonly #pageBytes: number;
+  readonly #fetch: Fetch | undefined;
   #slicesLeft: number;
   /** Key at which the walk continues. In a complete plan it is the first key of the next page, if there is one. */
   #next: string | undefined;
@@ -96,6 +100,7 @@ export class RangePlan {
     this.#moment = req.revision <= 0 ? current : { revision: req.revision, subs: ALL };
     this.#limit = req.limit > 0 ? req.limit : ALL;
     this.#readyBytesMax = options.readyBytesMax ?? 0;
+    this.#fetch = options.fetch;
     this.#slicesLeft = options.pageSize ?? ALL;
     this.#pageBytes = this.#slicesLeft * limits.readPieceBytes;
     this.#next = req.key;
@@ -227,7 +232,13 @@ export class RangePlan {
   addPlain(main: number, sub: number, storedBytes: number): void {
     if (this.more) return;
     this.#pass(storedBytes);
-    if (!this.more) this.#rows.add({ main, sub, storedBytes, bytes: storedBytes, ready: null });
+    if (this.more) return;
+    if (this.#fetch === undefined) {
+      this.#rows.add({ main, sub, storedBytes, bytes: storedBytes, ready: null });
+      return;
+    }
+    this.#rows.count(storedBytes);
+    this.#fetch.addRow(main, sub, storedBytes);
   }
 
   /** Counts a key that has passed the filters. */

@@ -3,6 +3,7 @@ import type { RangeRequest } from '../../../base/wire/range.js';
 import { refuseRevision } from '../check-range.js';
 import type { Keyspace } from '../keyspace.js';
 import type { LargeRows, RangeResult, ReadRefusal } from '../types.js';
+import type { Fetch } from './fetch.js';
 import type { ReadLimits } from './piece.js';
 import { RangePlan } from './plan.js';
 
@@ -35,13 +36,15 @@ export interface BranchOptions {
   readonly limits: ReadLimits;
   /** See `Caller.pageSize`. */
   readonly pageSize: number | undefined;
+  /** See `PlanOptions.fetch`. */
+  readonly fetch?: Fetch;
 }
 
 /** Checks the revisions of a branch's ranges, and begins their plans. */
 export function planBranch(
   space: Keyspace,
   { success, failure, within }: Reading,
-  { succeeded, at, limits, pageSize }: BranchOptions,
+  { succeeded, at, limits, pageSize, fetch }: BranchOptions,
 ): RangePlan[] | ReadRefusal {
   const requests = succeeded ? success : failure;
   for (const { revision } of requests) {
@@ -53,6 +56,7 @@ export function planBranch(
   // The ranges of a transaction share the memory for rows that are ready.
   const readyBytesMax = limits.oneReadBytesMax / 8 / requests.length;
   return requests.map(
-    (req, i) => new RangePlan(space, req, limits, { currentRev, subs: within?.subs[i], pageSize, readyBytesMax }),
+    (req, i) =>
+      new RangePlan(space, req, limits, { currentRev, subs: within?.subs[i], pageSize, readyBytesMax, fetch }),
   );
 }

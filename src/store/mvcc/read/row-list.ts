@@ -42,11 +42,16 @@ export class RowList {
     at = writeVarint(chunk, at, bytes * 2 + (ready === null ? 0 : 1));
     if (ready !== null) chunk.set(ready, at);
     this.#ends[last] = at + (ready?.length ?? 0);
+    this.count(bytes);
+    return last * CHUNK_BYTES + start;
+  }
+
+  /** Counts a row of so many bytes. A list whose rows were only counted cannot be read. */
+  count(bytes: number): void {
     const fieldBytes = rowFieldBytes(bytes);
     this.length++;
     this.bytes += fieldBytes;
     this.largestBytes = Math.max(this.largestBytes, fieldBytes);
-    return last * CHUNK_BYTES + start;
   }
 
   /** Reads a row that was not taken yet. */

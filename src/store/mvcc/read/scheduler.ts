@@ -10,6 +10,7 @@ import type { RangePlan } from './plan.js';
 import { LargeRangeRead } from './range-read.js';
 import type { Reading, ReadingResult } from './reading.js';
 import { planBranch } from './reading.js';
+import { isPlain } from './select.js';
 import { Turns } from './turns.js';
 
 /** Part of a piece up to which a read is too small to be counted, or to wait: 4 KiB by default. */
@@ -74,22 +75,25 @@ export class ReadScheduler implements ReadOwner {
     }
     const succeeded = evaluate(space, reading.compare);
     const revision = space.currentRev;
-    const plans = planBranch(space, reading, { succeeded, at: space, limits: this.limits, pageSize: caller.pageSize });
+    const wanted = new Fetch(space);
+    const options = { succeeded, at: space, limits: this.limits, pageSize: caller.pageSize, fetch: wanted };
+    const plans = planBranch(space, reading, options);
     if (typeof plans === 'string') {
       cb(null, plans);
       return true;
     }
     let keys = 0;
     let bytes = 0;
+    const counts: number[] = [];
     for (const plan of plans) {
       if (keys > this.limits.readSliceKeys || !maybePlanAtOnce(plan)) return false;
       keys += plan.count;
       bytes += plan.bytes;
+      counts.push(plan.rows.length);
+      const listsStoredRows = !isPlain(plan.req) && !plan.req.keysOnly;
+      if (listsStoredRows) wanted.add(plan.rows.takePiece(ALL, ALL));
     }
     if (!this.admitSmall(bytes, caller)) return false;
-    const wanted = new Fetch(space);
-    const counts = plans.map(({ rows }) => rows.length);
-    for (const { req, rows } of plans) if (!req.keysOnly) wanted.add(rows.takePiece(ALL, ALL));
     for (const plan of plans) plan.reportTo(caller.work);
     wanted.reportTo(caller.work);
     const resultOf = (): ReadingResult => {
