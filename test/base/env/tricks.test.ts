@@ -44,14 +44,16 @@ test('the trick heap-growth makes V8 set a higher limit for the next full collec
   expect(on).toBeGreaterThan(off! + 0.5);
 });
 
-test('the trick heap-growth allows no more garbage than it was given, also right after the heap has grown', async () => {
+test('the trick heap-growth allows no more garbage than it is given now, also right after the heap has grown', async () => {
   const program = `import { setFlagsFromString } from 'node:v8';
      import { runInNewContext } from 'node:vm';
      import { growHeapFreely, keepYoungGenerationSmall } from ${built('dist/base/env/heap.js')};
      keepYoungGenerationSmall(8 << 20);
-     growHeapFreely(() => 48 << 20);
+     let allowed = 500 << 20;
+     growHeapFreely(() => allowed);
      globalThis.kept = [];
      for (let turn = 0; turn < 200; turn++) {
+       if (turn === 100) allowed = 48 << 20;
        kept.push(Array.from({ length: 5000 }, (_, i) => ({ i })));
        globalThis.garbage = new Array(10_000).fill(turn);
        await new Promise(setImmediate);

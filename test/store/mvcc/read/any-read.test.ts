@@ -8,7 +8,7 @@ import { check } from '../../../support/fc.js';
 import { plainRange, plainTxn } from '../support/answers.js';
 import { compare, del, opPut, opRange, range, txn } from '../support/requests.js';
 import { Twin } from '../support/twin.js';
-import { ObservedStore } from './support/observed-store.js';
+import { firstKeys, keysOf, ObservedStore } from './support/observed-store.js';
 import { Reader, readAll } from './support/reader.js';
 
 /** The keys fill several leaves of the index, or a part of one. */
@@ -181,4 +181,15 @@ test('every read gets the answer of a plain map, whatever its fields, the memory
     expect({ openViews, blockingReads }).toEqual({ openViews: 0, blockingReads: 0 });
   });
   check(property, { runs: 80 });
+});
+
+test.each([2 ** 31, 2 ** 32, 2 ** 45])('lists are right around revision %d, as after a restore with a bump', (bump) => {
+  const subject = new ObservedStore({ readPieceBytes: 1000 });
+  subject.space.currentRev = bump - 20;
+  const keys = firstKeys(40);
+  for (const key of keys) subject.write(opPut(key, 'v'.repeat(100)));
+  subject.toDisk();
+  const newestFirst = { sortTarget: SortTarget.MOD, sortOrder: SortOrder.DESCEND };
+  expect(keysOf(subject.read().kvs)).toEqual(keys);
+  expect(keysOf(subject.read(newestFirst).kvs)).toEqual([...keys].reverse());
 });

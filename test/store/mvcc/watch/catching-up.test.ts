@@ -65,6 +65,14 @@ it('the responses of a replay end with the revision that fills their megabyte (W
   expect(client.said()).toEqual(['0 @5 k@2 k@3 k@4 k@5', '0 @9 k@6 k@7 k@8 k@9', '0 @10 k@10']);
 });
 
+it('the responses of a replay of small events end with the revision that fills their thousand', () => {
+  const subject = new WatchedStore();
+  for (let i = 0; i < 9; i++) subject.fill(300, '');
+  const client = subject.watch({ startRevision: 2 });
+  subject.loop.run();
+  expect(client.sink.parts.map(({ events }) => events.length)).toEqual([1200, 1200, 300]);
+});
+
 it('a narrow watcher gets its events from among thousands of recent changes of other keys', () => {
   const subject = new WatchedStore();
   subject.watch({ key: 'other', rangeEnd: '' }).stall();
