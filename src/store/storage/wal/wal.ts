@@ -91,6 +91,9 @@ export class Wal {
   /**
    * Creates a new log at `from` in place of one that is lost or was set aside. Term and vote come from its mark.
    * Acknowledged entries are lost, so the log is `uncertain` (WalOpened) until a leader has caught the member up.
+   *
+   * A member that has voted for itself goes on to the next term. With that vote it would look like the only voter of its
+   * cluster, and could elect itself after a restart at an early entry, when the others were not added yet.
    * @throws WalError ERR_WAL_EXISTS, or ERR_WAL_MISSING if the mark is unreadable; an IoError of the disk
    */
   static replace(disk: Disk, dir: string, from: WalPoint, options: WalOptions = {}): WalOpened<Wal> {
@@ -102,7 +105,7 @@ export class Wal {
       throw new WalError('ERR_WAL_MISSING', `term and vote are not known: ${markFile} cannot be read`, dir);
     }
     const { metadata, vote } = promise;
-    const term = Math.max(promise.term, from.term);
+    const term = Math.max(vote === metadata.nodeId ? promise.term + 1 : promise.term, from.term);
     const hardState = term === 0 ? null : { term, vote: term === promise.term ? vote : 0n, commit: from.index };
     // Nothing can have been acknowledged in term 0.
     const uncertain = mark.uncertain || term > 0;

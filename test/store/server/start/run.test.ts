@@ -289,11 +289,19 @@ describe('a start that meets damage', () => {
     expect([isWithheld(open(host)), setAside(host)]).toEqual([true, []]);
   });
 
-  test('may elect itself without its log if it is the only voter and has led the last term', () => {
+  test('does not elect itself with a new log if it had voted for itself, and its store has not learnt of the others yet', () => {
     const host = served('a');
     host.disk.removeTree(LOG_DIR);
     Wal.replace(host.disk, LOG_DIR, { index: 3, term: 2 }, { markFile: MARK, segmentBytes: 4096 });
+    expect(isWithheld(open(host))).toBe(true);
+  });
+
+  test('may elect itself after a torn tail without a mark, if it is the only voter and has led the last term', () => {
+    const host = served('a');
+    host.disk.unlink(MARK);
+    host.disk.flipBit(`${LOG_DIR}/${FIRST_SEGMENT}`, 3000, 0);
     expect(isWithheld(open(host))).toBe(false);
+    expect(host.logged('cut a torn tail')).toMatchObject([{ uncertain: true }]);
   });
 
   test.each([

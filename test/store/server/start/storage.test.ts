@@ -5,7 +5,7 @@ import { Storage } from '../../../../src/store/server/start/storage.js';
 import { Bucket } from '../../../../src/store/storage/backend/index.js';
 import { segmentName } from '../../../../src/store/storage/wal/format.js';
 import { errorWith, FIRST_SEGMENT, Host, LOG_DIR, MARK, STORE_DIR, thrownBy } from './host.js';
-import { add, emptyEntries, entriesOf, flagsOf, normal, OWN, recordOf, remove } from './members.js';
+import { add, emptyEntries, entriesOf, flagsOf, idOf, normal, OWN, recordOf, remove } from './members.js';
 
 const AT_3 = { index: 3, term: 2 };
 const VOTED = { term: 2, vote: OWN.nodeId, commit: 4 };
@@ -195,6 +195,8 @@ describe('the log of a start', () => {
 });
 
 describe('a log that takes the place of a missing one', () => {
+  const FOLLOWED = { ...VOTED, vote: idOf('b') };
+
   function replaced(hardState: typeof VOTED | null, applied = AT_3) {
     const host = new Host();
     host.writeStore(applied, [recordOf('a'), recordOf('b')]);
@@ -206,10 +208,16 @@ describe('a log that takes the place of a missing one', () => {
   }
 
   test('begins after the store, keeps the vote, and withholds further ones', () => {
-    const { host } = replaced(VOTED);
+    const { host } = replaced(FOLLOWED);
     expect(host.logged('started a new log in place of a missing one')).toEqual([{ 'applied-index': 3, term: 2 }]);
     host.restart();
-    expect(withLog(host).log).toMatchObject({ hardState: { ...VOTED, commit: 3 }, entries: [], uncertain: true });
+    expect(withLog(host).log).toMatchObject({ hardState: { ...FOLLOWED, commit: 3 }, entries: [], uncertain: true });
+  });
+
+  test('begins in the next term if the member had voted for itself', () => {
+    const { host } = replaced(VOTED);
+    host.restart();
+    expect(withLog(host).log).toMatchObject({ hardState: { term: 3, vote: 0n, commit: 3 }, uncertain: true });
   });
 
   test('begins in term 0 if the member has never had another', () => {
@@ -218,9 +226,9 @@ describe('a log that takes the place of a missing one', () => {
   });
 
   test('may vote again once the member has appended entries of its own', () => {
-    const { host, storage } = replaced(VOTED);
-    host.run(storage.append(VOTED, entriesOf([remove('b')], 4)));
-    const expected = { hardState: VOTED, entries: [{ index: 4 }], uncertain: false };
+    const { host, storage } = replaced(FOLLOWED);
+    host.run(storage.append(FOLLOWED, entriesOf([remove('b')], 4)));
+    const expected = { hardState: FOLLOWED, entries: [{ index: 4 }], uncertain: false };
     expect(storage.log).toMatchObject(expected);
     host.run(storage.close());
     host.restart();
