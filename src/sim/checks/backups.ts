@@ -55,6 +55,10 @@ export class Backups {
   readonly #wrongClocks = new Map<number, Set<string>>();
   /** Pulses that arrived after the death of their process. Two of them look like a running cluster. */
   #latePulses = 0;
+  /** For each history, the highest index of a deleted file. */
+  readonly #deletedUpTo = new Map<string, number>();
+  /** Files that a former leader has stored after retention had passed them. The log behind them is rightly missing. */
+  readonly #lateFiles: string[] = [];
   #isHealed = false;
 
   constructor(cluster: SimCluster, oracle: Oracle, rng: Rng, note: (text: string) => void) {
@@ -147,10 +151,12 @@ export class Backups {
 
   #stored(file: Stored): void {
     this.#files.set(file.name, file);
+    if (file.index < (this.#deletedUpTo.get(file.history) ?? 0)) this.#lateFiles.push(file.name);
     if (file.first === 0) this.#access.maybeDamage(file.name);
   }
 
-  #deleted({ name, history }: Stored, caller: Caller): void {
+  #deleted({ name, history, index }: Stored, caller: Caller): void {
+    this.#deletedUpTo.set(history, Math.max(index, this.#deletedUpTo.get(history) ?? 0));
     const files = this.#access.hasRead(caller, history) ? this.#intactFilesOf(history) : this.#filesOf(history);
     const before = restorable(files);
     const after = new Set(restorable(files.filter((file) => file.name !== name)));
@@ -264,7 +270,9 @@ export class Backups {
       verifyHistory({ store, packer, identities: [] }, catalog, () => {}),
     ).checked;
     // Log after a gap may lack its snapshot, in a history that the cluster has left or because the destination has just stopped.
-    if (damagedFiles > 0 || problems.some((text) => text.includes('is missing'))) throw new Error(problems.join('; '));
+    const holes = problems.filter((text) => text.includes('is missing'));
+    const followsLateFile = (hole: string): boolean => this.#lateFiles.some((name) => hole.includes(`between ${name}`));
+    if (damagedFiles > 0 || !holes.every(followsLateFile)) throw new Error(problems.join('; '));
     const states = restorable(this.#filesOf(catalog.history));
     const listed = ranges.reduce((count, { from, to }) => count + to.index - from.index + 1, 0);
     if (listed !== states.length) throw new Error(`the list has ${listed} states, and the files ${states.length}`);
