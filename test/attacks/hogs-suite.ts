@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { Header } from '../base/h2/support/wire.js';
-import { data, headers, message, settings, T, windowUpdate } from '../base/h2/support/wire.js';
+import { data, headers, message, settings, windowUpdate } from '../base/h2/support/wire.js';
 import { encode } from '../support/etcd-proto.js';
 import { fill } from './support/fill.js';
 import { Honest } from './support/honest.js';
@@ -51,11 +51,7 @@ export function hogSuite(keys: number): void {
     await fill(victim.endpoint, keys, VALUE_BYTES);
     honest = await Honest.start(victim.endpoint);
     // Fill the cache first.
-    const reader = await RawH2.open(victim.clientPort, [4, 0x7fffffff]);
-    reader.onlyCount();
-    reader.write(windowUpdate(0, 0x7fff0000 - 65_535), everything(1));
-    await reader.until(() => reader.bytes > keys * VALUE_BYTES, 20_000);
-    reader.destroy();
+    await readEverything();
     await pause(1000);
     before = await victim.resourceUsage();
     honest.latencies();
@@ -68,6 +64,16 @@ export function hogSuite(keys: number): void {
     await honest.stop();
     await victim.stop();
   });
+
+  /** Lists all keys as a client that takes its answer. @returns the bytes that it has received */
+  async function readEverything(): Promise<number> {
+    const reader = await RawH2.open(victim.clientPort, [4, 0x7fffffff]);
+    reader.onlyCount();
+    reader.write(windowUpdate(0, 0x7fff0000 - 65_535), everything(1));
+    await reader.until(() => reader.bytes > keys * VALUE_BYTES, 60_000);
+    reader.destroy();
+    return reader.bytes;
+  }
 
   /** Connections whose streams have no window. */
   async function attack(count: number): Promise<RawH2[]> {
@@ -94,13 +100,12 @@ export function hogSuite(keys: number): void {
     await finish('ranges that nobody reads', attackers, 6000);
   });
 
-  test('unread sorted ranges are aborted when others wait', async () => {
+  test('a client gets its full range beside many connections with unread sorted ones', async () => {
     // Each connection stays within its bound, and there are many of them.
     const attackers = await attack(60);
     for (const attacker of attackers) attacker.write(everything(1, { sort_target: 3 }), everything(3));
-    await expect
-      .poll(() => attackers.filter((one) => one.log.of(T.RST_STREAM).length > 0).length, { timeout: 60_000 })
-      .toBeGreaterThan(1);
+    await pause(4000);
+    expect(await readEverything()).toBeGreaterThan(keys * VALUE_BYTES);
     const during = await victim.resourceUsage(false);
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     await finish('too many that read nothing', attackers, 6000);

@@ -63,7 +63,8 @@ export class GrpcJsServer {
     this.#server.tryShutdown(finish);
   }
 
-  /** Does nothing: grpc-js holds no answers back. */
+  /** These two do nothing: grpc-js holds no answers back. */
+  expectFlush(): void {}
   flush(): void {}
 }
 
