@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { CompactionRequest, encodePutRequest, makePutRequest } from '../../src/base/wire/index.js';
+import { dataDirDrill } from '../../src/sim/checks/data-dir-drill.js';
 import { SimCluster } from '../../src/sim/cluster.js';
 import type { SimNode } from '../../src/sim/node.js';
 import type { Member } from '../../src/store/server/index.js';
@@ -13,6 +14,10 @@ function put(node: SimNode, key: string): void {
 }
 
 describe('a member whose folder was set aside', () => {
+  test('founds no cluster of its own if it had lost the last election, and crashes after the first entry of its repair', () => {
+    expect(dataDirDrill(584_558_242_747, { state: 'without its store' })).toBeNull();
+  });
+
   test.each([0, 1, 2])(
     'm%# + 1 rejoins under any leader, though it learns of the other members one by one',
     (victim) => {
