@@ -1,4 +1,5 @@
 import { rowFieldBytes } from '../../../base/wire/key-value.js';
+import { putVarint } from '../../../base/wire/varint.js';
 import type { PlannedRow, RowPiece } from './piece.js';
 import { STRIDE } from './piece.js';
 
@@ -36,10 +37,10 @@ export class RowList {
     const last = this.#makeRoom(NUMBERS_BYTES_MAX + (ready?.length ?? 0));
     const chunk = this.#chunks[last]!;
     const start = this.#ends[last]!;
-    let at = writeVarint(chunk, start, main);
-    at = writeVarint(chunk, at, sub);
-    at = writeVarint(chunk, at, storedBytes);
-    at = writeVarint(chunk, at, bytes * 2 + (ready === null ? 0 : 1));
+    let at = putVarint(chunk, start, main);
+    at = putVarint(chunk, at, sub);
+    at = putVarint(chunk, at, storedBytes);
+    at = putVarint(chunk, at, bytes * 2 + (ready === null ? 0 : 1));
     if (ready !== null) chunk.set(ready, at);
     this.#ends[last] = at + (ready?.length ?? 0);
     this.count(bytes);
@@ -158,17 +159,4 @@ export class RowList {
     this.#at = at;
     return value;
   }
-}
-
-/** @returns the offset behind the varint */
-function writeVarint(chunk: Buffer, offset: number, value: number): number {
-  let at = offset;
-  let rest = value;
-  while (rest > 127) {
-    chunk[at++] = (rest & 127) | 128;
-    // A shift is much faster than a division, but it holds only 32 bits.
-    rest = rest < 2 ** 31 ? rest >> 7 : Math.floor(rest / 128);
-  }
-  chunk[at] = rest;
-  return at + 1;
 }

@@ -61,36 +61,6 @@ export const TAG_TYPE = 0x08;
 export const TAG_CRC = 0x10;
 export const TAG_DATA = 0x1a;
 
-export function varintBytes(n: number): number {
-  return n < 0x80
-    ? 1
-    : n < 0x4000
-      ? 2
-      : n < 0x20_0000
-        ? 3
-        : n < 0x1000_0000
-          ? 4
-          : n < 0x8_0000_0000
-            ? 5
-            : 5 + varintBytes(Math.floor(n / 0x8_0000_0000));
-}
-
-/** @param n 0 <= n < 2^53 @returns the position behind it */
-export function putVarint(buf: Buffer, at: number, n: number): number {
-  let p = at;
-  let v = n;
-  while (v >= 0x8000_0000) {
-    buf[p++] = (v % 128) | 0x80;
-    v = Math.floor(v / 128);
-  }
-  while (v >= 0x80) {
-    buf[p++] = (v & 0x7f) | 0x80;
-    v >>>= 7;
-  }
-  buf[p++] = v;
-  return p;
-}
-
 /** Joins with a slash, which every system takes. On Windows `join` makes backslashes, which the simulated disk does not. */
 export function pathIn(dir: string, name: string): string {
   return `${dir}/${name}`;

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { WalEncoder } from '../../../../src/store/storage/wal/encoder.js';
-import { putVarint, varintBytes } from '../../../../src/store/storage/wal/format.js';
 import { crcRecord, framesOf, hex, stateRecord } from './by-hand.js';
 
 function encoded(...datas: Buffer[]) {
@@ -53,15 +52,4 @@ describe('the encoder of the write-ahead log', () => {
     encoder.begin(15);
     expect(() => encoder.record(4, crcRecord().data)).toThrow('the batch outgrew its buffer');
   });
-});
-
-test.each([1, 2, 3, 4, 5, 6, 7])('a varint of %i bytes holds seven bits in each', (bytes) => {
-  const written = (n: number): Buffer => {
-    const buf = Buffer.alloc(12);
-    return buf.subarray(2, putVarint(buf, 2, n));
-  };
-  const limit = 2 ** (7 * bytes);
-  expect(written(limit - 1)).toEqual(hex(`${'ff'.repeat(bytes - 1)}7f`));
-  expect(written(limit)).toEqual(hex(`${'80'.repeat(bytes)}01`));
-  expect([varintBytes(limit - 1), varintBytes(limit)]).toEqual([bytes, bytes + 1]);
 });
