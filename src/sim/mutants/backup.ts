@@ -115,7 +115,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'backup-foreign-without-read-index',
     breaks: 'a member that is behind takes the files of its own cluster for those of a copy',
-    settings: { ...TROUBLED, faultKinds: ['crash', 'pause'], opsPerSecond: 250 },
+    // A leader is cut off while it lists the files, and its successor uploads more.
+    settings: { ...TROUBLED, faultKinds: ['isolate'], faultEveryMs: 1500, opsPerSecond: 10, leaseHolders: 0 },
     edits: edit('upkeep', 'if (files.some(({ index }) => index > backend.appliedIndex))', 'if (false)'),
   },
   {
