@@ -6,7 +6,7 @@ import { CompareResult, CompareTarget, SortOrder, SortTarget } from '../../../..
 import type { Caller, MvccOptions } from '../../../../src/store/mvcc/index.js';
 import { check } from '../../../support/fc.js';
 import { plainRange, plainTxn } from '../support/answers.js';
-import { compare, del, opPut, opRange, range, txn } from '../support/requests.js';
+import { compare, del, opDel, opPut, opRange, range, txn } from '../support/requests.js';
 import { Twin } from '../support/twin.js';
 import { firstKeys, keysOf, ObservedStore } from './support/observed-store.js';
 import { Reader, readAll } from './support/reader.js';
@@ -181,6 +181,18 @@ test('every read gets the answer of a plain map, whatever its fields, the memory
     expect({ openViews, blockingReads }).toEqual({ openViews: 0, blockingReads: 0 });
   });
   check(property, { runs: 80 });
+});
+
+test('a sort with keys_only finds the newest of a few keys that are too long to be held together', () => {
+  const subject = new ObservedStore({ readPieceBytes: 4000, oneReadBytesMax: 100_000 });
+  const keys = firstKeys(40).map((key) => key.padEnd(1000, '-'));
+  for (const key of keys) subject.write(opPut(key));
+  const revision = subject.space.currentRev;
+  // The index no longer knows when the first key was created, so the sort cannot drop keys early. The filter spares its row.
+  subject.write(opDel(keys[0]!));
+  const newestFirst = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.DESCEND };
+  const { kvs } = subject.toDisk().read({ revision, minModRevision: 3, keysOnly: true, limit: 1, ...newestFirst });
+  expect(keysOf(kvs)).toEqual([keys.at(-1)]);
 });
 
 test.each([2 ** 31, 2 ** 32, 2 ** 45])('lists are right around revision %d, as after a restore with a bump', (bump) => {
