@@ -10,9 +10,15 @@ import { guestMissing } from '../suites/guest/host.js';
 import { REPO_ROOT } from '../support/binaries.js';
 import { skipFor } from '../support/tiers.js';
 
+/** The first run fills a cache with npm, which may need the machine's own CAs. */
+const env = {
+  ...process.env,
+  NODE_EXTRA_CA_CERTS: process.env.KEEL_TEST_NPM_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS,
+};
+
 async function suite(options: string, ...more: string[]): Promise<{ status: number; output: string }> {
   const args = ['guest', ...options.split(' '), ...more];
-  const child = spawn(process.execPath, [join(REPO_ROOT, 'scripts', 'suite.mjs'), ...args]);
+  const child = spawn(process.execPath, [join(REPO_ROOT, 'scripts', 'suite.mjs'), ...args], { env });
   const [stdout, stderr, [status]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
   return { status, output: stderr + stdout };
 }

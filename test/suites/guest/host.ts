@@ -1,6 +1,6 @@
 /** What the suite uses of the machine that it runs on: some programs, and a folder in the user's cache. */
 import { execFile } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -58,7 +58,7 @@ export async function cached(
   say(`making ${dir} ...`);
   mkdirSync(CACHE, { recursive: true });
   const older = readdirSync(CACHE).filter((entry) => entry.startsWith(`${name}.`));
-  const unfinished = `${dir}.${process.pid}`;
+  const unfinished = `${dir}.${randomUUID()}`;
   mkdirSync(unfinished);
   await fill(unfinished);
   renameSync(unfinished, dir);
