@@ -118,7 +118,8 @@ export async function runController(seconds: number): Promise<string> {
     };
     let kills = 0;
     const kill = async () => {
-      while (performance.now() - began < (seconds - 2) * 1000) {
+      // A busy machine needs longer for the least number of kills.
+      while (performance.now() - began < (seconds - 2) * 1000 || kills < Math.floor(seconds / 6)) {
         await sleep(1000);
         const leader = await cluster.leader();
         await cluster.kill9(leader);
@@ -188,7 +189,6 @@ export async function runController(seconds: number): Promise<string> {
     const lease = await config
       .makeApiClient(CoordinationV1Api)
       .readNamespacedLease({ name: 'sail-controller', namespace: NAMESPACE });
-    expect(kills).toBeGreaterThanOrEqual(Math.floor(seconds / 6));
     return (
       `${seconds} s: the store's leader killed ${kills} times; ${sails.length} Sails, each with its child, ` +
       `${journal.made.length} made, the last ${caughtUpMs} ms after the end; the controller's leader changed ${lease.spec!.leaseTransitions} times, ` +
