@@ -80,7 +80,7 @@ export async function walk(ctl: Etcdctl, prefix: string): Promise<TranscriptEntr
   for (const format of ['simple', 'json', 'fields']) {
     const args = ['watch', k('w'), '--rev', from, '--prev-kv', '-w', format];
     const watch = ctl.background(args);
-    note(args.join(' '), await watch.until((text) => /DELETE|"type":1/.test(text)));
+    note(args.join(' '), await watch.until(hasDeleteEvent));
   }
   // There is no other writer, so a watch from the next revision sees all that follows, even if it starts late.
   const next = String(Number(from) + 3);
@@ -90,9 +90,9 @@ export async function walk(ctl: Etcdctl, prefix: string): Promise<TranscriptEntr
   await run(['put', k('live/x'), '2']);
   await run(['put', k('elsewhere'), '1']);
   await run(['del', k('live/x')]);
-  note('watch live', await live.until((text) => text.includes('DELETE')));
+  note('watch live', await live.until(hasDeleteEvent));
   const interactive = ctl.background(['watch', '-i'], `watch ${k('w')} --rev ${from}\n`);
-  note('watch -i', await interactive.until((text) => text.includes('DELETE')));
+  note('watch -i', await interactive.until(hasDeleteEvent));
 
   // del
   await run(['del', k('none')]);
@@ -158,6 +158,11 @@ export async function walk(ctl: Etcdctl, prefix: string): Promise<TranscriptEntr
   await run(['alarm', 'list']);
   await run(['defrag']);
   return transcript;
+}
+
+/** etcdctl writes an event line by line, so this looks for its last line in the formats simple, fields and json. */
+function hasDeleteEvent(text: string): boolean {
+  return /DELETE\n.*\n\n/s.test(text) || /DELETE\n.*\n"Lease" : 0\n/s.test(text) || /"type":1.*\n/.test(text);
 }
 
 function lastLine(text: string): string {
