@@ -1,14 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { REPO_ROOT } from '../support/binaries.js';
+import { NPM_ENV } from '../support/npm-env.js';
 
-/** The first run installs Stryker with npm, which may need the machine's own CAs. */
-const env = {
-  ...process.env,
-  NODE_EXTRA_CA_CERTS: process.env.KEEL_TEST_NPM_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS,
-};
 const mutate = (...args: string[]) =>
-  spawnSync(process.execPath, ['scripts/mutate.mjs', ...args], { cwd: REPO_ROOT, env, encoding: 'utf8' });
+  spawnSync(process.execPath, ['scripts/mutate.mjs', ...args], { cwd: REPO_ROOT, env: NPM_ENV, encoding: 'utf8' });
 
 const SAMPLE = ['src/store/lease/lessor.ts', '--sample', '6', '--seed', '1', '--jobs', '1'];
 

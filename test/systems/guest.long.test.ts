@@ -8,17 +8,12 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { guestMissing } from '../suites/guest/host.js';
 import { REPO_ROOT } from '../support/binaries.js';
+import { NPM_ENV } from '../support/npm-env.js';
 import { skipFor } from '../support/tiers.js';
-
-/** The first run fills a cache with npm, which may need the machine's own CAs. */
-const env = {
-  ...process.env,
-  NODE_EXTRA_CA_CERTS: process.env.KEEL_TEST_NPM_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS,
-};
 
 async function suite(options: string, ...more: string[]): Promise<{ status: number; output: string }> {
   const args = ['guest', ...options.split(' '), ...more];
-  const child = spawn(process.execPath, [join(REPO_ROOT, 'scripts', 'suite.mjs'), ...args], { env });
+  const child = spawn(process.execPath, [join(REPO_ROOT, 'scripts', 'suite.mjs'), ...args], { env: NPM_ENV });
   const [stdout, stderr, [status]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
   return { status, output: stderr + stdout };
 }

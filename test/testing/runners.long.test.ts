@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { REPO_ROOT } from '../support/binaries.js';
+import { NPM_ENV } from '../support/npm-env.js';
 
 const run = promisify(execFile);
 const dir = mkdtempSync(join(tmpdir(), 'keel-runners-'));
@@ -17,8 +18,7 @@ beforeAll(async () => {
   const tarball = (await run('npm', pack, { cwd: REPO_ROOT, shell })).stdout.trim().split('\n').at(-1);
   writeFileSync(join(dir, 'package.json'), '{}');
   const install = ['install', '--no-audit', '--no-fund', '--legacy-peer-deps', `./${tarball}`, 'vitest@4', 'jest@30'];
-  const NODE_EXTRA_CA_CERTS = process.env.KEEL_TEST_NPM_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS;
-  await run('npm', install, { cwd: dir, shell, env: { ...process.env, NODE_EXTRA_CA_CERTS } });
+  await run('npm', install, { cwd: dir, shell, env: NPM_ENV });
 }, 600_000);
 
 type Moment = 'before the import' | 'before the start' | 'after the start';
