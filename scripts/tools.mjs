@@ -23,21 +23,14 @@ const CACHE = resolve(process.env.KEEL_TOOLS || join(root, '.tools'));
 
 /** The release whose API Keel serves. */
 const KUBERNETES = JSON.parse(readFileSync(join(root, 'scripts', 'generate', 'kubernetes.json'), 'utf8'));
-const KUBERNETES_PROGRAMS = [
-  'kube-apiserver',
-  'kubectl',
-  'kube-controller-manager',
-  'kube-scheduler',
-  'kubeadm',
-  'kubelet',
-  'kube-proxy',
-];
+const CONTROL_PLANE = ['kube-apiserver', 'kubectl', 'kube-controller-manager', 'kube-scheduler'];
+const NODE_PROGRAMS = ['kubeadm', 'kubelet', 'kube-proxy'];
 
 const TOOLS = {
   'etcd-3.5': { version: '3.5.16', install: installOldEtcd },
   'etcd-3.6': { version: '3.6.18', install: buildEtcd },
   'etcd-3.7': { version: '3.7.5', install: buildEtcd },
-  kubernetes: { version: KUBERNETES.version, install: buildKubernetes },
+  kubernetes: { version: KUBERNETES.version, install: buildControlPlane },
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
   seaweedfs: { version: '4.18', install: fromConda('seaweedfs') },
@@ -53,6 +46,7 @@ const TOOLS = {
   'keel-0.3.0': { version: 'f71b1847', install: buildRelease },
   'keel-0.4.0': { version: 'd93d166d', install: buildRelease },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
+  'kubernetes-node': { version: KUBERNETES.version, install: buildNodePrograms, isOptional: true },
   'kubernetes-1.34': { version: '1.34.3', install: fromConda('kubernetes-server'), isOptional: true },
   stryker: { version: '9.6.1', install: installStryker, isOptional: true },
   benchmark: { version: '3.7.3', install: buildBenchmark, isOptional: true },
@@ -85,9 +79,12 @@ if (unknown !== undefined) {
 const system = args.includes('--system') ? attempt('system packages', installSystemPackages) : undefined;
 const usual = Object.keys(TOOLS).filter((name) => !TOOLS[name].isOptional);
 const wanted = named.length > 0 ? named : usual;
-// The builds with Go take a core for minutes, while the other tools mostly wait for downloads.
-const built = wanted.filter((name) => [buildEtcd, buildKubernetes, buildBenchmark].includes(TOOLS[name].install));
-await Promise.all([system, installEach(built), installEach(wanted.filter((name) => !built.includes(name)))]);
+// The builds take a core for minutes, while the other tools mostly wait for downloads. So the three kinds run side by side.
+const goBuilds = [buildEtcd, buildControlPlane, buildNodePrograms, buildBenchmark];
+const ofGo = wanted.filter((name) => goBuilds.includes(TOOLS[name].install));
+const releases = wanted.filter((name) => TOOLS[name].install === buildRelease);
+const downloads = wanted.filter((name) => !ofGo.includes(name) && !releases.includes(name));
+await Promise.all([system, installEach(ofGo), installEach(releases), installEach(downloads)]);
 if (system === undefined && named.length === 0) {
   say(`some tests also need the system's ${SYSTEM_PACKAGES.join(', ')}; on Debian, as root: npm run tools -- --system`);
 }
@@ -156,7 +153,13 @@ async function buildRelease(dir, commit) {
   mkdirSync(join(dir, 'bin'), { recursive: true });
   await run('git', ['archive', '--output', join(dir, 'source.tar'), commit], root);
   await run('tar', ['-xf', 'source.tar'], dir);
-  await run(...npmCommand(['ci', '--include=dev', '--no-audit', '--no-fund']), dir);
+  // Types take more than half of the build's time, and its JavaScript is the same without them.
+  const configFile = join(dir, 'tsconfig.build.json');
+  const config = JSON.parse(readFileSync(configFile, 'utf8'));
+  Object.assign(config.compilerOptions, { noCheck: true, declaration: false });
+  writeFileSync(configFile, JSON.stringify(config));
+  // npm's cache has most of these packages, since the project itself needs them.
+  await run(...npmCommand(['ci', '--include=dev', '--no-audit', '--no-fund', '--prefer-offline']), dir);
   // Biome refuses to lint a project that has a second configuration in any folder below it.
   rmSync(join(dir, 'biome.json'));
   for (const name of ['keel', 'keelutl']) symlinkSync(join('..', 'dist', 'cli', `${name}.js`), join(dir, 'bin', name));
@@ -225,8 +228,16 @@ function buildBenchmark(dir, version) {
   return buildWithGo(dir, version, ['go.etcd.io/etcd/v3'], { benchmark: 'go.etcd.io/etcd/v3/tools/benchmark' });
 }
 
+function buildControlPlane(dir, version) {
+  return buildKubernetes(dir, version, CONTROL_PLANE);
+}
+
+function buildNodePrograms(dir, version) {
+  return buildKubernetes(dir, version, NODE_PROGRAMS);
+}
+
 /** k8s.io/kubernetes takes its staging modules from folders that are not published with it. Release 1.x.y has them as v0.x.y. */
-async function buildKubernetes(dir, version) {
+async function buildKubernetes(dir, version, names) {
   needGo(dir);
   const { stdout } = await run('go', ['list', '-m', '-json', `k8s.io/kubernetes@v${version}`], dir);
   const staging = readFileSync(JSON.parse(stdout).GoMod, 'utf8').matchAll(/(\S+) => \.\/staging\//g);
@@ -236,7 +247,7 @@ async function buildKubernetes(dir, version) {
   const ldflags = ['k8s.io/component-base/version', 'k8s.io/client-go/pkg/version'].map(
     (path) => `-X ${path}.gitVersion=v${version} -X ${path}.gitMajor=${major} -X ${path}.gitMinor=${minor}`,
   );
-  const programs = Object.fromEntries(KUBERNETES_PROGRAMS.map((name) => [name, `k8s.io/kubernetes/cmd/${name}`]));
+  const programs = Object.fromEntries(names.map((name) => [name, `k8s.io/kubernetes/cmd/${name}`]));
   await buildWithGo(dir, version, ['k8s.io/kubernetes'], programs, { replaces, ldflags, env: { CGO_ENABLED: '0' } });
 }
 
