@@ -38,6 +38,8 @@ delete env.NODE_EXTRA_CA_CERTS;
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-test-'));
 env.KEEL_TEST_SUMMARY = join(folder, 'summary.json');
+// With Node's compile cache, Keel's programs start a third faster. test:all and test:package start them as users do.
+if (tier !== undefined) env.NODE_COMPILE_CACHE = join(folder, 'compile-cache');
 const options = [`--reporter=${join(root, 'scripts', 'summary-reporter.mjs')}`];
 if (tier !== undefined) options.push(`--tagsFilter=${tier === 'quick' ? '!' : ''}extended`);
 say('running the tests (vitest) ...');
@@ -60,7 +62,7 @@ function end(status, problem) {
   } catch {
     say(problem ?? `vitest ended with status ${status} and no result`);
   }
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   const isGood = summary !== undefined && report(summary);
   process.exitCode = status !== 0 ? status : isGood ? 0 : 1;
 }

@@ -6,6 +6,7 @@ import type { Io } from '../../src/cli/ctl/io.js';
 import { runCommandLine } from '../../src/cli/ctl/main.js';
 import { ROOT } from '../../src/cli/ctl/tree.js';
 import { etcdctlBinary, REPO_ROOT } from './binaries.js';
+import { COMPILE_CACHE } from './compile-cache.js';
 
 export interface CtlRun {
   args: readonly string[];
@@ -106,7 +107,7 @@ export function runKeelctlProgram(run: CtlRun, untilMs = 40_000): Promise<CtlRes
 /** @param untilMs then it is killed (SIGTERM), and the code is 124 */
 export function runProgram(program: string, run: CtlRun, untilMs = 40_000): Promise<CtlResult> {
   return new Promise((resolve, reject) => {
-    const env = { PATH: process.env.PATH, HOME: process.env.HOME, ...run.env };
+    const env = { PATH: process.env.PATH, HOME: process.env.HOME, ...COMPILE_CACHE, ...run.env };
     const child = spawn(program, run.args, { env, stdio: ['pipe', 'pipe', 'pipe'] });
     const out: Buffer[] = [];
     const err: Buffer[] = [];

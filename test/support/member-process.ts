@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync, statSync } from 'node:fs';
 import type { StoreKind } from './binaries.js';
 import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from './binaries.js';
+import { COMPILE_CACHE } from './compile-cache.js';
 
 const READY = 'ready to serve client requests';
 const POLL_MS = 20;
@@ -169,7 +170,7 @@ function cleanEnv(): NodeJS.ProcessEnv {
     const setting = /^(ETCD|ETCDCTL|KEEL|NODE|VITEST)_/.test(name) && !name.startsWith('KEEL_TEST_LOSSY');
     if (!setting) env[name] = value;
   }
-  return env;
+  return { ...env, ...COMPILE_CACHE };
 }
 
 function tail(log: string): string {
