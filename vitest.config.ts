@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { SlowFirst } from './test/support/slow-first.js';
 
 // scripts/test.mjs sets these variables; test/README.md describes the tiers.
 const all = process.env.KEEL_TEST_ALL === '1';
@@ -63,7 +64,10 @@ export default defineConfig({
     // Files share a process for each core, one behind the other: a quarter of the time went into loading the same modules again.
     isolate: false,
     // The slow tests wait for timers and other programs half of the time, so they get more processes than there are cores.
-    maxWorkers: Math.max(2, availableParallelism()) + (all || tier === 'extended' ? 1 : 0),
+    maxWorkers: Math.max(2, availableParallelism()) + (all || tier === 'extended' ? 2 : 0),
+    ...(tier !== 'quick' && { sequence: { sequencer: SlowFirst } }),
+    // No core is free for the garbage collector's threads, and most objects of a test die young.
+    execArgv: ['--single-threaded-gc', '--min-semi-space-size=32'],
     // Several times what any of them takes on a machine that has time for them.
     testTimeout: 120_000,
     hookTimeout: 120_000,

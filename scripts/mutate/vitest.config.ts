@@ -27,5 +27,7 @@ export default defineConfig({
     // The other tests are too slow to repeat for each mutant, or start the build, which has no mutants.
     tagsFilter: ['!extended'],
     sequence: { sequencer: FastestFirst },
+    // Stryker runs the tests in threads, which take no flags of V8.
+    execArgv: [],
   },
 });
