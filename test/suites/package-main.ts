@@ -1,5 +1,6 @@
 /** `npm run test:package`: installs the package as a user would, and runs the system test and the tutorial on it. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
@@ -48,12 +49,18 @@ writeFileSync(join(project, 'package.json'), '{}');
 npm(project, 'install', '--no-audit', '--no-fund', '--prefer-offline', source);
 
 const system = fileURLToPath(new URL('system-main.js', import.meta.url));
-for (const node of nodes) {
+
+async function passesOn(node: string): Promise<boolean> {
   const env = {
     ...process.env,
     PATH: `${dirname(node)}${delimiter}${process.env.PATH}`,
     KEEL_TEST_PROGRAM: join(project, 'node_modules', 'keel', 'dist', 'cli', 'keel.js'),
   };
-  const { status } = spawnSync(node, [system, ...(flags.tutorial ? ['--tutorial'] : [])], { env, stdio: 'inherit' });
-  if (status !== 0) process.exit(1);
+  const child = spawn(node, [system, ...(flags.tutorial ? ['--tutorial'] : [])], { env, stdio: 'inherit' });
+  const [status] = await once(child, 'exit');
+  return status === 0;
 }
+
+// Each run waits for half of its time, and has ports and folders of its own.
+const results = await Promise.all(nodes.map(passesOn));
+if (results.includes(false)) process.exitCode = 1;

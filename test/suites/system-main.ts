@@ -81,7 +81,7 @@ async function page(url: string): Promise<string> {
 
 async function step(name: string, body: () => Promise<void>): Promise<void> {
   await body();
-  console.log(`ok  ${name}`);
+  console.log(`ok  Node ${process.version}: ${name}`);
 }
 
 const put = (key: string) => eventually(async () => (await run('keelctl', endpoints, 'put', key, 'значение')) === 'OK');
@@ -199,7 +199,7 @@ try {
   await step('keel kube runs a pod on simulated nodes', kube);
   if (process.argv.includes('--tutorial')) await step('the tutorial works', () => runPage(stepsOf('docs/tutorial.md')));
 } catch (err) {
-  console.error(`${output}\nFAILED; files and logs are in ${dir}\n`, err);
+  console.error(`${output}\nFAILED on Node ${process.version}; files and logs are in ${dir}\n`, err);
   process.exitCode = 1;
 }
 const running = children.filter((child) => child.exitCode === null && child.signalCode === null);
