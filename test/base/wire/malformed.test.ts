@@ -35,13 +35,17 @@ test.each(lines.map((m): [string, string, string] => [m[1] ?? '', m[2] ?? '', m[
 describe('nested messages', () => {
   /** Builds `depth` transactions, each the only operation of the one around it. Each level has two messages. */
   function nested(depth: number): Buffer {
-    let bytes: Buffer = Buffer.alloc(0);
-    for (let i = 1; i < depth; i++) bytes = field(18, field(34, bytes));
-    return bytes;
-  }
-
-  function field(tag: number, value: Buffer): Buffer {
-    return Buffer.concat([Buffer.from([tag]), varint(BigInt(value.length)), value]);
+    const [requestTxn, success] = [34, 18];
+    const headers: Buffer[] = [];
+    let length = 0;
+    for (let i = 1; i < depth; i++) {
+      for (const tag of [requestTxn, success]) {
+        const header = Buffer.concat([Buffer.from([tag]), varint(BigInt(length))]);
+        headers.push(header);
+        length += header.length;
+      }
+    }
+    return Buffer.concat(headers.reverse());
   }
 
   test('are read and written up to the bound', () => {
