@@ -9,6 +9,7 @@ import { PASSWORD } from '../sim/support/helpers/stage.js';
 import type { ClusterOptions } from '../support/cluster.js';
 import { Cluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
+import { TESTS_ALL } from '../support/slow.js';
 import { needs } from '../support/tiers.js';
 
 function stageOf({ endpoints }: Cluster): Stage {
@@ -88,9 +89,12 @@ async function keepsPromises(options: ClusterOptions, hasUser: boolean): Promise
 const timeout = 600_000;
 const etcd = { ...needs('etcd-3.7'), timeout };
 
-test('the helpers keep their promises against etcd 3.7', etcd, () =>
-  keepsPromises({ kind: 'etcd', etcd: 'etcd-3.7' }, false),
-);
+// The same programs run below with a user, so CI saves this minute.
+if (TESTS_ALL) {
+  test('the helpers keep their promises against etcd 3.7', etcd, () =>
+    keepsPromises({ kind: 'etcd', etcd: 'etcd-3.7' }, false),
+  );
+}
 
 test('the helpers keep their promises against etcd 3.7, with a user', etcd, () =>
   keepsPromises({ kind: 'etcd', etcd: 'etcd-3.7' }, true),

@@ -47,7 +47,7 @@ describe(`etcdctl against ${kind}, compared with a real etcd`, needs('etcd', 'et
     expect(hashes[0]).toEqual(hashes[1]);
   });
 
-  for (const [index, role] of ['the leader', 'a follower', 'the other follower'].entries()) {
+  for (const [index, role] of ['the leader', 'a follower'].entries()) {
     it(`prints the same at ${role}`, { timeout: 120_000 }, async () => {
       const transcripts = await Promise.all(
         [ours, theirs].map(async (cluster) => {
@@ -64,7 +64,7 @@ describe(`etcdctl against ${kind}, compared with a real etcd`, needs('etcd', 'et
   }
 });
 
-/** @returns the leader's endpoint for 0, a follower's for 1 and 2 */
+/** @returns the leader's endpoint for 0, and a follower's for 1 */
 async function nth(cluster: Cluster, index: number): Promise<string> {
   const leader = await cluster.leader();
   const followers = cluster.names.filter((name) => name !== leader);

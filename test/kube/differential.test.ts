@@ -8,16 +8,21 @@ import { TESTS_ALL } from '../support/slow.js';
 import { needs, skipFor } from '../support/tiers.js';
 
 /** Kinds whose differences are all on the list. `npm run test:kube-differential` tries the others too. */
-const KINDS = [
+const USUAL_KINDS = [
   'ConfigMap|Secret|ServiceAccount|Namespace|Node|LimitRange|ResourceQuota|Event|Lease',
-  'Service|Endpoints|EndpointSlice|Ingress|IngressClass|NetworkPolicy|ServiceCIDR|IPAddress',
-  '.*Role|.*RoleBinding|CertificateSigningRequest|.*Review|FlowSchema|PriorityLevelConfiguration',
-  'PriorityClass|RuntimeClass|StorageClass|CSI.*|VolumeAttachment|APIService|.*WebhookConfiguration',
-  'DeviceClass|ResourceClaim.*|ResourceSlice|VolumeAttributesClass|ValidatingAdmissionPolicyBinding|Widget',
-  'ControllerRevision|PersistentVolumeClaim|PersistentVolume|ValidatingAdmissionPolicy',
-  'Pod|PodTemplate|ReplicationController|Deployment|ReplicaSet|StatefulSet|DaemonSet|Job|CronJob',
-  'HorizontalPodAutoscaler|PodDisruptionBudget|CustomResourceDefinition',
+  'Service|Endpoints|EndpointSlice|Ingress|IngressClass|NetworkPolicy',
+  '.*Role|.*RoleBinding|CertificateSigningRequest|.*Review',
+  'PriorityClass|StorageClass|APIService|.*WebhookConfiguration|ValidatingAdmissionPolicy.*',
+  'ControllerRevision|PersistentVolumeClaim|PersistentVolume',
+  'Pod|Deployment|ReplicaSet|StatefulSet|DaemonSet|Job|CronJob',
+  'HorizontalPodAutoscaler|PodDisruptionBudget|CustomResourceDefinition|Widget',
 ];
+/** The same holds for these, but few charts and operators use them. Only `npm run test:all` tries them. */
+const RARE_KINDS = [
+  'ServiceCIDR|IPAddress|FlowSchema|PriorityLevelConfiguration|RuntimeClass|PodTemplate|ReplicationController',
+  'CSI.*|VolumeAttachment|VolumeAttributesClass|DeviceClass|ResourceClaim.*|ResourceSlice',
+];
+const KINDS = TESTS_ALL ? [...USUAL_KINDS, ...RARE_KINDS] : USUAL_KINDS;
 
 const { share, workloads } = TESTS_ALL ? { share: 0.1, workloads: 15 } : { share: 0.04, workloads: 6 };
 
