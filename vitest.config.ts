@@ -1,8 +1,9 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { hasModuleTag, mayHaveExtendedTests } from './test/support/file-tiers.js';
 import { SlowFirst } from './test/support/slow-first.js';
 
 // scripts/test.mjs sets these variables; test/README.md describes the tiers.
@@ -40,13 +41,17 @@ const projects = [
 
 const isShipped = process.env.KEEL_TEST_SHIPPED === '1';
 
-/** The *.long.test.ts that this run leaves out. */
-function longFiles(): string[] {
-  const files = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
-    .filter((file) => file.endsWith('.long.test.ts'))
-    .map((file) => `test/${file.replaceAll(sep, '/')}`);
-  const isExtended = (file: string) => readFileSync(join(root, file), 'utf8').includes('@module-tag extended');
-  return tier === 'extended' ? files.filter((file) => !isExtended(file)) : files;
+/** Whether a run other than test:all need not load this file. */
+function isLeftOut(path: string): boolean {
+  const isLong = path.endsWith('.long.test.ts');
+  if (tier === 'extended') return isLong ? !hasModuleTag(path) : !mayHaveExtendedTests(path);
+  return isLong || (tier === 'quick' && hasModuleTag(path));
+}
+
+function leftOutFiles(): string[] {
+  return readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .map((file) => `test/${file.replaceAll(sep, '/')}`)
+    .filter((file) => file.endsWith('.test.ts') && isLeftOut(join(root, file)));
 }
 
 export default defineConfig({
@@ -55,7 +60,7 @@ export default defineConfig({
   plugins: isShipped && !all ? [shipped] : [],
   test: {
     ...(isShipped && all ? { projects } : { include: [EVERY] }),
-    exclude: all ? [] : longFiles(),
+    exclude: all ? [] : leftOutFiles(),
     tags: [{ name: 'extended', description: 'Slow, or uses an outside program: not in `npm test`.' }],
     setupFiles: ['test/support/setup.ts'],
     environment: 'node',

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import type { TestSpecification } from 'vitest/node';
 import { BaseSequencer } from 'vitest/node';
 
@@ -15,6 +14,10 @@ const SLOWEST = [
   'interop/workloads',
   'cli/parity',
   'fuzz/seeded',
+  'sim/helpers',
+  'interop/snapshot',
+  'base/env/s3',
+  'store/server/start/import/crash',
 ];
 
 /**
@@ -23,13 +26,11 @@ const SLOWEST = [
  */
 export class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const ranked = (await super.sort(files)).map((file) => ({ file, rank: rankOf(file.moduleId) }));
-    return ranked.sort((a, b) => a.rank - b.rank).map(({ file }) => file);
+    const sorted = await super.sort(files);
+    return [...sorted.filter(isSlow), ...sorted.filter((file) => !isSlow(file))];
   }
 }
 
-function rankOf(path: string): number {
-  if (SLOWEST.some((name) => path.endsWith(`/test/${name}.test.ts`))) return 0;
-  const hasExtendedTests = /@module-tag extended|\/tiers\.js/.test(readFileSync(path, 'utf8'));
-  return hasExtendedTests ? 1 : 2;
+function isSlow({ moduleId }: TestSpecification): boolean {
+  return SLOWEST.some((name) => moduleId.endsWith(`/test/${name}.test.ts`));
 }
