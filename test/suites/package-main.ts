@@ -13,7 +13,7 @@ const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--git] [--tutoria
 
   --nodes A,B   run on these releases of Node, from \`npm run tools\`; default: the Node that runs this
   --git         install the last commit by its git URL, and not the file that \`npm pack\` makes
-  --tutorial    run docs/tutorial.md too; it needs bash and kubectl
+  --tutorial    run docs/tutorial.md too, on the first of these Nodes; it needs bash and kubectl
 `;
 const flags = suiteArgs(USAGE, { nodes: { type: 'string' }, git: { type: 'boolean' }, tutorial: { type: 'boolean' } });
 
@@ -56,7 +56,8 @@ async function passesOn(node: string): Promise<boolean> {
     PATH: `${dirname(node)}${delimiter}${process.env.PATH}`,
     KEEL_TEST_PROGRAM: join(project, 'node_modules', 'keel', 'dist', 'cli', 'keel.js'),
   };
-  const child = spawn(node, [system, ...(flags.tutorial ? ['--tutorial'] : [])], { env, stdio: 'inherit' });
+  const hasTutorial = flags.tutorial && node === nodes[0];
+  const child = spawn(node, [system, ...(hasTutorial ? ['--tutorial'] : [])], { env, stdio: 'inherit' });
   const [status] = await once(child, 'exit');
   return status === 0;
 }
