@@ -54,6 +54,15 @@ function leftOutFiles(): string[] {
     .filter((file) => file.endsWith('.test.ts') && isLeftOut(join(root, file)));
 }
 
+/**
+ * The slow tests wait for timers and other programs half of the time, so they get more processes than there are cores.
+ * test:all gets fewer than the extended tests, because some of its long tests measure time.
+ */
+function extraWorkers(): number {
+  if (all) return 1;
+  return tier === 'extended' ? 2 : 0;
+}
+
 export default defineConfig({
   // Vite's default leaves out .cts.
   oxc: { include: /\.([cm]?ts|tsx)$/ },
@@ -68,8 +77,7 @@ export default defineConfig({
     runner: './test/support/runner.ts',
     // Files share a process for each core, one behind the other: a quarter of the time went into loading the same modules again.
     isolate: false,
-    // The slow tests wait for timers and other programs half of the time, so they get more processes than there are cores.
-    maxWorkers: Math.max(2, availableParallelism()) + (all || tier === 'extended' ? 2 : 0),
+    maxWorkers: Math.max(2, availableParallelism()) + extraWorkers(),
     ...(tier !== 'quick' && { sequence: { sequencer: SlowFirst } }),
     // No core is free for the garbage collector's threads, and most objects of a test die young.
     execArgv: ['--single-threaded-gc', '--min-semi-space-size=32'],
