@@ -172,7 +172,8 @@ describe('responses', () => {
     for (const path of [`GET ${MAPS}/long-a`, `GET ${MAPS}`]) {
       const [plain, packed] = [await api.call(path), await api.call(path, { headers })];
       expect([plain, packed].map((answer) => answer.headers['content-encoding'])).toEqual([undefined, 'gzip']);
-      expect(packed.text).toBe(plain.text);
+      // A list has the store's revision, which the server's own writes may have raised in between.
+      expect(packed.json.items ?? packed.json).toEqual(plain.json.items ?? plain.json);
     }
     for (const name of names) await api.call(`DELETE ${MAPS}/${name}`);
   });
