@@ -79,7 +79,7 @@ if (unknown !== undefined) {
 const system = args.includes('--system') ? attempt('system packages', installSystemPackages) : undefined;
 const usual = Object.keys(TOOLS).filter((name) => !TOOLS[name].isOptional);
 const wanted = named.length > 0 ? named : usual;
-// The builds take a core for minutes, while the other tools mostly wait for downloads. So the three kinds run side by side.
+// Go's builds, the builds of Keel's releases and the downloads run side by side, so that no core waits for the network.
 const goBuilds = [buildEtcd, buildControlPlane, buildNodePrograms, buildBenchmark];
 const ofGo = wanted.filter((name) => goBuilds.includes(TOOLS[name].install));
 const releases = wanted.filter((name) => TOOLS[name].install === buildRelease);

@@ -5,9 +5,9 @@ import { fileURLToPath } from 'node:url';
 
 const TESTS = fileURLToPath(new URL('..', import.meta.url));
 
-/** Whether all tests of the file are extended. */
+/** Whether all tests of the file are extended. Vitest takes the tag from a line comment and from a block comment. */
 export function hasModuleTag(path: string): boolean {
-  return /^\/\/ @module-tag extended$/m.test(readFileSync(path, 'utf8'));
+  return /(\/\/|\*)\s*@module-tag\s+extended\b/.test(readFileSync(path, 'utf8'));
 }
 
 /** A test cannot have the tag unless its file names it, or a file that this one imports, such as tiers.ts. */
