@@ -3,10 +3,11 @@
  * reading and linking those takes longer than a command of keelctl itself, and half of a member's start. What a command
  * alone needs stays in a file of its own. Dependencies are not packed, so that `npm update` brings their fixes.
  */
-import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, rmSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { rolldown } from 'rolldown';
 import { bundlePage } from './bundle-page.mjs';
+import { finishDeclarations } from './declarations.mjs';
 
 const dist = process.argv[2];
 const cli = join(dist, 'cli');
@@ -44,12 +45,7 @@ await pack(
 );
 
 await bundlePage(dist);
-
-// With `module: node16` TypeScript lets no CommonJS file import an ES module, although Node can require() one. These
-// declarations say that the entry points are CommonJS, and keep the error about their own import to themselves.
-for (const folder of ['.', 'client', 'kube/kit', 'testing']) {
-  writeFileSync(join(dist, folder, 'index.d.cts'), "// @ts-ignore\nexport * from './index.js';\n");
-}
+finishDeclarations(dist, ['.', 'client', 'kube/kit', 'testing']);
 
 async function packPrograms(names, to) {
   await pack(

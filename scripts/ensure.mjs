@@ -128,7 +128,7 @@ function isInstalled() {
   return Object.keys(present).every((path) => path in wanted && existsSync(join(root, path, 'package.json')));
 }
 
-const BUILDERS = ['scripts/bundle.mjs', 'scripts/bundle-page.mjs', 'scripts/ensure.mjs'];
+const BUILDERS = ['scripts/bundle.mjs', 'scripts/bundle-page.mjs', 'scripts/declarations.mjs', 'scripts/ensure.mjs'];
 
 /**
  * Compiles src/ into dist/ unless dist/ is of exactly these sources.
@@ -216,7 +216,7 @@ function workFolder() {
 }
 
 /** @returns whether there were no errors */
-async function compile(config, outDir) {
+export async function compile(config, outDir) {
   const tsc = join(root, 'node_modules/typescript/bin/tsc');
   const args = [tsc, '-p', config, '--outDir', outDir, ...(process.stdout.isTTY ? ['--pretty'] : [])];
   const { status, error } = await run('compiling', process.execPath, args);
