@@ -73,7 +73,7 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     name: 'lease-renewals-one-at-a-time',
     breaks: 'a stream renews one lease for each round trip between members',
     ...IN_DRILL,
-    edits: [{ file: 'store/rpc/keep-alive.js', from: 'RENEWALS_MAX = 2048', to: 'RENEWALS_MAX = 1' }],
+    edits: [{ file: 'store/rpc/services/keep-alive.js', from: 'RENEWALS_MAX = 2048', to: 'RENEWALS_MAX = 1' }],
   },
   {
     name: 'memory-apply-reads-ranges',
@@ -98,8 +98,16 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     breaks: 'each watcher gets a copy of a large event',
     ...IN_DRILL,
     edits: [
-      { file: 'store/rpc/watch-sender.js', from: 'COPIES_BYTES_MAX = 4 << 20', to: 'COPIES_BYTES_MAX = Infinity' },
-      { file: 'store/rpc/watch-sender.js', from: 'PART_BYTES_MIN = 4 << 10', to: 'PART_BYTES_MIN = Infinity' },
+      {
+        file: 'store/rpc/streaming/watch-sender.js',
+        from: 'COPIES_BYTES_MAX = 4 << 20',
+        to: 'COPIES_BYTES_MAX = Infinity',
+      },
+      {
+        file: 'store/rpc/streaming/watch-sender.js',
+        from: 'PART_BYTES_MIN = 4 << 10',
+        to: 'PART_BYTES_MIN = Infinity',
+      },
     ],
   },
   {

@@ -14,7 +14,7 @@ export type ReadAbortReason = 'abandoned' | 'too-large' | 'no-memory';
 /** Gets an error or a result; with neither, the content was replaced: read again. */
 export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | ReadAbortReason | null) => void;
 
-/** Things that a member does for a client. `keelctl top` gives each a cost (src/store/rpc/top/costs.ts). */
+/** Things that a member does for a client. `keelctl top` gives each a cost (src/store/rpc/interceptors/top/costs.ts). */
 export type WorkKind =
   | 'connection'
   | 'hash-round'

@@ -5,8 +5,8 @@ import type { CallContext, CallIdentity, Completion, MemberApi, ServerError } fr
 import { ANONYMOUS } from '../server/index.js';
 import type { Status } from './errors.js';
 import { statusOf } from './errors.js';
-import type { StreamTrace } from './stream-trace.js';
-import type { CallWork } from './top/call-work.js';
+import type { StreamTrace } from './interceptors/stream-trace.js';
+import type { CallWork } from './interceptors/top/call-work.js';
 
 /** Encodes a response; a static function for each rpc, to save a closure for each call. @returns null if it replies later */
 export type Encode<T> = (member: MemberApi, value: T, call: UnaryCall) => Buffer | null;

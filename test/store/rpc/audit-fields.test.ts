@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { AnyCodec, NamedField, Rpc } from '../../../src/base/wire/index.js';
 import { Auth, KV, Maintenance, RPCS, shortNameOf, Watch, WatchCreateRequest } from '../../../src/base/wire/index.js';
-import { detailsOf } from '../../../src/store/rpc/audit-fields.js';
+import { detailsOf } from '../../../src/store/rpc/interceptors/audit/audit-fields.js';
 
 const SECRETS = ['value', 'password', 'hashedPassword'];
 const DEPTH_MAX = 4;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { partsOf } from '../../../src/store/rpc/event-parts.js';
+import { partsOf } from '../../../src/store/rpc/streaming/event-parts.js';
 
 function lettersOf(text: string): Buffer[] {
   const memory = Buffer.alloc(text.length, text);

@@ -9,7 +9,7 @@ import {
 } from '../../../src/base/wire/index.js';
 import { encodeKeyValue, makeKeyValue } from '../../../src/base/wire/key-value.js';
 import type { RowsCallback } from '../../../src/store/mvcc/types.js';
-import { RangeStreamCall } from '../../../src/store/rpc/range-stream.js';
+import { RangeStreamCall } from '../../../src/store/rpc/streaming/range-stream.js';
 
 function open(limit: number, hasRoom: boolean) {
   const asked: RangeRequest[] = [];

@@ -23,7 +23,7 @@ import {
 } from '../../../src/base/wire/index.js';
 import type { WatchPart, WatchSink } from '../../../src/store/mvcc/index.js';
 import type { StreamRoute, UnaryRoute } from '../../../src/store/rpc/index.js';
-import { RENEWALS_MAX } from '../../../src/store/rpc/keep-alive.js';
+import { RENEWALS_MAX } from '../../../src/store/rpc/services/keep-alive.js';
 import type { Completion, MemberApi, ServerError } from '../../../src/store/server/index.js';
 import { refusal } from '../../../src/store/server/index.js';
 import { FakeStream, FakeUnary, fakeMember, fakeRouter, OPEN } from './support/fake.js';

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { nullLogger } from '../../../src/base/util/log.js';
 import { describeRequest, KV } from '../../../src/base/wire/index.js';
-import { SlowCalls } from '../../../src/store/rpc/slow-calls.js';
+import { SlowCalls } from '../../../src/store/rpc/interceptors/slow-calls.js';
 import { RawClient } from '../../support/raw-client.js';
 import { compared, put, putOp, txn } from '../auth/support/story.js';
 import { startTestMember } from './support/member.js';

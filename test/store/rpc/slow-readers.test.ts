@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/log.js';
 import type { LargeRows } from '../../../src/store/mvcc/index.js';
-import { LargeAnswer } from '../../../src/store/rpc/large-answer.js';
+import { LargeAnswer } from '../../../src/store/rpc/streaming/large-answer.js';
 import { check } from '../../support/fc.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { KV } from '../../../src/base/wire/index.js';
-import { prefixOf } from '../../../src/store/rpc/top/prefix.js';
-import { addReports } from '../../../src/store/rpc/top/report.js';
-import { ROWS_MAX } from '../../../src/store/rpc/top/tally.js';
-import { Traffic } from '../../../src/store/rpc/top/traffic.js';
+import { prefixOf } from '../../../src/store/rpc/interceptors/top/prefix.js';
+import { addReports } from '../../../src/store/rpc/interceptors/top/report.js';
+import { ROWS_MAX } from '../../../src/store/rpc/interceptors/top/tally.js';
+import { Traffic } from '../../../src/store/rpc/interceptors/top/traffic.js';
 
 const ALL = { sort: '', limit: 1_000_000 };
 const identity = { user: '' };

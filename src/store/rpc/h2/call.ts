@@ -1,9 +1,9 @@
 import type { StreamCall as H2StreamCall, UnaryCall as H2UnaryCall, StreamListener } from '../../../base/h2/index.js';
 import type { PartListener, PartSink, ResponseOutline } from '../call.js';
 import { StreamCall, UnaryCall } from '../call.js';
-import type { CallMetrics } from '../call-metrics.js';
 import type { Status } from '../errors.js';
 import { CLIENT_LEFT, Code } from '../errors.js';
+import type { CallMetrics } from '../interceptors/call-metrics.js';
 
 export class H2Unary extends UnaryCall {
   readonly request: Buffer;

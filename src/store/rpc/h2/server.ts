@@ -5,12 +5,12 @@ import type { Clock, Timers } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import { nullLogger } from '../../../base/util/log.js';
 import { memoryShares } from '../../server/index.js';
-import type { CallMetrics } from '../call-metrics.js';
-import type { GrpcServerOptions } from '../options.js';
-import { GRPC_DEFAULTS } from '../options.js';
-import type { StreamRoute, UnaryRoute } from '../route.js';
+import type { CallMetrics } from '../interceptors/call-metrics.js';
 import type { Router } from '../router.js';
+import type { StreamRoute, UnaryRoute } from '../services/route.js';
 import { H2Stream, H2Unary } from './call.js';
+import type { GrpcServerOptions } from './options.js';
+import { GRPC_DEFAULTS } from './options.js';
 
 /**
  * Receive windows, bytes. The largest request needs no round trip for its window. Half of the connection's is always

@@ -4,8 +4,8 @@ import { EMPTY } from '../../../../src/base/wire/index.js';
 import { StreamCall, UnaryCall } from '../../../../src/store/rpc/call.js';
 import type { Status } from '../../../../src/store/rpc/errors.js';
 import { NO_MESSAGE, OK } from '../../../../src/store/rpc/errors.js';
-import type { StreamRoute, UnaryRoute } from '../../../../src/store/rpc/route.js';
 import type { Router } from '../../../../src/store/rpc/router.js';
+import type { StreamRoute, UnaryRoute } from '../../../../src/store/rpc/services/route.js';
 
 /** Queued bytes above which a stream's sender must pause, and below which it may continue. */
 const PENDING_BYTES_MAX = 256 << 10;

@@ -8,7 +8,7 @@ import type {
 import { logVerbosity, Server, ServerCredentials, setLogVerbosity } from '@grpc/grpc-js';
 import type { Status } from '../../../../src/store/rpc/errors.js';
 import { messageTooLarge, SERVER_STATUS } from '../../../../src/store/rpc/errors.js';
-import type { GrpcServerOptions } from '../../../../src/store/rpc/options.js';
+import type { GrpcServerOptions } from '../../../../src/store/rpc/h2/options.js';
 import type { Router } from '../../../../src/store/rpc/router.js';
 import type { GrpcStatus } from './call.js';
 import { GrpcJsStream, GrpcJsUnary, grpcStatus } from './call.js';

@@ -1,0 +1,117 @@
+import type { LimitedClient, LimitRule } from '../../../../base/util/client-limits.js';
+import { clientText, LIMITS_MAX } from '../../../../base/util/client-limits.js';
+import type { Clock, TimerHandle, Timers } from '../../../../base/util/env.js';
+import type { Logger } from '../../../../base/util/log.js';
+import type { ClientLimit } from '../../../../base/wire/index.js';
+import { Limit } from './limit.js';
+
+/** Longest wait of the timer that ends limits, ms. It is then set again. */
+const TIMER_MS_MAX = 3_600_000;
+
+export interface LimitChange {
+  readonly set: readonly LimitRule[];
+  readonly remove: readonly LimitedClient[];
+  /** Time after which the new limits end. */
+  readonly seconds: number;
+}
+
+export interface LimitsEnv {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly timers: Timers;
+  readonly log: Logger;
+}
+
+/** This member's limits, which live in its memory alone. A temporary limit hides the standing one of its client until it ends. */
+export class LimitTable {
+  /** Called after other limits have come into force. */
+  onChanged: () => void = () => {};
+  readonly #env: LimitsEnv;
+  /** Both by `clientText`. */
+  readonly #standing = new Map<string, Limit>();
+  #temporary = new Map<string, Limit>();
+  /** The limits in force, by name. */
+  readonly #inForce = { user: new Map<string, Limit>(), address: new Map<string, Limit>() };
+  #timer: TimerHandle | null = null;
+  #isStopped = false;
+
+  constructor(env: LimitsEnv, standing: readonly LimitRule[]) {
+    this.#env = env;
+    for (const rule of standing)
+      this.#standing.set(clientText(rule), new Limit(rule, env.clock.now(), Number.POSITIVE_INFINITY));
+    this.#enforce();
+  }
+
+  get size(): number {
+    return this.#inForce.user.size + this.#inForce.address.size;
+  }
+
+  of(kind: LimitedClient['kind'], name: string): Limit | undefined {
+    return this.#inForce[kind].get(name);
+  }
+
+  list(): ClientLimit[] {
+    const now = this.#env.clock.now();
+    const { user, address } = this.#inForce;
+    return [...user.values(), ...address.values()].map((limit) => limit.describe(now));
+  }
+
+  /** @returns false if the limits would be too many; nothing has changed then */
+  maybeChange({ set, remove, seconds }: LimitChange): boolean {
+    if (set.length === 0 && remove.length === 0) return true;
+    const { clock, log } = this.#env;
+    const now = clock.now();
+    const changed = new Map(this.#temporary);
+    const removed = remove.map(clientText).filter((client) => changed.delete(client));
+    for (const rule of set) changed.set(clientText(rule), new Limit(rule, now, now + 1000 * seconds));
+    if (changed.size > LIMITS_MAX) return false;
+    for (const client of removed) log.info('removed the limit on a client', { client });
+    for (const rule of set)
+      log.info('set a limit on a client', {
+        client: clientText(rule),
+        'calls-per-second': rule.callsPerSecond,
+        seconds,
+      });
+    this.#temporary = changed;
+    this.#enforce();
+    return true;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#stopTimer();
+  }
+
+  #enforce(): void {
+    this.#inForce.user.clear();
+    this.#inForce.address.clear();
+    for (const limit of [...this.#standing.values(), ...this.#temporary.values()])
+      this.#inForce[limit.rule.kind].set(limit.rule.name, limit);
+    this.#startTimer();
+    this.onChanged();
+  }
+
+  #startTimer(): void {
+    this.#stopTimer();
+    if (this.#isStopped || this.#temporary.size === 0) return;
+    const { clock, timers } = this.#env;
+    const firstEnd = Math.min(...[...this.#temporary.values()].map(({ endsAt }) => endsAt));
+    const delayMs = Math.max(0, Math.min(firstEnd - clock.now(), TIMER_MS_MAX));
+    this.#timer = timers.set(delayMs, () => this.#dropEnded());
+  }
+
+  #stopTimer(): void {
+    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
+    this.#timer = null;
+  }
+
+  #dropEnded(): void {
+    const { clock, log } = this.#env;
+    this.#timer = null;
+    for (const [client, { endsAt }] of this.#temporary) {
+      if (endsAt > clock.now()) continue;
+      this.#temporary.delete(client);
+      log.info('the limit on a client has ended', { client });
+    }
+    this.#enforce();
+  }
+}

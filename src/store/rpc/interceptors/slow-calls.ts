@@ -1,0 +1,51 @@
+import type { Clock } from '../../../base/util/env.js';
+import type { Logger } from '../../../base/util/log.js';
+import { Sampler } from '../../../base/util/sampler.js';
+import type { Rpc } from '../../../base/wire/index.js';
+import { describeRequest } from '../../../base/wire/index.js';
+
+interface TimedCall {
+  readonly request: Buffer;
+  readonly remote?: string | undefined;
+}
+
+/** Logs unary calls that take longer than --warning-unary-request-duration, and all at the level debug, with etcd's text. */
+export class SlowCalls {
+  readonly #warningMs: number;
+  readonly #log: Logger;
+  readonly #clock: Pick<Clock, 'wall'>;
+  /** One for each level, so that a flood of quick calls hides no slow one. */
+  readonly #samplers = { warn: new Sampler(), debug: new Sampler() };
+
+  constructor(warningMs: number, log: Logger, clock: Pick<Clock, 'wall'>) {
+    this.#warningMs = warningMs;
+    this.#log = log.with({ caller: 'store/rpc/interceptors/slow-calls.ts' });
+    this.#clock = clock;
+  }
+
+  /** @param took ms @param bytes of the answer */
+  note(rpc: Rpc, { request, remote = '' }: TimedCall, took: number, bytes: number): void {
+    const level = took > this.#warningMs ? 'warn' : 'debug';
+    if (!this.#log.enabled(level)) return;
+    const wall = this.#clock.wall();
+    if (!this.#samplers[level].take(wall)) return;
+    this.#log[level]('request stats', {
+      'start time': new Date(wall - took).toISOString(),
+      'time spent': `${took.toFixed(3)}ms`,
+      remote,
+      'response type': rpc.path,
+      'request size': request.length,
+      'response size': bytes,
+      'request content': contentOf(rpc, request),
+    });
+  }
+}
+
+/** Describes the request without values. Decodes it again, since few calls are logged. */
+function contentOf(rpc: Rpc, request: Buffer): string {
+  try {
+    return describeRequest(rpc.request.decode(request));
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,170 @@
+import type { LeaderKey, ResponseHeader, Rpc, WatchId } from '../../../base/wire/index.js';
+import {
+  decodeWatchRequest,
+  Lease,
+  LeaseKeepAliveResponse,
+  Watch,
+  WatchKind,
+  WireError,
+} from '../../../base/wire/index.js';
+import type { WatchStream, WorkKind, WorkMeter } from '../../mvcc/index.js';
+import type { CallIdentity } from '../../server/index.js';
+import type { Status } from '../errors.js';
+import { Code, OK } from '../errors.js';
+import type { Audit } from './audit/audit.js';
+import { NANOS, nanosToSend, readsKeys } from './top/costs.js';
+import type { Source } from './top/period.js';
+import { keyOf } from './top/prefix.js';
+import type { Run, Traffic, Watching } from './top/traffic.js';
+
+/** Leases whose renewal a stream remembers to have logged. */
+const RENEWED_MAX = 10_000;
+
+interface TracedCall {
+  readonly remote: string | undefined;
+  readonly identity: CallIdentity;
+  readonly isRecoded: boolean;
+}
+
+/**
+ * Follows a stream for `keelctl top` and for the audit log. The transport reports the messages and the end, so every stream is
+ * counted and gets a line: at its first answer, or else at its end. A stream of watches gets a line for each watch, and a
+ * stream of renewals one for each lease.
+ */
+export class StreamTrace implements Watching, WorkMeter {
+  readonly rpc: Rpc;
+  readonly run: Run;
+  /** Set by the handler of a watch stream. */
+  watchers: WatchStream | null = null;
+  readonly #call: TracedCall;
+  readonly #traffic: Traffic;
+  readonly #audit: Audit | null;
+  /** Null while the caller's token is not known here. */
+  #source: Source | null = null;
+  /** Newest request; on a watch stream, the newest one that creates a watch. */
+  #request: unknown = null;
+  #hasCall = false;
+  /** Key to which the next answers are counted. */
+  #key: string | undefined;
+  #isNoted = false;
+  #hasEnded = false;
+  #renewed: Set<bigint> | null = null;
+
+  constructor(rpc: Rpc, call: TracedCall, traffic: Traffic, audit: Audit | null) {
+    this.rpc = rpc;
+    this.#call = call;
+    this.#traffic = traffic;
+    this.#audit = audit;
+    this.run = { period: 0, source: this.source, key: undefined, bytes: 0, keysRead: 0, nanos: 0 };
+  }
+
+  get source(): Source {
+    if (this.#source !== null) return this.#source;
+    const source = this.#traffic.sourceOf(this.rpc, this.#call);
+    if (!this.#call.identity.isPending) this.#source = source;
+    return source;
+  }
+
+  received(message: Buffer): void {
+    this.#hasCall = true;
+    this.#decode(message);
+    this.#traffic.count(this.source, this.#key, { calls: 1, bytesIn: message.length });
+  }
+
+  /** Says that the next answer is for this watch. */
+  sendsTo(id: WatchId): void {
+    this.#key = this.watchers?.watchers.get(id)?.key;
+  }
+
+  sent(message: Buffer): void {
+    this.sentInParts(message.length);
+    if (this.#audit === null || this.watchers !== null) return;
+    if (this.rpc === Lease.LeaseKeepAlive) this.#noteRenewal(LeaseKeepAliveResponse.decode(message));
+    else if (!this.#isNoted) this.served(OK, resultOf(this.rpc.response.decode(message)));
+  }
+
+  /** Counts a response of so many bytes. */
+  sentInParts(bytes: number): void {
+    const run = this.#currentRun();
+    run.bytes += bytes;
+    run.nanos += NANOS.response + nanosToSend(bytes, this.#call);
+  }
+
+  add(kind: WorkKind, amount: number): void {
+    const run = this.#currentRun();
+    run.nanos += this.#traffic.nanosOf(kind, amount);
+    if (readsKeys(kind)) run.keysRead += amount;
+    if (this.#hasEnded) this.#traffic.endRun(run);
+  }
+
+  /** Writes the line of the newest request. A handler calls it if its first answer would not show the outcome. */
+  served(status: Status, result: object | null = null): void {
+    this.#isNoted = true;
+    if (status.code !== Code.OK && status.code !== Code.CANCELLED)
+      this.#traffic.count(this.source, this.#key, { errors: 1 });
+    this.#audit?.note({ rpc: this.rpc, request: this.#request, result, status, caller: this.#call });
+  }
+
+  ended(status: Status): void {
+    this.#hasEnded = true;
+    this.#traffic.endRun(this.run);
+    if (!this.#hasCall) this.#traffic.count(this.source, undefined, { calls: 1 });
+    if (!this.#isNoted) return this.served(status);
+    if (status.code === Code.OK || status.code === Code.CANCELLED) return;
+    // A refused renewal ends its stream, and so does a limit of 0. Neither has a line yet, or concerns the newest request.
+    const needsLine = this.rpc === Lease.LeaseKeepAlive || 'limit' in status;
+    if (!needsLine) return this.#traffic.count(this.source, this.#key, { errors: 1 });
+    this.#request = null;
+    this.served(status);
+  }
+
+  watches(): ReturnType<Watching['watches']> {
+    return this.watchers?.open() ?? [];
+  }
+
+  #currentRun(): Run {
+    this.#traffic.continueRun(this.run, this.source, this.#key);
+    return this.run;
+  }
+
+  #decode(message: Buffer): void {
+    try {
+      if (this.rpc !== Watch.Watch) {
+        const request = this.rpc.request.decode(message);
+        this.#key = keyOf(this.rpc, request);
+        this.#keep(request);
+        return;
+      }
+      const { kind, request } = decodeWatchRequest(message);
+      this.#key = kind === WatchKind.CREATE ? request.key : undefined;
+      if (kind === WatchKind.CREATE) this.#keep(request);
+    } catch (err) {
+      // The handler refuses the message.
+      if (!(err instanceof WireError)) throw err;
+    }
+  }
+
+  #keep(request: unknown): void {
+    if (this.#audit !== null) this.#request = request;
+  }
+
+  /** Logs the first renewal of each lease, and any that finds its lease gone. */
+  #noteRenewal({ header, id, ttl }: LeaseKeepAliveResponse): void {
+    if (this.#renewed === null || this.#renewed.size >= RENEWED_MAX) this.#renewed = new Set();
+    if (this.#renewed.has(id) && ttl > 0) return;
+    this.#renewed.add(id);
+    // Later requests may have arrived before this answer.
+    this.#request = { id };
+    this.served(OK, { revision: header?.revision, ttl });
+  }
+}
+
+/** Takes the revision from a response, and the key that a lock or a campaign has put. */
+function resultOf(response: unknown): object {
+  const { header, key, leader } = response as {
+    header?: ResponseHeader | null;
+    key?: string;
+    leader?: LeaderKey | null;
+  };
+  return { revision: header?.revision, key: key ?? leader?.key };
+}

@@ -1,0 +1,46 @@
+import type { Rpc } from '../../../../base/wire/index.js';
+import type { WorkKind, WorkMeter } from '../../../mvcc/index.js';
+import { readsKeys } from './costs.js';
+import { keyOf } from './prefix.js';
+import type { CountedCall, Traffic } from './traffic.js';
+
+/** Work from which a call shows in the tables before it ends. */
+const PENDING_NANOS_MAX = 2_000_000;
+
+/** Adds up the work for a unary call. A small call is counted in one go at its end, and a long one as it goes. */
+export class CallWork implements WorkMeter {
+  /** Work that is not in the tables yet. */
+  nanos = 0;
+  keysRead = 0;
+  /** The call has been counted. Its large answer may still be read, or its write applied. */
+  #hasEnded = false;
+  readonly #traffic: Traffic;
+  readonly #rpc: Rpc;
+  readonly #call: CountedCall;
+
+  constructor(traffic: Traffic, rpc: Rpc, call: CountedCall) {
+    this.#traffic = traffic;
+    this.#rpc = rpc;
+    this.#call = call;
+  }
+
+  add(kind: WorkKind, amount: number): void {
+    this.nanos += this.#traffic.nanosOf(kind, amount);
+    if (readsKeys(kind)) this.keysRead += amount;
+    if (this.#hasEnded || this.nanos > PENDING_NANOS_MAX) this.#count();
+  }
+
+  /** Called when the call is counted, with the work so far. */
+  end(): void {
+    this.#hasEnded = true;
+    this.nanos = 0;
+    this.keysRead = 0;
+  }
+
+  #count(): void {
+    const source = this.#traffic.sourceOfUnary(this.#rpc, this.#call);
+    this.#traffic.count(source, keyOf(this.#rpc, this.#call.decoded), { nanos: this.nanos, keysRead: this.keysRead });
+    this.nanos = 0;
+    this.keysRead = 0;
+  }
+}

@@ -1,0 +1,19 @@
+import type { DowngradeRequest } from '../../../base/wire/index.js';
+import { DowngradeResponse, Maintenance } from '../../../base/wire/index.js';
+import type { MemberApi } from '../../server/index.js';
+import type { UnaryCall } from '../call.js';
+import { headerOf } from '../header.js';
+import { unary } from './route.js';
+
+/** Maintenance.Downgrade (store/server/requests/downgrade.ts). */
+export const downgradeRoute = unary(
+  Maintenance.Downgrade,
+  'root',
+  (member: MemberApi, request: DowngradeRequest, call: UnaryCall) =>
+    member.downgrade(request, call, call.answer(encodeDowngrade)),
+);
+
+/** @param version of the cluster, major.minor */
+function encodeDowngrade(member: MemberApi, version: string): Buffer {
+  return DowngradeResponse.encode({ header: headerOf(member, member.revision), version });
+}

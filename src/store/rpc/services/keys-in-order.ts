@@ -1,0 +1,231 @@
+import type { Compare, KeyValue, RequestOp } from '../../../base/wire/index.js';
+import {
+  CompareResult,
+  CompareTarget,
+  decodeKeyValue,
+  encodeDeleteRangeRequest,
+  encodeTxnRequest,
+  makeCompare,
+  makeDeleteRangeRequest,
+  makePutRequest,
+  makeRangeRequest,
+  makeRequestOp,
+  makeTxnRequest,
+  OpKind,
+  SortOrder,
+  SortTarget,
+  TargetUnion,
+  WatchCreateRequest,
+} from '../../../base/wire/index.js';
+import type { DeleteRangeResult, TxnResult, WatchPart, WatchSink, WatchStream } from '../../mvcc/index.js';
+import { checkDeleteRange, checkTxn } from '../../mvcc/index.js';
+import type { CallContext, MemberApi, ServerError } from '../../server/index.js';
+import { GRANT_COST, txnCost } from '../../server/index.js';
+import type { Status } from '../errors.js';
+import { CHECK_STATUS, Code, statusOf } from '../errors.js';
+import type { StreamContext } from './route.js';
+import { WatchPermits } from './watch-permits.js';
+
+/*
+ * Requests of Lock and Election, the same that etcd's client library sends, made on the member itself. Each session puts a key
+ * below `<name>/`; the session with the oldest key holds the lock, or leads.
+ */
+
+/** TTL of the lease for a session without one, seconds. */
+const SESSION_TTL = 60;
+
+/** @param name latin1 */
+export function prefixOf(name: string): { key: string; rangeEnd: string } {
+  // '0' follows '/'.
+  return { key: `${name}/`, rangeEnd: `${name}0` };
+}
+
+/** Key of a session: `<name>/<lease in hexadecimal>`. */
+export function sessionKey(name: string, lease: bigint): string {
+  return `${name}/${lease.toString(16)}`;
+}
+
+/** Status of a failed request. As in etcd, every code but the context's becomes Unknown. */
+export function unknownOf(err: ServerError): Status {
+  const { code, message } = statusOf(err);
+  if (code === Code.DEADLINE_EXCEEDED || code === Code.CANCELLED) return { code, message };
+  return { code: Code.UNKNOWN, message };
+}
+
+export function unknown(message: string): Status {
+  return { code: Code.UNKNOWN, message };
+}
+
+/** Requests to the member for one caller. Errors go to `refuse`, never to `next`. */
+export class Requests {
+  readonly #member: MemberApi;
+  readonly #context: CallContext;
+  readonly #refuse: (status: Status) => void;
+
+  constructor(member: MemberApi, context: CallContext, refuse: (status: Status) => void) {
+    this.#member = member;
+    // The call's `delivery` is left out, since these requests take their answers whole.
+    const { deadline, token, certificateName, remote, identity, work } = context;
+    this.#context = {
+      deadline,
+      token,
+      certificateName,
+      remote,
+      identity,
+      work,
+      get isOver() {
+        return context.isOver;
+      },
+    };
+    this.#refuse = refuse;
+  }
+
+  /** Returns the session's lease, or grants a new one, which is not renewed. */
+  session(lease: bigint, next: (lease: bigint) => void): void {
+    if (lease !== 0n) return next(lease);
+    const done = this.#then<{ id: bigint }>((granted) => next(granted.id));
+    if (!this.#member.admits(GRANT_COST, done)) return;
+    this.#member.leaseGrant({ id: 0n, ttl: SESSION_TTL }, this.#context, done);
+  }
+
+  /** Runs a transaction, validated like a client's. */
+  txn(compare: Compare, success: RequestOp[], failure: RequestOp[], next: (result: TxnResult) => void): void {
+    const request = { ...makeTxnRequest(), compare: [compare], success, failure };
+    const done = this.#then(next);
+    if (!this.#member.admits(txnCost(request), done)) return;
+    const refused = checkTxn(request, this.#member.limits.maxTxnOps);
+    if (refused !== null) return this.#refuse(unknown(CHECK_STATUS[refused].message));
+    this.#member.txn(request, encodeTxnRequest(request), this.#context, done);
+  }
+
+  /** @param next receives the store's revision, and the key or null */
+  get(key: string, next: (revision: number, kv: KeyValue | null) => void): void {
+    this.#range({ ...makeRangeRequest(), key }, next);
+  }
+
+  /** Finds the oldest key below `name`. */
+  first(name: string, next: (revision: number, kv: KeyValue | null) => void): void {
+    this.#range({ ...firstOf(name), ...prefixOf(name) }, next);
+  }
+
+  /** Finds the newest key below `name` that was created up to `createRevisionMax`. */
+  lastBefore(name: string, createRevisionMax: number, next: (revision: number, kv: KeyValue | null) => void): void {
+    const request = { ...makeRangeRequest(), ...prefixOf(name), limit: 1, maxCreateRevision: createRevisionMax };
+    this.#range({ ...request, sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.CREATE }, next);
+  }
+
+  delete(key: string, next: (result: DeleteRangeResult) => void): void {
+    const request = { ...makeDeleteRangeRequest(), key };
+    const refused = checkDeleteRange(request);
+    if (refused !== null) return this.#refuse(unknown(CHECK_STATUS[refused].message));
+    const raw = encodeDeleteRangeRequest(request);
+    this.#member.deleteRange(request, raw, this.#context, this.#then(next));
+  }
+
+  #range(request: ReturnType<typeof makeRangeRequest>, next: (revision: number, kv: KeyValue | null) => void): void {
+    const done = this.#then<{ revision: number; kvs: readonly Buffer[] }>(({ revision, kvs }) =>
+      next(revision, kvs[0] === undefined ? null : decodeKeyValue(kvs[0])),
+    );
+    this.#member.range(request, this.#context, done);
+  }
+
+  #then<T>(ok: (value: T) => void): { ok(value: T): void; fail(err: ServerError): void } {
+    return { ok, fail: (err) => this.#refuse(unknownOf(err)) };
+  }
+}
+
+function firstOf(name: string): ReturnType<typeof makeRangeRequest> {
+  return {
+    ...makeRangeRequest(),
+    ...prefixOf(name),
+    limit: 1,
+    sortOrder: SortOrder.ASCEND,
+    sortTarget: SortTarget.CREATE,
+  };
+}
+
+export function createdAt(key: string, createRevision: number): Compare {
+  return {
+    ...makeCompare(),
+    key,
+    createRevision,
+    result: CompareResult.EQUAL,
+    target: CompareTarget.CREATE,
+    targetUnion: TargetUnion.CREATE_REVISION,
+  };
+}
+
+export function putOp(key: string, value: Buffer, lease: bigint): RequestOp {
+  return makeRequestOp(OpKind.PUT, { ...makePutRequest(), key, value, lease });
+}
+
+export function getOp(key: string): RequestOp {
+  return makeRequestOp(OpKind.RANGE, { ...makeRangeRequest(), key });
+}
+
+export function firstOp(name: string): RequestOp {
+  return makeRequestOp(OpKind.RANGE, firstOf(name));
+}
+
+export function deleteOp(key: string): RequestOp {
+  return makeRequestOp(OpKind.DELETE_RANGE, { ...makeDeleteRangeRequest(), key });
+}
+
+/** Returns the first row of a range within a transaction, or null. */
+export function rowOf(result: TxnResult, part: number): KeyValue | null {
+  const found = result.parts[part];
+  if (found?.kind !== OpKind.RANGE || found.kvs[0] === undefined) return null;
+  return decodeKeyValue(found.kvs[0]);
+}
+
+/** Member and caller of a watch. */
+export interface WatchContext {
+  readonly member: MemberApi;
+  readonly call: CallContext;
+  readonly context: Pick<StreamContext, 'recheckWatches'>;
+}
+
+/** Watcher on the member itself. The listener receives events, and the cancellation by a compaction or a lost permission. */
+export class KeyWatch implements WatchSink {
+  readonly #stream: WatchStream;
+  readonly #permits: WatchPermits | null;
+  readonly #listener: (part: WatchPart, watch: KeyWatch) => boolean;
+  #done = false;
+
+  /** @param listener returns false to pause the events until `resume` */
+  constructor(
+    { member, call, context }: WatchContext,
+    range: { key: string; rangeEnd: string },
+    startRevision: number,
+    listener: (part: WatchPart, watch: KeyWatch) => boolean,
+  ) {
+    this.#listener = listener;
+    this.#stream = member.watch.openStream(this, {});
+    this.#permits = context.recheckWatches ? new WatchPermits(member.guard, this.#stream) : null;
+    const id = this.#stream.create({ ...WatchCreateRequest.make(), ...range, startRevision });
+    if (id !== null) this.#permits?.add(id, { username: member.guard.nameOf(call), ...range });
+  }
+
+  send(part: WatchPart): boolean {
+    return part.created || this.#done ? true : this.#listener(part, this);
+  }
+
+  /** Closes the watch from within its listener: in a later turn, followed by `next`, unless it was closed meanwhile. */
+  leave(defer: (fn: () => void) => void, next: () => void): void {
+    this.#done = true;
+    defer(() => {
+      if (this.#stream.closed) return;
+      this.close();
+      next();
+    });
+  }
+
+  resume(): void {
+    this.#stream.resume();
+  }
+
+  close(): void {
+    this.#permits?.close();
+    this.#stream.close();
+  }
+}

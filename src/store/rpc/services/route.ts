@@ -1,0 +1,86 @@
+import type { Timers } from '../../../base/util/env.js';
+import type { Rpc } from '../../../base/wire/index.js';
+import { makeRangeRequest } from '../../../base/wire/index.js';
+import type { MemberApi, ServerError } from '../../server/index.js';
+import { INTERNAL_CALL } from '../../server/index.js';
+import type { AnswerEnv, StreamCall, StreamHandlers, UnaryCall } from '../call.js';
+import type { Limiter } from '../interceptors/limits/limiter.js';
+
+/**
+ * Permission that an rpc requires while auth is enabled. `anybody`, `user` and `root` are checked before the handler runs.
+ * With `by-request` the member checks, because the answer depends on the request's keys or names.
+ */
+export type Access = 'anybody' | 'user' | 'root' | 'by-request';
+
+/** Whether a learner serves the rpc: never, always, or if the function accepts the request. */
+export type LearnerRule = false | true | ((request: never) => boolean);
+
+export interface UnaryRoute {
+  readonly kind: 'unary';
+  readonly rpc: Rpc;
+  readonly access: Access;
+  readonly learner: LearnerRule;
+  readonly run: (member: MemberApi, request: never, call: UnaryCall) => void;
+}
+
+/** Rpc in which the client, the server or both send a stream. */
+export interface StreamRoute {
+  readonly kind: 'stream';
+  readonly rpc: Rpc;
+  readonly access: Exclude<Access, 'user'>;
+  readonly learner: boolean;
+  readonly open: (member: MemberApi, call: StreamCall, context: StreamContext) => StreamHandlers;
+}
+
+export type Route = UnaryRoute | StreamRoute;
+
+/** Settings and services for the handlers of streams. */
+export interface StreamContext {
+  /** Interval between progress notifications of a new watch stream, ms, with random jitter. */
+  watchProgressMs(): number;
+  /** --auth-recheck-watches: watchers end when they lose their permission. */
+  readonly recheckWatches: boolean;
+  readonly limiter: Limiter;
+  readonly timers: Timers;
+  readonly answerEnv: AnswerEnv;
+  /** Calls `fn` at the end of the turn. */
+  readonly defer: (fn: () => void) => void;
+}
+
+export function unary<Req>(
+  // biome-ignore lint/suspicious/noExplicitAny: the response is the handler's business.
+  rpc: Rpc<Req, any>,
+  access: Access,
+  run: Run<Req>,
+  learner: false | true | ((request: Req) => boolean) = false,
+): UnaryRoute {
+  return { kind: 'unary', rpc: rpc as Rpc, access, run: guarded(access, run), learner } as UnaryRoute;
+}
+
+type Run<Req> = (member: MemberApi, request: Req, call: UnaryCall) => void;
+
+function guarded<Req>(access: Access, run: Run<Req>): Run<Req> {
+  if (access !== 'root' && access !== 'user') return run;
+  return (member, request, call) => {
+    const { guard } = member;
+    const go = (): void => run(member, request, call);
+    const check = (refused: { fail(err: ServerError): void }): void =>
+      guard[access === 'root' ? 'asRoot' : 'asUser'](call, refused, go);
+    // This member may lag behind a grant or an `auth disable` that the caller has seen. Without a leader it cannot learn.
+    const again = { ok: () => check(call), fail: () => check(call) };
+    check({ fail: (err) => (member.hasLeader ? member.range(ANY_READ, INTERNAL_CALL, again) : call.fail(err)) });
+  };
+}
+
+/** Linearizable read that costs nothing else. */
+const ANY_READ = { ...makeRangeRequest(), key: '\0', countOnly: true };
+
+export function stream(
+  // biome-ignore lint/suspicious/noExplicitAny: streams decode their messages themselves.
+  rpc: Rpc<any, any>,
+  access: StreamRoute['access'],
+  open: StreamRoute['open'],
+  learner = false,
+): StreamRoute {
+  return { kind: 'stream', rpc: rpc as Rpc, access, open, learner };
+}

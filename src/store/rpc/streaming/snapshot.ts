@@ -1,0 +1,156 @@
+import type { TimerHandle, Timers } from '../../../base/util/env.js';
+import { Sha256 } from '../../../base/util/sha.js';
+import { SnapshotRequest, SnapshotResponse, WireError } from '../../../base/wire/index.js';
+import type { MemberApi, ServerError, SnapshotFile } from '../../server/index.js';
+import type { StreamCall, StreamHandlers } from '../call.js';
+import type { Status } from '../errors.js';
+import { Code, NO_REQUEST, OK, statusOf, undecodableInStream } from '../errors.js';
+
+/** Bytes of the file in one message, as in etcd. A larger page leaves whole, up to the maximum. */
+const BLOB_BYTES = 32 << 10;
+const BLOB_BYTES_MAX = 512 << 10;
+/** Time for which the transport may stay full, ms. The file keeps deleted rows on disk meanwhile. */
+const STALL_MS = 300_000;
+const UNREAD: Status = {
+  code: Code.RESOURCE_EXHAUSTED,
+  message: 'snapshot: the client has read nothing for 5 minutes',
+};
+
+/**
+ * Maintenance.Snapshot: sends the file in blobs, each with the number of remaining bytes, then its SHA-256. As in etcd, no
+ * response has a header. Reads further pages only when the transport has room.
+ */
+export class SnapshotCall implements StreamHandlers {
+  readonly #member: MemberApi;
+  readonly #call: StreamCall;
+  readonly #hash = new Sha256();
+  readonly #timers: Timers;
+  #stallTimer: TimerHandle | null = null;
+  #file: SnapshotFile | null = null;
+  /** Pages that are not sent completely. */
+  #pages: Buffer[] = [];
+  /** Bytes sent of the first page. */
+  #offset = 0;
+  /** Unsent bytes in #pages. */
+  #pendingBytes = 0;
+  /** Unsent bytes of the file. */
+  #remaining = 0;
+  #reading = false;
+  #full = false;
+  #closed = false;
+
+  constructor(member: MemberApi, call: StreamCall, timers: Timers) {
+    this.#timers = timers;
+    this.#member = member;
+    this.#call = call;
+  }
+
+  onMessage(message: Buffer): void {
+    try {
+      SnapshotRequest.decode(message);
+    } catch (err) {
+      if (!(err instanceof WireError)) throw err;
+      this.#call.end(undecodableInStream(err.message));
+      return;
+    }
+    this.#member.snapshot(this);
+  }
+
+  ok(file: SnapshotFile): void {
+    if (this.#closed) return file.close();
+    this.#file = file;
+    this.#remaining = file.size;
+    this.#sendMore();
+  }
+
+  fail(err: ServerError): void {
+    this.#call.end(statusOf(err));
+  }
+
+  onHalfClose(): void {
+    this.#call.end(NO_REQUEST);
+  }
+
+  onDrain(): void {
+    this.#full = false;
+    this.#stopTimer();
+    this.#sendMore();
+  }
+
+  onClose(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#stopTimer();
+    this.#pages = [];
+    this.#file?.close();
+  }
+
+  #sendMore(): void {
+    const file = this.#file;
+    if (file === null) return;
+    while (
+      !this.#full &&
+      !this.#closed &&
+      this.#remaining > 0 &&
+      this.#pendingBytes >= Math.min(BLOB_BYTES, this.#remaining)
+    ) {
+      const page = Math.min(this.#pages[0]!.length - this.#offset, BLOB_BYTES_MAX);
+      const blob = this.#take(Math.min(Math.max(BLOB_BYTES, page), this.#remaining));
+      this.#remaining -= blob.length;
+      this.#hash.update(blob);
+      this.#send(file, blob);
+    }
+    if (this.#full && !this.#closed) this.#stallTimer ??= this.#timers.set(STALL_MS, () => this.#giveUp());
+    if (this.#full || this.#closed || this.#reading) return;
+    if (this.#remaining === 0) {
+      this.#send(file, this.#hash.digest());
+      this.#call.end(OK);
+      return;
+    }
+    this.#reading = true;
+    file.next((err, pages) => {
+      this.#reading = false;
+      if (this.#closed) return;
+      if (err !== null || pages === null) {
+        this.#call.end({ code: Code.INTERNAL, message: err?.message ?? 'snapshot: the file is shorter than its size' });
+        return;
+      }
+      for (const page of pages) {
+        this.#pages.push(page);
+        this.#pendingBytes += page.length;
+      }
+      this.#sendMore();
+    });
+  }
+
+  #giveUp(): void {
+    this.onClose();
+    this.#call.end(UNREAD);
+  }
+
+  #stopTimer(): void {
+    if (this.#stallTimer !== null) this.#timers.clear(this.#stallTimer);
+    this.#stallTimer = null;
+  }
+
+  #take(bytes: number): Buffer {
+    const parts: Buffer[] = [];
+    for (let wanted = bytes; wanted > 0; ) {
+      const page = this.#pages[0]!;
+      const part = page.subarray(this.#offset, this.#offset + wanted);
+      parts.push(part);
+      wanted -= part.length;
+      this.#offset += part.length;
+      if (this.#offset < page.length) break;
+      this.#pages.shift();
+      this.#offset = 0;
+    }
+    this.#pendingBytes -= bytes;
+    return parts.length === 1 ? parts[0]! : Buffer.concat(parts, bytes);
+  }
+
+  #send(file: SnapshotFile, blob: Buffer): void {
+    const { version } = file;
+    this.#full = !this.#call.send(SnapshotResponse.encode({ remainingBytes: this.#remaining, blob, version }));
+  }
+}

@@ -1,0 +1,141 @@
+import { failpoint } from '../../../base/util/failpoints.js';
+import type { WatchId } from '../../../base/wire/index.js';
+import { encodeWatchResponse } from '../../../base/wire/index.js';
+import type { LargeRows, WatchPart, WatchSink, WorkMeter } from '../../mvcc/index.js';
+import type { MemberApi } from '../../server/index.js';
+import type { AnswerEnv, PartSink, StreamCall } from '../call.js';
+import { Code } from '../errors.js';
+import { headerOf } from '../header.js';
+import { partsOf } from './event-parts.js';
+import { LargeAnswer } from './large-answer.js';
+
+/** Bytes that the copies of a response would take if all streams got it, up to which it is copied and may be compressed. */
+const COPIES_BYTES_MAX = 4 << 20;
+/** Bytes of events from which a copy costs more than sending them as a part of their own. */
+const PART_BYTES_MIN = 4 << 10;
+const NO_EVENTS: readonly Buffer[] = [];
+
+/** Some events of a large revision, and their bytes. They are not joined, since all watchers share their buffers. */
+interface EventPiece {
+  readonly events: readonly Buffer[];
+  readonly length: number;
+}
+
+/** Encodes and sends the responses of one watch stream. */
+export class WatchSender implements WatchSink {
+  readonly delivery = 'streamed';
+  readonly #member: MemberApi;
+  readonly #call: StreamCall;
+  readonly #env: AnswerEnv;
+  readonly #onRoom: () => void;
+  #hasRoom = true;
+  /** Large revision that is being sent, and the responses that must wait for its end. */
+  #large: LargeAnswer<EventPiece> | null = null;
+  #held: WatchPart[] = [];
+
+  /** @param onRoom called when the sender is no longer full */
+  constructor(member: MemberApi, call: StreamCall, env: AnswerEnv, onRoom: () => void) {
+    this.#member = member;
+    this.#call = call;
+    this.#env = env;
+    this.#onRoom = onRoom;
+  }
+
+  get sentBytes(): number | null {
+    return this.#call.sentBytes;
+  }
+
+  get isFull(): boolean {
+    return !this.#hasRoom || this.#large !== null;
+  }
+
+  send(part: WatchPart): boolean {
+    if (this.#large !== null) this.#held.push(part);
+    else if (part.large !== null) this.#sendLarge(part, part.large);
+    else this.#sendWhole(part);
+    return !this.isFull;
+  }
+
+  workFor(id: WatchId): WorkMeter | undefined {
+    this.#call.trace?.sendsTo(id);
+    return this.#call.work;
+  }
+
+  onDrain(): void {
+    this.#hasRoom = true;
+    if (this.#large === null) this.#onRoom();
+    else this.#large.onDrain();
+  }
+
+  close(): void {
+    this.#large?.onClose();
+    for (const { large } of this.#held) large?.close();
+  }
+
+  #sendWhole(part: WatchPart): void {
+    const { events, eventBytes: bytes } = part;
+    const isCopyCheaper = bytes < PART_BYTES_MIN || !this.#call.takesParts;
+    if (isCopyCheaper && bytes * this.#member.watch.streamCount <= COPIES_BYTES_MAX) {
+      this.#note(this.#call.send(this.#encode(part, events)));
+      return;
+    }
+    this.#call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
+    this.#sendParts(events);
+  }
+
+  #sendParts(events: readonly Buffer[]): void {
+    for (const buffer of partsOf(events)) this.#note(this.#call.sendPart(buffer));
+  }
+
+  /** Sends a revision as the client reads it: as one message, or as a fragment for each piece. */
+  #sendLarge(part: WatchPart, large: LargeRows): void {
+    const call = this.#call;
+    const bytes = large.sizes[0] as number;
+    let taken = 0;
+    const sender = this;
+    const sink: PartSink<EventPiece> = {
+      get sentBytes() {
+        return call.sentBytes ?? taken;
+      },
+      get hasUnsent() {
+        return !sender.#hasRoom;
+      },
+      frame: (index) => {
+        if (index === 0 && !part.fragment) call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
+      },
+      rows: ({ events, length }) => {
+        taken += length;
+        if (part.fragment) this.#sendWhole({ ...part, events, eventBytes: length, fragment: taken < bytes });
+        else this.#sendParts(events);
+        return this.#hasRoom;
+      },
+      end: () => this.#largeEnded(),
+      abort: ({ message }) => call.reset({ code: Code.UNAVAILABLE, message }),
+    };
+    this.#large = new LargeAnswer(this.#env, call.remote, large, pieceOf);
+    this.#large.start(sink);
+  }
+
+  #largeEnded(): void {
+    this.#large?.onClose();
+    this.#large = null;
+    for (const part of this.#held.splice(0)) this.send(part);
+    if (!this.isFull) this.#onRoom();
+  }
+
+  #encode(part: WatchPart, events: readonly Buffer[]): Buffer {
+    failpoint('beforeSendWatchResponse');
+    const work = this.workFor(part.watchId);
+    // The cost of a response includes its first event.
+    if (part.events.length > 1) work?.add('event-sent', part.events.length - 1);
+    return encodeWatchResponse(headerOf(this.#member, part.revision), part.watchId, part, events);
+  }
+
+  #note(hasRoom: boolean): void {
+    this.#hasRoom &&= hasRoom;
+  }
+}
+
+function pieceOf(events: readonly Buffer[]): EventPiece {
+  return { events, length: events.reduce((sum, event) => sum + event.length, 0) };
+}
