@@ -1,4 +1,5 @@
 import { assert } from '../../base/util/assert.js';
+import type { CostMeter } from '../../base/util/cost-meter.js';
 import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
 import type { PutRequest } from '../../base/wire/put.js';
 import type { RangeRequest } from '../../base/wire/range.js';
@@ -43,7 +44,6 @@ import type {
   ReadRefusal,
   RowHolder,
   TxnResult,
-  WorkMeter,
   WriteRefusal,
   WriteResult,
 } from './types.js';
@@ -69,7 +69,7 @@ export class MvccStore {
   /** Called at close, to stop work of the owner that uses the store. */
   onClose: (() => void) | null = null;
   /** Is told of the work of the apply that runs. The owner sets it for an entry whose client waits at this member. */
-  applyWork: WorkMeter | undefined;
+  applyWork: CostMeter | undefined;
   readonly #options: ResolvedOptions;
   readonly #leases: LeaseKeeper | null;
   readonly #txn: WriteTxn;

@@ -1,3 +1,4 @@
+import type { CostMeter } from '../../base/util/cost-meter.js';
 import type { RangeRequest } from '../../base/wire/range.js';
 import type { ResponsePart } from '../../base/wire/txn.js';
 import type { WatchId } from '../../base/wire/watch.js';
@@ -14,39 +15,9 @@ export type ReadAbortReason = 'abandoned' | 'too-large' | 'no-memory';
 /** Gets an error or a result; with neither, the content was replaced: read again. */
 export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | ReadAbortReason | null) => void;
 
-/** Things that a member does for a client. `keelctl top` gives each a cost (src/store/rpc/interceptors/top/costs.ts). */
-export type WorkKind =
-  | 'connection'
-  | 'hash-round'
-  | 'index-walk'
-  | 'index-step'
-  | 'key-counted'
-  | 'key-read'
-  | 'key-sorted'
-  | 'row-fetched'
-  | 'disk-read'
-  | 'row-loaded'
-  | 'byte-loaded'
-  | 'entry-logged'
-  | 'byte-logged'
-  | 'key-applied'
-  | 'key-changed'
-  | 'compaction'
-  | 'key-compacted'
-  | 'row-compacted'
-  | 'byte-compacted'
-  | 'replay-read'
-  | 'event-replayed'
-  | 'event-sent';
-
-/** Is told of the work for one call while it is done, so also of work that never leads to an answer. */
-export interface WorkMeter {
-  add(kind: WorkKind, amount: number): void;
-}
-
 /** Caller that waits for a read. */
 export interface Caller {
-  readonly work?: WorkMeter | undefined;
+  readonly work?: CostMeter | undefined;
   readonly isOver?: boolean | undefined;
   /** Address of the client. Clients take turns with their large reads. */
   readonly remote?: string | undefined;
@@ -247,7 +218,7 @@ export interface WatchSink extends Pick<Caller, 'delivery'> {
    */
   send(part: WatchPart): boolean;
   /** Returns the meter for the work that is done next, which is for this watcher. */
-  workFor?(id: WatchId): WorkMeter | undefined;
+  workFor?(id: WatchId): CostMeter | undefined;
 }
 
 export interface WatchStreamOptions {

@@ -5,8 +5,7 @@ import type { CallContext, CallIdentity, Completion, MemberApi, ServerError } fr
 import { ANONYMOUS } from '../server/index.js';
 import type { Status } from './errors.js';
 import { statusOf } from './errors.js';
-import type { StreamTrace } from './interceptors/stream-trace.js';
-import type { CallWork } from './interceptors/top/call-work.js';
+import type { CallCost, StreamObserver } from './observers.js';
 
 /** Encodes a response; a static function for each rpc, to save a closure for each call. @returns null if it replies later */
 export type Encode<T> = (member: MemberApi, value: T, call: UnaryCall) => Buffer | null;
@@ -57,7 +56,7 @@ export abstract class UnaryCall implements CallContext {
   member!: MemberApi;
   env!: AnswerEnv;
   identity: CallIdentity = ANONYMOUS;
-  work: CallWork | undefined = undefined;
+  work: CallCost | undefined = undefined;
   /** The decoded request, and the member's answer for the audit log; null until there is one. */
   decoded: unknown = null;
   result: unknown = null;
@@ -186,7 +185,7 @@ export abstract class StreamCall implements CallContext {
   /** Called when the call has ended; set by the router. */
   onOver: ((call: StreamCall) => void) | null = null;
   /** Set by the router. The transport tells it of each message, and of the end. */
-  trace: StreamTrace | null = null;
+  trace: StreamObserver | null = null;
   #over = false;
   /** Message whose parts are being collected, and the bytes that it has so far. */
   #whole: Buffer | null = null;
@@ -207,7 +206,7 @@ export abstract class StreamCall implements CallContext {
     return undefined;
   }
 
-  get work(): StreamTrace | undefined {
+  get work(): StreamObserver | undefined {
     return this.trace ?? undefined;
   }
 

@@ -74,7 +74,7 @@ export class Router implements StreamContext {
   readonly clientVersions = { unary: new ClientVersions(), stream: new ClientVersions() };
   /** Connections closed by the transports for a client's misbehaviour. */
   readonly cutOffs = new CutOffs();
-  readonly #streams = new CallTable<StreamCall>();
+  readonly #streams = new CallTable<{ readonly call: StreamCall; readonly trace: StreamTrace }>();
   #lastStream = 0;
   readonly #leaderCheck: LeaderCheck;
   readonly defer = (fn: () => void): void => this.#env.timers.defer(fn);
@@ -180,25 +180,26 @@ export class Router implements StreamContext {
     try {
       call.member = this.#member;
       call.identity = this.#member.guard.identityOf(call, 'stream');
-      call.trace = new StreamTrace(route.rpc, call, this.#traffic, this.#audit);
+      const trace = new StreamTrace(route.rpc, call, this.#traffic, this.#audit);
+      call.trace = trace;
       const refused = this.#stopped
         ? SERVER_STATUS.ERR_STOPPED
         : this.#refusal(call, this.clientVersions.stream, route.learner);
       if (refused !== null) call.end(refused);
-      else if (this.limiter.limitCount === 0) this.#open(route, call);
-      else this.limiter.admitStream(route, call, () => this.#open(route, call));
+      else if (this.limiter.limitCount === 0) this.#open(route, call, trace);
+      else this.limiter.admitStream(route, call, () => this.#open(route, call, trace));
     } catch (err) {
       call.end(this.failed(err as Error, call.remote));
     }
   }
 
-  #open(route: StreamRoute, call: StreamCall): void {
+  #open(route: StreamRoute, call: StreamCall, trace: StreamTrace): void {
     // Either may have happened while the limiter waited for the caller's name.
     if (call.hasEnded) return;
     if (this.#stopped) return call.end(SERVER_STATUS.ERR_STOPPED);
     call.handlers = route.open(this.#member, call, this);
     const id = ++this.#lastStream;
-    this.#streams.set(id, call);
+    this.#streams.set(id, { call, trace });
     call.onOver = () => {
       this.#streams.delete(id);
       this.#leaderCheck.delete(call);
@@ -209,14 +210,12 @@ export class Router implements StreamContext {
   }
 
   #endCutOffStreams(): void {
-    for (const call of [...this.#streams.values()]) {
-      if (call.trace !== null) this.limiter.endIfCutOff(call.trace.rpc, call);
-    }
+    for (const { call, trace } of [...this.#streams.values()]) this.limiter.endIfCutOff(trace.rpc, call);
   }
 
   /** Has as many rows as a client may ask for, so that the sum over the members misses few. */
   #trafficReport(sort: string): Buffer {
-    const streams = [...this.#streams.values()].flatMap(({ trace }) => trace ?? []);
+    const streams = [...this.#streams.values()].map(({ trace }) => trace);
     const report = this.#traffic.report({ sort, limit: TOP_LIMIT_MAX }, streams);
     return TopResponse.encode({ ...report, members: [TopMember.make({ limits: this.limiter.table.list() })] });
   }
@@ -264,7 +263,7 @@ export class Router implements StreamContext {
     this.#stopped = true;
     this.#leaderCheck.stop();
     this.limiter.stop();
-    for (const call of [...this.#streams.values()]) call.end(SERVER_STATUS.ERR_STOPPED);
+    for (const { call } of [...this.#streams.values()]) call.end(SERVER_STATUS.ERR_STOPPED);
     this.#streams.clear();
   }
 }

@@ -1,5 +1,6 @@
+import type { CostMeter } from '../../base/util/cost-meter.js';
 import type { Identity } from '../auth/index.js';
-import type { WatchHub, WorkMeter } from '../mvcc/index.js';
+import type { WatchHub } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';
 import type { MemberMetrics } from './metrics.js';
 
@@ -195,7 +196,7 @@ export interface CallContext {
   /** Absent in calls that have not passed the router. */
   readonly identity?: CallIdentity | undefined;
   /** Counts the work for this call, for `keelctl top`. */
-  readonly work?: WorkMeter | undefined;
+  readonly work?: CostMeter | undefined;
 }
 
 /** Receiver of one answer. Implemented by call objects, which saves a closure for each call. */

@@ -1,9 +1,9 @@
 import { assert } from '../../../base/util/assert.js';
+import type { CostMeter } from '../../../base/util/cost-meter.js';
 import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import { encodeRevision } from '../revision.js';
-import type { WorkMeter } from '../types.js';
 import type { RowPiece } from './piece.js';
 import { STRIDE } from './piece.js';
 
@@ -39,7 +39,7 @@ export class Fetch {
   }
 
   /** Tells a meter of the rows that were added, and of those among them that the backend has to read. */
-  reportTo(work: WorkMeter | undefined): void {
+  reportTo(work: CostMeter | undefined): void {
     if (work === undefined) return;
     work.add('row-fetched', this.rows.length);
     if (this.isComplete) return;

@@ -1,3 +1,4 @@
+import type { CostMeter } from '../../../base/util/cost-meter.js';
 import { scratchKeyValue } from '../../../base/wire/key-value.js';
 import type { RangeRequest } from '../../../base/wire/range.js';
 import { SortTarget } from '../../../base/wire/range.js';
@@ -5,7 +6,7 @@ import type { HitList } from '../keys/key-index.js';
 import type { Keyspace } from '../keyspace.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { Slices } from '../slices.js';
-import type { RangeResult, WorkMeter } from '../types.js';
+import type { RangeResult } from '../types.js';
 import type { Fetch } from './fetch.js';
 import type { PlannedRow, ReadLimits } from './piece.js';
 import { ROW_BYTES } from './piece.js';
@@ -191,7 +192,7 @@ export class RangePlan {
   }
 
   /** Tells a meter of the work for the last slice. */
-  reportTo(work: WorkMeter | undefined): void {
+  reportTo(work: CostMeter | undefined): void {
     if (work === undefined) return;
     work.add('index-walk', 1);
     // Beyond its limit, a range counts whole leaves of the index without a look at their keys.

@@ -1,6 +1,6 @@
+import type { CostMeter } from '../../../base/util/cost-meter.js';
 import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
-import type { WorkMeter } from '../types.js';
 import type { Budget, Loan } from './budget.js';
 import { Fetch } from './fetch.js';
 import type { ReadLimits, RowPiece, StoredRow } from './piece.js';
@@ -24,7 +24,7 @@ export class RowSource {
   /** Takes the backend's place once that may have lost the rows. The scheduler sets it, and `release` closes it. */
   view: BackendView | null = null;
   fillsCache = false;
-  work: WorkMeter | undefined;
+  work: CostMeter | undefined;
   readonly #space: Keyspace;
   readonly #owner: FetchOwner;
   readonly #onFetched: (err: BackendError | null) => void;

@@ -1,3 +1,4 @@
+import type { CostKind } from '../../../base/util/cost-meter.js';
 import type { LeaderKey, ResponseHeader, Rpc, WatchId } from '../../../base/wire/index.js';
 import {
   decodeWatchRequest,
@@ -7,10 +8,11 @@ import {
   WatchKind,
   WireError,
 } from '../../../base/wire/index.js';
-import type { WatchStream, WorkKind, WorkMeter } from '../../mvcc/index.js';
+import type { WatchStream } from '../../mvcc/index.js';
 import type { CallIdentity } from '../../server/index.js';
 import type { Status } from '../errors.js';
 import { Code, OK } from '../errors.js';
+import type { StreamObserver } from '../observers.js';
 import type { Audit } from './audit/audit.js';
 import { NANOS, nanosToSend, readsKeys } from './top/costs.js';
 import type { Source } from './top/period.js';
@@ -31,10 +33,9 @@ interface TracedCall {
  * counted and gets a line: at its first answer, or else at its end. A stream of watches gets a line for each watch, and a
  * stream of renewals one for each lease.
  */
-export class StreamTrace implements Watching, WorkMeter {
+export class StreamTrace implements Watching, StreamObserver {
   readonly rpc: Rpc;
   readonly run: Run;
-  /** Set by the handler of a watch stream. */
   watchers: WatchStream | null = null;
   readonly #call: TracedCall;
   readonly #traffic: Traffic;
@@ -71,7 +72,6 @@ export class StreamTrace implements Watching, WorkMeter {
     this.#traffic.count(this.source, this.#key, { calls: 1, bytesIn: message.length });
   }
 
-  /** Says that the next answer is for this watch. */
   sendsTo(id: WatchId): void {
     this.#key = this.watchers?.watchers.get(id)?.key;
   }
@@ -83,21 +83,19 @@ export class StreamTrace implements Watching, WorkMeter {
     else if (!this.#isNoted) this.served(OK, resultOf(this.rpc.response.decode(message)));
   }
 
-  /** Counts a response of so many bytes. */
   sentInParts(bytes: number): void {
     const run = this.#currentRun();
     run.bytes += bytes;
     run.nanos += NANOS.response + nanosToSend(bytes, this.#call);
   }
 
-  add(kind: WorkKind, amount: number): void {
+  add(kind: CostKind, amount: number): void {
     const run = this.#currentRun();
     run.nanos += this.#traffic.nanosOf(kind, amount);
     if (readsKeys(kind)) run.keysRead += amount;
     if (this.#hasEnded) this.#traffic.endRun(run);
   }
 
-  /** Writes the line of the newest request. A handler calls it if its first answer would not show the outcome. */
   served(status: Status, result: object | null = null): void {
     this.#isNoted = true;
     if (status.code !== Code.OK && status.code !== Code.CANCELLED)

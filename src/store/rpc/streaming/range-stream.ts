@@ -20,7 +20,6 @@ import type { AnswerEnv, PartSink, StreamCall, StreamHandlers } from '../call.js
 import type { Status } from '../errors.js';
 import { CHECK_STATUS, Code, NO_REQUEST, OK, statusOf, undecodableInStream } from '../errors.js';
 import { headerOf } from '../header.js';
-import type { StreamContext } from '../services/route.js';
 import { LargeAnswer } from './large-answer.js';
 
 const SORTED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support custom sort orders' };
@@ -68,7 +67,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   #page: OpenPage | null = null;
   #holdTimer: TimerHandle | null = null;
 
-  constructor(member: MemberApi, call: StreamCall, { timers, answerEnv }: StreamContext) {
+  constructor(member: MemberApi, call: StreamCall, { timers, answerEnv }: { timers: Timers; answerEnv: AnswerEnv }) {
     this.#env = answerEnv;
     this.#timers = timers;
     this.#member = member;

@@ -1,7 +1,8 @@
+import type { CostMeter } from '../../../base/util/cost-meter.js';
 import { failpoint } from '../../../base/util/failpoints.js';
 import type { WatchId } from '../../../base/wire/index.js';
 import { encodeWatchResponse } from '../../../base/wire/index.js';
-import type { LargeRows, WatchPart, WatchSink, WorkMeter } from '../../mvcc/index.js';
+import type { LargeRows, WatchPart, WatchSink } from '../../mvcc/index.js';
 import type { MemberApi } from '../../server/index.js';
 import type { AnswerEnv, PartSink, StreamCall } from '../call.js';
 import { Code } from '../errors.js';
@@ -56,7 +57,7 @@ export class WatchSender implements WatchSink {
     return !this.isFull;
   }
 
-  workFor(id: WatchId): WorkMeter | undefined {
+  workFor(id: WatchId): CostMeter | undefined {
     this.#call.trace?.sendsTo(id);
     return this.#call.work;
   }

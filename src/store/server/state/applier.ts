@@ -1,4 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
+import type { CostMeter } from '../../../base/util/cost-meter.js';
 import { failpoint } from '../../../base/util/failpoints.js';
 import type { Logger } from '../../../base/util/log.js';
 import { compareVersions } from '../../../base/util/versions.js';
@@ -20,7 +21,7 @@ import {
 } from '../../../base/wire/index.js';
 import type { AuthStore, TokenProvider } from '../../auth/index.js';
 import type { Lessor } from '../../lease/index.js';
-import type { MvccStore, ReadRefusal, WorkMeter, WriteRefusal, WriteResult } from '../../mvcc/index.js';
+import type { MvccStore, ReadRefusal, WriteRefusal, WriteResult } from '../../mvcc/index.js';
 import type { Entry } from '../../raft/index.js';
 import { EntryType } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
@@ -304,7 +305,7 @@ export class Applier {
   }
 
   /** Most of the work of a compaction is known only at its end. */
-  #countCompaction(work: WorkMeter): void {
+  #countCompaction(work: CostMeter): void {
     const { mvcc, backend } = this.#state;
     const rowsBefore = mvcc.compactedRows;
     const bytesBefore = backend.sizeInUse;

@@ -1,5 +1,6 @@
+import type { CostKind } from '../../../../base/util/cost-meter.js';
 import type { Rpc } from '../../../../base/wire/index.js';
-import type { WorkKind, WorkMeter } from '../../../mvcc/index.js';
+import type { CallCost } from '../../observers.js';
 import { readsKeys } from './costs.js';
 import { keyOf } from './prefix.js';
 import type { CountedCall, Traffic } from './traffic.js';
@@ -8,8 +9,7 @@ import type { CountedCall, Traffic } from './traffic.js';
 const PENDING_NANOS_MAX = 2_000_000;
 
 /** Adds up the work for a unary call. A small call is counted in one go at its end, and a long one as it goes. */
-export class CallWork implements WorkMeter {
-  /** Work that is not in the tables yet. */
+export class CallWork implements CallCost {
   nanos = 0;
   keysRead = 0;
   /** The call has been counted. Its large answer may still be read, or its write applied. */
@@ -24,13 +24,12 @@ export class CallWork implements WorkMeter {
     this.#call = call;
   }
 
-  add(kind: WorkKind, amount: number): void {
+  add(kind: CostKind, amount: number): void {
     this.nanos += this.#traffic.nanosOf(kind, amount);
     if (readsKeys(kind)) this.keysRead += amount;
     if (this.#hasEnded || this.nanos > PENDING_NANOS_MAX) this.#count();
   }
 
-  /** Called when the call is counted, with the work so far. */
   end(): void {
     this.#hasEnded = true;
     this.nanos = 0;

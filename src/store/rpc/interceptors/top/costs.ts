@@ -1,9 +1,10 @@
+import type { CostKind } from '../../../../base/util/cost-meter.js';
+
 /**
  * The CPU time that `keelctl top` assumes for each piece of work, in nanoseconds. A clock could not tell it: calls share their turns,
  * and much of the work runs in other threads and on other members. Only the ratios matter. `npm run test:top` holds them against
  * measured CPU time.
  */
-import type { WorkKind } from '../../../mvcc/index.js';
 
 export const NANOS = {
   /** A small call, or a request on a stream, that has a turn and its system calls to itself. It is the unit of a row's `load`. */
@@ -17,7 +18,7 @@ export const NANOS = {
   recodedByte: 20,
 };
 
-export const WORK_NANOS: Readonly<Record<WorkKind, number>> = {
+export const WORK_NANOS: Readonly<Record<CostKind, number>> = {
   connection: 600_000,
   'hash-round': 70_000,
   'index-walk': 10_000,
@@ -43,7 +44,7 @@ export const WORK_NANOS: Readonly<Record<WorkKind, number>> = {
 };
 
 /** Whether every member does this work, although only the member of the call counts it. */
-export function isReplicated(kind: WorkKind): boolean {
+export function isReplicated(kind: CostKind): boolean {
   switch (kind) {
     case 'entry-logged':
     case 'byte-logged':
@@ -60,7 +61,7 @@ export function isReplicated(kind: WorkKind): boolean {
 }
 
 /** Whether this work shows in a row's `keysRead`. */
-export function readsKeys(kind: WorkKind): boolean {
+export function readsKeys(kind: CostKind): boolean {
   return kind === 'key-read' || kind === 'key-counted';
 }
 

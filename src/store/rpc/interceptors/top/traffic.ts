@@ -1,9 +1,9 @@
 import { hostOfRemote } from '../../../../base/util/addresses.js';
+import type { CostKind } from '../../../../base/util/cost-meter.js';
 import type { Clock } from '../../../../base/util/env.js';
 import { Rng } from '../../../../base/util/rng.js';
 import type { AuthenticateRequest, Rpc, TopRequest, TopResponse, TopRow } from '../../../../base/wire/index.js';
 import { Auth, shortNameOf } from '../../../../base/wire/index.js';
-import type { WorkKind } from '../../../mvcc/index.js';
 import { isReplicated, NANOS, nanosToSend, WORK_NANOS } from './costs.js';
 import type { Source } from './period.js';
 import { PERIOD_SECONDS, Period } from './period.js';
@@ -103,7 +103,7 @@ export class Traffic {
   }
 
   /** Returns the cost of some work to the whole cluster. */
-  nanosOf(kind: WorkKind, amount: number): number {
+  nanosOf(kind: CostKind, amount: number): number {
     const nanos = amount * WORK_NANOS[kind];
     if (!isReplicated(kind)) return nanos;
     this.#members ||= this.#countMembers();

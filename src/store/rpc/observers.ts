@@ -1,0 +1,28 @@
+/** What the router attaches to each call, for `keelctl top` and the audit log. interceptors/ implements it. */
+import type { CostMeter } from '../../base/util/cost-meter.js';
+import type { WatchId } from '../../base/wire/index.js';
+import type { WatchStream } from '../mvcc/index.js';
+import type { Status } from './errors.js';
+
+/** The cost of a unary call that is not in the tables of `top` yet. */
+export interface CallCost extends CostMeter {
+  readonly nanos: number;
+  readonly keysRead: number;
+  /** Called when the call is counted, with its cost so far. */
+  end(): void;
+}
+
+/** Is told of a stream's messages and of its end. */
+export interface StreamObserver extends CostMeter {
+  /** Set by the handler of a watch stream. */
+  watchers: WatchStream | null;
+  received(message: Buffer): void;
+  /** Says that the next response is for this watch. */
+  sendsTo(id: WatchId): void;
+  sent(message: Buffer): void;
+  /** Counts a response of so many bytes. */
+  sentInParts(bytes: number): void;
+  /** Writes the audit line of the newest request. A handler calls it if its first response would not show the outcome. */
+  served(status: Status, result?: object | null): void;
+  ended(status: Status): void;
+}
