@@ -1,0 +1,101 @@
+{{/* Returns a member's variables as a map. None may depend on replicaCount or on chance, or an upgrade would restart all pods. */}}
+{{- define "keel.memberEnv" -}}
+{{- $ports := .Values.containerPorts -}}
+{{- $clientUrl := include "keel.memberUrl" (list . "$(MY_POD_NAME)" "client") -}}
+ETCD_NAME: $(MY_POD_NAME)
+ETCD_DATA_DIR: /bitnami/etcd/data
+ETCD_IMPORT_ETCD_DATA: "true"
+ETCD_INITIAL_CLUSTER_TOKEN: {{ include "keel.literal" .Values.initialClusterToken }}
+ETCD_LISTEN_CLIENT_URLS: {{ include "keel.scheme" .Values.auth.client }}://0.0.0.0:{{ $ports.client }}
+ETCD_LISTEN_PEER_URLS: {{ include "keel.scheme" .Values.auth.peer }}://0.0.0.0:{{ $ports.peer }}
+ETCD_LISTEN_METRICS_URLS: http://0.0.0.0:{{ $ports.metrics }}
+ETCD_ADVERTISE_CLIENT_URLS: {{ $clientUrl }},{{ include "keel.serviceUrl" . }}
+ETCD_INITIAL_ADVERTISE_PEER_URLS: {{ include "keel.memberUrl" (list . "$(MY_POD_NAME)" "peer") }}
+ETCD_LOG_LEVEL: {{ .Values.logLevel }}
+ETCD_AUTO_COMPACTION_MODE: {{ .Values.autoCompactionMode }}
+ETCD_AUTO_COMPACTION_RETENTION: {{ include "keel.literal" .Values.autoCompactionRetention }}
+ETCD_AUTO_DEFRAG: {{ .Values.defrag.enabled }}
+
+{{- with include "keel.password" . | fromYaml }}
+ETCD_INITIAL_ROOT_PASSWORD_FILE: /etc/keel/password/{{ .key }}
+{{- end }}
+{{- with include "keel.jwt" . | fromYaml }}
+ETCD_AUTH_TOKEN: jwt,priv-key=/etc/keel/jwt/{{ .key }},sign-method={{ $.Values.auth.token.signMethod }},ttl={{ $.Values.auth.token.ttl }}
+{{- end }}
+
+{{- range $port, $prefix := dict "client" "ETCD" "peer" "ETCD_PEER" }}
+{{- with include "keel.tls" (list $ $port) | fromYaml }}
+{{ $prefix }}_AUTO_TLS: {{ .auto | quote }}
+{{ $prefix }}_CERT_FILE: {{ .cert | quote }}
+{{ $prefix }}_KEY_FILE: {{ .key | quote }}
+{{- if .mutual }}
+{{ $prefix }}_TRUSTED_CA_FILE: {{ .ca | quote }}
+{{- end }}
+{{- if eq $port "peer" }}
+ETCD_PEER_CLIENT_CERT_AUTH: {{ .mutual | default false }}
+ETCD_PEER_CERT_ALLOWED_CN: {{ include "keel.literal" .commonName }}
+{{- else if .mutual }}
+{{- /* This flag also makes a certificate's common name a user, which caFilename alone must not do. */}}
+ETCD_CLIENT_CERT_AUTH: {{ $.Values.auth.client.enableAuthentication }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- with .Values.backup }}
+{{- if .url }}
+ETCD_BACKUP_URL: {{ include "keel.literal" .url }}
+ETCD_BACKUP_RETENTION: {{ include "keel.literal" .retention }}
+ETCD_BACKUP_ENCRYPT_TO: {{ include "keel.literal" .encryptTo }}
+{{- end }}
+AWS_ENDPOINT_URL: {{ include "keel.literal" .s3.endpoint }}
+AWS_REGION: {{ include "keel.literal" .s3.region }}
+{{- end }}
+
+{{- with .Values.restore }}
+{{- if .enabled }}
+ETCD_RESTORE_FROM: {{ include "keel.literal" (.url | default $.Values.backup.url) }}
+ETCD_RESTORE_TIME: {{ include "keel.literal" .time }}
+ETCD_RESTORE_HISTORY: {{ include "keel.literal" .history }}
+{{- if .identitySecret }}
+ETCD_RESTORE_IDENTITY_FILE: /etc/keel/restore/{{ .identitySecretKey }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* etcdctl refuses a flag whose variable is set, so it gets variables only where its defaults do not work. */}}
+{{- if or .Values.auth.client.secureTransport (ne (int $ports.client) 2379) }}
+{{ include "keel.etcdctlEnv" (list . $clientUrl) }}
+{{- end }}
+{{- end -}}
+
+{{/* Returns etcdctl's variables as a map. Takes the context and an endpoint. */}}
+{{- define "keel.etcdctlEnv" -}}
+ETCDCTL_ENDPOINTS: {{ last . }}
+{{- with include "keel.tls" (list (first .) "client") | fromYaml }}
+ETCDCTL_INSECURE_SKIP_TLS_VERIFY: {{ .auto | quote }}
+ETCDCTL_CACERT: {{ .ca | quote }}
+{{- if .mutual }}
+ETCDCTL_CERT: {{ .cert | quote }}
+ETCDCTL_KEY: {{ .key | quote }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* Quotes a value so that the kubelet expands no $(NAME) in it. */}}
+{{- define "keel.literal" -}}
+{{- include "keel.text" (. | default "") | replace "$" "$$" | quote -}}
+{{- end -}}
+
+{{/* Turns a map into entries of `env`, and leaves out those that are empty or false. */}}
+{{- define "keel.envList" -}}
+{{- with .Error }}{{ fail . }}{{ end -}}
+{{- range $name, $value := . }}
+{{- if $value }}
+- { name: {{ $name }}, value: {{ quote $value }} }
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "keel.extraEnv" -}}
+{{- include "keel.render" (list . (.Values.extraEnvVars | default list)) -}}
+{{- end -}}

@@ -1,0 +1,63 @@
+{{/* Returns the fields that the members' pods and the test's pod share. */}}
+{{- define "keel.podFields" -}}
+serviceAccountName: {{ include "keel.serviceAccountName" . | quote }}
+automountServiceAccountToken: false
+{{- /* Otherwise a Service named keel or etcd sets variables that look like settings. */}}
+enableServiceLinks: false
+securityContext: {{ include "keel.securityContext" (list . .Values.podSecurityContext) }}
+{{- with concat (.Values.keelImage.pullSecrets | default list) ((.Values.global).imagePullSecrets | default list) | uniq }}
+imagePullSecrets:
+  {{- range . }}
+  - {{ kindIs "string" . | ternary (dict "name" .) . | toJson }}
+  {{- end }}
+{{- end }}
+{{- include "keel.fields" (list . (pick .Values "nodeSelector" "tolerations" "priorityClassName")) }}
+{{- end -}}
+
+{{- define "keel.containerFields" -}}
+image: {{ print .Values.keelImage.repository ":" (include "keel.text" (.Values.keelImage.tag | default .Chart.AppVersion)) | quote }}
+imagePullPolicy: {{ .Values.keelImage.pullPolicy }}
+securityContext: {{ include "keel.securityContext" (list . .Values.containerSecurityContext) }}
+{{- end -}}
+
+{{/* Takes the context and a security context from the values. OpenShift assigns the IDs, and refuses a pod that has others. */}}
+{{- define "keel.securityContext" -}}
+{{- $ := first . -}}
+{{- $fields := omit (last .) "enabled" -}}
+{{- $adapt := ((($.Values.global).compatibility).openshift).adaptSecurityContext | default "auto" -}}
+{{- if or (eq $adapt "force") (and (eq $adapt "auto") ($.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}
+  {{- $fields = omit $fields "runAsUser" "runAsGroup" "fsGroup" -}}
+{{- end -}}
+{{- (last .).enabled | ternary $fields dict | toJson -}}
+{{- end -}}
+
+{{/* Writes the entries of a map that are not empty, each on a new line. Takes the context and the map. */}}
+{{- define "keel.fields" -}}
+{{- range $name, $value := last . }}
+{{- if $value }}
+{{ $name }}: {{- include "keel.render" (list (first $) $value) | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* Returns the volumes of a member's settings as a map. Each is mounted below /etc/keel, without a subPath, so that changes arrive. */}}
+{{- define "keel.configVolumes" -}}
+members:
+  configMap: { name: {{ include "keel.fullname" . }}-members }
+{{- range $name := list "password" "jwt" }}
+{{- with include (print "keel." $name) $ | fromYaml }}
+{{ $name }}:
+  secret: { secretName: {{ quote .secret }}, items: [{ key: {{ quote .key }}, path: {{ quote .key }} }] }
+{{- end }}
+{{- end }}
+{{- range $port := list "client" "peer" }}
+{{- with (include "keel.tls" (list $ $port) | fromYaml).secret }}
+{{ $port }}-tls:
+  secret: { secretName: {{ quote . }} }
+{{- end }}
+{{- end }}
+{{- if and .Values.restore.enabled .Values.restore.identitySecret }}
+restore:
+  secret: { secretName: {{ quote .Values.restore.identitySecret }}, optional: true }
+{{- end }}
+{{- end -}}

@@ -1,0 +1,4 @@
+{{- range .Values.extraDeploy }}
+---
+{{ include "keel.render" (list $ .) }}
+{{- end }}

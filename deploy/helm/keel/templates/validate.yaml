@@ -1,0 +1,80 @@
+{{- /* Refuses what values.schema.json cannot explain. Helm renders the files in reverse order of their names, so this one comes first. */ -}}
+{{- $values := .Values -}}
+{{- $name := include "keel.fullname" . -}}
+
+{{- if not (hasKey ($values.restore | default dict) "identitySecretKey") -}}
+  {{- fail "The chart's default values are missing. Upgrade with --reset-then-reuse-values instead of --reuse-values." -}}
+{{- end -}}
+{{- if gt (len $name) 52 -}}
+  {{- fail (printf "The name %s has more than 52 characters, so Kubernetes could not create its pods. Set fullnameOverride." $name) -}}
+{{- end -}}
+
+{{- /* These values of Bitnami's chart say where the data is, or how it is protected. */ -}}
+{{- $useVariables := "Give its settings as ETCD_* variables in extraEnvVars." -}}
+{{- range list
+  (list "disasterRecovery.enabled" ($values.disasterRecovery).enabled "Use backup.url. Copy the old snapshots first, since Helm deletes their claim.")
+  (list "startFromSnapshot.enabled" ($values.startFromSnapshot).enabled "Turn it off if the volumes have data. Otherwise use restore.enabled.")
+  (list "diagnosticMode.enabled" ($values.diagnosticMode).enabled "To stop the members, set replicaCount to 0.")
+  (list "persistence.existingClaim" $values.persistence.existingClaim (printf "Name the claims data-%s-0, data-%s-1 and so on." $name $name))
+  (list "extraVolumeClaimTemplates" $values.extraVolumeClaimTemplates "A member keeps all its data in the claim data.")
+  (list "configuration" $values.configuration $useVariables)
+  (list "existingConfigmap" $values.existingConfigmap $useVariables)
+  (list "command" $values.command $useVariables)
+  (list "args" $values.args $useVariables)
+-}}
+  {{- if index . 1 }}{{ fail (printf "%s is not supported, and ignoring it would endanger your data. %s" (first .) (last .)) }}{{ end -}}
+{{- end -}}
+{{- range include "keel.extraEnv" . | fromYamlArray -}}
+  {{- if regexMatch "^(ETCD|KEEL)_(NAME|CONFIG_FILE|MEMBERS_FILE|INITIAL_CLUSTER|INITIAL_ADVERTISE_PEER_URLS)$" .name -}}
+    {{- fail (printf "extraEnvVars must not set %s, because the chart names the members by replicaCount. Remove the variable." .name) -}}
+  {{- end -}}
+{{- end -}}
+
+{{- $retention := include "keel.text" ($values.autoCompactionRetention | default 0) -}}
+{{- if and (eq (toString $values.autoCompactionMode) "revision") (not (regexMatch "^[0-9]+$" $retention)) -}}
+  {{- fail (printf "autoCompactionRetention is %s, but autoCompactionMode revision needs a number of revisions." $retention) -}}
+{{- end -}}
+{{- with $values.auth.token -}}
+  {{- if and (include "keel.jwt" $) (not .privateKey.existingSecret) (not (regexMatch "^[RP]S" .signMethod)) -}}
+    {{- fail (printf "auth.token.signMethod %s needs auth.token.privateKey.existingSecret, since the chart makes only RSA keys." .signMethod) -}}
+  {{- end -}}
+{{- end -}}
+{{- if and $values.certManager.enabled (not $values.certManager.issuerRef.name) -}}
+  {{- fail "certManager.enabled needs the name of an issuer in certManager.issuerRef.name." -}}
+{{- end -}}
+
+{{- if and $values.backup.encryptTo (not $values.backup.url) -}}
+  {{- fail "backup.encryptTo is set, but there is no backup without backup.url." -}}
+{{- end -}}
+{{- with $values.restore -}}
+  {{- if and .enabled (not (or .url $values.backup.url)) -}}
+    {{- fail "restore.enabled needs restore.url or backup.url." -}}
+  {{- end -}}
+  {{- if and .enabled $values.backup.encryptTo (not (or .url .identitySecret)) -}}
+    {{- fail "The backup is encrypted, so restore.enabled needs restore.identitySecret, a Secret with the private key." -}}
+  {{- end -}}
+{{- end -}}
+
+{{- /* `helm template` finds no StatefulSet, and skips the remaining checks. */ -}}
+{{- with (lookup "apps/v1" "StatefulSet" (include "keel.namespace" .) $name).spec -}}
+  {{- $byComponent := hasKey .selector.matchLabels "app.kubernetes.io/component" -}}
+  {{- if ne $byComponent $values.selectByComponent -}}
+    {{- fail (printf "The selector of the StatefulSet %s cannot change. Set selectByComponent=%t." $name $byComponent) -}}
+  {{- end -}}
+  {{- $containers := toJson .template.spec.containers -}}
+  {{- $runsEtcd := not (contains "--members-file" $containers) -}}
+  {{- if and $runsEtcd .replicas -}}
+    {{- if contains "prestop.sh" $containers -}}
+      {{- fail "Each etcd pod would remove its member as it stops. First upgrade with Bitnami's chart and removeMemberOnContainerTermination=false, and wait for its pods." -}}
+    {{- end -}}
+    {{- if ne (int .replicas) (int $values.replicaCount) -}}
+      {{- fail (printf "The members cannot change while they run etcd. Set replicaCount=%d, and scale in a later upgrade." (int .replicas)) -}}
+    {{- end -}}
+    {{- if not .volumeClaimTemplates -}}
+      {{- fail "The etcd pods have no persistent volumes, so the upgrade would delete their data. Install another release, and copy the keys." -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if ne .podManagementPolicy "Parallel" -}}
+    {{- fail (printf "The StatefulSet %s needs podManagementPolicy Parallel. Delete it with --cascade=orphan, which keeps its pods, and upgrade again." $name) -}}
+  {{- end -}}
+{{- end -}}

@@ -1,0 +1,244 @@
+# The manual of this chart is docs/deploy/kubernetes.md. Values that Bitnami's etcd chart has too mean the same here.
+
+# `image` is ignored, because parent charts point it at an etcd.
+keelImage:
+  repository: keel
+  # The default is the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets. Those of global.imagePullSecrets are added.
+  pullSecrets: []
+
+# The number of members. Three survive the loss of one, and five the loss of two. 0 stops the cluster and keeps its data.
+replicaCount: 1
+
+# Objects are named RELEASE-etcd, or RELEASE if that contains "etcd". nameOverride replaces the word "etcd".
+# The volumes are found by these names, so never change them in a release that has data.
+nameOverride: ""
+fullnameOverride: ""
+namespaceOverride: ""
+clusterDomain: cluster.local
+# Whether the StatefulSet's selector has app.kubernetes.io/component. A release from Bitnami's charts 6 to 8 needs false.
+selectByComponent: true
+commonLabels: {}
+commonAnnotations: {}
+
+auth:
+  # These values set up a new cluster. A cluster that has data keeps its users and passwords.
+  rbac:
+    # Creates the user root, and turns authentication on.
+    create: true
+    # The older name of `create`. Either one turns authentication on.
+    enabled: false
+    # The default is a random password. With `helm template` or Argo CD, give a password or a Secret.
+    rootPassword: ""
+    existingSecret: ""
+    # The default is etcd-root-password.
+    existingSecretPasswordKey: ""
+  token:
+    # false means simple tokens.
+    enabled: true
+    # jwt or simple. The default is jwt. `helm template` cannot keep a random key, so there it is simple unless you give a Secret.
+    type: ""
+    privateKey:
+      existingSecret: ""
+      filename: jwt-token.pem
+    signMethod: RS256
+    ttl: 10m
+  # TLS for clients.
+  client:
+    secureTransport: false
+    # Each member signs its own certificate, which nobody can verify.
+    useAutoTLS: false
+    # A Secret with the files below. Without it, the certificate comes from certManager.
+    existingSecret: ""
+    certFilename: cert.pem
+    certKeyFilename: key.pem
+    # With either of these two, callers need a certificate from the CA. The default name of its file is ca.crt.
+    enableAuthentication: false
+    caFilename: ""
+  # TLS between the members, with the same values. Members with a certificate from certManager always authenticate each other.
+  peer:
+    secureTransport: false
+    useAutoTLS: false
+    existingSecret: ""
+    certFilename: cert.pem
+    certKeyFilename: key.pem
+    enableAuthentication: false
+    caFilename: ""
+    # Only certificates with this common name are members. Set it if the CA of existingSecret also signs clients' certificates.
+    allowedCommonName: ""
+
+# Asks cert-manager for the certificate of each port that has secureTransport and no other source.
+certManager:
+  enabled: false
+  # The issuer must provide ca.crt, as a CA or Vault issuer does.
+  issuerRef:
+    name: ""
+    kind: Issuer
+    group: cert-manager.io
+  extraDnsNames: []
+
+backup:
+  # s3://BUCKET/PREFIX turns the continuous backup on.
+  url: ""
+  retention: 7d
+  # Public keys from age-keygen, separated by commas.
+  encryptTo: ""
+  # A restore uses these settings too.
+  s3:
+    # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a role, use serviceAccount.annotations instead.
+    existingSecret: ""
+    # The URL of a server other than Amazon's.
+    endpoint: ""
+    region: ""
+
+# Starts a cluster whose volumes are all empty from a backup. A volume that has data is never changed.
+restore:
+  enabled: false
+  # The default is backup.url.
+  url: ""
+  # A time with its zone, such as 2026-12-26T17:00:00Z. The default is the newest state.
+  time: ""
+  # Which cluster's backup to use, if the URL has several. `keelutl backup list` shows their names.
+  history: ""
+  # A Secret with the private key of an encrypted backup. You can delete it after the restore.
+  identitySecret: ""
+  identitySecretKey: backup.key
+
+# periodic keeps the history of a time, and revision keeps a number of revisions. A retention of 0 keeps all history.
+autoCompactionMode: periodic
+autoCompactionRetention: 1h
+defrag:
+  # Sets --auto-defrag, which needs no schedule.
+  enabled: false
+initialClusterToken: etcd-cluster-k8s
+logLevel: info
+# Any other flag, as in {name: ETCD_QUOTA_BACKEND_BYTES, value: "4294967296"}.
+extraEnvVars: []
+# The names of a ConfigMap and a Secret with more variables. Unlike extraEnvVars, they do not replace the chart's own.
+extraEnvVarsCM: ""
+extraEnvVarsSecret: ""
+
+# Kubernetes lets none of these change after the installation.
+persistence:
+  # With false, the data is lost when most pods are deleted at once.
+  enabled: true
+  # "-" means no class. global.storageClass goes before this value, and global.defaultStorageClass after it.
+  storageClass: ""
+  accessModes: [ReadWriteOnce]
+  # This holds the default quota of 2 GiB and the log.
+  size: 8Gi
+  selector: {}
+  labels: {}
+  annotations: {}
+
+# The default is a request of 250m CPU, and a request and a limit of 1Gi of memory. A member sizes its caches from the limit.
+resources: {}
+
+# /livez needs no quorum, so the loss of two members does not restart the third.
+livenessProbe:
+  enabled: true
+  initialDelaySeconds: 0
+  periodSeconds: 10
+  timeoutSeconds: 10
+  successThreshold: 1
+  failureThreshold: 6
+# Without this probe, an update does not wait until a restarted member has caught up.
+readinessProbe:
+  enabled: true
+  initialDelaySeconds: 0
+  periodSeconds: 2
+  timeoutSeconds: 5
+  successThreshold: 1
+  failureThreshold: 3
+
+# Together, these two meet the restricted Pod Security Standard. On OpenShift, the IDs are left out.
+podSecurityContext:
+  enabled: true
+  runAsNonRoot: true
+  runAsUser: 1001
+  runAsGroup: 1001
+  fsGroup: 1001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+containerSecurityContext:
+  enabled: true
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+
+# soft prefers a node for each member, and hard requires one. `affinity` replaces the preset.
+podAntiAffinityPreset: soft
+affinity: {}
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+updateStrategy: {}
+extraVolumes: []
+extraVolumeMounts: []
+initContainers: []
+sidecars: []
+# More objects for the release.
+extraDeploy: []
+
+containerPorts:
+  client: 2379
+  peer: 2380
+  # Serves the probes and /metrics, without TLS.
+  metrics: 2381
+
+service:
+  type: ClusterIP
+  ports:
+    client: 2379
+    peer: 2380
+  # The older names of the two ports, which parent charts use. They go first.
+  port: ""
+  peerPort: ""
+  # These count only for the types NodePort and LoadBalancer. clientPort and peerPort are the older names.
+  nodePorts: { client: "", peer: "", clientPort: "", peerPort: "" }
+  loadBalancerSourceRanges: []
+  annotations: {}
+
+# The account has no permissions, and its token is not mounted.
+serviceAccount:
+  create: true
+  name: ""
+  annotations: {}
+
+pdb:
+  create: true
+  # Without either, a drain evicts one member at a time.
+  minAvailable: ""
+  maxUnavailable: ""
+
+# Opens the peer port to members only.
+networkPolicy:
+  # true or false. By default, a new release has no policy, and an upgraded release has one if it had one before.
+  enabled: ""
+  # With false, clients need the label FULLNAME-client: "true", or must match the two selectors below.
+  allowExternal: true
+  ingressNSMatchLabels: {}
+  ingressNSPodMatchLabels: {}
+  extraIngress: []
+  # With false, members reach only each other and DNS. A backup then needs extraEgress.
+  allowExternalEgress: true
+  extraEgress: []
+
+metrics:
+  # The first two need the Prometheus operator, which may select them by labels.
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    additionalLabels: {}
+  prometheusRule:
+    enabled: false
+    additionalLabels: {}
+  # A ConfigMap for Grafana's sidecar. The dashboard shows all clusters, so turn it on in one release only.
+  dashboard:
+    enabled: false
+    labels: { grafana_dashboard: "1" }

@@ -1,0 +1,262 @@
+// @module-tag extended
+/** What Helm makes of the chart without a cluster. */
+import { cpSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { REPO_ROOT } from '../../support/binaries.js';
+import { needsSystem } from '../../support/systems.js';
+import { needs } from '../../support/tiers.js';
+import { ALERTS_FILE } from '../monitoring.js';
+import { CHART, helm, objectsIn, parentChart, temporaryFolder } from './helm.js';
+
+const RECIPIENT = `age1${'q'.repeat(58)}`;
+
+async function render(values: object, ...args: string[]) {
+  const objects = objectsIn(await helm(['template', 'app', CHART, '--namespace=store', ...args], values));
+  const find = (kind: string, name = 'app-etcd') =>
+    objects.find((one) => one.kind === kind && one.metadata.name === name);
+  const { spec } = find('StatefulSet');
+  const [container] = spec.template.spec.containers;
+  const env = Object.fromEntries(container.env.map(({ name, value }: any) => [name, value]));
+  expect(container.env).toHaveLength(Object.keys(env).length);
+  return { objects, find, spec, pod: spec.template.spec, container, env };
+}
+
+async function valuesWithoutEffect(values: object): Promise<string[]> {
+  const output = await helm(['install', 'app', CHART, '--dry-run=client'], values);
+  return output.split(/have no effect.*/)[1]?.match(/\S+/g) ?? [];
+}
+
+describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => {
+  test('passes helm lint', async () => {
+    expect(await helm(['lint', '--strict', CHART])).toContain('0 chart(s) failed');
+  });
+
+  test('has no start script, no access to the Kubernetes API, and no hook but its test', async () => {
+    const { objects, pod, container } = await render({});
+    expect(container.command[0]).toBe('etcd');
+    expect(pod.initContainers).toBeUndefined();
+    expect(pod.automountServiceAccountToken).toBe(false);
+    expect(objects.flatMap(({ metadata }) => metadata.annotations?.['helm.sh/hook'] ?? [])).toEqual(['test']);
+  });
+
+  test('has the probes, resources, compaction and disruption budget of the plain manifests', async () => {
+    const plain = readFileSync(join(REPO_ROOT, 'deploy/kubernetes/plain/keel.yaml'), 'utf8').split('---\n');
+    const specOf = (kind: string) => plain.map((text) => parse(text)).find((one) => one.kind === kind).spec;
+    const [expected] = specOf('StatefulSet').template.spec.containers;
+    const { container, env, find } = await render({});
+    for (const field of [
+      'startupProbe',
+      'livenessProbe',
+      'readinessProbe',
+      'lifecycle',
+      'resources',
+      'securityContext',
+    ])
+      expect(container[field]).toMatchObject(expected[field]);
+    expect(expected.env).toContainEqual({
+      name: 'ETCD_AUTO_COMPACTION_RETENTION',
+      value: env.ETCD_AUTO_COMPACTION_RETENTION,
+    });
+    expect(find('PodDisruptionBudget').spec.maxUnavailable).toBe(specOf('PodDisruptionBudget').maxUnavailable);
+  });
+
+  test('changes only the replicas and the list of members with replicaCount, and makes nothing random if given a password', async () => {
+    const rest = [];
+    for (const replicaCount of [0, 1, 5]) {
+      const { objects, find, spec } = await render({ replicaCount, auth: { rbac: { rootPassword: 'secret' } } });
+      const list = find('ConfigMap', 'app-etcd-members');
+      const member = (n: number) => `app-etcd-${n}=http://app-etcd-${n}.app-etcd-headless.store.svc.cluster.local:2380`;
+      expect(list.data.members.match(/^[^#\n].*/gm) ?? []).toEqual([0, 1, 2, 3, 4].slice(0, replicaCount).map(member));
+      expect(spec.replicas).toBe(replicaCount);
+      delete spec.replicas;
+      rest.push(objects.filter((one) => one !== list));
+    }
+    expect(rest.slice(1)).toEqual([rest[0], rest[0]]);
+  });
+
+  test.each([
+    ['app', {}, 'app-etcd', 'app-shop'],
+    ['my-etcd-shop', {}, 'my-etcd-shop', 'my-etcd-shop'],
+    ['app', { nameOverride: 'kv' }, 'app-kv', 'app-shop'],
+    ['app', { fullnameOverride: 'kv' }, 'kv', 'app-shop'],
+  ])("gives Bitnami's names to the release %s with %j under the alias etcd", async (release, etcd, name, parent) => {
+    const names = ['.Subcharts.etcd', '.'].map((context) => `{{ include "common.names.fullname" ${context} }}`);
+    const chart = await parentChart(['etcd'], `{ kind: Names, metadata: { name: ${names.join(' ')} } }`);
+    const objects = objectsIn(await helm(['template', release, chart], { etcd }));
+    expect(objects.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).toEqual(
+      expect.arrayContaining([
+        `Names ${name} ${parent}`,
+        `StatefulSet ${name}`,
+        `Service ${name}`,
+        `Service ${name}-headless`,
+        `Secret ${name}`,
+      ]),
+    );
+  });
+
+  test('obeys the values that parent charts set', async () => {
+    const { find, spec, pod, container, env } = await render({
+      image: { repository: 'some/etcd', tag: 'latest' },
+      auth: { rbac: { create: false } },
+      clusterDomain: 'example.test',
+      service: { port: 12379, peerPort: 12380, nodePorts: { clientPort: 30001 } },
+      autoCompactionMode: 'revision',
+      autoCompactionRetention: 5_000_000,
+      defrag: { enabled: true },
+      extraEnvVars: [{ name: 'ETCD_LOG_LEVEL', value: '{{ "warn" }}' }],
+      persistence: { size: '3Gi', storageClass: 'fast' },
+      resources: { limits: { memory: '300Mi' } },
+      livenessProbe: { enabled: false },
+      readinessProbe: { periodSeconds: 17 },
+      startupProbe: { enabled: false, failureThreshold: 1 },
+      pdb: { create: false },
+      containerSecurityContext: { enabled: false },
+      podLabels: { logged: true },
+      podAntiAffinityPreset: 'hard',
+      nodeSelector: { disk: 'ssd' },
+      tolerations: [{ operator: 'Exists' }],
+      priorityClassName: 'high',
+    });
+    expect(container).toMatchObject({
+      image: expect.stringMatching(/^keel:/),
+      readinessProbe: { periodSeconds: 17 },
+      startupProbe: { failureThreshold: 900 },
+    });
+    expect([container.resources, container.securityContext]).toEqual([{ limits: { memory: '300Mi' } }, {}]);
+    expect(
+      [
+        container.livenessProbe,
+        find('Secret'),
+        find('PodDisruptionBudget'),
+        env.ETCD_INITIAL_ROOT_PASSWORD_FILE,
+      ].filter(Boolean),
+    ).toEqual([]);
+    expect(env).toMatchObject({
+      ETCD_AUTO_COMPACTION_MODE: 'revision',
+      ETCD_AUTO_COMPACTION_RETENTION: '5000000',
+      ETCD_AUTO_DEFRAG: 'true',
+      ETCD_LOG_LEVEL: 'warn',
+      ETCD_ADVERTISE_CLIENT_URLS: expect.stringContaining(',http://app-etcd.store.svc.example.test:12379'),
+    });
+    expect(find('Service').spec.ports).toEqual([
+      { name: 'client', port: 12379, targetPort: 'client' },
+      { name: 'peer', port: 12380, targetPort: 'peer' },
+    ]);
+    expect(spec.volumeClaimTemplates[0].spec).toMatchObject({
+      storageClassName: 'fast',
+      resources: { requests: { storage: '3Gi' } },
+    });
+    expect(spec.template.metadata.labels.logged).toBe('true');
+    expect(pod).toMatchObject({
+      nodeSelector: { disk: 'ssd' },
+      tolerations: [{ operator: 'Exists' }],
+      priorityClassName: 'high',
+      securityContext: { runAsUser: 1001 },
+    });
+    expect(Object.keys(pod.affinity.podAntiAffinity)).toEqual(['requiredDuringSchedulingIgnoredDuringExecution']);
+  });
+
+  test('leaves the IDs to OpenShift, and uses no sleep action before Kubernetes 1.30', async () => {
+    const { pod, container } = await render({}, '--api-versions=security.openshift.io/v1', '--kube-version=1.29.3');
+    expect(JSON.stringify(pod)).not.toContain('1001');
+    expect(Object.keys(container.lifecycle.preStop)).toEqual(['exec']);
+  });
+
+  test('passes on a password and a URL as text', async () => {
+    const text = `a: "b' #{{ fail }} $(HOME) \\n`;
+    const { find, env } = await render({ auth: { rbac: { rootPassword: text } }, backup: { url: `s3://b/${text}` } });
+    expect(atob(find('Secret').data['etcd-root-password'])).toBe(text);
+    expect(env.ETCD_BACKUP_URL).toBe(`s3://b/${text.split('$').join('$$')}`);
+  });
+
+  test('names the values without an effect in its notes', async () => {
+    const values = {
+      image: { tag: '3.5', digest: '' },
+      volumePermissions: { enabled: true },
+      auth: { rbac: { rootPasword: 'misspelled' } },
+      preUpgradeJob: { enabled: false },
+      restore: { history: 'without-enabled' },
+      podLabels: { any: 'label' },
+    };
+    expect(await valuesWithoutEffect(values)).toEqual([
+      'auth.rbac.rootPasword',
+      'image.tag',
+      'preUpgradeJob.enabled',
+      'restore.history',
+      'volumePermissions.enabled',
+    ]);
+  });
+
+  test('counts every key of values.yaml as having an effect', async () => {
+    const filled = (value: any): unknown =>
+      value.constructor === Object && Object.keys(value).length > 0
+        ? Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, filled(inner)]))
+        : 'set';
+    const all = filled(parse(readFileSync(join(CHART, 'values.yaml'), 'utf8'))) as object;
+    const call =
+      'include "keel.unusedValues" (dict "used" (include "keel.usedKeys" . | fromYaml) "values" (omit .Values "etcd") "prefix" "")';
+    const chart = await parentChart(['etcd'], `unused: {{ ${call} }}`);
+    const output = await helm(['template', chart, '--show-only=templates/own.yaml'], { ...all, unknown: 'set' });
+    expect(parse(output)).toEqual({ unused: 'unknown' });
+  });
+
+  test.each([
+    ['replicaCount=-1', 'replicaCount'],
+    ['replicaCount=three', 'replicaCount'],
+    ['replicaCount=null', 'replicaCount'],
+    ['keelImage.repository=keel:local', 'repository'],
+    [`fullnameOverride=${'x'.repeat(53)}`, 'more than 52 characters'],
+    ['backup.uri=s3://bucket', 'uri'],
+    ['backup.url=bucket', 'url'],
+    ['backup.url=s3://bucket,backup.encryptTo=AGE-SECRET-KEY-1', 'encryptTo'],
+    [`backup.encryptTo=${RECIPIENT}`, 'no backup without backup.url'],
+    ['restore.enabled=true', 'needs restore.url or backup.url'],
+    ['restore.time=2026-01-01T10:00:00', 'time'],
+    [`restore.enabled=true,backup.url=s3://bucket,backup.encryptTo=${RECIPIENT}`, 'needs restore.identitySecret'],
+    ['auth.peer.secureTransport=true', 'Set auth.peer.existingSecret or certManager.enabled'],
+    ['certManager.enabled=true', 'certManager.issuerRef.name'],
+    ['certManager.enabled=true,certManager.issuerRef.name=ca', 'no port would use its certificate'],
+    ['auth.token.type=jwt,auth.token.signMethod=ES256', 'makes only RSA keys'],
+    ['autoCompactionMode=revision', 'needs a number of revisions'],
+    ['disasterRecovery.enabled=true', 'Use backup.url'],
+    ['startFromSnapshot.enabled=true', 'use restore.enabled'],
+    ['existingConfigmap=mine', 'existingConfigmap is not supported'],
+    ['extraEnvVars[0].name=ETCD_CONFIG_FILE', 'must not set ETCD_CONFIG_FILE'],
+  ])('refuses %s', async (values, reason) => {
+    await expect(render({}, '--set', values)).rejects.toMatchObject({ stderr: expect.stringContaining(reason) });
+  });
+
+  test('asks cert-manager for every name by which clients and peers call a member', async () => {
+    const auth = { client: { secureTransport: true }, peer: { secureTransport: true } };
+    const { find, pod, env } = await render({ auth, certManager: { enabled: true, issuerRef: { name: 'ca' } } });
+    const { dnsNames, secretName, commonName } = find('Certificate').spec;
+    for (const host of ['app-etcd', '*.app-etcd-headless'])
+      for (const domain of ['', '.store', '.store.svc', '.store.svc.cluster.local'])
+        expect(dnsNames).toContain(host + domain);
+    expect(pod.volumes.filter(({ secret }: any) => secret?.secretName === secretName)).toHaveLength(2);
+    expect(env).toMatchObject({ ETCD_PEER_CLIENT_CERT_AUTH: 'true', ETCD_PEER_CERT_ALLOWED_CN: commonName });
+    expect(env.ETCD_TRUSTED_CA_FILE).toBeUndefined();
+  });
+
+  test('has the alerts and the dashboard of deploy/monitoring, for the job of its ServiceMonitor', async () => {
+    const on = { enabled: true };
+    const { find } = await render({ metrics: { serviceMonitor: on, prometheusRule: on, dashboard: on } });
+    const job = find('ServiceMonitor').spec.endpoints[0].relabelings.find(
+      ({ targetLabel }: any) => targetLabel === 'job',
+    ).replacement;
+    const rules = readFileSync(ALERTS_FILE, 'utf8').replace(/job=~?"[^"]*"/g, `job="${job}"`);
+    expect(find('PrometheusRule').spec).toEqual(parse(rules));
+    const dashboard = readFileSync(join(REPO_ROOT, 'deploy/monitoring/dashboard.json'), 'utf8');
+    expect(Object.values(find('ConfigMap', 'app-etcd-dashboard').data)).toEqual([dashboard]);
+  });
+
+  test('says what is missing in a copy that has lost its links', async () => {
+    const copy = temporaryFolder();
+    cpSync(CHART, copy, { recursive: true, filter: (path) => path !== join(CHART, 'files') });
+    await expect(helm(['template', copy, '--set=metrics.dashboard.enabled=true'])).rejects.toThrow(
+      'lacks files/dashboard.json',
+    );
+  });
+});
