@@ -1,11 +1,9 @@
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
+import { PASSWORD_BYTES_MAX } from '../util/env.js';
 import type { BcryptJob, BcryptResult } from './bcrypt-worker.js';
 import { bcryptWorker } from './bcrypt-worker.js';
 import { threadProgram } from './thread-program.js';
-
-/** bcrypt ignores all bytes after these. Go refuses longer passwords, and so do we. */
-const PASSWORD_BYTES_MAX = 72;
 
 /** Hashes passwords one at a time in a worker thread, started at the first call. */
 export class BcryptThread {

@@ -298,6 +298,9 @@ export interface SlowCrypto {
   tokenSigner(method: string, publicKey: Buffer | null, privateKey: Buffer | null): TokenSigner;
 }
 
+/** bcrypt ignores all bytes after these. Go refuses longer passwords, and so do we. */
+export const PASSWORD_BYTES_MAX = 72;
+
 /** Signs and verifies tokens. */
 export interface TokenSigner {
   /** The only `alg` that is accepted. */

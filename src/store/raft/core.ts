@@ -23,6 +23,7 @@ export class Core {
   readonly tracker: Tracker;
   readonly reads = new ReadRounds();
   olderLog: OlderLog | null = null;
+  firstEntries: () => readonly Buffer[] = () => [];
 
   // Durable, with log.committed: the hard state.
   term: number;
@@ -144,7 +145,8 @@ export class Core {
     this.pendingConfIndex = this.log.lastIndex;
     this.trace?.(`becomes leader in term ${this.term}`);
     // Entries of earlier terms are committed only by one of this term (paper 5.4.2), so append an empty one.
-    this.appendOwn([new Entry(EntryType.NORMAL, this.term, this.log.lastIndex + 1, EMPTY)]);
+    const datas = [EMPTY, ...this.firstEntries()];
+    this.appendOwn(datas.map((data, i) => new Entry(EntryType.NORMAL, this.term, this.log.lastIndex + 1 + i, data)));
   }
 
   #reset(term: number): void {

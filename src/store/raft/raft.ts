@@ -271,6 +271,11 @@ export class Raft {
     this.#core.olderLog = log;
   }
 
+  /** Sets what this member appends when it becomes the leader: after the empty entry, and before any proposal. */
+  useFirstEntries(datas: () => readonly Buffer[]): void {
+    this.#core.firstEntries = datas;
+  }
+
   /** Leader: looks again for entries to send, since more of the older log may be at hand. */
   replicate(): void {
     this.#core.mustReplicate = true;

@@ -87,6 +87,8 @@ export interface MemberConfig {
   readonly authTokenTtlMs: number;
   /** Cost of password hashes, 4 to 31; default 10 */
   readonly bcryptCost: number;
+  /** File with root's password or its bcrypt hash. A cluster that is founded with it starts with authentication on; default '': none */
+  readonly initialRootPasswordFile?: string;
   /** Applies that take longer are logged, ms; default 100 */
   readonly warningApplyMs: number;
   readonly tuning: MemberTuning;
@@ -244,6 +246,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     authToken: 'simple',
     authTokenTtlMs: 300_000,
     bcryptCost: 10,
+    initialRootPasswordFile: '',
     warningApplyMs: 100,
     tuning: defaultTuning,
   };

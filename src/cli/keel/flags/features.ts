@@ -152,6 +152,12 @@ export const OWN = group('Keel', [
   ],
   ['client-cert-allowed-cn', 'string', '', 'Comma list of allowed CNs for client cert authentication.'],
   [
+    'initial-root-password-file',
+    'string',
+    { config: 'initialRootPasswordFile' },
+    "File with root's password or its bcrypt hash. A new cluster then starts with authentication on. Give it to all members. Existing, imported and restored clusters ignore it.",
+  ],
+  [
     'auth-recheck-watches',
     'bool',
     { option: 'authRecheckWatches' },

@@ -42,6 +42,7 @@ export type Note =
   | 'wal.replacing'
   | 'volume.id'
   | 'founders'
+  | 'root.hash'
   | 'stamps'
   | 'forced';
 

@@ -44,6 +44,7 @@ import { Applier } from '../state/applier.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
 import { EarlyCampaign } from './early-campaign.js';
+import { InitialAuth } from './initial-auth.js';
 import { Lifecycle } from './lifecycle.js';
 import { Member } from './member.js';
 import { PeerFinder } from './peer-finder.js';
@@ -120,11 +121,13 @@ export function makeMember(opened: MemberParts): Member {
   // Upkeep, and the start of service
   const upkeep = new Upkeep({ ...base, proposer, reads, refuseRequests });
   const memory = new MemoryKeeper({ ...base, proposals, trimmed }, config.memoryBudget ?? 0, shares);
+  const initialAuth = new InitialAuth({ ...base, ids });
+  raft.useFirstEntries(() => initialAuth.firstEntries());
   const publisher = new Publisher({ ...base, proposer }, () => {
     peers.forgetFound();
     upkeep.corruption.initial((why) => {
       if (why !== null) env.fatal(new Error(why));
-      else member.onReady?.();
+      else initialAuth.beforeServing(() => member.onReady?.());
     });
   });
   const finder = new PeerFinder(env, config, opened, publisher, peers);
@@ -177,7 +180,7 @@ export function makeMember(opened: MemberParts): Member {
   const withheld = new WithheldVote(opened, log);
   const promoters = config.autoPromote || rejoins ? [new AutoPromoter(raft, changes, log, config.autoPromote)] : [];
   const stalls = new Stalls({ ...base, publisher });
-  const requests = [proposer, reads, leases, tokens, gate];
+  const requests = [proposer, reads, leases, tokens, gate, initialAuth];
   const state = [
     mvcc.watch,
     mvcc,

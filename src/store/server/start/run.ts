@@ -24,6 +24,7 @@ import { foundingOf, listedUrls } from './decide-empty.js';
 import type { Action, Facts } from './facts.js';
 import { importEtcdData } from './import/index.js';
 import { reportLaterWrites } from './later-writes.js';
+import { initialRootHash } from './root-password.js';
 import { Storage } from './storage.js';
 import { Survey } from './survey.js';
 
@@ -142,9 +143,11 @@ class Start {
       case 'found': {
         const { entries, hardState } = bootstrapNew({ ...config, advertisePeerUrls: listedUrls(config) }, action.term);
         const { nodeId, clusterId } = foundingOf(config, action.founders);
+        const rootHash = yield* initialRootHash(env, config, facts.heard);
         // After a crash before the first entries, the log exists already.
         if (facts.log === null)
           yield* this.#create({ nodeId, clusterId }, action.founders, 'starting as a member of a new cluster');
+        setNote(env.disk, config.dataDir, 'root.hash', rootHash);
         return yield* storage.append(hardState, entries);
       }
       case 'force':
@@ -244,7 +247,10 @@ function withWayOut(err: Error, { dataDir }: MemberConfig): Error {
     err.message +=
       '; a member must write to its data directory: mount it read-write, copy it to another disk, ' +
       `or save its keys with "keelutl snapshot save FILE --data-dir ${dataDir}"`;
-  } else if (/EACCES|EPERM|permission denied/i.test(err.message) && !/listen|auth-token/.test(err.message)) {
+  } else if (
+    /EACCES|EPERM|permission denied/i.test(err.message) &&
+    !/listen|auth-token|password-file/.test(err.message)
+  ) {
     err.message += `; run Keel as the user that owns ${dataDir}, or give the directory and its files to Keel's user (chown -R)`;
   }
   return err;
