@@ -8,8 +8,15 @@ export function addressOf(url: string): string | null {
 
 /** @returns the addresses of the valid URLs, beginning with number `first` and going round */
 export function addressesOf(urls: readonly string[], first = 0): string[] {
-  const addresses = urls.map(addressOf).filter((address) => address !== null);
-  return [...addresses.splice(first % Math.max(1, addresses.length)), ...addresses];
+  return rotated(
+    urls.map(addressOf).filter((address) => address !== null),
+    first,
+  );
+}
+
+export function rotated(addresses: readonly string[], first: number): string[] {
+  const at = first % Math.max(1, addresses.length);
+  return [...addresses.slice(at), ...addresses.slice(0, at)];
 }
 
 /** @returns an address as the header Host has it */

@@ -1,5 +1,6 @@
-import type { Env, IoError } from '../../base/util/env.js';
+import type { IoError } from '../../base/util/env.js';
 import type { PeerIdentity } from './api.js';
+import type { DialEnv } from './dial.js';
 import { Dial } from './dial.js';
 import { packr } from './envelope.js';
 import { FrameReader, FrameType, frameHeader } from './frame.js';
@@ -36,6 +37,8 @@ export interface ChannelOptions {
   /** Time without a byte from the peer after which an established connection is closed. */
   readonly silenceMs: number;
   readonly traffic?: Traffic;
+  /** Whether the hello to this address offers to dial back. */
+  readonly dialsBack?: (address: string) => boolean;
 }
 
 /** A connection that we dialed. Sends the hello, then frames. */
@@ -49,7 +52,7 @@ export class Channel {
   #closed = false;
   #refused: Refuse | null = null;
 
-  constructor(env: Env, addresses: readonly string[], options: ChannelOptions, handlers: ChannelHandlers) {
+  constructor(env: DialEnv, addresses: readonly string[], options: ChannelOptions, handlers: ChannelHandlers) {
     const { identity, to, purpose, silenceMs } = options;
     this.#handlers = handlers;
     this.#traffic = options.traffic ?? { sentBytes: 0, receivedBytes: 0 };
@@ -60,7 +63,7 @@ export class Channel {
     );
     conn.onOpen = () => {
       this.#silence.start(silenceMs);
-      this.write(FrameType.Hello, [encodeHello(identity, to, purpose)]);
+      this.write(FrameType.Hello, [encodeHello(identity, to, purpose, options.dialsBack?.(conn.remote))]);
     };
     conn.onData = (chunk) => this.#data(chunk);
     conn.onClose = (err) => this.#over(err);

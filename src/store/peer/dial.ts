@@ -1,4 +1,11 @@
-import type { Conn, Env, IoError, TimerHandle } from '../../base/util/env.js';
+import type { Conn, IoError, Net, TimerHandle, Timers } from '../../base/util/env.js';
+import { PendingConn } from './pending-conn.js';
+
+/** The part of the environment that a dial needs. */
+export interface DialEnv {
+  readonly timers: Timers;
+  readonly net: Pick<Net, 'dial'>;
+}
 
 /** Error code of a dial without an answer in time. */
 export const DIAL_TIMEOUT = 'ERR_PEER_DIAL_TIMEOUT';
@@ -14,26 +21,19 @@ const ATTEMPTS_MAX = 5;
  * resolver may be slow; fresh ones start beside it, since TCP waits ever longer to repeat its first packet and would be late to
  * find a host that is back.
  */
-export class Dial implements Conn {
-  onOpen: (() => void) | null = null;
-  onData: ((chunk: Buffer) => void) | null = null;
-  onClose: ((err: IoError | null) => void) | null = null;
-  onDrain: (() => void) | null = null;
-  /** The address that answered; before that, the first one. */
-  remote: string;
-  readonly #env: Env;
+export class Dial extends PendingConn {
+  readonly #env: DialEnv;
   readonly #addresses: readonly string[];
   readonly #failed = new Set<string>();
   readonly #attempts: Conn[] = [];
   #started = 0;
   #timer: TimerHandle | null = null;
-  #conn: Conn | null = null;
 
   /** @param addresses at least one, in order of preference */
-  constructor(env: Env, addresses: readonly string[]) {
+  constructor(env: DialEnv, addresses: readonly string[]) {
+    super(addresses[0] as string);
     this.#env = env;
     this.#addresses = addresses;
-    this.remote = addresses[0] as string;
     this.#attempt();
   }
 
@@ -67,12 +67,8 @@ export class Dial implements Conn {
 
   #opened(conn: Conn, address: string): void {
     this.#stopDialing();
-    this.#conn = conn;
     this.remote = address;
-    conn.onData = (chunk) => this.onData?.(chunk);
-    conn.onDrain = () => this.onDrain?.();
-    conn.onClose = (err) => this.onClose?.(err);
-    this.onOpen?.();
+    this.open(conn);
   }
 
   #fail(err: IoError | null): void {
@@ -90,24 +86,8 @@ export class Dial implements Conn {
     this.#timer = null;
   }
 
-  write(chunks: Buffer[]): boolean {
-    return this.#conn?.write(chunks) ?? false;
-  }
-
-  get pendingBytes(): number {
-    return this.#conn?.pendingBytes ?? 0;
-  }
-
-  pause(): void {
-    this.#conn?.pause();
-  }
-
-  resume(): void {
-    this.#conn?.resume();
-  }
-
-  destroy(): void {
+  override destroy(): void {
     this.#stopDialing();
-    this.#conn?.destroy();
+    super.destroy();
   }
 }

@@ -38,6 +38,8 @@ export const FrameType = {
   Alive: 14,
   /** A term as f64, then as Forward. The receiver appends them in that term or not at all. Sent only if its Welcome allows. */
   ForwardInTerm: 15,
+  /** Asks the dialer for a connection in the other direction (reverse-dials.ts). Sent only if its Hello allows. */
+  DialBack: 16,
 } as const;
 
 export const FRAME_HEADER_BYTES = 5;

@@ -22,10 +22,15 @@ export interface Hello {
   readonly peerUrls: readonly string[];
   /** The stamps of the dialer's lineage. A Keel before 0.5.0 sends none. */
   readonly stamps: readonly Stamp[];
+  /** Whether the dialer takes the frame DialBack. */
+  readonly dialsBack: boolean;
 }
 
-/** `link`: raft messages, proposals and requests. `snapshot`: one snapshot. `ask`: requests of a non-member. */
-export type Purpose = 'link' | 'snapshot' | 'ask';
+/**
+ * `link`: raft messages, proposals and requests. `snapshot`: one snapshot. `ask`: requests of a non-member. `reverse`: the response to
+ * DialBack, after which the two sides change roles.
+ */
+export type Purpose = 'link' | 'snapshot' | 'ask' | 'reverse';
 
 export interface Welcome {
   readonly memberId: bigint;
@@ -39,7 +44,7 @@ export interface Refuse {
   readonly message: string;
 }
 
-export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose): Buffer {
+export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose, dialsBack = false): Buffer {
   const { clusterId, memberId, version, minClusterVersion, peerUrls = [] } = identity;
   const asking = purpose === 'ask';
   const fields = [
@@ -52,6 +57,7 @@ export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose
     purpose,
     peerUrls,
     identity.lineage?.stamps ?? [],
+    dialsBack,
     // An etcd reads up to here, and answers at once that this is no HTTP.
     '\n',
   ];
@@ -62,11 +68,11 @@ export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose
 export function decodeHello(payload: Buffer): Hello | null {
   const fields = unpackArray(payload, 7);
   if (fields === null) return null;
-  const [protocol, cluster, from, to, version, minClusterVersion, purpose, peerUrls, stamps] = fields;
+  const [protocol, cluster, from, to, version, minClusterVersion, purpose, peerUrls, stamps, dialsBack] = fields;
   const ids = [cluster, from, to].map((id) => (typeof id === 'string' ? parseHex(id) : undefined));
   if (typeof protocol !== 'number' || ids.includes(undefined)) return null;
   if (typeof version !== 'string' || typeof minClusterVersion !== 'string') return null;
-  if (purpose !== 'link' && purpose !== 'snapshot' && purpose !== 'ask') return null;
+  if (purpose !== 'link' && purpose !== 'snapshot' && purpose !== 'ask' && purpose !== 'reverse') return null;
   return {
     protocol,
     clusterId: ids[0] as bigint,
@@ -77,6 +83,7 @@ export function decodeHello(payload: Buffer): Hello | null {
     purpose,
     peerUrls: Array.isArray(peerUrls) ? peerUrls.filter((url) => typeof url === 'string') : [],
     stamps: Array.isArray(stamps) ? stamps.filter(isStamp) : [],
+    dialsBack: dialsBack === true,
   };
 }
 

@@ -3,6 +3,7 @@ import { hex } from '../../base/util/hex.js';
 import type { Logger } from '../../base/util/log.js';
 import { ConfChange, EntryType } from '../../base/wire/index.js';
 import type { Message } from '../raft/index.js';
+import { addressesOf } from './address.js';
 import type {
   Database,
   PeerAddress,
@@ -14,6 +15,7 @@ import type {
   SnapshotSource,
 } from './api.js';
 import { ask } from './ask.js';
+import type { DialEnv } from './dial.js';
 import { EtcdLink } from './etcd/etcd-link.js';
 import type { Caller } from './etcd/headers.js';
 import type { HttpOwner } from './etcd/inbound-http.js';
@@ -26,24 +28,27 @@ import { framed } from './etcd/streams.js';
 import type { Hello, Refuse } from './handshake.js';
 import type { InboundOwner } from './inbound.js';
 import { Inbound } from './inbound.js';
-import type { LinkTimes } from './link.js';
+import type { LinkOwner, LinkTimes } from './link.js';
 import { Link, linkTimes } from './link.js';
-import type { LinkEvents, PeerLink } from './peer-link.js';
+import type { PeerLink } from './peer-link.js';
 import { LinkMetrics, logRefusal } from './peer-link.js';
 import { peerError } from './pending-requests.js';
+import { dialBack, ReverseDials, reverseAddressOf } from './reverse-dials.js';
 import { sendSnapshotStream } from './snapshot-stream.js';
 
 /** Maximum number of unlisted members that we connect to. */
 const UNLISTED_MAX = 16;
 
 /** Keeps a link to each peer, and the connections that peers dialed. */
-export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents {
+export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
+  readonly dialEnv: DialEnv;
   readonly identity: PeerIdentity;
   /** Set before `listen`. */
   handlers!: PeerHandlers;
   readonly #env: Env;
   readonly #log: Logger;
   readonly #times: LinkTimes;
+  readonly #reverse: ReverseDials;
   readonly #links = new Map<bigint, PeerLink>();
   readonly #inbound = new Set<Inbound | InboundHttp>();
   /**
@@ -65,6 +70,12 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     this.#env = env;
     this.identity = identity;
     this.#times = times;
+    this.#reverse = new ReverseDials(env, (id) => {
+      const inbound = this.#linkFrom(id);
+      inbound?.askToDialBack();
+      return inbound !== undefined;
+    });
+    this.dialEnv = { timers: env.timers, net: this.#reverse };
     this.#log = env.log.with({ caller: 'store/peer/hub.ts', 'local-member-id': hex(identity.memberId) });
   }
 
@@ -164,7 +175,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
 
   sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void {
     this.#transfer(to, source, cb, ({ addresses }, done) =>
-      sendSnapshotStream(this.#env, this.identity, { to, addresses, source }, done, this.#times.snapshotWindowBytes),
+      sendSnapshotStream(this.dialEnv, this.identity, { to, addresses, source }, done, this.#times.snapshotWindowBytes),
     );
   }
 
@@ -289,6 +300,10 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     return true;
   }
 
+  onReversed(from: bigint, conn: Conn): void {
+    this.#reverse.accept(from, conn);
+  }
+
   onInboundClosed(inbound: Inbound): void {
     this.#inbound.delete(inbound);
     this.#memberLeft(inbound.from);
@@ -351,7 +366,22 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     this.#inbound.delete(client);
   }
 
-  // --- LinkEvents ---
+  // --- LinkOwner ---
+
+  announcedBy(id: bigint): string[] {
+    const hello = this.#linkFrom(id)?.link;
+    if (!hello) return [];
+    return [...addressesOf(hello.peerUrls), ...(hello.dialsBack ? [reverseAddressOf(id)] : [])];
+  }
+
+  /** Finds the newest connection of a peer's link to us. */
+  #linkFrom(id: bigint): Inbound | undefined {
+    return [...this.#inbound].filter((one) => one instanceof Inbound).findLast(({ link }) => link?.from === id);
+  }
+
+  onDialBack(id: bigint, address: string): void {
+    this.#inbound.add(new Inbound(this.#env, dialBack(this.#env, this.identity, id, address), this));
+  }
 
   onOtherProtocol(link: PeerLink): void {
     const { id, urls, metrics } = link;

@@ -22,6 +22,8 @@ export interface InboundOwner {
   onHttp(conn: Conn, first: Buffer): void;
   /** A member, maybe not in our member list, has opened a link. */
   onLinked(hello: Hello): void;
+  /** A member has dialed back, and the connection gets a new owner. */
+  onReversed(from: bigint, conn: Conn): void;
   onInboundClosed(inbound: Inbound): void;
 }
 
@@ -63,6 +65,15 @@ export class Inbound {
   /** Member id of the dialer; 0n before its hello. */
   get from(): bigint {
     return this.#hello?.from ?? 0n;
+  }
+
+  /** The dialer's hello, if this connection belongs to its link. */
+  get link(): Hello | null {
+    return this.#hello?.purpose === 'link' ? this.#hello : null;
+  }
+
+  askToDialBack(): void {
+    this.#write(FrameType.DialBack, null);
   }
 
   #data(chunk: Buffer): void {
@@ -138,6 +149,10 @@ export class Inbound {
       this.#write(FrameType.Refuse, encodeRefuse(refuse));
       // The dialer closes the connection when it has read the reason; else the hello timeout does.
       return;
+    }
+    if (hello?.purpose === 'reverse') {
+      this.#over();
+      return this.#owner.onReversed(hello.from, this.#conn);
     }
     this.#silence.start(hello?.purpose === 'snapshot' ? SNAPSHOT_STALL_MS : SILENCE_MS);
     this.#hello = hello;

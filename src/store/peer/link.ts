@@ -2,9 +2,10 @@ import type { Env, TimerHandle } from '../../base/util/env.js';
 import type { Logger } from '../../base/util/log.js';
 import type { Message } from '../raft/index.js';
 import { MessageKind } from '../raft/index.js';
-import { addressesOf } from './address.js';
+import { addressesOf, addressOf, rotated } from './address.js';
 import type { PeerAddress, PeerIdentity, PeerReply } from './api.js';
 import { Channel, SPEAKS_HTTP } from './channel.js';
+import type { DialEnv } from './dial.js';
 import { DIAL_TIMEOUT } from './dial.js';
 import { decodeReply, encodeForward, encodeForwardInTerm, encodeMessages } from './envelope.js';
 import { FrameType } from './frame.js';
@@ -38,6 +39,14 @@ export function linkTimesFor(electionMs: number): LinkTimes {
   return { ...linkTimes, silenceMs: Math.max(linkTimes.silenceMs, linkTimes.pingMs + 2 * electionMs) };
 }
 
+/** What a link needs of the hub beside its events. */
+export interface LinkOwner extends LinkEvents {
+  readonly dialEnv: DialEnv;
+  /** Returns the addresses that a peer has named in its hello, for as long as it is connected to us. */
+  announcedBy(id: bigint): string[];
+  onDialBack(id: bigint, address: string): void;
+}
+
 /** Time after which a dial without an answer is logged, ms. */
 const SLOW_DIAL_MS = 3000;
 
@@ -50,11 +59,13 @@ export class Link implements PeerLink {
   readonly #env: Env;
   readonly #log: Logger;
   readonly #identity: PeerIdentity;
-  readonly #events: LinkEvents;
+  readonly #events: LinkOwner;
   readonly #times: LinkTimes;
   readonly #pending: PendingRequests;
   #urls: readonly string[];
   #nextUrl = 0;
+  /** The addresses of the last dial. */
+  #dialed: readonly string[] = [];
   #control: Channel | null = null;
   /** Carries appends and forwarded proposals. Dialed once `#control` is open. */
   #bulk: Channel | null = null;
@@ -77,7 +88,7 @@ export class Link implements PeerLink {
   constructor(
     peer: PeerAddress,
     parts: { readonly env: Env; readonly log: Logger; readonly identity: PeerIdentity; readonly metrics: LinkMetrics },
-    events: LinkEvents,
+    events: LinkOwner,
     times: LinkTimes,
   ) {
     const { env, log, identity, metrics } = parts;
@@ -115,12 +126,25 @@ export class Link implements PeerLink {
     if (urls.length === this.#urls.length && urls.every((url, i) => url === this.#urls[i])) return;
     this.#urls = urls;
     this.#nextUrl = 0;
-    this.#control?.close();
+    this.hurry();
   }
 
-  /** Dials now instead of after the delay of a retry: the peer has just dialed us. */
+  /** Dials now, unless the link works or all addresses of the peer are being dialed already. */
   hurry(): void {
-    if (this.#control === null) this.#dial();
+    if (this.#activeSince >= 0) return;
+    if (this.#control !== null && this.#targets().every((address) => this.#dialed.includes(address))) return;
+    this.#disconnect();
+    this.#dial();
+  }
+
+  #targets(): string[] {
+    return [...new Set([...addressesOf(this.#urls), ...this.#events.announcedBy(this.id)])];
+  }
+
+  /** A connection that we dial proves nothing about the peer's client certificate, so only peers without TLS get one. */
+  #dialsBack(address: string): boolean {
+    const hasTls = this.#identity.peerUrls?.some((url) => url.startsWith('https:')) ?? false;
+    return hasTls && this.#urls.some((url) => url.startsWith('http:') && addressOf(url) === address);
   }
 
   #after(ms: number, fn: () => void): void {
@@ -130,7 +154,8 @@ export class Link implements PeerLink {
 
   #dial(): void {
     // Each URL comes first in turn, since something else may accept connections at one of them.
-    const addresses = addressesOf(this.#urls, this.#nextUrl++);
+    const addresses = rotated(this.#targets(), this.#nextUrl++);
+    this.#dialed = addresses;
     if (addresses.length === 0) return this.#retry();
     this.#control = this.#open(addresses, (welcome) => this.#up(welcome));
     this.#after(SLOW_DIAL_MS, () =>
@@ -142,13 +167,15 @@ export class Link implements PeerLink {
     const { silenceMs } = this.#times;
     const options = { identity: this.#identity, to: this.id, silenceMs, traffic: this.metrics.traffic };
     const channel: Channel = new Channel(
-      this.#env,
+      this.#events.dialEnv,
       addresses,
-      { ...options, purpose: 'link' },
+      { ...options, purpose: 'link', dialsBack: (address) => this.#dialsBack(address) },
       {
         onWelcome,
         onFrame: (type, payload) => {
-          if (channel === this.#control) this.#frame(type, payload);
+          if (type === FrameType.DialBack && this.#dialsBack(channel.address))
+            this.#events.onDialBack(this.id, channel.address);
+          else if (channel === this.#control) this.#frame(type, payload);
         },
         onClose: (refused, err) => {
           if (channel === this.#control || channel === this.#bulk) this.#down(refused, err);

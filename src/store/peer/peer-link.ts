@@ -16,6 +16,7 @@ export interface PeerLink {
   readonly version: string | null;
   /** Addresses of the peer, the one that is connected first. */
   readonly addresses: readonly string[];
+  /** Sets the URLs for the next dial. A link that works stays open, since the peer may not listen at them yet. */
   setUrls(urls: readonly string[]): void;
   send(message: Message): void;
   flush(): void;

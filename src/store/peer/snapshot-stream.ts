@@ -1,7 +1,7 @@
-import type { Env } from '../../base/util/env.js';
 import { RingBuffer } from '../../base/util/ring-buffer.js';
 import type { PeerIdentity, SnapshotSource } from './api.js';
 import { Channel } from './channel.js';
+import type { DialEnv } from './dial.js';
 import { unpack } from './envelope.js';
 import { FrameType } from './frame.js';
 import { peerError } from './pending-requests.js';
@@ -17,7 +17,7 @@ export const SNAPSHOT_STALL_MS = 30_000;
  * @returns a function that gives the snapshot up
  */
 export function sendSnapshotStream(
-  env: Env,
+  env: DialEnv,
   identity: PeerIdentity,
   { to, addresses, source }: { to: bigint; addresses: readonly string[]; source: SnapshotSource },
   cb: (err: Error | null) => void,

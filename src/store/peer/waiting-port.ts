@@ -89,4 +89,8 @@ export class WaitingPort implements InboundOwner {
   onForeignClient(): void {}
 
   onLinked(): void {}
+
+  onReversed(_from: bigint, conn: Conn): void {
+    conn.destroy();
+  }
 }

@@ -95,7 +95,7 @@ export class EtcdLink implements PeerLink {
   setUrls(urls: readonly string[]): void {
     if (urls.length === this.#urls.length && urls.every((url, i) => url === this.#urls[i])) return;
     this.#urls = urls;
-    for (const stream of this.#in.values()) stream.close();
+    if (this.#activeSince < 0) for (const stream of this.#in.values()) stream.close();
   }
 
   get addresses(): readonly string[] {

@@ -229,10 +229,12 @@ class Start {
     setNote(disk, config.dataDir, 'volume.id', null);
     if (ignoresForce !== undefined) this.#log.warn('--force-new-cluster is ignored', { reason: ignoresForce });
     const own = store?.members.find(({ id }) => id === log.metadata.nodeId);
-    const mayHaveMoved = config.forceNewCluster || own?.name !== config.name;
-    if (own !== undefined && !keepsPeerUrl(own, config) && mayHaveMoved) {
-      this.#log.warn('the cluster still lists the old peer URLs of this member; update them before you add a member', {
+    if (own !== undefined && !keepsPeerUrl(own, config)) {
+      const wayOut =
+        'if it has moved, run the command, or without a quorum see "The members have new addresses" in the runbook';
+      this.#log.warn(`the cluster still lists the old peer URLs of this member; ${wayOut}`, {
         'listed-peer-urls': own.peerUrls,
+        'initial-advertise-peer-urls': config.advertisePeerUrls,
         command: `keelctl member update ${hex(own.id)} --peer-urls=${config.advertisePeerUrls.join()}`,
       });
     }
