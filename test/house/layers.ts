@@ -17,7 +17,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'start',
     'member',
     'backup',
-    'maintenance',
+    'maintenance reconcile',
     'requests',
     'replication',
     'data-dir',

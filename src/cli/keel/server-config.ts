@@ -1,5 +1,5 @@
 import { parseDurationMs } from '../../base/go/duration.js';
-import { parseUrl } from '../../base/go/url.js';
+import { parseInitialCluster } from '../../base/go/initial-cluster.js';
 import type { MemberConfig, StartOptions } from '../../index.js';
 import { ConfigError, memberDefaults, validateConfig } from '../../index.js';
 import { byEitherName, featureGates, mustUseOneName } from './feature-gates.js';
@@ -166,21 +166,12 @@ function oneOf(flag: string, value: string, allowed: readonly string[]): string 
 }
 
 function initialCluster(text: string, name: string, advertise: readonly string[]): MemberConfig['initialCluster'] {
-  const members = new Map<string, string[]>();
-  for (const part of text.split(',')) {
-    // Templates may leave a comma at the end.
-    if (part.trim() === '') continue;
-    const eq = part.indexOf('=');
-    if (eq <= 0) throw new FlagError(`error setting up initial cluster: invalid element "${part}": want name=url`);
-    const key = part.slice(0, eq).trim();
-    try {
-      members.set(key, [...(members.get(key) ?? []), parseUrl(part.slice(eq + 1))]);
-    } catch (err) {
-      throw new FlagError(`error setting up initial cluster: ${(err as Error).message}`);
-    }
+  try {
+    const members = parseInitialCluster(text);
+    return members.length === 0 ? [{ name, peerUrls: advertise }] : members;
+  } catch (err) {
+    throw new FlagError(`error setting up initial cluster: ${(err as Error).message}`);
   }
-  if (members.size === 0) return [{ name, peerUrls: advertise }];
-  return [...members].map(([member, peerUrls]) => ({ name: member, peerUrls }));
 }
 
 function autoCompaction(

@@ -4,6 +4,7 @@ import { JsonLogger } from '../../base/env/json-logger.js';
 import { usedBytes } from '../../base/env/process-memory.js';
 import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
+import type { RunningMember } from '../../index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
 import { backupBytesOf, memoryBudgetOf, memoryShares } from '../../store/embed/memory-budget.js';
 import { outliveReaders } from '../closed-pipes.js';
@@ -123,7 +124,7 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   outliveReaders();
   logSettings(log, parsed);
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
-  let member: Awaited<ReturnType<typeof startMember>>;
+  let keeper = { scale: 1 };
   // A start may wait for other members for long, and PID 1 of a container ignores a signal that has no handler.
   if (process.pid === 1) for (const signal of STOP_SIGNALS) process.on(signal, endBySignal);
   try {
@@ -131,18 +132,26 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
     const budget = memoryBudgetOf(config.member.memoryBudget);
     const { garbage, heapGrowth, young } = memoryShares(budget, backupBytesOf(config.member));
     keepYoungGenerationSmall(young);
-    let keeper = { scale: 1 };
     growHeapFreely(() => heapGrowth * keeper.scale);
     collectBuffers(garbage, budget);
-    member = await startMember({ ...config.options, config: config.member, logger });
-    // This program is the member alone, so even a budget from the flag is that of the whole process.
-    member.member.memory.measure = usedBytes;
-    keeper = member.member.memory;
+    // With --members-file a removed member starts again, and joins once it is listed.
+    do {
+      const member = await startMember({ ...config.options, config: config.member, logger });
+      // This program is the member alone, so even a budget from the flag is that of the whole process.
+      member.member.memory.measure = usedBytes;
+      keeper = member.member.memory;
+      if ((await serve(member, log)) === 'stopped') return;
+    } while (config.member.membersFile);
   } catch (err) {
     log.error('failed to start the member', { error: (err as Error).message });
     process.exitCode = 1;
     return;
   }
+  process.exit(0);
+}
+
+/** Waits until a signal has stopped the member, or its cluster has removed it. */
+async function serve(member: RunningMember, log: Logger): Promise<'stopped' | 'removed'> {
   let stopping = false;
   const stop = (signal: NodeJS.Signals): void => {
     if (stopping) return;
@@ -173,8 +182,9 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
     () => {},
   );
   await member.ended;
-  // The member was removed from the cluster: end the process.
-  if (!stopping) process.exit(0);
+  if (stopping) return 'stopped';
+  for (const signal of STOP_SIGNALS) process.on(signal, endBySignal).off(signal, stop);
+  return 'removed';
 }
 
 /**

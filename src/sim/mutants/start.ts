@@ -73,7 +73,7 @@ export const START_MUTANTS: readonly Mutant[] = [
     name: 'rejoin-forgets-promotion',
     breaks: 'a member that has rejoined stays a learner',
     settings: LOST_VOLUME,
-    edits: [{ file: 'store/server/maintenance/auto-promoter.js', from: '|| awaitsPromotion(member)', to: '' }],
+    edits: [{ file: 'store/server/reconcile/decide.js', from: '|| awaitsPromotion(member)', to: '' }],
   },
   {
     name: 'rejoin-bootstraps-after-crash',

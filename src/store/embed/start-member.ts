@@ -73,7 +73,7 @@ const DRAIN_MS = 3000;
 
 /**
  * Starts a member: opens its folder (creates it if needed), binds its ports, and joins its cluster, then resolves.
- * Clients are served from `ready` on; those that connect earlier wait. With `config.autoRejoin` and an empty folder, it resolves
+ * Clients are served from `ready` on; those that connect earlier wait. With `config.autoRejoin` or `config.membersFile` and an empty folder, it resolves
  * only after the other members have answered, so start all members of a new cluster before you await one.
  *
  * @throws ConfigError for an invalid configuration or a folder of another member, ListenError for a port that cannot be
@@ -404,7 +404,7 @@ async function takePeerPorts(
     const peers = await reservePeerPorts(env, asked ?? moved.listenPeerUrls, peerTls, dataDir, expiries);
     return { asked, peers, taken: null };
   } catch (err) {
-    const hasPeers = asked ?? config.advertisePeerUrls ?? config.initialCluster;
+    const hasPeers = asked ?? config.advertisePeerUrls ?? config.initialCluster ?? (config.membersFile || undefined);
     if (hasPeers !== undefined || !(err instanceof ListenError) || err.code !== 'EADDRINUSE') throw err;
     const anyPort = ['http://localhost:0'];
     return { asked: anyPort, peers: await reservePeerPorts(env, anyPort, peerTls, dataDir, expiries), taken: err };

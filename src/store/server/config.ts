@@ -60,6 +60,8 @@ export interface MemberConfig {
   readonly autoPromote: boolean;
   /** A member that has lost its data directory gets a new id from the leader (start/decide-empty.ts); default false */
   readonly autoRejoin?: boolean;
+  /** File with the list that the members follow. It replaces `initialCluster`, and implies `autoRejoin`; default '': none */
+  readonly membersFile?: string;
   /** Destination of continuous backups, `file:///DIR` or `s3://BUCKET/PREFIX`; default '': none */
   readonly backupUrl: string;
   /** Time for which every state stays restorable, ms; default seven days */
@@ -234,6 +236,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     maxLearners: 1,
     autoPromote: false,
     autoRejoin: false,
+    membersFile: '',
     backupUrl: '',
     backupRetentionMs: 7 * 24 * 3_600_000,
     backupEncryptTo: '',

@@ -18,7 +18,7 @@ export { openClientSnapshot, openPinSnapshot } from './maintenance/client-snapsh
 export type { MemoryKeeper } from './maintenance/memory-keeper.js';
 export { Member } from './member/member.js';
 export { MEMORY_BUDGET_MIN, memoryShares } from './memory-shares.js';
-export type { MemberMetrics } from './metrics.js';
+export { type MemberMetrics, MISMATCHES } from './metrics.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
 export { ANONYMOUS } from './requests/call-identity.js';
 export { checkPeerUrls, findSameUrls } from './requests/peer-urls.js';

@@ -40,6 +40,8 @@ export interface MemberMetrics {
   readonly features: Readonly<Record<string, boolean>>;
   /** Learners promoted by this member as leader. */
   readonly learnersPromoted: number;
+  /** Null if the members match --members-file, or there is no such file. */
+  readonly listMismatch: Mismatch | null;
   readonly snapshotInstalling: boolean;
   readonly compactRevision: number;
   /** Rows deleted by compactions. */
@@ -96,3 +98,17 @@ export interface BackupMetrics {
   /** 1 for a day after this member has found that the history or its newest snapshot is gone; else 0. */
   readonly historyVanished?: number;
 }
+
+/** The reasons why the members may differ from --members-file. */
+export const MISMATCHES = [
+  'bad-file',
+  'flag-missing',
+  'lists-differ',
+  'not-running',
+  'still-running',
+  'url-differs',
+  'no-quorum',
+  'in-progress',
+] as const;
+
+export type Mismatch = (typeof MISMATCHES)[number];

@@ -93,6 +93,12 @@ export const OWN = group('Keel', [
     'Rejoin the cluster under a new member ID if the data directory was lost. All members need the flag, and a new cluster waits for all of them.',
   ],
   [
+    'members-file',
+    'string',
+    { config: 'membersFile' },
+    'File that lists the members as --initial-cluster does. The cluster adds, removes and readdresses members until it matches the file. Replaces --initial-cluster, and implies --auto-rejoin.',
+  ],
+  [
     'backup-url',
     'string',
     { config: 'backupUrl' },

@@ -1,6 +1,7 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Histogram } from '../../../base/util/histogram.js';
 import type { MemberApi, MemberMetrics } from '../../server/index.js';
+import { MISMATCHES } from '../../server/index.js';
 import { alarmName } from '../alarm-name.js';
 import type { Labels, Metrics, Sample } from './pulled.js';
 
@@ -201,6 +202,11 @@ function serverMetrics(metrics: Metrics, member: MemberApi): void {
         labels: { server_id: hex(memberId), alarm_type: alarmName(alarm) },
         value: 1,
       })),
+  );
+  metrics.gauges(
+    'keel_members_file_mismatch',
+    'Why the members differ from --members-file: 1 for the current reason, else 0.',
+    () => MISMATCHES.map((reason) => ({ labels: { reason }, value: yes(current().listMismatch === reason) })),
   );
   metrics.gauges('etcd_server_feature_enabled', 'Feature gates that have an effect here: 1 if on, 0 if off.', () =>
     Object.entries(current().features).map(([name, isOn]) => ({

@@ -5,7 +5,7 @@ import { BackendError } from '../../storage/backend/index.js';
 import { segmentsAmong, WalError } from '../../storage/wal/index.js';
 import { readNote, setNote, writeFile } from './markers.js';
 import type { Folders } from './paths.js';
-import { logFolder, markFile, memberFolder, notePath, SET_ASIDE, storeFolder } from './paths.js';
+import { logFolder, markFile, memberFolder, notePath, REMOVED_DATA, SET_ASIDE, storeFolder } from './paths.js';
 
 export type DamagedPart = 'log' | 'store';
 
@@ -139,9 +139,9 @@ export function setAside(env: Env, config: Folders, parts: readonly DamagedPart[
  * that case the files move to a new folder within it.
  * @returns the folder that now holds the files: `aside`, or the new one
  */
-function moveContent(disk: Disk, from: string, names: string[], aside: string, name: string): string {
+export function moveContent(disk: Disk, from: string, names: string[], aside: string, name: string): string {
   // Move the last files first: after a crash the rest is incomplete, which the next start detects as damage.
-  const files = names.filter((file) => file !== 'lost+found' && !SET_ASIDE.test(file));
+  const files = names.filter((file) => file !== 'lost+found' && !SET_ASIDE.test(file) && !REMOVED_DATA.test(file));
   const [first, ...others] = files.reverse();
   if (first === undefined) return aside;
   let to = `${aside}/${name}`;

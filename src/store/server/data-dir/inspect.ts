@@ -31,8 +31,8 @@ export interface Files {
   readonly promise: WalPromise | null;
   /** Where the log should be. Null if the flags and the last start both have it in `member/wal`. */
   readonly walDir: { readonly last: string; readonly isLeftThere: boolean; readonly isInStore: boolean } | null;
-  /** Work that was interrupted: a restore, the renames that end an import, or a repair that has set the log aside. */
-  readonly unfinished: 'restore' | 'import' | 'repair' | null;
+  /** Work that was interrupted: a restore, the renames that end an import, a repair that has set the log aside, or the move of a removed member's data. */
+  readonly unfinished: 'restore' | 'import' | 'repair' | 'removal' | null;
   /** Folders in which an earlier import has kept etcd's files. */
   readonly kept: readonly string[];
   /** Paths that exist only where a member has had data. */
@@ -41,6 +41,10 @@ export interface Files {
   readonly noted: Damage | null;
   /** Why the member has stopped with a state that differs from its cluster's. */
   readonly differs: string | null;
+  /** The last run ended because a peer refused the member as removed. */
+  readonly wasRemoved: boolean;
+  /** The data of an earlier member of this directory is set aside here. */
+  readonly hasRemovedData: boolean;
   readonly founders: readonly string[];
   /** The member's name, if its last start had --force-new-cluster. */
   readonly forcedAs: string | null;
@@ -75,6 +79,8 @@ export function inspect(disk: Disk, folders: Folders): Files {
     traces: [...kept, ...names.filter(isTrace).map((name) => `${member}/${name}`)],
     noted: readNotedDamage(disk, folders),
     differs: readNote(disk, dataDir, 'state.differs'),
+    wasRemoved: readNote(disk, dataDir, 'removed') !== null,
+    hasRemovedData: names.some((name) => paths.REMOVED_DATA.test(name)),
     founders: readFounders(disk, dataDir),
     forcedAs: readNote(disk, dataDir, 'forced'),
   };
@@ -130,6 +136,7 @@ export function unfinishedWork(disk: Disk, dataDir: string): Files['unfinished']
   const work = paths.newMemberFolder(dataDir);
   const hasBothSnapFolders = has(paths.snapFolder(dataDir)) && has(`${work}/snap`);
   if (has(work) && has(paths.keptSnapFolder(dataDir)) && !hasBothSnapFolders) return 'import';
+  if (readNote(disk, dataDir, 'removed.moving') !== null) return 'removal';
   return readNote(disk, dataDir, 'wal.replacing') === null ? null : 'repair';
 }
 

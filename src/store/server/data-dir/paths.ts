@@ -33,6 +33,9 @@ export const keptLogFolder = (folders: Folders): string => `${logFolder(folders)
 /** Matches the folders to which a repair has moved damaged files. */
 export const SET_ASIDE = /^damaged-(\d+)$/;
 
+/** Matches the folders that keep the data of a member which was removed and has joined again. */
+export const REMOVED_DATA = /^removed-(\d+)$/;
+
 /** The small files in `member/` by which a process tells the next start something. */
 export type Note =
   | 'store.damaged'
@@ -44,6 +47,8 @@ export type Note =
   | 'founders'
   | 'root.hash'
   | 'stamps'
+  | 'removed'
+  | 'removed.moving'
   | 'forced';
 
 export const notePath = (dataDir: string, note: Note): string => `${dataDir}/member/${note}`;

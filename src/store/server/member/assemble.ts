@@ -1,14 +1,17 @@
 import { Backup } from '../backup/backup.js';
 import { backupBytesOf } from '../backup-memory.js';
 import { requestTimeoutMs } from '../config.js';
-import { damageOf, noteDamage } from '../data-dir/damage.js';
+import { bestEffort, damageOf, noteDamage } from '../data-dir/damage.js';
+import { setNote } from '../data-dir/markers.js';
 import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
-import { AutoPromoter } from '../maintenance/auto-promoter.js';
 import { MemoryKeeper } from '../maintenance/memory-keeper.js';
 import { Upkeep } from '../maintenance/upkeep.js';
 import { VersionMonitor } from '../maintenance/version-monitor.js';
 import { memoryShares } from '../memory-shares.js';
+import { depart } from '../reconcile/departure.js';
+import { Inspector } from '../reconcile/inspector.js';
+import { Reconciler } from '../reconcile/reconciler.js';
 import { DiskWatch } from '../replication/disk-watch.js';
 import { Leadership } from '../replication/leadership.js';
 import { LogCompactor } from '../replication/log-compactor.js';
@@ -39,7 +42,6 @@ import { Proposer } from '../requests/proposer.js';
 import { ReadTimes } from '../requests/read-times.js';
 import { ReadRequests } from '../requests/reads.js';
 import { Reconfiguration } from '../requests/reconfiguration.js';
-import { Rejoins } from '../requests/rejoins.js';
 import { Applier } from '../state/applier.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
@@ -109,11 +111,12 @@ export function makeMember(opened: MemberParts): Member {
   // Members
   const peers = new PeerList(opened);
   const changes = new Reconfiguration({ ...base, ids, proposals, proposer, reads });
-  const rejoins = config.autoRejoin ? new Rejoins({ ...base, reads, changes }) : null;
-  const removal = new Removal(env.timers, log, raft, () => {
+  const endAsRemoved = (): void => {
+    if (config.membersFile) bestEffort(() => setNote(env.disk, config.dataDir, 'removed', ''));
     changes.removed();
     member.stop(() => member.onEnded?.());
-  });
+  };
+  const removal = new Removal(env.timers, log, raft, endAsRemoved, !!config.membersFile);
   const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal, agreement }, config.maxLearners);
   const versions = new VersionMonitor({ ...base, ids, proposer }, config);
   const leadership = new Leadership({ ...base, leases, proposer, calls, reads: indexer });
@@ -131,6 +134,8 @@ export function makeMember(opened: MemberParts): Member {
     });
   });
   const finder = new PeerFinder(env, config, opened, publisher, peers);
+  const inspector = new Inspector({ ...opened, changes, peers, publisher });
+  const reconciler = new Reconciler({ ...base, reads, changes, inspector });
 
   // Backup
   const backup = config.backupUrl === '' ? null : new Backup({ ...opened, reads });
@@ -178,7 +183,6 @@ export function makeMember(opened: MemberParts): Member {
   // Time, in the order of the ticks
   const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
   const withheld = new WithheldVote(opened, log);
-  const promoters = config.autoPromote || rejoins ? [new AutoPromoter(raft, changes, log, config.autoPromote)] : [];
   const stalls = new Stalls({ ...base, publisher });
   const requests = [proposer, reads, leases, tokens, gate, initialAuth];
   const state = [
@@ -186,8 +190,7 @@ export function makeMember(opened: MemberParts): Member {
     mvcc,
     upkeep,
     withheld,
-    ...promoters,
-    ...(rejoins ? [rejoins] : []),
+    ...(config.autoPromote || config.autoRejoin ? [reconciler] : []),
     versions,
     stalls,
     agreement,
@@ -205,13 +208,18 @@ export function makeMember(opened: MemberParts): Member {
   const ticker = new Ticker(env, clocked, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers
-  const questions = new PeerQuestions({ ...opened, leases, changes, rejoins });
+  const questions = new PeerQuestions({ ...opened, leases, changes, inspector, reconciler });
   leadership.ticker = ticker;
   const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions, backup, traffic };
   opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: shares.backlog }, timeoutMs);
 
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
-  const lifecycle = new Lifecycle({ ...opened, ...running, backup });
+  const lifecycle = new Lifecycle({
+    ...opened,
+    ...running,
+    backup,
+    depart: (cb) => depart({ ...base, inspector, removal }, cb),
+  });
   const readTimes = new ReadTimes(env.clock, slowApplies);
   const counting = {
     readTimes,
@@ -224,6 +232,7 @@ export function makeMember(opened: MemberParts): Member {
     ticker,
     leases,
     changes,
+    reconciler,
     backup,
   };
   const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, versions, quota };

@@ -17,6 +17,8 @@ export interface LifecycleParts extends MemberParts {
   readonly publisher: { start(): void; stop(): void };
   readonly finder: { start(): void; stop(): void };
   readonly backup: { stop(done: () => void): void } | null;
+  /** Calls back once the other members can do without this one. */
+  readonly depart: (cb: () => void) => void;
   readonly refuseRequests: () => void;
 }
 
@@ -43,6 +45,10 @@ export class Lifecycle {
   stop(cb: () => void): void {
     if (this.#stopCallbacks === null) return cb();
     if (this.#stopCallbacks.push(cb) > 1) return;
+    this.#parts.depart(() => this.#leave());
+  }
+
+  #leave(): void {
     const { raft, hub, config, publisher, refuseRequests, waker, backup } = this.#parts;
     publisher.stop();
     refuseRequests();

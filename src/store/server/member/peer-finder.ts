@@ -5,20 +5,21 @@ import type { PeerAddress } from '../../peer/index.js';
 import { ask } from '../../peer/index.js';
 import type { MemberConfig } from '../config.js';
 import { joinTimeoutMs } from '../config.js';
+import type { MemberParts } from '../replication/parts.js';
+import type { PeerList } from '../replication/peer-list.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
 
 /**
  * Finds the peers of a member that does not know the current ones, because it joins, was repaired or lags far behind. Without
  * their addresses it cannot answer the leader that would catch it up. Asks the URLs of the initial cluster in turn, until
- * this member has published itself.
+ * this member has published itself. With --members-file it asks those of the list, and does so whenever it has no leader.
  */
 export class PeerFinder {
   readonly #env: Env;
   readonly #config: MemberConfig;
-  readonly #own: { readonly clusterId: bigint; readonly memberId: bigint };
+  readonly #own: Pick<MemberParts, 'clusterId' | 'memberId' | 'raft'>;
   readonly #publisher: { readonly isDone: boolean };
-  readonly #peers: { found(peers: readonly PeerAddress[]): void };
-  readonly #urls: readonly string[];
+  readonly #peers: PeerList;
   #timer: TimerHandle | null = null;
   #next = 0;
   #stopped = false;
@@ -27,9 +28,9 @@ export class PeerFinder {
   constructor(
     env: Env,
     config: MemberConfig,
-    own: { clusterId: bigint; memberId: bigint },
+    own: Pick<MemberParts, 'clusterId' | 'memberId' | 'raft'>,
     publisher: { readonly isDone: boolean },
-    peers: { found(peers: readonly PeerAddress[]): void },
+    peers: PeerList,
   ) {
     this.#env = env;
     this.#config = config;
@@ -37,13 +38,10 @@ export class PeerFinder {
     this.#own = own;
     this.#publisher = publisher;
     this.#peers = peers;
-    this.#urls = config.initialCluster
-      .filter((member) => member.name !== config.name)
-      .flatMap((member) => member.peerUrls);
   }
 
   start(): void {
-    if (this.#urls.length > 0 && !this.#publisher.isDone) this.#askLater();
+    this.#askLater();
   }
 
   stop(): void {
@@ -56,18 +54,29 @@ export class PeerFinder {
     this.#timer = this.#env.timers.set(this.#config.electionMs, () => this.#ask());
   }
 
+  #isLost(): boolean {
+    return !this.#publisher.isDone || (!!this.#config.membersFile && this.#own.raft.leader === 0n);
+  }
+
   #ask(): void {
-    if (this.#stopped || this.#publisher.isDone) return;
-    const url = this.#urls[this.#next++ % this.#urls.length] as string;
+    const { initialCluster, membersFile, name } = this.#config;
+    const urls = (this.#peers.listed ?? initialCluster).flatMap((member) =>
+      member.name === name ? [] : member.peerUrls,
+    );
+    if (urls.length === 0 || !this.#isLost()) {
+      if (membersFile) this.#askLater();
+      return;
+    }
+    const url = urls[this.#next++ % urls.length] as string;
     const nobody = { ...this.#own, version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
     const question = { kind: 'members', body: {}, timeoutMs: this.#timeoutMs };
     ask(this.#env, nobody, [url], question, (err, body) => {
-      if (this.#stopped || this.#publisher.isDone) return;
+      if (this.#stopped) return;
       // A question takes several round trips and the look-up of a name.
       if (err?.code === 'ERR_PEER_TIMEOUT')
         this.#timeoutMs = Math.min(2 * this.#timeoutMs, joinTimeoutMs(this.#config));
       const peers = err === null ? this.#peersOf(body as MembersAnswer) : [];
-      if (peers.length > 0) this.#peers.found(peers);
+      if (peers.length > 0 && this.#isLost()) this.#peers.found(peers);
       this.#askLater();
     });
   }

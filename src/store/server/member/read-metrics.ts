@@ -1,6 +1,7 @@
 import type { Backup } from '../backup/backup.js';
 import type { MemoryKeeper } from '../maintenance/memory-keeper.js';
 import type { MemberMetrics } from '../metrics.js';
+import type { Reconciler } from '../reconcile/reconciler.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Proposals } from '../replication/proposals.js';
 import type { Pump } from '../replication/pump.js';
@@ -23,6 +24,7 @@ export interface CounterSources {
   readonly ticker: Ticker;
   readonly leases: LeaseKeeper;
   readonly changes: Reconfiguration;
+  readonly reconciler: Reconciler;
   readonly transfer: SnapshotTransfer;
   readonly backup: Backup | null;
 }
@@ -59,6 +61,7 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
       PriorityRequest: config.priorityRequest,
     },
     learnersPromoted: changes.promoted,
+    listMismatch: counting.reconciler.mismatch,
     snapshotInstalling: pump.installing,
     compactRevision: mvcc.compactRev,
     compactedRows: mvcc.compactedRows,

@@ -1,4 +1,5 @@
 import type { PeerAddress, PeerHub } from '../../peer/index.js';
+import type { InitialMember } from '../config.js';
 import type { Membership } from '../state/membership.js';
 
 export interface PeerListParts {
@@ -13,6 +14,8 @@ export interface PeerListParts {
  */
 export class PeerList {
   readonly #parts: PeerListParts;
+  /** The last valid content of --members-file; null without one. */
+  listed: readonly InitialMember[] | null = null;
   #found: readonly PeerAddress[] = [];
 
   constructor(parts: PeerListParts) {
@@ -24,11 +27,20 @@ export class PeerList {
     const { memberId, membership, hub } = this.#parts;
     const { removed } = membership;
     const others = membership.all().filter((member) => member.id !== memberId);
-    const peers: PeerAddress[] = others.map((member) => ({ id: member.id, urls: member.peerUrls }));
+    const peers: PeerAddress[] = others.map(({ id, name, peerUrls }) => {
+      // When all members have moved, nobody can record their new URLs before they have found each other.
+      const listedUrls = this.listed?.find((entry) => entry.name === name)?.peerUrls ?? [];
+      return { id, urls: [...new Set([...listedUrls, ...peerUrls])] };
+    });
     for (const found of this.#found) {
       if (!removed.includes(found.id) && !peers.some((peer) => peer.id === found.id)) peers.push(found);
     }
     hub.setPeers(peers, removed);
+  }
+
+  follow(listed: readonly InitialMember[]): void {
+    this.listed = listed;
+    this.update();
   }
 
   found(peers: readonly PeerAddress[]): void {

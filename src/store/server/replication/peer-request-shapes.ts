@@ -9,6 +9,8 @@ export interface MembersAnswer {
   readonly isLeader?: boolean;
   /** Absent unless the member has --auto-rejoin. */
   readonly rejoin?: RejoinState;
+  /** Absent unless the member has --members-file. */
+  readonly list?: ListReport;
   readonly members: readonly {
     readonly id: string;
     readonly name: string;
@@ -18,6 +20,16 @@ export interface MembersAnswer {
     /** Absent in answers of older versions. */
     readonly isLearner?: boolean;
   }[];
+}
+
+export interface ListReport {
+  /** The member's list, by listKey; empty if its file is bad. */
+  readonly key: string;
+  /** The peer URLs in its flags, by urlsKey. */
+  readonly peerUrls: string;
+  /** The IDs of the members to which it is connected. */
+  readonly connected: readonly string[];
+  readonly state: 'starting' | 'serving' | 'stopping';
 }
 
 export interface RejoinState {
@@ -33,9 +45,10 @@ export interface RejoinState {
 
 /** Checks an answer from an address at which any program may listen. */
 export function isMembersAnswer(body: unknown): body is MembersAnswer {
-  const { clusterId, clusterVersion, members, rejoin } = (body ?? {}) as MembersAnswer;
+  const { clusterId, clusterVersion, members, rejoin, list } = (body ?? {}) as MembersAnswer;
   if (!isHexId(clusterId) || (clusterVersion !== null && typeof clusterVersion !== 'string')) return false;
   if (rejoin !== undefined && !isInteger(rejoin?.term)) return false;
+  if (list !== undefined && !isTexts(list?.connected)) return false;
   const { volume = '0', founders = [] } = rejoin ?? {};
   if (!isHexId(volume) || !Array.isArray(founders) || !founders.every(isHexId)) return false;
   return Array.isArray(members) && members.every((m) => isHexId(m?.id) && isTexts(m.peerUrls) && isTexts(m.clientUrls));

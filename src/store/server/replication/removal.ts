@@ -13,18 +13,32 @@ const DELAY_MS = 1000;
  * the change as committed may still need our vote, by the old configuration, and could otherwise never elect a leader.
  */
 export class Removal {
+  /** Whether the member has been told to stop because of its removal. */
+  isOver = false;
   readonly #timers: Timers;
   readonly #log: Logger;
   readonly #raft: Raft;
   readonly #end: () => void;
+  readonly #wayOut: string;
   #state: 'member' | 'removed' | 'ending' = 'member';
 
-  /** @param end stops the member; called once */
-  constructor(timers: Timers, log: Logger, raft: Raft, end: () => void) {
+  /**
+   * @param end stops the member; called once
+   * @param hasList whether the member has --members-file
+   */
+  constructor(timers: Timers, log: Logger, raft: Raft, end: () => void, hasList = false) {
+    this.#wayOut = hasList
+      ? 'this member keeps its data, and joins again if --members-file lists it'
+      : 'data-dir used by this member must be removed';
     this.#timers = timers;
     this.#log = log;
     this.#raft = raft;
     this.#end = end;
+  }
+
+  /** Whether this member has applied its removal, or has been told of it. */
+  get isKnown(): boolean {
+    return this.#state !== 'member';
   }
 
   /** Called when this member has applied its own removal. */
@@ -54,12 +68,15 @@ export class Removal {
 
   #logRemoval(): void {
     this.#log.warn('server error', { error: REMOVED, member: hex(this.#raft.id) });
-    this.#log.warn('data-dir used by this member must be removed');
+    this.#log.warn(this.#wayOut);
   }
 
   /** Ends after a delay, so that pending messages still reach the peers. */
   #endSoon(): void {
     this.#state = 'ending';
-    this.#timers.set(DELAY_MS, this.#end);
+    this.#timers.set(DELAY_MS, () => {
+      this.isOver = true;
+      this.#end();
+    });
   }
 }

@@ -10,7 +10,6 @@ import { memberToWire } from '../state/member-record.js';
 import type { Membership } from '../state/membership.js';
 import type { LeaseKeeper } from './lease-keeper.js';
 import type { Reconfiguration } from './reconfiguration.js';
-import type { Rejoins } from './rejoins.js';
 
 export interface PeerQuestionsParts {
   readonly clusterId: bigint;
@@ -20,8 +19,9 @@ export interface PeerQuestionsParts {
   readonly membership: Membership;
   readonly leases: LeaseKeeper;
   readonly changes: Reconfiguration;
-  /** Null without --auto-rejoin. */
-  readonly rejoins: Rejoins | null;
+  readonly config: { readonly autoRejoin?: boolean };
+  readonly inspector: { report(): Pick<MembersAnswer, 'rejoin' | 'list'> };
+  readonly reconciler: { onRequest(peerUrls: readonly string[], reply: PeerAnswer): void };
 }
 
 /** Answers the requests of other members, and of one that wants to join, that are not raft messages. */
@@ -35,7 +35,7 @@ export class PeerQuestions {
   answer(kind: string, body: unknown, reply: PeerAnswer): void {
     const settle = (err: ServerError | null, value: unknown): void =>
       err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
-    const { clusterId, clusterVersion, membership, leases, changes, rejoins } = this.#parts;
+    const { clusterId, clusterVersion, membership, leases, changes, config, inspector, reconciler } = this.#parts;
     const { id, keys } = body as { id: string; keys?: boolean };
     switch (kind) {
       case 'members':
@@ -44,7 +44,7 @@ export class PeerQuestions {
           clusterVersion: clusterVersion.decided,
           isDowngrading: isDowngrading(this.#parts.backend) && !this.#awaitsOlderMember(),
           isLeader: this.#parts.raft.isLeader,
-          ...(rejoins !== null && { rejoin: rejoins.state() }),
+          ...inspector.report(),
           members: membership.all().map(({ id: own, name, peerUrls, clientUrls, isLearner }) => {
             return { id: hex(own), name, peerUrls, clientUrls, isLearner };
           }),
@@ -58,7 +58,7 @@ export class PeerQuestions {
       case 'conf-change':
         return changes.onRequest(body, reply);
       case 'rejoin':
-        if (rejoins !== null) return rejoins.onRequest((body as { peerUrls: string[] }).peerUrls, reply);
+        if (config.autoRejoin) return reconciler.onRequest((body as { peerUrls: string[] }).peerUrls, reply);
         return reply({ code: 'ERR_UNKNOWN_REQUEST', message: 'the leader runs without --auto-rejoin' }, null);
       case 'member-promote':
         return changes.promote(BigInt(id), {

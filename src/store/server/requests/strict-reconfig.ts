@@ -63,7 +63,7 @@ function canGrow(voters: number, running: number): boolean {
   return (voters === 1 && running === 1) || running >= quorum(voters + 1);
 }
 
-function quorum(voters: number): number {
+export function quorum(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 

@@ -6,7 +6,8 @@ import { storeFolder } from '../data-dir/paths.js';
 import { clusterIdOf, memberIdOf, rejoinIdsOf } from '../ids.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
 import { urlsKey } from '../requests/peer-urls.js';
-import type { Decision, Facts, Flags, Heard, Listed, Peer } from './facts.js';
+import type { Action, Decision, Facts, Flags, Heard, Listed, Peer } from './facts.js';
+import { awaitListing, listFlag } from './listed.js';
 import * as refuse from './refusals.js';
 
 type Answered = Peer & { readonly answer: MembersAnswer };
@@ -34,11 +35,13 @@ export function offeredVolume({ volume, hasListened, clusters }: Heard): string 
   return hasListened && clusters.length === 0 ? volume : null;
 }
 
-export function decideEmpty({ files, store, heard }: Facts, flags: Flags): Decision {
+export function decideEmpty({ files, store, list, heard }: Facts, flags: Flags): Decision {
   const trace = files.traces[0] ?? (store?.owner ? storeFolder(flags.dataDir) : undefined);
   if (trace !== undefined && flags.initialClusterState === 'new') {
     return refuse.dataIsGone(trace, flags);
   }
+  const waiting = awaitListing(list, flags);
+  if (waiting !== null) return waiting;
   if (heard === null) return { kind: 'ask' };
   const answered = heard.peers.filter((peer): peer is Answered => peer.answer !== null);
   if (flags.initialClusterState === 'new' && !flags.autoRejoin) return decideFounding(heard, answered, flags);
@@ -73,7 +76,7 @@ function decideJoin({ peers }: Heard, answered: readonly Answered[], flags: Flag
   return answered[0] === undefined ? refuse.noPeerAnswers(peers) : refuse.notListed(answered[0], flags);
 }
 
-function joinAs(own: Listed, { clusterId }: MembersAnswer): Decision {
+function joinAs(own: Listed, { clusterId }: MembersAnswer): Action & { kind: 'join' } {
   return { kind: 'join', owner: { nodeId: BigInt(`0x${own.id}`), clusterId: BigInt(`0x${clusterId}`) } };
 }
 
@@ -99,6 +102,15 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags)
     if (isOnlyCluster && founders.some((volume) => volume === heard.volume)) return { kind: 'found', founders, term };
   }
 
+  // The list may have changed since this volume was offered, and the cluster that was founded with it may need its vote.
+  for (const { answer } of flags.membersFile && heard.clusters.length === 1 ? answered : []) {
+    const own = answer.members.find(({ name }) => name === flags.name);
+    const isFounder = answer.rejoin?.founders?.some((volume) => volume === heard.volume);
+    if (isFounder && own !== undefined && !hasRun(own) && !heard.givenUp.includes(own.id)) {
+      return { ...joinAs(own, answer), isFounder };
+    }
+  }
+
   const leader = answered.find(({ answer }) => answer.rejoin?.isLeader);
   for (const peer of answered) {
     const { own, answer } = peer;
@@ -110,7 +122,7 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags)
       own.id === hex(nodeId) && answer.clusterId === hex(clusterId) && flags.initialClusterState === 'new';
     return isFounder ? { kind: 'found', founders: [], term } : joinAs(own, answer);
   }
-  if (leader === undefined) return { kind: 'ask', reason: reasonToWait(heard, answered) };
+  if (leader === undefined) return { kind: 'ask', reason: reasonToWait(heard, answered, flags) };
   // A member that was added by hand should keep its ID, so the other members get some time to confirm it.
   const mayAsk = heard.hasListened || leader.own?.name !== '';
   return { kind: 'ask', reason: 'it has asked the leader for a new id', ...(mayAsk && { leader }) };
@@ -133,9 +145,9 @@ function isUnused(own: Listed, { members }: MembersAnswer, answered: readonly An
   return witnesses.every(({ peerUrls }) => answered.some(({ urls }) => urlsKey(urls) === urlsKey(peerUrls)));
 }
 
-function reasonToWait(heard: Heard, answered: readonly Answered[]): string {
+function reasonToWait(heard: Heard, answered: readonly Answered[], flags: Flags): string {
   if (offeredVolume(heard) !== null)
-    return 'a new cluster starts when all members of --initial-cluster answer, and none has data';
+    return `a new cluster starts when all members of ${listFlag(flags)} answer, and none has data`;
   if (answered.some(({ answer }) => answer.rejoin === undefined)) {
     return (
       'not all members run Keel with --auto-rejoin; give them the flag, ' +

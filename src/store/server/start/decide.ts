@@ -9,10 +9,12 @@ import type { Files, Remains } from '../data-dir/inspect.js';
 import { notePath } from '../data-dir/paths.js';
 import { decideEmpty, foundingOf } from './decide-empty.js';
 import type { Decision, Facts, Flags, KnownMember, LogFacts, StoreFacts } from './facts.js';
+import { decideRemoved } from './listed.js';
 import * as refuse from './refusals.js';
 
 export function decide(facts: Facts, flags: Flags): Decision {
   const { files, store, log, damage } = facts;
+  if (files.unfinished === 'removal') return facts.isLocked ? { kind: 'set-removed-aside' } : { kind: 'lock' };
   const early = decideByFiles(files, flags) ?? checkLogFolder(files, flags);
   if (early !== null) return early;
   if (!facts.isLocked) return { kind: 'lock' };
@@ -120,7 +122,8 @@ function wantsForce({ forcedAs }: Files, flags: Flags): boolean {
   return flags.forceNewCluster && forcedAs !== flags.name;
 }
 
-function decideOpened({ files, heard }: Facts, store: StoreFacts, log: LogFacts, flags: Flags): Decision {
+function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Flags): Decision {
+  const { files, heard } = facts;
   const { owner } = log;
   if (log.isBlank && flags.initialClusterState === 'new') {
     const founding = foundingOf(flags, files.founders);
@@ -131,6 +134,7 @@ function decideOpened({ files, heard }: Facts, store: StoreFacts, log: LogFacts,
   if (!wantsForce(files, flags)) {
     const mistaken = log.isAlone ? null : mistakenMember(owner, store.members, flags);
     if (mistaken !== null) return mistaken;
+    if (files.wasRemoved && facts.list !== null) return decideRemoved(facts, owner, flags);
     const note = notePath(flags.dataDir, 'forced');
     const ignoresForce = `the last start had it too; remove the flag, or delete ${note} to force a new cluster again`;
     return flags.forceNewCluster && !log.isAlone ? { kind: 'serve', ignoresForce } : { kind: 'serve' };

@@ -3,6 +3,7 @@ import type { Metadata } from '../../../base/wire/index.js';
 import type { MemberConfig } from '../config.js';
 import type { Damage, DamagedPart } from '../data-dir/damage.js';
 import type { Files, Remains } from '../data-dir/inspect.js';
+import type { MemberList } from '../reconcile/members-file.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
 import type { MemberRecord } from '../state/member-record.js';
 
@@ -10,6 +11,8 @@ export type Flags = Readonly<MemberConfig>;
 
 export interface Facts {
   readonly files: Files;
+  /** Null without --members-file. */
+  readonly list: MemberList | null;
   readonly isLocked: boolean;
   /** Null until the store is open. */
   readonly store: StoreFacts | null;
@@ -79,10 +82,13 @@ export type Action =
   | { readonly kind: 'set-aside'; readonly damage: Damage; readonly parts: readonly DamagedPart[] }
   /** Asks the peers, or waits for their next answer. With `leader`, asks that peer for a new member ID. */
   | { readonly kind: 'ask'; readonly reason?: string; readonly leader?: Peer }
+  /** Waits until --members-file is read again. */
+  | { readonly kind: 'await-list'; readonly reason: string }
+  | { readonly kind: 'set-removed-aside' }
   /** Writes the first log. `founders` are the volumes that give the cluster its ID; without any it gets the ID that etcd would. */
   | { readonly kind: 'found'; readonly founders: readonly string[]; readonly term: number }
-  /** Makes an empty log, which the leader fills. */
-  | { readonly kind: 'join'; readonly owner: Metadata }
+  /** Makes an empty log, which the leader fills. `isFounder`: the cluster was founded with this volume, under an earlier list. */
+  | { readonly kind: 'join'; readonly owner: Metadata; readonly isFounder?: true }
   | { readonly kind: 'serve'; readonly ignoresForce?: string };
 
 /** A text is a refusal to start. It says what was found, and which command helps. */

@@ -15,15 +15,18 @@ import { acceptCopy, DamageError, damageOf, setAside } from '../data-dir/damage.
 import { inspect, inspectRemains } from '../data-dir/inspect.js';
 import { lockDataDir, noteLogFolder, readMarker, readNote, setNote, writeMarker } from '../data-dir/markers.js';
 import { logFolder, memberFolder, snapFolder } from '../data-dir/paths.js';
+import { setRemovedAside } from '../data-dir/removed.js';
 import { stampAnew } from '../data-dir/stamps.js';
 import type { Member } from '../member/member.js';
 import { openParts } from '../member/open.js';
+import { listKey, READ_MS, readMembersFile } from '../reconcile/members-file.js';
 import { asListed, bootstrapNew, findOwn, forceNewCluster } from './bootstrap.js';
 import { decide, followsAnother, keepsPeerUrl } from './decide.js';
 import { foundingOf, listedUrls } from './decide-empty.js';
-import type { Action, Facts } from './facts.js';
+import type { Action, Facts, Heard } from './facts.js';
 import { importEtcdData } from './import/index.js';
 import { reportLaterWrites } from './later-writes.js';
+import { awaitListing, withList } from './listed.js';
 import { initialRootHash } from './root-password.js';
 import { Storage } from './storage.js';
 import { Survey } from './survey.js';
@@ -44,13 +47,18 @@ export function openMember(
 
 class Start {
   readonly #env: Env;
-  readonly #config: MemberConfig;
+  /** The flags, with the current content of --members-file. */
+  #config: MemberConfig;
   readonly #log: Logger;
   readonly #peerAddresses: readonly string[];
   readonly #storage: Storage;
   readonly #repaired: DamagedPart[] = [];
   #unlock: Unlock | null = null;
   #survey: Survey | null = null;
+  /** What the survey had heard when the list last changed. */
+  #heardEarlier: Heard | null = null;
+  /** The last reason for waiting that was logged. */
+  #awaited = '';
   /** Damage that the last action has met. */
   #damage: Damage | null = null;
 
@@ -64,12 +72,12 @@ class Start {
 
   *run(): Task<Member> {
     const env = this.#env;
-    const config = this.#config;
-    validate(config);
-    const tokens = makeTokens(config.authToken, config.authTokenTtlMs, env);
+    validate(this.#config);
+    const tokens = makeTokens(this.#config.authToken, this.#config.authTokenTtlMs, env);
     try {
       for (;;) {
         const facts = this.#inspect();
+        const config = this.#config;
         const action = decide(facts, config);
         if (typeof action === 'string') throw new ConfigError(action);
         if (action.kind !== 'ask') this.#endSurvey();
@@ -97,6 +105,13 @@ class Start {
     const { disk } = this.#env;
     const config = this.#config;
     const files = inspect(disk, config);
+    const list = config.membersFile ? readMembersFile(disk, config.membersFile) : null;
+    this.#config = withList(config, { list, files });
+    // A new survey withdraws the offer of this volume, which was made for the old list, and listens again.
+    if (listKey(this.#config.initialCluster) !== listKey(config.initialCluster)) {
+      this.#heardEarlier = this.#survey?.heard() ?? this.#heardEarlier;
+      this.#endSurvey();
+    }
     const { store, log } = this.#storage.facts();
     const reason = 'the log is gone (is its disk mounted?)';
     const gone: Damage = { part: 'log', file: logFolder(config), offset: -1, reason };
@@ -105,7 +120,7 @@ class Start {
     const found = store === null && this.#damage === null ? null : (files.noted ?? met);
     const damage = found && { ...found, ...inspectRemains(disk, config, store?.applied ?? 0) };
     const heard = this.#survey?.heard() ?? null;
-    return { files, isLocked: this.#unlock !== null, store, log, damage, repaired: this.#repaired, heard };
+    return { files, list, isLocked: this.#unlock !== null, store, log, damage, repaired: this.#repaired, heard };
   }
 
   *#act(action: Exclude<Action, { kind: 'serve' }>, facts: Facts): Task<void> {
@@ -131,11 +146,20 @@ class Start {
         yield* storage.close();
         this.#repaired.push(...action.parts);
         return setAside(env, config, action.parts, action.damage);
+      case 'set-removed-aside':
+        yield* storage.close();
+        return setRemovedAside(env, config);
+      case 'await-list':
+        if (action.reason !== this.#awaited) this.#log.warn(`this member waits for --members-file: ${action.reason}`);
+        this.#awaited = action.reason;
+        return yield* wait((done) => env.timers.set(READ_MS, () => done(null)));
       case 'give-up':
         throw new DamageError(action.damage, action.why);
       case 'ask':
         return yield* this.#survey?.next(action.reason, action.leader) ?? this.#beginSurvey(facts);
       case 'join':
+        if (action.isFounder)
+          setNote(env.disk, config.dataDir, 'root.hash', yield* initialRootHash(env, config, facts.heard));
         yield* this.#create(action.owner, [], 'joining the cluster');
         // The next turn opens the log again, which records that its creation has finished. Otherwise the member could not
         // repair itself until its first entry arrives.
@@ -177,7 +201,7 @@ class Start {
     const env = this.#env;
     const config = this.#config;
     const { dataDir, initialCluster, electionMs } = config;
-    const survey = new Survey(env, config);
+    const survey = new Survey(env, config, this.#heardEarlier);
     this.#survey = survey;
     if (log !== null) return survey.askOnce([...(store?.members ?? []), ...initialCluster], 2 * electionMs);
     const isNew = config.initialClusterState === 'new';
@@ -218,7 +242,7 @@ class Start {
     setNote(disk, dataDir, 'forced', hasFlag ? name : null);
   }
 
-  #handOver({ files, store }: Facts, { ignoresForce }: { readonly ignoresForce?: string }) {
+  #handOver({ files, store, list }: Facts, { ignoresForce }: { readonly ignoresForce?: string }) {
     const { disk } = this.#env;
     const config = this.#config;
     const { backend, log } = this.#storage;
@@ -227,9 +251,11 @@ class Start {
     noteLogFolder(disk, config);
     // A volume takes part in one founding at most.
     setNote(disk, config.dataDir, 'volume.id', null);
+    setNote(disk, config.dataDir, 'removed', null);
     if (ignoresForce !== undefined) this.#log.warn('--force-new-cluster is ignored', { reason: ignoresForce });
     const own = store?.members.find(({ id }) => id === log.metadata.nodeId);
-    if (own !== undefined && !keepsPeerUrl(own, config)) {
+    const isListedAsAdvertised = list !== null && awaitListing(list, config) === null;
+    if (own !== undefined && !keepsPeerUrl(own, config) && !isListedAsAdvertised) {
       const wayOut =
         'if it has moved, run the command, or without a quorum see "The members have new addresses" in the runbook';
       this.#log.warn(`the cluster still lists the old peer URLs of this member; ${wayOut}`, {

@@ -6,12 +6,14 @@ import type { PeerAnswer, WaitingHandlers } from '../../peer/index.js';
 import { ANONYMOUS, ask, WaitingPort } from '../../peer/index.js';
 import { joinTimeoutMs, requestTimeoutMs } from '../config.js';
 import { rejoinIdsOf } from '../ids.js';
+import { READ_MS } from '../reconcile/members-file.js';
+import { ID_USED } from '../reconcile/reconciler.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
 import { flawOfRequest, isMembersAnswer } from '../replication/peer-request-shapes.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
-import { ID_USED } from '../requests/rejoins.js';
 import { foundingOf, hasRun, listedUrls, offeredVolume } from './decide-empty.js';
 import type { Flags, Heard, Peer } from './facts.js';
+import { listFlag } from './listed.js';
 
 /** Time for which a member listens before it may found a cluster, ms. Members of a live one dial it twice a second. */
 const LISTEN_MS = 2000;
@@ -22,6 +24,13 @@ const REPORT_MS = 10_000;
 /** Maximum number of peers that are asked beyond those of --initial-cluster, and of clusters that are remembered. */
 const LEARNED_MAX = 16;
 
+/** The request `give-up-id`. Only a leader with --members-file sends a name. */
+interface GiveUp {
+  readonly clusterId: string;
+  readonly id: string;
+  readonly name?: string;
+}
+
 /** Collects what the other members say during a start. It decides nothing. */
 export class Survey implements WaitingHandlers {
   readonly #env: Env;
@@ -31,8 +40,8 @@ export class Survey implements WaitingHandlers {
   readonly #own: readonly string[];
   readonly #peers = new Map<string, Peer>();
   readonly #timers = new Set<TimerHandle>();
-  readonly #clusters = new Set<string>();
-  readonly #givenUp = new Set<string>();
+  readonly #clusters: Set<string>;
+  readonly #givenUp: Set<string>;
   #volume: string | null = null;
   /** Makes the new member ID, which therefore belongs to this process alone. */
   #nonce: number;
@@ -44,7 +53,10 @@ export class Survey implements WaitingHandlers {
   #wake: (() => void) | null = null;
   #isClosed = false;
 
-  constructor(env: Env, flags: Flags) {
+  /** @param earlier what this process has heard under an earlier list */
+  constructor(env: Env, flags: Flags, earlier: Heard | null = null) {
+    this.#clusters = new Set(earlier?.clusters);
+    this.#givenUp = new Set(earlier?.givenUp);
     this.#env = env;
     this.#flags = flags;
     this.#port = new WaitingPort(env, this);
@@ -79,6 +91,13 @@ export class Survey implements WaitingHandlers {
       this.#announce();
     });
     this.#after(2 * LISTEN_MS, () => this.#report());
+    if (this.#flags.membersFile) this.#keepWaking();
+  }
+
+  /** Lets the start read its list again, even while no peer answers. */
+  #keepWaking(): void {
+    this.#after(READ_MS, () => this.#keepWaking());
+    this.#announce();
   }
 
   heard(): Heard {
@@ -110,7 +129,7 @@ export class Survey implements WaitingHandlers {
   onRequest(kind: string, body: unknown, reply: PeerAnswer): void {
     const flaw = flawOfRequest(kind, body);
     if (flaw !== null) return reply({ code: 'ERR_BAD_REQUEST', message: flaw }, null);
-    if (kind === 'give-up-id') return this.#giveUp(body as { clusterId: string; id: string }, reply);
+    if (kind === 'give-up-id') return this.#giveUp(body as GiveUp, reply);
     if (kind !== 'members') return reply({ code: 'ERR_STOPPED', message: 'this member has no data yet' }, null);
     const volume = offeredVolume(this.heard());
     const rejoin = { isFresh: volume !== null, term: 0, isLeader: false, ...(volume !== null && { volume }) };
@@ -125,7 +144,16 @@ export class Survey implements WaitingHandlers {
     this.#watch(peerUrls);
   }
 
-  #giveUp({ clusterId, id }: { clusterId: string; id: string }, reply: PeerAnswer): void {
+  #giveUp({ clusterId, id, name = this.#flags.name }: GiveUp, reply: PeerAnswer): void {
+    if (name !== this.#flags.name) {
+      return reply(
+        {
+          code: 'ERR_BAD_REQUEST',
+          message: `the member there is ${this.#flags.name}, and the leader lists another name`,
+        },
+        null,
+      );
+    }
     const { peers, newIds } = this.heard();
     if (!this.#isAskingForId || !peers.some(({ answer }) => answer?.clusterId === clusterId) || newIds.includes(id)) {
       return reply({ code: 'ERR_BAD_REQUEST', message: 'this member has not asked for a new id' }, null);
@@ -149,7 +177,7 @@ export class Survey implements WaitingHandlers {
         this.#after(POLL_MS, poll);
         const { answer, own } = peer;
         if (answer !== null && !this.#isOurs(answer)) {
-          const error = `it is of cluster ${answer.clusterId}; give all members the same --initial-cluster and --initial-cluster-token`;
+          const error = `it is of cluster ${answer.clusterId}; give all members the same ${listFlag(this.#flags)} and --initial-cluster-token`;
           return this.#note({ ...peer, answer: null, error });
         }
         if (answer !== null && answer.members.length > 0) this.#clusters.add(answer.clusterId);
@@ -161,10 +189,11 @@ export class Survey implements WaitingHandlers {
   }
 
   /** An address may have passed to a member of another cluster. The ID of ours seldom follows from the flags. */
-  #isOurs({ clusterId, members }: MembersAnswer): boolean {
+  #isOurs({ clusterId, members, rejoin }: MembersAnswer): boolean {
     const known = [...this.#own, ...this.#flags.initialCluster.map(({ peerUrls }) => urlsKey(peerUrls))];
     return (
       clusterId === hex(foundingOf(this.#flags).clusterId) ||
+      (rejoin?.founders ?? []).some((volume) => volume === this.#volume) ||
       members.some(({ peerUrls }) => known.includes(urlsKey(peerUrls)))
     );
   }

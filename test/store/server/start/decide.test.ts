@@ -173,7 +173,7 @@ function faultOfIdentity(action: Action & { kind: 'found' | 'join' }): string | 
 const EMPTY: Files = {
   ...{ marker: null, etcd: 'none', hasOwnFiles: false, hasStore: false, hasLog: false, owner: null, logOwner: null },
   ...{ promise: null, walDir: null, unfinished: null, kept: [], traces: [], noted: null, differs: null },
-  ...{ founders: [], forcedAs: null },
+  ...{ founders: [], forcedAs: null, wasRemoved: false, hasRemovedData: false },
 };
 
 /** Only values that `inspect` can return together: a mark is one of Keel's own files, for example. */
@@ -196,6 +196,8 @@ const anyFiles = anyOf<Files>({
   noted: () => [null, damageOf('log'), damageOf('store')],
   differs: () => [null, 'empty its data directory'],
   founders: () => [[]],
+  wasRemoved: EITHER,
+  hasRemovedData: EITHER,
   forcedAs: () => [null, flags.name],
 });
 
@@ -234,6 +236,7 @@ const NOTHING_HEARD = { volume: null, hasListened: false, clusters: [], givenUp:
 function directories(files: () => Files): () => Facts {
   return anyOf<Facts>({
     files: () => [files()],
+    list: () => [null],
     isLocked: EITHER,
     store: () => (facts.isLocked && facts.files.hasStore ? [null, anyStore()] : [null]),
     log: () => (facts.store !== null && facts.files.hasLog ? [null, anyLog()] : [null]),
@@ -327,7 +330,16 @@ test(
       newIds: () => [['fee']],
     });
     const counts = explore(
-      () => ({ files: EMPTY, isLocked: true, store: null, log: null, damage: null, repaired: [], heard: anyHeard() }),
+      () => ({
+        files: EMPTY,
+        list: null,
+        isLocked: true,
+        store: null,
+        log: null,
+        damage: null,
+        repaired: [],
+        heard: anyHeard(),
+      }),
       anyOf(
         { name: () => [FIRST, SECOND], autoRejoin: EITHER, initialClusterState: () => ['new', 'existing'] },
         { ...memberDefaults(), initialCluster: THREE },

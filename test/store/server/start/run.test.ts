@@ -183,13 +183,18 @@ describe('a member that has served', () => {
   test.each<[string, Partial<MemberConfig>, boolean]>([
     ['a new name and address', { ...moved, name: 'new' }, true],
     ['a new address and --force-new-cluster', { ...moved, forceNewCluster: true }, true],
-    ['a new address alone', moved, false],
+    ['a new address alone', moved, true],
     ['a new name alone', { name: 'new', advertisePeerUrls: urlsOf('a') }, false],
   ])('knows whether to warn of its old peer URLs with %s', (_, flags, warns) => {
     const host = served('a');
     open(host, flags);
     const command = `keelctl member update ${hex(OWN.nodeId)} --peer-urls=http://new:2380`;
-    const warning = { ...CALLER, 'listed-peer-urls': urlsOf('a'), command };
+    const warning = {
+      ...CALLER,
+      'listed-peer-urls': urlsOf('a'),
+      'initial-advertise-peer-urls': urlsOf('new'),
+      command,
+    };
     expect(host.logged('the cluster still lists the old peer URLs')).toEqual(warns ? [warning] : []);
   });
 });

@@ -3,7 +3,7 @@ import { hex } from '../../../../src/base/util/hex.js';
 import { runTask } from '../../../../src/base/util/task.js';
 import { ANONYMOUS, ask } from '../../../../src/store/peer/index.js';
 import { rejoinIdsOf } from '../../../../src/store/server/ids.js';
-import { ID_USED } from '../../../../src/store/server/requests/rejoins.js';
+import { ID_USED } from '../../../../src/store/server/reconcile/reconciler.js';
 import type { Flags } from '../../../../src/store/server/start/facts.js';
 import { Survey } from '../../../../src/store/server/start/survey.js';
 import { answered } from './fixed-facts.js';

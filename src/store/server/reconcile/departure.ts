@@ -1,0 +1,44 @@
+import type { Logger } from '../../../base/util/log.js';
+import type { Task } from '../../../base/util/task.js';
+import { runTask, wait } from '../../../base/util/task.js';
+import type { MemberParts } from '../replication/parts.js';
+import { isNeeded } from './decide.js';
+import { stateOf } from './facts.js';
+import type { Inspector } from './inspector.js';
+
+/** Longest time for which a member votes after it was told to stop, ms. A ConfigMap can take two minutes to reach a pod. */
+const VOTING_MS = 180_000;
+const POLL_MS = 250;
+
+export interface DepartureParts extends MemberParts {
+  readonly log: Logger;
+  readonly inspector: Inspector;
+  readonly removal: { readonly isKnown: boolean; readonly isOver: boolean };
+  readonly wake: () => void;
+}
+
+/** Tells the peers that this member is stopping, and calls back once they can do without it. */
+export function depart(parts: DepartureParts, cb: () => void): void {
+  if (!parts.config.membersFile) return cb();
+  runTask(keepVoting(parts), (err) => (err === null ? cb() : parts.env.fatal(err)));
+}
+
+function* keepVoting({ env, log, raft, inspector, removal, wake }: DepartureParts): Task<void> {
+  // This comes before the first question. So of two members that stop together, at least one learns of the other.
+  inspector.isStopping = true;
+  const until = env.clock.now() + VOTING_MS;
+  for (let polls = 0; env.clock.now() < until; polls++) {
+    const facts = yield* inspector.ask();
+    // `Removal` ends a removed member, and must not outlast its lock on the data directory.
+    if (removal.isKnown ? removal.isOver : !isNeeded(facts)) return;
+    if (polls === 1 && !removal.isKnown) {
+      const wayOut = 'it stops once it is removed from --members-file, or the other members are back or stop too';
+      log.warn(`this member goes on voting, since the quorum needs it; ${wayOut}`, { 'timeout-ms': VOTING_MS });
+    }
+    const successor = facts.members.find((member) => !member.isLearner && stateOf(member) === 'serving');
+    if (raft.isLeader && successor !== undefined) raft.transferLeadership(successor.id);
+    wake();
+    yield* wait((done) => env.timers.set(POLL_MS, () => done(null)));
+  }
+  log.warn('this member stops although the quorum needs it; start it again to bring the quorum back');
+}

@@ -1,0 +1,107 @@
+import { hex } from '../../../base/util/hex.js';
+import type { Task } from '../../../base/util/task.js';
+import { begin } from '../../../base/util/task.js';
+import { requestTimeoutMs } from '../config.js';
+import { readFounders } from '../data-dir/markers.js';
+import { awaitsPromotion } from '../ids.js';
+import type { MemberParts } from '../replication/parts.js';
+import type { PeerList } from '../replication/peer-list.js';
+import type { ListReport } from '../replication/peer-request-shapes.js';
+import { isMembersAnswer } from '../replication/peer-request-shapes.js';
+import { urlsKey } from '../requests/peer-urls.js';
+import type { Reconfiguration } from '../requests/reconfiguration.js';
+import type { Facts, Report, Seat } from './facts.js';
+import type { MemberList } from './members-file.js';
+import { listKey, readMembersFile } from './members-file.js';
+
+export interface InspectorParts extends MemberParts {
+  readonly changes: Reconfiguration;
+  readonly peers: PeerList;
+  readonly publisher: { readonly isDone: boolean };
+}
+
+/** Reads the list, the members and their reports into facts, and makes this member's own report. It decides nothing. */
+export class Inspector {
+  isStopping = false;
+  readonly #parts: InspectorParts;
+  readonly #founders: readonly string[];
+  /** Seats of --initial-cluster, and of all members that this process has seen, by urlsKey. */
+  readonly #seats = new Map<string, Seat>();
+  #list: MemberList | null = null;
+
+  constructor(parts: InspectorParts) {
+    this.#parts = parts;
+    const { env, config } = parts;
+    this.#founders = config.autoRejoin ? readFounders(env.disk, config.dataDir) : [];
+    for (const { peerUrls } of config.initialCluster) this.#seats.set(urlsKey(peerUrls), { peerUrls, isVoter: true });
+    if (config.membersFile) this.#list = readMembersFile(env.disk, config.membersFile);
+  }
+
+  /** Followers note the seats too, since the leader may change between the removal of a member and its addition. */
+  refresh(): void {
+    const { env, config, membership, peers } = this.#parts;
+    for (const member of membership.all()) {
+      const { peerUrls, isLearner } = member;
+      this.#seats.set(urlsKey(peerUrls), { peerUrls, isVoter: !isLearner || awaitsPromotion(member) });
+    }
+    if (!config.membersFile) return;
+    this.#list = readMembersFile(env.disk, config.membersFile);
+    if (this.#list.error === null) peers.follow(this.#list.entries);
+  }
+
+  knownSeat(peerUrls: readonly string[]): Seat | undefined {
+    return this.#seats.get(urlsKey(peerUrls));
+  }
+
+  get state(): ListReport['state'] {
+    if (this.isStopping) return 'stopping';
+    return this.#parts.publisher.isDone ? 'serving' : 'starting';
+  }
+
+  report(): Report {
+    const { raft, config, hub } = this.#parts;
+    if (!config.autoRejoin) return {};
+    const rejoin = { isFresh: false, founders: this.#founders, term: raft.term, isLeader: raft.isLeader };
+    if (this.#list === null) return { rejoin };
+    const connected = hub.metrics().flatMap(({ id, active }) => (active ? [hex(id)] : []));
+    const list = {
+      key: listKey(this.#list.entries),
+      peerUrls: urlsKey(config.advertisePeerUrls),
+      connected,
+      state: this.state,
+    };
+    return { rejoin, list };
+  }
+
+  /** Asks all connected members for their reports, and returns the facts with them. */
+  *ask(): Task<Facts> {
+    const { membership, hub, config, memberId } = this.#parts;
+    const reportOf = (id: bigint): Task<Report | null> =>
+      begin((done) =>
+        hub.request(id, 'members', {}, requestTimeoutMs(config), (err, body) =>
+          done(null, err === null && isMembersAnswer(body) ? body : null),
+        ),
+      );
+    const connected = membership.all().filter(({ id }) => hub.activeSince(id) >= 0);
+    const requests = connected.map(({ id }) => ({ id, response: reportOf(id) }));
+    const reports = new Map<bigint, Report | null>();
+    for (const { id, response } of requests) reports.set(id, yield* response);
+    this.refresh();
+    return this.facts(reports.set(memberId, this.report()));
+  }
+
+  facts(reports?: ReadonlyMap<bigint, Report | null>): Facts {
+    const { membership, hub, config, changes, raft, memberId: ownId } = this.#parts;
+    const members = membership.all().map(({ id, name, peerUrls, isLearner }) => ({
+      id,
+      name,
+      peerUrls,
+      isLearner,
+      isConnected: id === ownId || hub.activeSince(id) >= 0,
+      isCaughtUp: isLearner && raft.isLeader && changes.readiness(id) === null,
+      report: reports?.get(id) ?? null,
+    }));
+    const flags = { promotesAll: config.autoPromote, maxLearners: changes.maxLearners() };
+    return { ownId, members, list: this.#list, hasAsked: reports !== undefined, ...flags };
+  }
+}

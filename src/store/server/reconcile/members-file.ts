@@ -1,0 +1,72 @@
+/** Reads the file of --members-file. */
+import { parseInitialCluster } from '../../../base/go/initial-cluster.js';
+import { canonicalUrl } from '../../../base/util/addresses.js';
+import type { Disk } from '../../../base/util/env.js';
+import { utf8Of } from '../../../base/util/text-file.js';
+import { addressOf } from '../../peer/index.js';
+import type { InitialMember } from '../config.js';
+import { urlsKey } from '../requests/peer-urls.js';
+
+/** Interval at which the file is read, ms. */
+export const READ_MS = 1000;
+const BYTES_MAX = 16 << 10;
+
+export interface MemberList {
+  /** Empty if there is an error. */
+  readonly entries: readonly InitialMember[];
+  readonly error: string | null;
+}
+
+export function readMembersFile(disk: Pick<Disk, 'read'>, path: string): MemberList {
+  try {
+    const bytes = disk.read(path, 0, BYTES_MAX + 1);
+    if (bytes.length > BYTES_MAX) throw new Error(`the file is larger than ${BYTES_MAX} bytes`);
+    return { entries: parse(new TextDecoder().decode(utf8Of(bytes))), error: null };
+  } catch (err) {
+    return { entries: [], error: `${path}: ${(err as Error).message}; correct the file` };
+  }
+}
+
+function parse(text: string): InitialMember[] {
+  const lines = text.split(/\r\n?|\n/).map((line) => line.replace(/#.*/, '').trim());
+  const seen = new Set<string>();
+  for (const [i, line] of lines.entries()) {
+    try {
+      for (const entry of parseInitialCluster(line)) check(entry, seen);
+    } catch (err) {
+      throw new Error(`line ${i + 1}: ${(err as Error).message}`);
+    }
+  }
+  if (seen.size === 0) throw new Error('the file names no member');
+  return parseInitialCluster(lines.join()).map(({ name, peerUrls }) => ({ name, peerUrls: peerUrls.sort() }));
+}
+
+function check({ name, peerUrls }: InitialMember, seen: Set<string>): void {
+  for (const url of peerUrls) {
+    if (name === '') throw new Error(`${url} has no name`);
+    if (addressOf(url) === null) throw new Error(`${url} is not http://HOST:PORT or https://HOST:PORT`);
+    if (seen.has(canonicalUrl(url))) throw new Error(`${url} occurs twice`);
+    seen.add(canonicalUrl(url));
+  }
+}
+
+/** Returns a text that is the same for all spellings and orders of a list. */
+export function listKey(entries: readonly InitialMember[]): string {
+  return entries
+    .map(({ name, peerUrls }) => `${name}=${urlsKey(peerUrls)}`)
+    .sort()
+    .join(' ');
+}
+
+/** Finds the member that an entry stands for: by its name, or else by its peer URLs if the list lacks that member's name. */
+export function memberOf<M extends InitialMember>(
+  entry: InitialMember,
+  entries: readonly InitialMember[],
+  members: readonly M[],
+): M | undefined {
+  const atUrls = members.find(({ peerUrls }) => urlsKey(peerUrls) === urlsKey(entry.peerUrls));
+  // etcd allows two members to have one name.
+  if (atUrls?.name === entry.name) return atUrls;
+  const named = members.find(({ name }) => name === entry.name);
+  return named ?? (entries.some(({ name }) => name === atUrls?.name) ? undefined : atUrls);
+}

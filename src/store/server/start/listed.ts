@@ -1,0 +1,50 @@
+/** What --members-file means for a start. */
+import { hex } from '../../../base/util/hex.js';
+import type { Metadata } from '../../../base/wire/index.js';
+import type { MemberList } from '../reconcile/members-file.js';
+import { urlsKey } from '../requests/peer-urls.js';
+import type { Decision, Facts, Flags } from './facts.js';
+
+/** Returns the flags that the list stands for. A member that was removed knows that its cluster exists, and never founds one. */
+export function withList(flags: Flags, { list, files }: Pick<Facts, 'list' | 'files'>): Flags {
+  if (list === null) return flags;
+  const initialClusterState = files.hasRemovedData ? 'existing' : flags.initialClusterState;
+  return { ...flags, autoRejoin: true, initialCluster: list.entries, initialClusterState };
+}
+
+export function listFlag({ membersFile }: Flags): string {
+  return membersFile ? '--members-file' : '--initial-cluster';
+}
+
+/** A member without an ID waits until the list names it, since its file may be older than its flags. */
+export function awaitListing(
+  list: MemberList | null,
+  { name, advertisePeerUrls, membersFile }: Flags,
+): Decision | null {
+  if (list === null) return null;
+  const own = list.entries.find((entry) => entry.name === name);
+  if (own !== undefined && urlsKey(own.peerUrls) === urlsKey(advertisePeerUrls)) return null;
+  const wanted = advertisePeerUrls.map((url) => `${name}=${url}`).join();
+  const wayOut = 'add that, or correct --name and --initial-advertise-peer-urls';
+  return { kind: 'await-list', reason: list.error ?? `${membersFile} does not list ${wanted}; ${wayOut}` };
+}
+
+/**
+ * Decides for a member that a peer has refused as removed. Until a leader confirms that, it runs under its old ID: a voter that does
+ * not know of the removal yet may need its vote.
+ */
+export function decideRemoved({ list, heard }: Facts, owner: Metadata, flags: Flags): Decision {
+  const waiting = awaitListing(list, flags);
+  if (waiting !== null) return waiting;
+  if (heard === null) return { kind: 'ask' };
+  const isConfirmed = heard.peers.some(
+    ({ answer }) =>
+      answer?.clusterId === hex(owner.clusterId) &&
+      // An etcd does not say whether it leads.
+      answer.isLeader !== false &&
+      answer.members.length > 0 &&
+      answer.members.every(({ id }) => id !== hex(owner.nodeId)),
+  );
+  if (isConfirmed) return { kind: 'set-removed-aside' };
+  return heard.peers.some(({ isPending }) => isPending) ? { kind: 'ask' } : { kind: 'serve' };
+}
