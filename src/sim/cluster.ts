@@ -44,6 +44,8 @@ export class SimCluster {
   readonly rng: Rng;
   /** Whether members are added and removed during the run. */
   changing = false;
+  /** Whether no change of the list of members is under way. */
+  isSettled = (): boolean => true;
   /**
    * Adds `count` voters at once through the given leader and returns the names of their machines. Null if no client
    * changes members.

@@ -64,6 +64,8 @@ export class SimDisk implements Disk, FileDisk {
   /** One for all files. A power cut changes its mount. */
   #identity: FileIdentity = { inode: '1', createdAt: '', mount: '1' };
   /** Counters for tests and coverage. */
+  /** Files that come from outside the volume, such as a ConfigMap. They can only be read. */
+  readonly mounted = new Map<string, Buffer>();
   readonly stats = { writes: 0, syncs: 0, dirSyncs: 0, faults: 0, crashes: 0 };
 
   constructor(deps: SimDiskDeps) {
@@ -202,6 +204,8 @@ export class SimDisk implements Disk, FileDisk {
   }
 
   read(path: string, offset: number, length: number): Buffer {
+    const mounted = this.mounted.get(path);
+    if (mounted !== undefined) return mounted.subarray(offset, offset + length);
     const inode = this.#inode(path);
     if (this.chance(this.#options.readErrorPpm) || this.takeFault('read-error', path) !== null) {
       this.stats.faults++;

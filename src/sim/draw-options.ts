@@ -28,6 +28,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     seed,
     profile,
     members: root.split('members').pick(SIZES.members),
+    lists: false,
     restored: root.split('restored').chance(1, 4),
     beginning: root.split('late start').chance(1, 5)
       ? root.split('beginning').pick(['late-member', 'early-learner'])
@@ -80,6 +81,10 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   const losesVolumes =
     overrides.faultKinds?.includes(lostVolume.name) ?? (!calm && root.split('lost volumes').chance(1, 6));
   const mayRejoin = !overrides.others?.operators && !overrides.olderMember && overrides.beginning === undefined;
+  const mayFollowLists = mayRejoin && overrides.members === undefined && overrides.faultKinds === undefined;
+  if (overrides.lists ?? (mayFollowLists && root.split('lists').chance(1, 5))) {
+    return { ...all, ...followingLists(all, root.split('list faults')), ...overrides };
+  }
   return { ...all, ...(losesVolumes && mayRejoin ? rejoining(all) : {}), ...overrides };
 }
 
@@ -94,6 +99,21 @@ function rejoining(drawn: SimOptions): Partial<SimOptions> {
     others: { ...drawn.others, operators: 0 },
     faultKinds: [...drawn.faultKinds, lostVolume.name],
     config: { ...drawn.config, autoRejoin: true },
+  };
+}
+
+/** Options for members with --members-file. Changes take long, so the run is longer and its load lighter. */
+function followingLists(drawn: SimOptions, rng: Rng): Partial<SimOptions> {
+  return {
+    ...rejoining(drawn),
+    // Only a run without other faults can show that a change has cost the quorum.
+    ...((drawn.profile === 'calm' || rng.chance(1, 5)) && { faultKinds: [] }),
+    lists: true,
+    deadUrl: 'none',
+    progress: false,
+    loadMs: Math.min(50_000, 3 * drawn.loadMs),
+    opsPerSecond: Math.ceil(drawn.opsPerSecond / 8),
+    faultEveryMs: 2 * drawn.faultEveryMs,
   };
 }
 

@@ -43,6 +43,8 @@ export class SimNet implements Routes {
   readonly #engine: Engine;
   readonly #rng: Rng;
   readonly options: NetOptions;
+  /** The hosts that can dial with TLS. */
+  readonly withCertificates = new Set<string>();
   readonly #hosts = new Map<string, Host>();
   readonly #addresses = new Map<string, Host>();
   /** Partitioned directions, as `from>to`. */
@@ -301,6 +303,7 @@ export class SimNet implements Routes {
     this.#engine.schedule(this.packetDelayUs(host.name, hostOf(address)), () => {
       if (near.closed) return;
       if (!this.#arePresent(host.name, hostOf(address))) return again();
+      if (isTls(address) && !this.withCertificates.has(host.name)) return near.break('ERR_TLS');
       const target = this.#addresses.get(address);
       if (target === undefined) return near.break('ECONNREFUSED');
       if (this.isCut(host.name, target.name) || this.isCut(target.name, host.name)) return again();
@@ -318,5 +321,9 @@ export class SimNet implements Routes {
 }
 
 function hostOf(address: string): string {
-  return address.slice(0, address.lastIndexOf(':'));
+  return address.slice(isTls(address) ? 'tls://'.length : 0, address.lastIndexOf(':'));
+}
+
+function isTls(address: string): boolean {
+  return address.startsWith('tls://');
 }

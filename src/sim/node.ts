@@ -4,6 +4,7 @@ import { nullLogger } from '../base/util/log.js';
 import type { Rng } from '../base/util/rng.js';
 import type { InitialMember, Member, MemberConfig } from '../store/server/index.js';
 import { openMember, restoreMember } from '../store/server/index.js';
+import { parseConfState } from '../store/server/state/conf-changes.js';
 import type { BboltReader } from '../store/storage/bbolt/index.js';
 import { simCrypto } from './crypto.js';
 import type { CrashMode } from './disk.js';
@@ -56,6 +57,8 @@ export class SimNode {
   readonly #logger: Logger;
   #life: Incarnation | null = null;
   #lives = 0;
+  /** The process that has got SIGTERM. */
+  #terminated: Incarnation | null = null;
   /** Member of the running process, once it has opened its folder. */
   member: Member | null = null;
   /** Error with which the last process stopped by itself. */
@@ -188,6 +191,8 @@ export class SimNode {
   start(): void {
     if (this.up || this.gone) return;
     this.failure = null;
+    if (this.#peerAddress.startsWith('tls:')) this.#net.withCertificates.add(this.name);
+    else this.#net.withCertificates.delete(this.name);
     const life = new Incarnation(this.#engine, (err) => this.#died(life, err));
     this.#life = life;
     this.busy();
@@ -247,11 +252,14 @@ export class SimNode {
     this.watcher?.opened(this, member);
     member.onEnded = () => {
       if (this.#life !== life) return;
-      this.gone = true;
+      // With a list, `keel server` starts a removed member again.
+      if (!this.config.membersFile) this.gone = true;
       this.#end(life, 'process');
       this.onRemoved?.(member.memberId);
+      this.start();
     };
     member.onReady = () => {
+      if (this.#terminated === life) return;
       this.ready = true;
       this.#openClientPort = () => this.#clientPort?.(member, env);
       this.#openClientPort();
@@ -264,7 +272,7 @@ export class SimNode {
   }
 
   get #peerAddress(): string {
-    return (this.#options.config.advertisePeerUrls.at(-1) ?? '').replace(/^https?:\/\//, '');
+    return (this.#options.config.advertisePeerUrls.at(-1) ?? '').replace('http://', '').replace('https://', 'tls://');
   }
 
   #env(life: Incarnation): Env {
@@ -323,6 +331,21 @@ export class SimNode {
    */
   crash(mode: CrashMode): void {
     if (this.#life !== null) this.#end(this.#life, mode);
+  }
+
+  /** Sends SIGTERM: the process takes no more clients, and ends when its member has stopped. */
+  terminate(): void {
+    const life = this.#life;
+    this.#terminated = life;
+    this.ready = false;
+    const exit = (): void => void life?.schedule(0, () => this.crash('process'));
+    if (!this.enter((member) => member.stop(exit))) this.crash('process');
+  }
+
+  /** Whether its store has exactly these machines as voters, so that it would know them even after a power cut. */
+  hasFlushedVoters(nodes: readonly SimNode[]): boolean {
+    const { voters } = parseConfState(this.member?.inside.backend.flushedConfState);
+    return voters.length === nodes.length && nodes.every(({ member }) => voters.includes(member?.memberId ?? 0n));
   }
 
   /** Ends the process, and gives the machine an empty volume. */

@@ -18,6 +18,7 @@ import { drawMemberConfig } from './draw-options.js';
 import { drawFaults } from './faults/draw.js';
 import { FaultInjector } from './faults/injector.js';
 import type { FaultEvent } from './faults/kinds.js';
+import { ListActor } from './lists/list-actor.js';
 import type { SimNode } from './node.js';
 import type { SimOptions } from './options.js';
 import { drawRestored, restoreMembers } from './restored.js';
@@ -90,6 +91,7 @@ class Run {
   readonly #faults: readonly FaultEvent[];
   readonly #note: (text: string) => void;
   readonly #root: Rng;
+  #lists: ListActor | null = null;
   #failed = false;
   #progress: Verdict = 'not checked';
 
@@ -128,6 +130,7 @@ class Run {
         opened: (_node, member) => {
           this.#oracle.attach(node, member);
           this.#versions.attach(member);
+          this.#lists?.attach(node, member);
         },
         ended: () => {
           port.ended(node);
@@ -200,10 +203,20 @@ class Run {
         ? null
         : new Backups(this.#cluster, this.#oracle, this.#root.split('backups'), this.#note);
     if (this.#options.restored) this.#restore();
+    if (this.#options.lists) {
+      this.#lists = new ListActor(
+        this.#cluster,
+        this.#oracle,
+        this.#root.split('lists'),
+        this.#faults.length > 0,
+        this.#note,
+      );
+    }
     this.#versions.begin(() => this.#failed);
     if (!settle.firstLeader(() => this.#failed)) return;
     this.#note('the load begins');
     this.#startClients();
+    this.#lists?.start();
     const hasher = new Hasher(this.#cluster, this.#oracle, this.#root.split('hasher'));
     hasher.start();
     const rows = new StoredRows(this.#cluster, this.#oracle, this.#root.split('rows'));
@@ -223,6 +236,7 @@ class Run {
     this.#note(`progress: ${this.#progress}; the load ends, and everything is healed`);
     this.#injector.healAll();
     backups?.heal();
+    this.#lists?.finish(() => this.#failed);
     if (!settle.afterFaults(() => this.#failed)) return;
     this.#versions.end(() => this.#failed);
     if (this.#failed) return;

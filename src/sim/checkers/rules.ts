@@ -24,6 +24,7 @@ export const RULES = [
   'I23 backup',
   'I24 rejoin',
   'I25 memory',
+  'I26 member list',
   'W1 ordered',
   'W2 unique',
   'W3 atomic',

@@ -8,6 +8,7 @@ import { checkHistory, checkWatches } from '../checkers/index.js';
 import { sameKv } from '../checkers/model.js';
 import type { Rule } from '../checkers/rules.js';
 import type { SimCluster } from '../cluster.js';
+import { listDrill } from '../lists/list-drill.js';
 import type { SimNode } from '../node.js';
 import type { SimOptions } from '../options.js';
 import { kvOf } from '../workload/requests.js';
@@ -50,6 +51,7 @@ export function finalChecks(input: FinalInput): void {
   checkStates(input);
   if (!input.failed()) checkSpace(input);
   if (!input.failed()) checkDataDir(input);
+  if (!input.failed()) checkListDrill(input);
   if (!input.failed()) checkMemoryDrill(input);
   if (input.failed() || input.rng.chance(1, 2)) return;
   const { cluster, note } = input;
@@ -62,6 +64,11 @@ export function finalChecks(input: FinalInput): void {
 function checkDataDir({ oracle, options }: FinalInput): void {
   const found = dataDirDrill(options.seed);
   if (found !== null) oracle.report('data directory', found);
+}
+
+function checkListDrill({ oracle, options }: FinalInput): void {
+  const found = options.lists ? listDrill(options.seed) : null;
+  if (found !== null) oracle.report('I26 member list', found);
 }
 
 function checkMemoryDrill({ oracle, options }: FinalInput): void {

@@ -152,6 +152,11 @@ export class Oracle {
     for (const entry of entries) this.#committed('a restore', entry, entry.term);
   }
 
+  /** The members after the newest committed change. */
+  get members(): ReturnType<Configurations['at']> {
+    return this.#configurations.at(this.applied);
+  }
+
   /** Whether a committed change removed the member. */
   isRemoved(id: bigint): boolean {
     return this.#configurations.isRemoved(id);

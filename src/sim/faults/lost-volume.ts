@@ -66,7 +66,12 @@ function when(scene: FaultScene, isDue: () => boolean, then: () => void, looks =
 }
 
 /** A rejoin is over when every member would count the new voter even after a power cut. */
-function mayWipe({ nodes, skewed }: SimCluster, node: SimNode): boolean {
+function mayWipe({ nodes, skewed, isSettled }: SimCluster, node: SimNode): boolean {
+  // A list may be about to leave fewer than three voters. It may change again during the rejoin.
+  if (node.config.membersFile) {
+    const listed = nodes.filter(({ gone }) => !gone);
+    return isSettled() && listed.length >= 3 && listed.every((one) => one.hasFlushedVoters(listed));
+  }
   const votersOf = ({ member }: SimNode): bigint[] => parseConfState(member?.inside.backend.flushedConfState).voters;
   for (const one of nodes) {
     const id = one.member?.memberId;

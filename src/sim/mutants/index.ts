@@ -2,6 +2,7 @@ import { AUTH_MUTANTS } from './auth.js';
 import { BACKUP_MUTANTS } from './backup.js';
 import { CLIENT_MUTANTS } from './client.js';
 import { LEASE_MUTANTS } from './lease.js';
+import { LIST_MUTANTS } from './lists.js';
 import { MEMORY_MUTANTS } from './memory.js';
 import type { Mutant } from './mutant.js';
 import { MVCC_MUTANTS } from './mvcc.js';
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BACKUP_MUTANTS,
   ...MEMORY_MUTANTS,
   ...START_MUTANTS,
+  ...LIST_MUTANTS,
 ];
 
 /** @throws Error with a message for the user */

@@ -35,7 +35,8 @@ export interface Workload {
 
 /** Picks a node that was not removed, other than `not` if there is one. */
 export function pickNode({ cluster }: Workload, rng: Rng, not: SimNode | null = null): SimNode {
-  const nodes = cluster.nodes.filter((node) => !node.gone);
+  const left = cluster.nodes.filter((node) => !node.gone);
+  const nodes = left.length > 0 ? left : cluster.nodes;
   const node = rng.pick(nodes);
   if (node !== not || nodes.length === 1) return node;
   return nodes[(nodes.indexOf(node) + 1) % nodes.length] as SimNode;

@@ -1,0 +1,17 @@
+import { describe, expect, test } from 'vitest';
+import { drawOptions } from '../../src/sim/draw-options.js';
+import type { ListSituation } from '../../src/sim/lists/list-drill.js';
+import { LIST_SITUATIONS, listDrill } from '../../src/sim/lists/list-drill.js';
+import { runSeed } from '../../src/sim/runner/seed.js';
+import { extended } from '../support/tiers.js';
+
+describe('with --members-file', () => {
+  test.each(Object.keys(LIST_SITUATIONS) as ListSituation[])('%s', (situation) => {
+    for (const seed of [1, 2]) expect(listDrill(seed, situation)).toBeNull();
+  });
+
+  test('drawn lists beside drawn faults break no rule', extended, () => {
+    for (const seed of [1, 2, 3, 4])
+      expect(runSeed({ options: drawOptions(seed, { lists: true }) }).failure).toBeNull();
+  });
+});
