@@ -32,15 +32,13 @@ export function decideChange(facts: Facts): Decision {
   if (unlisted.length + absent.length + moved.length + learners.length === 0) return { kind: 'done' };
   if (!facts.hasAsked) return { kind: 'ask' };
   const withoutFlag = members.find(({ isLearner, report }) => !isLearner && report !== null && !report.list);
+  // A rejoin is finished even then, since it may happen while the members get the flag one by one.
   if (withoutFlag !== undefined) {
-    return wait('flag-missing', `${label(withoutFlag)} runs without --members-file; give all members the flag`);
+    const text = `${label(withoutFlag)} runs without --members-file; give all members the flag`;
+    return promotion(learners.filter(awaitsPromotion)) ?? wait('flag-missing', text);
   }
-  return (
-    removal(facts, comparison) ??
-    update(facts, comparison) ??
-    promotion(learners.filter(serves)) ??
-    explain(facts, comparison)
-  );
+  const change = removal(facts, comparison) ?? update(facts, comparison) ?? promotion(learners.filter(serves));
+  return change ?? explain(facts, comparison);
 }
 
 /** @returns a text if the list must not be followed */
