@@ -430,3 +430,22 @@ test('a closed peer hub reports nothing any more', () => {
   run(2000);
   expect(a.heard.length).toBe(heard);
 });
+
+describe('a peer with a new URL', () => {
+  test('stays connected at its old one', () => {
+    const since = a.hub.activeSince(2n);
+    a.hub.setPeers([address('not-yet', 2n)], []);
+    run(10_000);
+    expect([since >= 0, a.hub.activeSince(2n)]).toEqual([true, since]);
+  });
+
+  test('is found by its hello, even if the old address never answers', () => {
+    net.vanish('b');
+    run(10_000);
+    const moved = new Peer('moved', 2n);
+    run(10);
+    moved.hub.setPeers([address('a', 1n)], []);
+    run(2000);
+    expect(a.hub.activeSince(2n)).toBeGreaterThan(10_000);
+  });
+});

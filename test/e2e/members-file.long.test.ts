@@ -1,0 +1,172 @@
+/** Takes real processes through every change of --members-file, with TLS and a password, and prints the longest pause of each. */
+import { execFile, spawn } from 'node:child_process';
+import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { findProgram, KEEL_PROGRAM, REPO_ROOT } from '../support/binaries.js';
+import { Authority } from '../support/certificates.js';
+import { MemberProcess, sleep } from '../support/member-process.js';
+import { freePorts } from '../support/ports.js';
+import { needs } from '../support/tiers.js';
+import { until } from '../support/until.js';
+
+const run = promisify(execFile);
+const TIMEOUT_MS = 240_000;
+const PASSWORD = 'secret';
+
+class Machines {
+  readonly ca = Authority.make();
+  readonly clientUrls: string[];
+  readonly peerUrls: string[];
+  readonly #certificate = this.ca.issue('member', { commonName: 'member', hosts: ['127.0.0.1'] });
+  readonly #processes = new Map<number, MemberProcess>();
+  #listed: number[] = [];
+
+  constructor(ports: number[]) {
+    this.clientUrls = ports.slice(0, 5).map((port) => `https://127.0.0.1:${port}`);
+    this.peerUrls = ports.slice(5).map((port) => `http://127.0.0.1:${port}`);
+    writeFileSync(this.path('password'), PASSWORD);
+    onTestFinished(async ({ task }) => {
+      await Promise.all([...this.#processes.values()].map((member) => member.kill9()));
+      if (task.result?.state === 'fail') console.log(`The logs are in ${this.ca.dir}.`);
+      else this.ca.remove();
+    });
+  }
+
+  path(name: string): string {
+    return join(this.ca.dir, name);
+  }
+
+  /** Stops the machines beyond `size` first, and writes the file a little later, as Kubernetes does. */
+  async scale(size: number): Promise<void> {
+    const stopped = this.#listed.slice(size).map((i) => this.stop(i));
+    for (let i = this.#listed.length; i < size; i++) this.start(i);
+    await sleep(1500);
+    this.#listed = Array.from({ length: size }, (_, i) => i);
+    this.writeList();
+    await Promise.all(stopped);
+  }
+
+  writeList(): void {
+    writeFileSync(this.path('members.new'), this.#listed.map((i) => `m${i}=${this.peerUrls[i]}\n`).join(''));
+    renameSync(this.path('members.new'), this.path('members'));
+  }
+
+  start(i: number): MemberProcess {
+    const { cert, key } = this.#certificate;
+    const [name, client, peer] = [`m${i}`, this.clientUrls[i]!, this.peerUrls[i]!];
+    const peerTls = [`--peer-cert-file=${cert}`, `--peer-key-file=${key}`, `--peer-trusted-ca-file=${this.ca.caFile}`];
+    const flags = [
+      ...[`--name=${name}`, `--data-dir=${this.path(name)}`, `--members-file=${this.path('members')}`],
+      ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
+      ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+      ...[`--cert-file=${cert}`, `--key-file=${key}`],
+      ...[`--initial-root-password-file=${this.path('password')}`, '--bcrypt-cost=4'],
+      ...(peer.startsWith('https:') ? [...peerTls, '--peer-client-cert-auth'] : []),
+    ];
+    const member = new MemberProcess({ kind: 'keel', name, flags, logFile: this.path(`${name}.log`) });
+    this.#processes.set(i, member);
+    member.start();
+    return member;
+  }
+
+  async stop(i: number): Promise<void> {
+    expect(await this.#processes.get(i)?.stop(TIMEOUT_MS)).toBe('was ended by SIGTERM');
+  }
+
+  async restart(i: number): Promise<void> {
+    await this.stop(i);
+    await this.start(i).ready(TIMEOUT_MS);
+  }
+
+  async etcdctl(i: number, ...args: string[]): Promise<string[]> {
+    const flags = [`--endpoints=${this.clientUrls[i]}`, `--cacert=${this.ca.caFile}`, `--user=root:${PASSWORD}`];
+    const { stdout } = await run(findProgram('etcdctl') as string, [...flags, '--dial-timeout=30s', ...args]);
+    return stdout.split('\n').filter(Boolean);
+  }
+
+  /** Waits until the voters are those of the list, and checks that each has these keys. */
+  async mustMatch(keys: readonly string[]): Promise<void> {
+    const wanted = this.#listed.map((i) => `started, m${i}, ${this.peerUrls[i]}, ${this.clientUrls[i]}, false`);
+    for (const i of this.#listed) {
+      await this.#processes.get(i)?.ready(TIMEOUT_MS);
+      const members = async () =>
+        (await this.etcdctl(i, 'member', 'list')).map((line) => line.replace(/^\w+, /, '')).sort();
+      await expect.poll(members, { timeout: TIMEOUT_MS, interval: 500 }).toEqual(wanted);
+      const stored = new Set(await this.etcdctl(i, 'get', '--prefix', '--keys-only', 'written/'));
+      expect(keys.filter((key) => !stored.has(key))).toEqual([]);
+    }
+  }
+}
+
+/** Starts Go's client. @returns its acknowledged writes, as they come */
+async function startWriter(machines: Machines): Promise<{ key: string; at: number }[]> {
+  const cwd = machines.path('writer');
+  cpSync(join(REPO_ROOT, 'test/testdata/go-writer'), cwd, { recursive: true });
+  await run('go', ['build', '-mod=mod', '-buildvcs=false', '-o', 'writer'], { cwd });
+  const args = [machines.clientUrls.join(), machines.ca.caFile, 'root', PASSWORD];
+  const writer = spawn(join(cwd, 'writer'), args, { stdio: ['ignore', 'pipe', 'ignore'] });
+  onTestFinished(() => void writer.kill('SIGKILL'));
+  const writes: { key: string; at: number }[] = [];
+  createInterface(writer.stdout).on('line', (line) => {
+    const [key, at] = line.split(' ');
+    writes.push({ key: key!, at: Number(at) });
+  });
+  return writes;
+}
+
+test("no change of the list loses a write of Go's client", {
+  ...needs('go', 'etcdctl'),
+  timeout: 1_500_000,
+}, async () => {
+  const machines = new Machines(await freePorts(10));
+  await machines.scale(1);
+  await machines.mustMatch([]);
+  const writes = await startWriter(machines);
+  await until(() => writes.length > 0, 'the first write is acknowledged');
+
+  const change = async (what: string, act: () => Promise<void>): Promise<void> => {
+    const first = writes.length - 1;
+    await act();
+    await machines.mustMatch(writes.map(({ key }) => key));
+    const count = writes.length;
+    await until(() => writes.length > count + 10, 'the client writes again');
+    const pauses = writes.slice(first + 1).map(({ at }, i) => at - writes[first + i]!.at);
+    console.log(`${what}: the longest pause of ${pauses.length} writes was ${Math.max(...pauses)} ms`);
+  };
+  const move = async (indexes: number[]): Promise<void> => {
+    for (const i of indexes) machines.peerUrls[i] = `https://127.0.0.1:${await freePorts(1)}`;
+    machines.writeList();
+    await Promise.all(indexes.map((i) => machines.stop(i)));
+    for (const i of indexes) machines.start(i);
+  };
+
+  await change('1 to 3', () => machines.scale(3));
+  await change('http to https', async () => {
+    for (const [i, url] of machines.peerUrls.entries()) machines.peerUrls[i] = url.replace('http:', 'https:');
+    machines.writeList();
+    for (const i of [2, 1, 0]) await machines.restart(i);
+  });
+  await change('3 to 5', () => machines.scale(5));
+  await change('5 to 3', () => machines.scale(3));
+  await change('3 to 1', () => machines.scale(1));
+  await change('1 to 3 with the old volumes', () => machines.scale(3));
+  await change('3 to 0 to 3', () => machines.scale(0).then(() => machines.scale(3)));
+  await change('a new URL for one member', () => move([0]));
+  await change('new URLs for all at once', () => move([0, 1, 2]));
+  await change('a lost volume', async () => {
+    await machines.stop(1);
+    rmSync(machines.path('m1'), { recursive: true });
+    machines.start(1);
+  });
+  await machines.mustMatch(writes.map(({ key }) => key));
+
+  // The data that a removed member has set aside is a whole data directory.
+  const keelutl = join(KEEL_PROGRAM, '..', 'keelutl.js');
+  const [aside, snapshot] = [machines.path('m2/member/removed-1'), machines.path('old.db')];
+  await run(process.execPath, [keelutl, 'snapshot', 'save', snapshot, '--data-dir', aside]);
+  const { stdout } = await run(process.execPath, [keelutl, 'snapshot', 'status', snapshot, '-w', 'json']);
+  expect(JSON.parse(stdout).totalKey).toBeGreaterThan(40);
+});
