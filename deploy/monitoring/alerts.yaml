@@ -116,6 +116,15 @@ groups:
           summary: 'The keys of {{ $labels.instance }} are outgrowing its memory budget.'
           runbook_url: docs/store/monitoring.md#keelmemorybudgettoosmall
 
+      - alert: KeelMembersDifferFromFile
+        expr: keel_members_file_mismatch{job=~".*keel.*"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The members differ from the members file of {{ $labels.instance }}: {{ $labels.reason }}.'
+          runbook_url: docs/store/monitoring.md#keelmembersdifferfromfile
+
       - alert: KeelBackupBehind
         expr: max by (job) (keel_backup_lag_seconds{job=~".*keel.*"}) > 60
         for: 5m

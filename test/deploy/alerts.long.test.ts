@@ -189,6 +189,15 @@ describe('beside a real Prometheus', { ...needsSystem('linux'), ...needs('promet
     await fires('KeelAlarmRaised');
   });
 
+  test('the alert of a members file that is missing fires', async () => {
+    const { cluster, fires } = await watched({});
+    const { name, process: member } = cluster.members[0]!;
+    await cluster.stop(name);
+    member.spec.flags.push(`--members-file=${folder()}/members`);
+    await cluster.restart(name);
+    await fires('KeelMembersDifferFromFile');
+  });
+
   test('the alert of a wrong clock fires', async () => {
     const nodeArgs = ['--import', 'data:text/javascript,const { now } = Date; Date.now = () => now() + 3600000;'];
     const { client, fires } = await watched({ nodeArgs, flags: [`--backup-url=${pathToFileURL(folder())}`] });

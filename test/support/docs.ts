@@ -19,6 +19,7 @@ export interface Block {
 export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ['docs/tutorial.md', ['kubectl']],
   ['docs/store/operations.md', []],
+  ['docs/store/members.md', []],
   ['docs/store/migrating.md', ['etcd', 'etcdctl']],
   ['docs/deploy/import.md', ['etcd', 'etcdctl', 'etcdutl']],
   ['docs/store/troubleshooting.md', []],
