@@ -35,6 +35,7 @@ const TOOLS = {
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
   seaweedfs: { version: '4.18', install: fromConda('seaweedfs') },
   prometheus: { version: 'debian', install: unpackPrometheus },
+  'docker-registry': { version: 'debian', install: unpackRegistry },
   'docker-compose': { version: '5.5.1', install: fromConda('docker-compose') },
   actionlint: { version: '1.7.12', install: fromConda('actionlint') },
   'node-20': { version: '20.20.2', install: installNode },
@@ -181,6 +182,10 @@ async function installOldEtcd(dir, version) {
 /** conda-forge's package lacks promtool. */
 function unpackPrometheus(dir) {
   return unpackDebian(dir, DEBIAN_SUITE, ['prometheus', 'promtool'], ['usr/bin']);
+}
+
+function unpackRegistry(dir) {
+  return unpackDebian(dir, DEBIAN_SUITE, ['docker-registry'], ['usr/bin']);
 }
 
 /** These link to the system's libraries, so they come from the machine's own release. */

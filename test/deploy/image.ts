@@ -26,8 +26,8 @@ function standInBase(dir: string): string {
   return buildImage(dir, spec);
 }
 
-/** @returns the path of an archive in `parent`, for `ctr images import` */
-export async function buildKeelImage(parent: string): Promise<string> {
+/** @returns the command of a buildah that keeps its images in `parent`, and the flags with which its build needs no network */
+export async function offlineBuildah(parent: string): Promise<{ buildah: string[]; buildFlags: string[] }> {
   const dir = join(parent, 'buildah');
   mkdirSync(dir);
   const npmSetting = async (name: string) => (await run('npm', ['config', 'get', name])).stdout.trim();
@@ -36,22 +36,26 @@ export async function buildKeelImage(parent: string): Promise<string> {
     join(dir, 'npmrc'),
     `offline=true\ncache=/npm-cache\nlogs-max=0\nregistry=${await npmSetting('registry')}\n`,
   );
-  const archive = join(parent, 'keel.tar');
   const buildah = [
     findProgram('buildah') as string,
     `--root=${dir}/store`,
     `--runroot=${dir}/run`,
     '--storage-driver=overlay',
   ];
-  const build = [
-    'build',
+  const buildFlags = [
     '--isolation=chroot',
-    '--file=deploy/Dockerfile',
     `--build-arg=BASE=docker-archive:${standInBase(dir)}`,
     `--volume=${await npmSetting('cache')}:/npm-cache`,
     `--volume=${dir}/npmrc:/usr/local/etc/npmrc:ro`,
-    `--tag=docker-archive:${archive}:${KEEL_IMAGE}`,
   ];
+  return { buildah, buildFlags };
+}
+
+/** @returns the path of an archive in `parent`, for `ctr images import` */
+export async function buildKeelImage(parent: string): Promise<string> {
+  const { buildah, buildFlags } = await offlineBuildah(parent);
+  const archive = join(parent, 'keel.tar');
+  const build = ['build', ...buildFlags, '--file=deploy/Dockerfile', `--tag=docker-archive:${archive}:${KEEL_IMAGE}`];
   await run('unshare', ['--net', '--mount', ...buildah, ...build, '.'], {
     cwd: REPO_ROOT,
     maxBuffer: 64 * 1024 * 1024,

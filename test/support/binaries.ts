@@ -68,6 +68,7 @@ const PROGRAMS = {
   promtool: { tool: 'prometheus' },
   grpcurl: { tool: 'grpcurl' },
   'docker-compose': { tool: 'docker-compose' },
+  'docker-registry': { tool: 'docker-registry' },
   buildah: {},
   chromium: { names: ['chromium', 'chromium-browser', 'google-chrome'] },
   'headlamp-server': {},
