@@ -70,7 +70,8 @@ async function* encrypt(plain: Bytes, recipients: readonly string[]): Bytes {
 
 async function* decrypt(stored: Bytes, identities: readonly string[]): Bytes {
   const decrypter = new (await import('age-encryption')).Decrypter();
-  for (const identity of identities) decrypter.addIdentity(identity);
+  // A malformed key counts as one that does not fit, so that no error quotes it.
+  for (const identity of identities) throws(() => decrypter.addIdentity(identity));
   yield* await decrypter.decrypt(webStream(stored));
 }
 

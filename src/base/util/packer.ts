@@ -14,3 +14,9 @@ export interface Packer {
    */
   unpack(source: ByteSource, identities: readonly string[]): ByteSource;
 }
+
+/** Returns the lines of a file of age-keygen that should be secret keys. */
+export function identitiesIn(text: string): string[] {
+  const lines = text.split('\n').map((line) => line.trim());
+  return lines.filter((line) => line !== '' && !line.startsWith('#'));
+}

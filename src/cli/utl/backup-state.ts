@@ -1,7 +1,7 @@
 /** Rebuilds a state of a backup in a temporary folder, for `backup export` and `backup restore-keys`. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isoTime } from '../../base/util/iso-time.js';
+import { parseZonedTime } from '../../base/util/iso-time.js';
 import type { Catalog, HistoryMark, Target } from '../../store/embed/offline.js';
 import { Replica, rebuild } from '../../store/embed/offline.js';
 import type { Context } from '../ctl/context.js';
@@ -21,17 +21,9 @@ export function targetOf({ flags }: Context): Target {
   return { revision: flags.int('revision') };
 }
 
-/** Takes RFC 3339, and `UTC` at the end as Go and `date` print it. A time without a zone is refused: an hour's error would restore the mistake along with the data. */
 function parseTime(text: string): number {
-  const [, day, clock, zone] =
-    /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)(?: UTC)?$/i.exec(text) ?? [];
-  const time = Date.parse(`${day}T${clock?.replace(',', '.')}${zone?.replace(/z|utc/i, 'Z')}`);
-  // Date.parse takes 30 February for a day in March.
-  if (Number.isNaN(time) || !isoTime(Date.parse(day as string)).startsWith(day as string)) {
-    throw badArgs(
-      `--time ${JSON.stringify(text)} is no time with a zone, such as 2026-12-26T17:00:00Z or 2026-12-26T18:00:00+01:00`,
-    );
-  }
+  const time = parseZonedTime(text);
+  if (typeof time === 'string') throw badArgs(`--time ${time}`);
   return time;
 }
 

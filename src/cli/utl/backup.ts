@@ -3,6 +3,7 @@ import type { RealEnv } from '../../base/env/real-env.js';
 import { findBadIdentity } from '../../base/env/real-packer.js';
 import { flawOfBackupUrl } from '../../base/util/backup-url.js';
 import { isoTime } from '../../base/util/iso-time.js';
+import { identitiesIn } from '../../base/util/packer.js';
 import type { Archive, Catalog, Range, Task } from '../../store/embed/offline.js';
 import { rangeText, readCatalogs, runTask, verifyHistory } from '../../store/embed/offline.js';
 import type { Context } from '../ctl/context.js';
@@ -72,8 +73,7 @@ async function readIdentities(path: string, io: Io): Promise<string[]> {
   } catch (err) {
     throw badArgs(`--identity must name a file with a secret key, and that file cannot be read: ${reason(err)}`);
   }
-  const lines = text.split('\n').map((line) => line.trim());
-  const keys = lines.filter((line) => line !== '' && !line.startsWith('#'));
+  const keys = identitiesIn(text);
   if (keys.length > 0 && (await findBadIdentity(keys)) < 0) return keys;
   throw badArgs(
     `--identity ${path} must have secret keys in the age format, which begin with AGE-SECRET-KEY-, and nothing else`,

@@ -10,6 +10,13 @@ import type { LabShape } from './data-dir-lab.js';
 import { DataDirLab, LabFailure, mustKeepEtcdOut, mustRefuse } from './data-dir-lab.js';
 import { mountedLate, overwrittenByCopy, usedByEtcd } from './other-programs-drill.js';
 import { lostAndFound, lostAtFirstStart, lostByMost } from './rejoin-drill.js';
+import {
+  foundAfterRestore,
+  foundDuringRestore,
+  lostWithBackup,
+  lostWithBadBackup,
+  lostWithUnevenFlags,
+} from './restore-drill.js';
 
 interface State {
   readonly members: readonly LabShape['members'][];
@@ -33,6 +40,11 @@ export const DATA_DIR_STATES = {
   'used by etcd': { members: ['one', 'three'], run: usedByEtcd },
   'overwritten by an old copy': { members: ['three', 'grown'], run: overwrittenByCopy },
   'mounted late': { members: ['three'], run: mountedLate },
+  'lost, with a backup': { members: ['one', 'three'], run: lostWithBackup },
+  'lost, with a bad backup': { members: ['one', 'three'], run: lostWithBadBackup },
+  'lost, with different restore flags': { members: ['three'], run: lostWithUnevenFlags },
+  'found during a restore': { members: ['three'], run: foundDuringRestore },
+  'found after a restore': { members: ['three'], run: foundAfterRestore },
 } as const satisfies Record<string, State>;
 
 export type DataDirState = keyof typeof DATA_DIR_STATES;

@@ -66,7 +66,7 @@ export function withAutoRejoin({ cluster }: DataDirLab): void {
   for (const node of cluster.nodes) cluster.onNode(node);
 }
 
-function mustBeWhole(lab: DataDirLab): void {
+export function mustBeWhole(lab: DataDirLab): void {
   lab.serveAll();
   const countsAll = ({ member }: SimNode): boolean =>
     lab.nodes.every((node) => member?.configuration.voters.includes(node.member?.memberId ?? 0n));

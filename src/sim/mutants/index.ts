@@ -8,6 +8,7 @@ import type { Mutant } from './mutant.js';
 import { MVCC_MUTANTS } from './mvcc.js';
 import { PROGRESS_MUTANTS } from './progress.js';
 import { RAFT_MUTANTS } from './raft.js';
+import { RESTORE_MUTANTS } from './restore.js';
 import { SERVER_MUTANTS } from './server.js';
 import { START_MUTANTS } from './start.js';
 import { STORAGE_MUTANTS } from './storage.js';
@@ -24,6 +25,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...VALUE_MUTANTS,
   ...PROGRESS_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...RESTORE_MUTANTS,
   ...MEMORY_MUTANTS,
   ...START_MUTANTS,
   ...LIST_MUTANTS,

@@ -1,4 +1,5 @@
 import { flawOfBackupUrl } from '../../base/util/backup-url.js';
+import { parseZonedTime } from '../../base/util/iso-time.js';
 
 /** Configuration of a member, after flags, environment variables and files are merged. Times in ms, sizes in bytes. */
 export interface MemberConfig {
@@ -72,6 +73,14 @@ export interface MemberConfig {
   readonly backupS3Sse?: string;
   /** The key for `aws:kms`; default '': the account's key for S3 */
   readonly backupS3SseKmsKeyId?: string;
+  /** URL of a backup from which the cluster starts if all its members are empty (start/from-backup.ts); default '': it starts empty */
+  readonly restoreFrom?: string;
+  /** Time of the state to restore, with its zone; default '': the newest state */
+  readonly restoreTime?: string;
+  /** The history to restore; default '': the only one */
+  readonly restoreHistory?: string;
+  /** File with the secret keys of an encrypted backup. Only a restore reads it; default '' */
+  readonly restoreIdentityFile?: string;
   /** Starts as a cluster of this member alone, with its data (start/bootstrap.ts) */
   readonly forceNewCluster: boolean;
   /** Converts a data directory of etcd, and starts as the same member; default false */
@@ -242,6 +251,10 @@ export function memberDefaults(name = 'default'): MemberConfig {
     backupEncryptTo: '',
     backupS3Sse: '',
     backupS3SseKmsKeyId: '',
+    restoreFrom: '',
+    restoreTime: '',
+    restoreHistory: '',
+    restoreIdentityFile: '',
     forceNewCluster: false,
     importEtcdData: false,
     onDiskDamage: 'repair',
@@ -275,6 +288,7 @@ export function validate(config: MemberConfig): void {
   if (config.snapshotCount < 1) throw new ConfigError(`--snapshot-count must be >0 (set to ${config.snapshotCount})`);
   if (config.dataDir === '') throw new ConfigError('--data-dir must not be empty');
   validateBackup(config);
+  validateRestore(config);
 }
 
 function validateBackup(config: MemberConfig): void {
@@ -292,6 +306,26 @@ function validateBackup(config: MemberConfig): void {
   if (backupS3SseKmsKeyId && !sse?.startsWith('aws:kms')) {
     throw new ConfigError('--backup-s3-sse-kms-key-id needs --backup-s3-sse aws:kms');
   }
+}
+
+function validateRestore(config: MemberConfig): void {
+  if (!config.restoreFrom) {
+    if (!config.restoreTime && !config.restoreHistory && !config.restoreIdentityFile) return;
+    throw new ConfigError('--restore-time, --restore-history and --restore-identity-file need --restore-from');
+  }
+  const flaw = flawOfBackupUrl(config.restoreFrom);
+  if (flaw !== null) throw new ConfigError(`--restore-from ${flaw}`);
+  if (!config.autoRejoin && !config.membersFile)
+    throw new ConfigError('--restore-from needs --members-file or --auto-rejoin');
+  restoreTargetOf(config);
+}
+
+/** Returns the state that --restore-time chooses. @throws ConfigError */
+export function restoreTargetOf({ restoreTime }: MemberConfig): { readonly time: number } | 'newest' {
+  if (!restoreTime) return 'newest';
+  const time = parseZonedTime(restoreTime);
+  if (typeof time === 'string') throw new ConfigError(`--restore-time ${time}`);
+  return { time };
 }
 
 /** Returns the keys of --backup-encrypt-to. An empty one among them stays, so that it is refused. */

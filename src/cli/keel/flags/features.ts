@@ -126,6 +126,25 @@ export const OWN = group('Keel', [
   ],
   ['backup-s3-sse-kms-key-id', 'string', { config: 'backupS3SseKmsKeyId' }, 'The KMS key for --backup-s3-sse aws:kms.'],
   [
+    'restore-from',
+    'string',
+    { config: 'restoreFrom' },
+    'If all members are empty, start the cluster from the backup at this URL. Needs --members-file or --auto-rejoin. Give all members the same --restore-* flags.',
+  ],
+  [
+    'restore-time',
+    'string',
+    { config: 'restoreTime' },
+    'Restore the state at this time, such as 2026-12-26T17:00:00Z, instead of the newest one.',
+  ],
+  ['restore-history', 'string', { config: 'restoreHistory' }, 'The history to restore, if the backup has several.'],
+  [
+    'restore-identity-file',
+    'string',
+    { config: 'restoreIdentityFile' },
+    'File with the secret key of an encrypted backup. It is read only during a restore.',
+  ],
+  [
     'auto-defrag',
     'bool',
     { config: 'autoDefrag' },

@@ -4,7 +4,7 @@ import type { Entry } from '../../raft/index.js';
 import type { Catalog } from './catalog.js';
 import { readCatalog, visitFiles } from './catalog.js';
 import type { Archive } from './file-bytes.js';
-import { gather, plainBytes, storedBytes } from './file-bytes.js';
+import { flagNamesOf, gather, plainBytes, storedBytes } from './file-bytes.js';
 import type { BackupFile, HistoryMark } from './layout.js';
 import { continues, DamagedFile, linkOf } from './layout.js';
 import { LogListing } from './listing.js';
@@ -93,7 +93,7 @@ class Rebuild {
   *toTime(time: number): Task<HistoryMark> {
     this.#what = `the state at ${isoTime(time)}`;
     const { history, snapshots, newest } = this.#catalog;
-    const cut = new TimeCut(time);
+    const cut = new TimeCut(time, flagNamesOf(this.#archive).exactTarget);
     yield* visitFiles(this.#archive.store, history, (file) => cut.seeFile(file));
     cut.checkNames();
     const { index } = cut.before ?? (yield* this.#giveUp());
@@ -176,9 +176,8 @@ class Rebuild {
       problems.length === 0
         ? `the backup does not have ${this.#what}.`
         : `${this.#what} cannot be restored: ${problems.join('; ')}.`;
-    throw new Error(
-      `${text}\n${restorableText}${ranges.length === 0 ? '' : '\nChoose one with --revision or --time.'}`,
-    );
+    const wayOut = ranges.length === 0 ? '' : `\nChoose one with ${flagNamesOf(this.#archive).target}.`;
+    throw new Error(`${text}\n${restorableText}${wayOut}`);
   }
 }
 

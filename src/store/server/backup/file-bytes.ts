@@ -10,8 +10,23 @@ import { DamagedFile, wrongSize } from './layout.js';
 export interface Archive {
   readonly store: ObjectStore;
   readonly packer: Packer;
-  /** Secret keys in the age format. A member has none. */
+  /** Secret keys in the age format. A running member has none. */
   readonly identities: readonly string[];
+  /** Default: those of keelutl. */
+  readonly flagNames?: FlagNames;
+}
+
+/** The flags that errors name as the way out. */
+export interface FlagNames {
+  readonly identity: string;
+  /** What chooses a state. */
+  readonly target: string;
+  /** What chooses a state when the times of the writes are not known exactly. */
+  readonly exactTarget: string;
+}
+
+export function flagNamesOf({ flagNames }: Archive): FlagNames {
+  return flagNames ?? { identity: '--identity', target: '--revision or --time', exactTarget: '--revision' };
 }
 
 /** Returns the next bytes of a file, or null at its end. */
@@ -90,10 +105,12 @@ export function* checkSum(stored: Pieces): Task<void> {
  * Decrypts and decompresses the stored bytes of a file. The pieces throw DamagedFile.
  * @throws Error if the file is encrypted, and there is no identity
  */
-export function plainBytes({ packer, identities }: Archive, file: BackupFile, stored: Pieces): Pieces {
+export function plainBytes(archive: Archive, file: BackupFile, stored: Pieces): Pieces {
+  const { packer, identities } = archive;
+  const flag = flagNamesOf(archive).identity;
   if (file.layout === 1) return stored;
   if (file.isEncrypted && identities.length === 0) {
-    throw new Error('the backup is encrypted; give the file with its secret key as --identity FILE');
+    throw new Error(`the backup is encrypted; give the file with its secret key as ${flag} FILE`);
   }
   const unpacked = piecesOf(packer.unpack(sourceOf(stored), file.isEncrypted ? identities : []));
   return function* () {
@@ -101,8 +118,7 @@ export function plainBytes({ packer, identities }: Archive, file: BackupFile, st
       return yield* unpacked();
     } catch (err) {
       const { code, message } = err as Error & { code?: string };
-      if (code === 'ERR_NO_IDENTITY')
-        throw new DamagedFile(file, 'is encrypted to a key that --identity does not have');
+      if (code === 'ERR_NO_IDENTITY') throw new DamagedFile(file, `is encrypted to a key that ${flag} does not have`);
       throw code === 'ERR_UNPACK' ? new DamagedFile(file, `is damaged (${message})`) : err;
     }
   };

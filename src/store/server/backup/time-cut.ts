@@ -35,6 +35,7 @@ export class TimeCut {
   /** The last file that certainly ends before the time; null if there is none. */
   before: BackupFile | null = null;
   readonly #time: number;
+  readonly #wayOut: string;
   #previous: BackupFile | null = null;
   /** The first file that certainly ends after the time, and the revision before it. */
   #after: { readonly index: number; readonly revision: number; readonly revisionBefore: number } | null = null;
@@ -47,7 +48,9 @@ export class TimeCut {
   /** Revision after the last write that may be before or after the time. */
   #doubt: number | null = null;
 
-  constructor(time: number) {
+  /** @param wayOut the flag that an error recommends if the time does not decide the state */
+  constructor(time: number, wayOut: string) {
+    this.#wayOut = wayOut;
     this.#time = time;
   }
 
@@ -101,7 +104,7 @@ export class TimeCut {
   #undecided(first: number, last: number, why: string): Error {
     return new Error(
       `the state at ${isoTime(this.#time)} is between revision ${first} and revision ${last}. ` +
-        `The times of those writes are not known exactly: ${why}.\nChoose a state with --revision.`,
+        `The times of those writes are not known exactly: ${why}.\nChoose a state with ${this.#wayOut}.`,
     );
   }
 }

@@ -46,6 +46,8 @@ export interface Files {
   /** The data of an earlier member of this directory is set aside here. */
   readonly hasRemovedData: boolean;
   readonly founders: readonly string[];
+  /** The ID of the cluster that --restore-from has made here, until the member first runs. */
+  readonly restoredAs: string | null;
   /** The member's name, if its last start had --force-new-cluster. */
   readonly forcedAs: string | null;
 }
@@ -82,6 +84,7 @@ export function inspect(disk: Disk, folders: Folders): Files {
     wasRemoved: readNote(disk, dataDir, 'removed') !== null,
     hasRemovedData: names.some((name) => paths.REMOVED_DATA.test(name)),
     founders: readFounders(disk, dataDir),
+    restoredAs: readNote(disk, dataDir, 'restored'),
     forcedAs: readNote(disk, dataDir, 'forced'),
   };
 }

@@ -37,6 +37,8 @@ export interface RejoinState {
   readonly isFresh: boolean;
   /** The ID of the member's empty volume, if it would take part in founding the cluster. */
   readonly volume?: string;
+  /** A digest of the --restore-* flags, if the member is empty and has them. */
+  readonly restore?: string;
   /** The IDs of the volumes on which the member's cluster was founded, if it was among the founders. */
   readonly founders?: readonly string[];
   readonly term: number;

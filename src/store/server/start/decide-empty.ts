@@ -1,5 +1,6 @@
 /** The part of `decide` that gives an empty data directory its identity. */
 import { hex } from '../../../base/util/hex.js';
+import { sha256 } from '../../../base/util/sha.js';
 import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import { storeFolder } from '../data-dir/paths.js';
@@ -16,8 +17,23 @@ type Answered = Peer & { readonly answer: MembersAnswer };
 export function foundingOf(flags: Flags, founders: readonly string[] = []): Metadata & { ids: bigint[] } {
   const token = flags.initialClusterToken;
   const ids = flags.initialCluster.map(({ peerUrls }) => memberIdOf(peerUrls, token));
-  const clusterId = clusterIdOf([...ids, ...founders.map((volume) => BigInt(`0x${volume}`))]);
+  const clusterId = foundedClusterId(ids, founders);
   return { nodeId: memberIdOf(listedUrls(flags), token), clusterId, ids };
+}
+
+/** The cluster's ID differs from that of an empty cluster on the same volumes, which tells the other founders what to do. */
+export function restoredClusterId(memberIds: readonly bigint[], founders: readonly string[]): bigint {
+  return clusterIdOf([foundedClusterId(memberIds, founders)]);
+}
+
+function foundedClusterId(memberIds: readonly bigint[], founders: readonly string[]): bigint {
+  return clusterIdOf([...memberIds, ...founders.map((volume) => BigInt(`0x${volume}`))]);
+}
+
+/** Returns what empty members compare to agree on a restore. It is a hash, since anybody may ask for it at the peer port. */
+export function restoreDigest({ restoreFrom, restoreTime = '', restoreHistory = '' }: Flags): string | undefined {
+  if (!restoreFrom) return undefined;
+  return sha256(Buffer.from(JSON.stringify([restoreFrom, restoreTime, restoreHistory]))).toString('hex');
 }
 
 /** Returns this member's peer URLs as --initial-cluster spells them. Member IDs are hashes of that text. */
@@ -35,7 +51,7 @@ export function offeredVolume({ volume, hasListened, clusters }: Heard): string 
   return hasListened && clusters.length === 0 ? volume : null;
 }
 
-export function decideEmpty({ files, store, list, heard }: Facts, flags: Flags): Decision {
+export function decideEmpty({ files, store, list, heard, hasDownload }: Facts, flags: Flags): Decision {
   const trace = files.traces[0] ?? (store?.owner ? storeFolder(flags.dataDir) : undefined);
   if (trace !== undefined && flags.initialClusterState === 'new') {
     return refuse.dataIsGone(trace, flags);
@@ -47,7 +63,11 @@ export function decideEmpty({ files, store, list, heard }: Facts, flags: Flags):
   if (flags.initialClusterState === 'new' && !flags.autoRejoin) return decideFounding(heard, answered, flags);
   const why = answered.map(({ answer }) => incompatible(answer.clusterVersion)).find((text) => text !== null);
   if (why) return refuse.incompatibleCluster(why);
-  return flags.autoRejoin ? decideRejoin(heard, answered, flags) : decideJoin(heard, answered, flags);
+  if (!flags.autoRejoin) return decideJoin(heard, answered, flags);
+  const decision = decideRejoin(heard, answered, flags, hasDownload);
+  const foundsEmpty = decision.kind === 'found' || (decision.kind === 'join' && decision.isFounder);
+  const isLive = answered.some(({ answer }) => answer.isLeader);
+  return foundsEmpty && flags.restoreFrom && !isLive ? { kind: 'ask', reason: FOUNDED_EMPTY } : decision;
 }
 
 /** Returns the reason why this version cannot join a cluster of that version, in etcd's words, or null. */
@@ -81,7 +101,7 @@ function joinAs(own: Listed, { clusterId }: MembersAnswer): Action & { kind: 'jo
 }
 
 /** Decides for a member with --auto-rejoin, which waits for as long as its place is unclear. */
-function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags): Decision {
+function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags, hasDownload: boolean): Action {
   const { nodeId, clusterId, ids } = foundingOf(flags);
   // This member gives no vote in the others' term, since its ID may have voted in it on a volume that is lost.
   const term = Math.max(1, ...answered.map(({ answer }) => answer.rejoin?.term ?? 0));
@@ -89,7 +109,12 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags)
   // The member with the lowest ID founds the cluster, so that no two do it with different volumes.
   const volumes = [offeredVolume(heard), ...heard.peers.map(({ answer }) => answer?.rejoin?.volume ?? null)];
   const hasLowestId = ids.every((id) => id >= nodeId);
-  if (hasLowestId && volumes.every((volume) => volume !== null)) return { kind: 'found', founders: volumes, term };
+  if (volumes.every((volume) => volume !== null)) {
+    const dissenter = answered.find(({ answer }) => answer.rejoin?.restore !== restoreDigest(flags));
+    if (dissenter !== undefined) return { kind: 'ask', reason: otherRestoreFlags(dissenter) };
+    if (hasLowestId && !flags.restoreFrom) return { kind: 'found', founders: volumes, term };
+    if (hasLowestId) return hasDownload ? { kind: 'restore', founders: volumes } : { kind: 'download' };
+  }
   // The others follow if their own volume is among the founders.
   const isUnclaimed =
     !heard.givenUp.includes(hex(nodeId)) &&
@@ -102,13 +127,15 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags)
     if (isOnlyCluster && founders.some((volume) => volume === heard.volume)) return { kind: 'found', founders, term };
   }
 
-  // The list may have changed since this volume was offered, and the cluster that was founded with it may need its vote.
-  for (const { answer } of flags.membersFile && heard.clusters.length === 1 ? answered : []) {
+  // A founder gets its state from the leader if the cluster was restored, or if the list has changed since this volume was offered.
+  for (const { answer } of heard.clusters.length === 1 ? answered : []) {
     const own = answer.members.find(({ name }) => name === flags.name);
-    const isFounder = answer.rejoin?.founders?.some((volume) => volume === heard.volume);
-    if (isFounder && own !== undefined && !hasRun(own) && !heard.givenUp.includes(own.id)) {
-      return { ...joinAs(own, answer), isFounder };
-    }
+    const founders = answer.rejoin?.founders ?? [];
+    const isFounder = founders.some((volume) => volume === heard.volume);
+    if (!isFounder || own === undefined || hasRun(own) || heard.givenUp.includes(own.id)) continue;
+    const memberIds = answer.members.map(({ id }) => BigInt(`0x${id}`));
+    if (answer.clusterId === hex(restoredClusterId(memberIds, founders))) return { ...joinAs(own, answer), founders };
+    if (flags.membersFile) return { ...joinAs(own, answer), isFounder };
   }
 
   const leader = answered.find(({ answer }) => answer.rejoin?.isLeader);
@@ -145,7 +172,22 @@ function isUnused(own: Listed, { members }: MembersAnswer, answered: readonly An
   return witnesses.every(({ peerUrls }) => answered.some(({ urls }) => urlsKey(urls) === urlsKey(peerUrls)));
 }
 
+const FOUNDED_EMPTY =
+  'members without --restore-from have founded a cluster; to restore, stop all members, give them the flag, and move their data directories aside';
+
+function otherRestoreFlags({ urls }: Peer): string {
+  return `the member at ${urls.join()} differs in --restore-from, --restore-time or --restore-history; give all members the same flags`;
+}
+
 function reasonToWait(heard: Heard, answered: readonly Answered[], flags: Flags): string {
+  if (flags.restoreFrom && offeredVolume(heard) === null) {
+    return 'a cluster without a leader has shown itself, so --restore-from does nothing; start its members, or to restore, stop all members and move their data directories aside';
+  }
+  if (flags.restoreFrom) {
+    const { ids } = foundingOf(flags);
+    const founder = flags.initialCluster[ids.findIndex((id) => ids.every((other) => other >= id))];
+    return `member ${founder?.name} restores the backup when all members answer and none has data; its log has the progress or the error`;
+  }
   if (offeredVolume(heard) !== null)
     return `a new cluster starts when all members of ${listFlag(flags)} answer, and none has data`;
   if (answered.some(({ answer }) => answer.rejoin === undefined)) {

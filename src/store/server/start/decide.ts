@@ -28,6 +28,9 @@ export function decide(facts: Facts, flags: Flags): Decision {
   if (damage !== null) return decideRepair(facts, damage, flags);
   if (!hadLog) {
     if (store === null || store.applied === 0) return decideEmpty(facts, flags);
+    const { owner } = store;
+    if (owner !== null && files.restoredAs === hex(owner.clusterId))
+      return { kind: 'join', owner, founders: files.founders };
     return refuse.storeWithoutLog(store.applied, flags);
   }
   assert(store !== null && files.hasLog, () => 'a missing log or store was not reported as damage');

@@ -22,6 +22,8 @@ export interface Facts {
   readonly damage: (Damage & Remains) | null;
   /** Parts that this start has already set aside. */
   readonly repaired: readonly DamagedPart[];
+  /** This start has built the state of --restore-from beside the member's files. */
+  readonly hasDownload: boolean;
   /** Null until the peers are asked. */
   readonly heard: Heard | null;
 }
@@ -87,8 +89,20 @@ export type Action =
   | { readonly kind: 'set-removed-aside' }
   /** Writes the first log. `founders` are the volumes that give the cluster its ID; without any it gets the ID that etcd would. */
   | { readonly kind: 'found'; readonly founders: readonly string[]; readonly term: number }
-  /** Makes an empty log, which the leader fills. `isFounder`: the cluster was founded with this volume, under an earlier list. */
-  | { readonly kind: 'join'; readonly owner: Metadata; readonly isFounder?: true }
+  /** Reads the backup of --restore-from, while the peers are still asked. */
+  | { readonly kind: 'download' }
+  /** Founds the cluster with the downloaded state. */
+  | { readonly kind: 'restore'; readonly founders: readonly string[] }
+  /**
+   * Makes an empty log, which the leader fills. `isFounder`: an empty cluster was founded with this volume, under an earlier list.
+   * `founders`: the cluster was restored on these volumes, among them this one.
+   */
+  | {
+      readonly kind: 'join';
+      readonly owner: Metadata;
+      readonly isFounder?: true;
+      readonly founders?: readonly string[];
+    }
   | { readonly kind: 'serve'; readonly ignoresForce?: string };
 
 /** A text is a refusal to start. It says what was found, and which command helps. */

@@ -61,6 +61,9 @@ type RestoreCallback = (err: Error | null, restored: Restored | null) => void;
 
 const SCHEDULED_COMPACT = Buffer.from('scheduledCompactRev');
 
+/** The buckets that describe the old cluster itself, and that a restore leaves out. */
+export const CLUSTER_BUCKETS: readonly Bucket[] = [Bucket.members, Bucket.membersRemoved, Bucket.cluster];
+
 /**
  * Makes a member's folder from an etcd database file. The result is a new cluster of the initial members with the file's
  * keys, revisions, leases, users, roles and alarms. Its log has one configuration change for each member, committed in
@@ -155,7 +158,7 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   }
   const revision = status.revision + bumpRevision;
   if (!Number.isSafeInteger(revision)) throw new ConfigError(`the revision would be beyond 2^53: ${revision}`);
-  const members = boot.entries.map((entry) => MemberRecord.parse(ConfChange.decode(entry.data).context.toString()));
+  const members = membersOf(boot);
   return {
     memberId: boot.memberId,
     members,
@@ -228,7 +231,7 @@ function* writeStore(env: Env, dir: string, plan: Plan, database: BboltReader): 
     clusterIdOf([...plan.members.map(({ id }) => id), BigInt(hash), BigInt(plan.revision)]);
   yield* buildStore(env, dir, {
     database,
-    skipped: [Bucket.members, Bucket.membersRemoved, Bucket.cluster],
+    skipped: CLUSTER_BUCKETS,
     stateHash: 0,
     onBucket: (name) => (hash = crc32c(Buffer.from(name), hash)),
     onRow: (bucket, bytes, crc) => {
@@ -238,26 +241,33 @@ function* writeStore(env: Env, dir: string, plan: Plan, database: BboltReader): 
     },
     finish: (backend) => {
       backend.adopt({ memberId: plan.memberId, clusterId: clusterId() });
-      putClusterRows(backend, plan);
+      putMembers(backend, plan.members);
+      if (plan.bump > 0) bumpRevisionTo(backend, plan.revision);
+      const last = plan.boot.entries.at(-1)!;
+      backend.setApplied(last.index, last.term);
     },
   });
   return clusterId();
 }
 
-/** Puts the new cluster's own rows: members, the bumped revision, configuration and applied index. */
-function putClusterRows(backend: StoredBackend, plan: Plan): void {
-  for (const member of plan.members) {
+export function membersOf({ entries }: Bootstrap): MemberRecord[] {
+  return entries.map((entry) => MemberRecord.parse(ConfChange.decode(entry.data).context.toString()));
+}
+
+/** Makes these members the voters of a store that has no members. */
+export function putMembers(backend: StoredBackend, members: readonly MemberRecord[]): void {
+  for (const member of members) {
     backend.put(Bucket.members, Buffer.from(hex(member.id)), Buffer.from(member.json()), -1);
   }
-  if (plan.bump > 0) {
-    // As etcdutl does: an empty row makes the bumped revision the newest one, and hashes equal etcd's.
-    const revision = encodeRevision(plan.revision, 0);
-    backend.put(Bucket.key, revision, Buffer.alloc(0), -1);
-    backend.put(Bucket.meta, SCHEDULED_COMPACT, revision);
-  }
-  backend.setConfState(Buffer.from(confStateJson(plan.confState)));
-  const last = plan.boot.entries.at(-1)!;
-  backend.setApplied(last.index, last.term);
+  backend.setConfState(Buffer.from(confStateJson({ voters: members.map(({ id }) => id), learners: [] })));
+}
+
+/** Raises the store's revision, and marks all before it as compacted. */
+export function bumpRevisionTo(backend: StoredBackend, revision: number): void {
+  // As etcdutl does: an empty row makes the bumped revision the newest one, and hashes equal etcd's.
+  const key = encodeRevision(revision, 0);
+  backend.put(Bucket.key, key, Buffer.alloc(0), -1);
+  backend.put(Bucket.meta, SCHEDULED_COMPACT, key);
 }
 
 function* writeLog(wal: Wal, { boot: { entries }, members, confState }: Plan): Task<void> {

@@ -22,8 +22,9 @@ import { openParts } from '../member/open.js';
 import { listKey, READ_MS, readMembersFile } from '../reconcile/members-file.js';
 import { asListed, bootstrapNew, findOwn, forceNewCluster } from './bootstrap.js';
 import { decide, followsAnother, keepsPeerUrl } from './decide.js';
-import { foundingOf, listedUrls } from './decide-empty.js';
+import { foundingOf, listedUrls, restoredClusterId } from './decide-empty.js';
 import type { Action, Facts, Heard } from './facts.js';
+import { discardDownload, downloadBackup, installDownload } from './from-backup.js';
 import { importEtcdData } from './import/index.js';
 import { reportLaterWrites } from './later-writes.js';
 import { awaitListing, withList } from './listed.js';
@@ -59,6 +60,7 @@ class Start {
   #heardEarlier: Heard | null = null;
   /** The last reason for waiting that was logged. */
   #awaited = '';
+  #hasDownload = false;
   /** Damage that the last action has met. */
   #damage: Damage | null = null;
 
@@ -80,7 +82,7 @@ class Start {
         const config = this.#config;
         const action = decide(facts, config);
         if (typeof action === 'string') throw new ConfigError(action);
-        if (action.kind !== 'ask') this.#endSurvey();
+        if (action.kind !== 'ask' && action.kind !== 'download') this.#endSurvey();
         this.#damage = null;
         try {
           if (action.kind === 'serve')
@@ -120,7 +122,17 @@ class Start {
     const found = store === null && this.#damage === null ? null : (files.noted ?? met);
     const damage = found && { ...found, ...inspectRemains(disk, config, store?.applied ?? 0) };
     const heard = this.#survey?.heard() ?? null;
-    return { files, list, isLocked: this.#unlock !== null, store, log, damage, repaired: this.#repaired, heard };
+    return {
+      files,
+      list,
+      isLocked: this.#unlock !== null,
+      store,
+      log,
+      damage,
+      repaired: this.#repaired,
+      hasDownload: this.#hasDownload,
+      heard,
+    };
   }
 
   *#act(action: Exclude<Action, { kind: 'serve' }>, facts: Facts): Task<void> {
@@ -157,10 +169,20 @@ class Start {
         throw new DamageError(action.damage, action.why);
       case 'ask':
         return yield* this.#survey?.next(action.reason, action.leader) ?? this.#beginSurvey(facts);
+      case 'download':
+        yield* downloadBackup(env, config);
+        this.#hasDownload = true;
+        return;
+      case 'restore': {
+        const first = bootstrapNew({ ...config, advertisePeerUrls: listedUrls(config) });
+        const clusterId = restoredClusterId(foundingOf(config).ids, action.founders);
+        yield* storage.close();
+        return yield* installDownload(env, config.dataDir, { ...first, clusterId }, action.founders);
+      }
       case 'join':
         if (action.isFounder)
           setNote(env.disk, config.dataDir, 'root.hash', yield* initialRootHash(env, config, facts.heard));
-        yield* this.#create(action.owner, [], 'joining the cluster');
+        yield* this.#create(action.owner, action.founders ?? [], 'joining the cluster');
         // The next turn opens the log again, which records that its creation has finished. Otherwise the member could not
         // repair itself until its first entry arrives.
         return yield* storage.close();
@@ -251,6 +273,8 @@ class Start {
     noteLogFolder(disk, config);
     // A volume takes part in one founding at most.
     setNote(disk, config.dataDir, 'volume.id', null);
+    setNote(disk, config.dataDir, 'restored', null);
+    discardDownload(disk, config.dataDir);
     setNote(disk, config.dataDir, 'removed', null);
     if (ignoresForce !== undefined) this.#log.warn('--force-new-cluster is ignored', { reason: ignoresForce });
     const own = store?.members.find(({ id }) => id === log.metadata.nodeId);
@@ -277,7 +301,7 @@ function withWayOut(err: Error, { dataDir }: MemberConfig): Error {
       `or save its keys with "keelutl snapshot save FILE --data-dir ${dataDir}"`;
   } else if (
     /EACCES|EPERM|permission denied/i.test(err.message) &&
-    !/listen|auth-token|password-file/.test(err.message)
+    !/listen|auth-token|password-file|cannot restore/.test(err.message)
   ) {
     err.message += `; run Keel as the user that owns ${dataDir}, or give the directory and its files to Keel's user (chown -R)`;
   }

@@ -11,7 +11,7 @@ import { ID_USED } from '../reconcile/reconciler.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
 import { flawOfRequest, isMembersAnswer } from '../replication/peer-request-shapes.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
-import { foundingOf, hasRun, listedUrls, offeredVolume } from './decide-empty.js';
+import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './decide-empty.js';
 import type { Flags, Heard, Peer } from './facts.js';
 import { listFlag } from './listed.js';
 
@@ -132,7 +132,14 @@ export class Survey implements WaitingHandlers {
     if (kind === 'give-up-id') return this.#giveUp(body as GiveUp, reply);
     if (kind !== 'members') return reply({ code: 'ERR_STOPPED', message: 'this member has no data yet' }, null);
     const volume = offeredVolume(this.heard());
-    const rejoin = { isFresh: volume !== null, term: 0, isLeader: false, ...(volume !== null && { volume }) };
+    const restore = restoreDigest(this.#flags);
+    const rejoin = {
+      isFresh: volume !== null,
+      term: 0,
+      isLeader: false,
+      ...(volume !== null && { volume }),
+      ...(restore && { restore }),
+    };
     const clusterId = hex(foundingOf(this.#flags).clusterId);
     reply(null, { clusterId, clusterVersion: null, members: [], rejoin } satisfies MembersAnswer);
   }

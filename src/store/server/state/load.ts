@@ -88,6 +88,6 @@ function* loadLeases(clock: Clock, { backend, mvcc, lessor }: ReplicatedState): 
   lessor.reset(backend, rows, mvcc.attachments(), clock.now());
 }
 
-function rowsOf(backend: Backend, bucket: Bucket): Task<KvRow[]> {
+export function rowsOf(backend: Backend, bucket: Bucket): Task<KvRow[]> {
   return wait((done) => readBucket(backend, bucket, done));
 }

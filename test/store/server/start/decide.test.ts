@@ -9,6 +9,7 @@ import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
 import { clusterIdOf, memberDefaults, memberIdOf } from '../../../../src/store/server/index.js';
 import type { MembersAnswer } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import { decide } from '../../../../src/store/server/start/decide.js';
+import { restoreDigest } from '../../../../src/store/server/start/decide-empty.js';
 import type { Action, Facts, Flags, Heard, Peer } from '../../../../src/store/server/start/facts.js';
 import { extended } from '../../../support/tiers.js';
 
@@ -100,6 +101,13 @@ function faultOf(action: Action): string | false {
   const owners = [files.logOwner, files.owner, facts.store?.owner].filter(Boolean);
   if (new Set(owners).size > 1 && (files.hasLog ? files.logOwner : files.promise) !== null)
     return 'it mixes two members';
+  if (action.kind === 'restore') {
+    const isAgreed = flags.restoreFrom && facts.heard?.peers.every(({ answer }) => answer?.rejoin?.restore);
+    return isAgreed
+      ? faultOfIdentity({ ...action, kind: 'found', term: 1 })
+      : 'not all members have asked for a restore';
+  }
+  if (action.kind === 'found' && flags.restoreFrom) return 'it founds an empty cluster in place of a restored one';
   if (action.kind === 'found' || action.kind === 'join') return faultOfIdentity(action);
   if (action.kind === 'set-aside' || action.kind === 'accept-copy' || action.kind === 'replace-log')
     return faultOfRepair(action);
@@ -146,6 +154,9 @@ function faultOfIdentity(action: Action & { kind: 'found' | 'join' }): string | 
   const { files, store, log, heard } = facts;
   if (action.kind === 'found' && flags.initialClusterState !== 'new') return 'the flags say that the cluster exists';
   if (log !== null) return !(action.kind === 'found' && log.isBlank) && 'the log has an identity';
+  const isJustRestored =
+    action.kind === 'join' && action.owner === store?.owner && files.restoredAs === hex(action.owner.clusterId);
+  if (isJustRestored) return (files.hasLog || files.promise !== null) && 'the restored member has had a log';
   if (files.hasLog || files.promise !== null || (store?.applied ?? 0) > 0 || files.noted !== null)
     return 'the directory is not empty';
   if (heard === null) return 'it has not asked its peers';
@@ -173,7 +184,7 @@ function faultOfIdentity(action: Action & { kind: 'found' | 'join' }): string | 
 const EMPTY: Files = {
   ...{ marker: null, etcd: 'none', hasOwnFiles: false, hasStore: false, hasLog: false, owner: null, logOwner: null },
   ...{ promise: null, walDir: null, unfinished: null, kept: [], traces: [], noted: null, differs: null },
-  ...{ founders: [], forcedAs: null, wasRemoved: false, hasRemovedData: false },
+  ...{ founders: [], forcedAs: null, restoredAs: null, wasRemoved: false, hasRemovedData: false },
 };
 
 /** Only values that `inspect` can return together: a mark is one of Keel's own files, for example. */
@@ -198,6 +209,7 @@ const anyFiles = anyOf<Files>({
   founders: () => [[]],
   wasRemoved: EITHER,
   hasRemovedData: EITHER,
+  restoredAs: () => [null, hex(OWN.clusterId)],
   forcedAs: () => [null, flags.name],
 });
 
@@ -237,6 +249,7 @@ function directories(files: () => Files): () => Facts {
   return anyOf<Facts>({
     files: () => [files()],
     list: () => [null],
+    hasDownload: () => [false],
     isLocked: EITHER,
     store: () => (facts.isLocked && facts.files.hasStore ? [null, anyStore()] : [null]),
     log: () => (facts.store !== null && facts.files.hasLog ? [null, anyLog()] : [null]),
@@ -273,7 +286,7 @@ test(
   () => {
     const counts = explore(directories(anyFiles), anyFlags);
     expect(Object.keys(counts).sort().join(' ')).toBe(
-      'accept-copy ask force found give-up import lock open-log open-store refuse replace-log serve set-aside',
+      'accept-copy ask force found give-up import join lock open-log open-store refuse replace-log serve set-aside',
     );
   },
 );
@@ -284,6 +297,8 @@ test(
   () => {
     const founders = ['a1', 'b1', 'c1'];
     const founded = hex(clusterIdOf([...IDS, ...founders.map((volume) => BigInt(`0x${volume}`))]));
+    const restoreFrom = 'file:///backup';
+    const restore = restoreDigest({ ...memberDefaults(), restoreFrom })!;
     const peersAt = (name: string): Peer[] => {
       const membersWith = (own: object) =>
         THREE.map((one) => ({
@@ -296,6 +311,7 @@ test(
       const answers: Partial<MembersAnswer>[] = [
         { rejoin: { ...rejoin, term: 0 } },
         { rejoin: { ...rejoin, term: 0, isFresh: true, volume: `${name}2` } },
+        { rejoin: { ...rejoin, term: 0, isFresh: true, volume: `${name}2`, restore } },
         { members: unused },
         { members: used },
         { members: unused, clusterVersion: '9.0.0' },
@@ -338,13 +354,19 @@ test(
         log: null,
         damage: null,
         repaired: [],
+        hasDownload: true,
         heard: anyHeard(),
       }),
       anyOf(
-        { name: () => [FIRST, SECOND], autoRejoin: EITHER, initialClusterState: () => ['new', 'existing'] },
+        {
+          name: () => [FIRST, SECOND],
+          autoRejoin: EITHER,
+          restoreFrom: () => (flags.autoRejoin ? ['', restoreFrom] : ['']),
+          initialClusterState: () => ['new', 'existing'],
+        },
         { ...memberDefaults(), initialCluster: THREE },
       ) as unknown as () => Flags,
     );
-    expect(Object.keys(counts).sort()).toEqual(['ask', 'found', 'join', 'refuse']);
+    expect(Object.keys(counts).sort()).toEqual(['ask', 'found', 'join', 'refuse', 'restore']);
   },
 );

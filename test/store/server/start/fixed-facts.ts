@@ -16,7 +16,7 @@ import { flagsOf, OWN, recordOf, urlsOf } from './members.js';
 export const NO_FILES: Files = {
   ...{ marker: null, etcd: 'none', hasOwnFiles: false, hasStore: false, hasLog: false, owner: null, logOwner: null },
   ...{ promise: null, walDir: null, unfinished: null, kept: [], traces: [], noted: null, differs: null },
-  ...{ founders: [], forcedAs: null, wasRemoved: false, hasRemovedData: false },
+  ...{ founders: [], forcedAs: null, restoredAs: null, wasRemoved: false, hasRemovedData: false },
 };
 
 /** The files of member a, which has last voted for itself. */
@@ -38,7 +38,7 @@ export const LOG: LogFacts = { owner: OWN, isBlank: false, hasServed: true, isAl
 
 /** Decides for a locked directory. Without further facts, nothing is open and no peer has been asked. */
 export function decideOn(files: Files, facts: Partial<Facts> = {}, flags: Partial<Flags> = {}): Decision {
-  const nothing = { list: null, store: null, log: null, damage: null, repaired: [], heard: null };
+  const nothing = { list: null, store: null, log: null, damage: null, repaired: [], hasDownload: false, heard: null };
   return decide({ files, isLocked: true, ...nothing, ...facts }, flagsOf(flags));
 }
 
