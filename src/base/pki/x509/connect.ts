@@ -17,8 +17,8 @@ export function connectTls(
   check: (chain: readonly Certificate[]) => string | null = () => null,
 ): TLSSocket {
   const host = options.servername || options.host;
-  // A server name is no address, and has no final dot (RFC 6066 section 3).
-  const servername = isIP(host) === 0 ? host.replace(/\.$/, '') : '';
+  // A server name is no address, and has no final dot (RFC 6066 section 3). Deno's HTTP/2 fails on an empty one.
+  const servername = isIP(host) === 0 ? host.replace(/\.$/, '') : undefined;
   const socket = connect({ ...options, servername, rejectUnauthorized: false, checkServerIdentity: () => undefined });
   if (trust === null) return socket;
   // Early writes wait for the verdict.

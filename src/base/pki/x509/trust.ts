@@ -115,7 +115,8 @@ export function presentedBy(socket: TLSSocket): Buffer[] {
   for (let at = socket.getPeerCertificate(true); at?.raw !== undefined && !seen.has(at); at = at.issuerCertificate) {
     seen.add(at);
   }
-  return [...seen].map(({ raw }) => raw);
+  // Deno gives plain Uint8Arrays.
+  return [...seen].map(({ raw }) => Buffer.from(raw));
 }
 
 /** Bytes of certificates that `intermediatesOf` may still read in this process. Node 20 never frees them. */
