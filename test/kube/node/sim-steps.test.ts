@@ -17,6 +17,28 @@ test.each([
   expect([runMs === null ? 'runs on' : 'ends', exitCode]).toEqual([end, 0]);
 });
 
+test.each([
+  ['Always', 'nginx', 0],
+  ['Never', 'report', 143],
+  ['OnFailure', 'sleep infinity', 143],
+])(
+  'with restartPolicy %s, the simulated program %j exits with %i when it is stopped',
+  async (restartPolicy, command, code) => {
+    const spec = { name: 'c', command: command.split(' '), resources: {} };
+    const clock = new HandClock();
+    const run = new SimContainer(
+      'x',
+      clock,
+      () => rulesOf(podOf([spec], { restartPolicy }), spec, 'main'),
+      0,
+      clock.now(),
+    );
+    run.stop(30_000);
+    await clock.pass(100);
+    expect((await run.exited).exitCode).toBe(code);
+  },
+);
+
 /** Runs a container for a simulated week. */
 async function weekOf(command: string[], restartPolicy = 'Always') {
   const env = [
