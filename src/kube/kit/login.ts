@@ -1,5 +1,6 @@
 /** Credentials that change while a client runs. */
 import { spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
 import { given } from '../../base/util/given.js';
 import { clearTimeout, RealDate, setTimeout } from '../../base/util/real-timers.js';
 import { readText } from '../../base/util/text-file.js';
@@ -49,6 +50,8 @@ export function fileLogin(path: string, token: string): Login {
 
 const STDERR_CHARS_MAX = 2000;
 const STDOUT_CHARS_MAX = 1 << 20;
+/** How long the last messages of a plug-in that has failed are waited for. */
+const STDERR_WAIT_MS = 500;
 
 /** Runs the plug-in once for all calls, and again when its credentials have expired or were refused. */
 export class ExecLogin implements Login {
@@ -110,10 +113,20 @@ export class ExecLogin implements Login {
         stderr = (stderr + chunk).slice(-STDERR_CHARS_MAX);
       });
       child.on('error', (err) => fail(`cannot be started: ${err.message}\n${installHint}`));
-      child.once('close', (code, signal) => {
-        if (code !== 0) return fail(`ended with ${signal ?? `status ${code}`}`);
+
+      // A browser or an agent that the plug-in has started may keep its pipes open, so their end is not waited for.
+      const resolveIfComplete = (): void => {
+        if (child.exitCode !== 0 || !(child.stdout.readableEnded || isJson(stdout))) return;
         clearTimeout(timer);
+        for (const pipe of [child.stdout, child.stderr]) (pipe as Socket).unref();
         resolve(stdout);
+      };
+      child.stdout.on('data', resolveIfComplete).once('end', resolveIfComplete);
+      child.once('exit', (code, signal) => {
+        if (code === 0) return resolveIfComplete();
+        const report = () => fail(`ended with ${signal ?? `status ${code}`}`);
+        child.once('close', report);
+        setTimeout(report, STDERR_WAIT_MS).unref();
       });
     });
   }
@@ -138,5 +151,14 @@ export class ExecLogin implements Login {
 
   #error(why: string): Error {
     return new Error(`the credential plug-in ${this.#plugin.command} ${why}`);
+  }
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
   }
 }

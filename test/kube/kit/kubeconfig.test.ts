@@ -120,6 +120,25 @@ describe('with a server', () => {
     expect(JSON.parse(runs()[0]!).spec).toMatchObject({ interactive: false, cluster: { server: admin.server } });
   });
 
+  test.each([
+    [0, 'ann'],
+    [3, 'ended with status 3'],
+  ])(
+    'a call does not wait for a process that an exec plug-in with status %i has left behind',
+    async (status, outcome) => {
+      const left = write('left', '');
+      const user =
+        plugIn(`const agent = child_process.spawn(process.execPath, ['-e', 'setTimeout(() => {}, 120000)'], { stdio: 'inherit', detached: true });
+      fs.writeFileSync(${JSON.stringify(left)}, String(agent.pid));
+      agent.unref();
+      console.log(JSON.stringify({ apiVersion: '${apiVersion}', status: { token: 'one' } }));
+      process.exitCode = ${status};`);
+      const seen = await whoIs(connect(as(user))).catch(String);
+      process.kill(Number.parseInt(readFileSync(left, 'utf8'), 10));
+      expect(seen).toContain(outcome);
+    },
+  );
+
   test('an exec plug-in may give a certificate', async () => {
     const { client } = printing({ clientCertificateData: String(admin.cert), clientKeyData: String(admin.key) });
     expect(await whoIs(client)).toBe(await whoIs(connect(admin)));
