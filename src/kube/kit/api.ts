@@ -38,10 +38,24 @@ export interface ListQuery {
   readonly continue?: string;
 }
 
-export interface DeleteQuery {
+/** Options of `create`, `update`, `patch` and `post`. */
+export interface WriteQuery {
+  /** The server checks the write and returns its result, but stores nothing. */
+  readonly dryRun?: boolean | string | readonly string[] | undefined;
+  readonly fieldManager?: string;
+  /** What the server does about unknown fields: `Ignore`, `Warn` or `Strict`. */
+  readonly fieldValidation?: string;
+}
+
+/** Options of `update` and `patch`. */
+export interface UpdateQuery extends WriteQuery, Pick<DeleteQuery, 'preconditions'> {
+  readonly subresource?: string;
+}
+
+export interface DeleteQuery extends Pick<WriteQuery, 'dryRun'> {
   readonly propagationPolicy?: 'Background' | 'Foreground' | 'Orphan';
   readonly gracePeriodSeconds?: number;
-  /** The delete fails with a conflict if the object has another uid or version. */
+  /** The write fails if the object has another uid or version. */
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
 }
 
@@ -54,27 +68,27 @@ export interface WatchEventFromServer<T extends KubeObject = KubeObject> {
 
 /**
  * Client of one resource. Calls reject with an ApiStatusError if the server refuses, with another Error if it cannot be
- * reached. A write rejects with a TypeError if its arguments could reach more objects than they name.
+ * reached. A call rejects with a TypeError if its arguments could reach more objects than they name.
  */
 export interface ResourceClient<T extends KubeObject = KubeObject> {
   readonly gvr: Gvr<T>;
   /** Namespace is '' for cluster-scoped resources, and for all namespaces in list and watch. */
   get(namespace: string, name: string, subresource?: string): Promise<T>;
   list(namespace: string, query?: ListQuery): Promise<ObjectListing<T>>;
-  create(namespace: string, object: KubeObject): Promise<T>;
+  create(namespace: string, object: KubeObject, options?: WriteQuery): Promise<T>;
   /**
    * PUT. Fails with a conflict if the object's resourceVersion is outdated. @param subresource `status`, `scale` ...
    */
-  update(namespace: string, object: KubeObject, subresource?: string): Promise<T>;
+  update(namespace: string, object: KubeObject, subresource?: string, options?: UpdateQuery): Promise<T>;
   patch(
     namespace: string,
     name: string,
     kind: PatchKind,
     body: object,
-    options?: { readonly subresource?: string; readonly fieldManager?: string; readonly force?: boolean },
+    options?: UpdateQuery & { readonly force?: boolean },
   ): Promise<T>;
   /** POST to a subresource: `binding`, `eviction`, `token`. */
-  post(namespace: string, name: string, subresource: string, body: object): Promise<KubeObject>;
+  post(namespace: string, name: string, subresource: string, body: object, options?: WriteQuery): Promise<KubeObject>;
   delete(namespace: string, name: string, query?: DeleteQuery): Promise<T>;
   /** Deletes the objects that the selectors match. Without a selector, it deletes all. */
   deleteCollection(namespace: string, query?: DeleteQuery & ListQuery): Promise<void>;

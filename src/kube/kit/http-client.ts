@@ -17,6 +17,7 @@ import type { Answer } from './http-response.js';
 import { readAnswer, readLines, refusal } from './http-response.js';
 import type { Credentials, ExecPlugin, Login } from './login.js';
 import { ExecLogin, fileLogin } from './login.js';
+import { proxyOf, TunnelAgent } from './proxy.js';
 import { WatchDeadline } from './watch-deadline.js';
 
 export interface ApiClientOptions {
@@ -38,6 +39,8 @@ export interface ApiClientOptions {
   readonly insecureSkipTlsVerify?: boolean;
   /** Name that the server's certificate must have. Default: the host of `server`. */
   readonly tlsServerName?: string;
+  /** URL of an HTTP or HTTPS proxy, or '' for none. Default: as HTTPS_PROXY and NO_PROXY say. */
+  readonly proxyUrl?: string;
   /** Default `keel-kit`. The part before the first slash is the default field manager. */
   readonly userAgent?: string;
   /** Silence in ms after which a call fails, as does a watch that is past its `timeoutSeconds`. Default 30,000. */
@@ -53,15 +56,16 @@ const checkOptions = optionCheck<ApiClientOptions & { namespace?: string }>(
   {
     ...{ server: true, ca: true, cert: true, key: true, insecureSkipTlsVerify: true, tlsServerName: true },
     ...{ token: true, tokenFile: true, exec: true, headers: true, userAgent: true },
-    ...{ timeoutMs: true, maxSockets: true, connect: true, namespace: true },
+    ...{ timeoutMs: true, maxSockets: true, connect: true, namespace: true, proxyUrl: true },
   },
   { aliases: { url: 'server', bearerToken: 'token', skipTLSVerify: 'insecureSkipTlsVerify' } },
 );
 
 /**
- * Idle connections are closed after this: earlier than servers do it, so that no request meets a closing connection.
+ * Idle connections are closed after this, so that no request meets a closing connection. kube-apiserver closes them after
+ * 90 s, and many load balancers after 60 s.
  */
-const IDLE_MS = 90_000;
+const IDLE_MS = 45_000;
 const TIMEOUT_MS = 30_000;
 /** Retries of a refused request whose response has Retry-After. */
 const RETRIES_MAX = 5;
@@ -93,10 +97,11 @@ export class HttpApiClient implements ApiClient {
       ...(insecureSkipTlsVerify && { rejectUnauthorized: false }),
     };
     this.#isSecure = connect === undefined && this.#base.protocol === 'https:';
+    const proxy = connect === undefined ? proxyOf(this.#base, options.proxyUrl) : null;
     const make = (maxSockets: number) => {
-      const agent = this.#isSecure
-        ? new VerifyingAgent({ keepAlive: true, timeout: IDLE_MS, maxSockets, ...tls })
-        : new HttpAgent({ keepAlive: true, timeout: IDLE_MS, maxSockets });
+      const pool = { keepAlive: true, timeout: IDLE_MS, maxSockets };
+      if (proxy !== null) return new TunnelAgent(proxy, { ...pool, ...tls });
+      const agent = this.#isSecure ? new VerifyingAgent({ ...pool, ...tls }) : new HttpAgent(pool);
       return connect === undefined ? agent : Object.assign(agent, { createConnection: connect });
     };
     this.#agent = make(options.maxSockets ?? 16);

@@ -9,15 +9,21 @@ import type {
   ObjectListing,
   PatchKind,
   ResourceClient,
+  UpdateQuery,
   WatchEventFromServer,
+  WriteQuery,
 } from './api.js';
+import { ApiStatusError } from './api-status-error.js';
 import {
   checkCollectionOptions,
+  checkCreateOptions,
   checkDeleteOptions,
+  checkListOptions,
   checkName,
   checkNamespace,
-  checkPatchOptions,
   checkPathPart,
+  checkPostOptions,
+  checkUpdateOptions,
 } from './write-checks.js';
 
 const PATCH_TYPES: Readonly<Record<PatchKind, string>> = {
@@ -35,7 +41,6 @@ interface Transport {
 
 /** Fields of Kubernetes' DeleteOptions that programs in JavaScript pass, although DeleteQuery lacks them. */
 interface UntypedDeleteOptions {
-  readonly dryRun?: unknown;
   readonly orphanDependents?: boolean;
 }
 
@@ -50,11 +55,17 @@ export class HttpResource implements ResourceClient {
     this.#prefix = gvr.group === '' ? `/api/${gvr.version}` : `/apis/${gvr.group}/${gvr.version}`;
   }
 
-  get(namespace: string, name: string, subresource?: string): Promise<KubeObject> {
+  async get(namespace: string, name: string, subresource?: string): Promise<KubeObject> {
+    // No object has such a name, and its path would lead to the list of all, or to their namespace.
+    if (['', '.', '..'].includes(String(name ?? ''))) {
+      const message = `get of ${this.gvr.plural}: no object has the name ${JSON.stringify(name)}`;
+      throw new ApiStatusError(404, 'NotFound', message);
+    }
     return this.#call('GET', this.#path(namespace, name, subresource));
   }
 
   async list(namespace: string, query: ListQuery = {}): Promise<ObjectListing> {
+    checkListOptions(`list of ${this.gvr.plural}`, query);
     const list = (await this.#client.call('GET', this.#path(namespace) + queryText({ ...query }))) as unknown as {
       kind: string;
       apiVersion: string;
@@ -68,13 +79,22 @@ export class HttpResource implements ResourceClient {
     return { metadata: list.metadata, items };
   }
 
-  create(namespace: string, object: KubeObject): Promise<KubeObject> {
-    return this.#call('POST', this.#path(namespace), object);
+  async create(namespace: string, object: KubeObject, options?: WriteQuery): Promise<KubeObject> {
+    checkCreateOptions(`create of ${this.gvr.plural}`, options);
+    return this.#call('POST', this.#path(namespace) + queryText(writeQuery(options)), object);
   }
 
-  async update(namespace: string, object: KubeObject, subresource?: string): Promise<KubeObject> {
-    const path = this.#objectPath(`update of ${this.gvr.plural}`, namespace, object.metadata.name, subresource);
-    return this.#call('PUT', path, object);
+  async update(
+    namespace: string,
+    object: KubeObject,
+    subresource?: string,
+    options?: UpdateQuery,
+  ): Promise<KubeObject> {
+    const call = `update of ${this.gvr.plural}`;
+    checkUpdateOptions(call, options);
+    const path = this.#objectPath(call, namespace, object.metadata.name, subresource || options?.subresource);
+    const body = withPreconditions(call, object, options?.preconditions);
+    return this.#call('PUT', path + queryText(writeQuery(options)), body);
   }
 
   async patch(
@@ -82,17 +102,26 @@ export class HttpResource implements ResourceClient {
     name: string,
     kind: PatchKind,
     body: object,
-    options: { subresource?: string; fieldManager?: string; force?: boolean } = {},
+    options: UpdateQuery & { force?: boolean } = {},
   ): Promise<KubeObject> {
     const call = `patch of ${this.gvr.plural}`;
-    checkPatchOptions(call, options);
-    const { subresource, ...query } = options;
-    const path = this.#objectPath(call, namespace, name, subresource);
-    return this.#call('PATCH', path + queryText(query), body, PATCH_TYPES[kind]);
+    checkUpdateOptions(call, options);
+    const { subresource, preconditions, ...query } = options;
+    const path = this.#objectPath(call, namespace, name, subresource) + queryText({ ...query, ...writeQuery(query) });
+    return this.#call('PATCH', path, withPreconditions(call, body, preconditions), PATCH_TYPES[kind]);
   }
 
-  async post(namespace: string, name: string, subresource: string, body: object): Promise<KubeObject> {
-    return this.#call('POST', this.#objectPath(`post to ${this.gvr.plural}`, namespace, name, subresource), body);
+  async post(
+    namespace: string,
+    name: string,
+    subresource: string,
+    body: object,
+    options?: WriteQuery,
+  ): Promise<KubeObject> {
+    const call = `post to ${this.gvr.plural}`;
+    checkPostOptions(call, options);
+    const path = this.#objectPath(call, namespace, name, subresource);
+    return this.#call('POST', path + queryText(writeQuery(options)), body);
   }
 
   async delete(namespace: string, name: string, query: DeleteQuery = {}): Promise<KubeObject> {
@@ -111,12 +140,13 @@ export class HttpResource implements ResourceClient {
     await this.#call('DELETE', this.#path(namespace) + queryText({ ...selection }), deleteOptions(options));
   }
 
-  watch(
+  async watch(
     namespace: string,
     query: ListQuery & { allowWatchBookmarks?: boolean; timeoutSeconds?: number },
     onEvent: (event: WatchEventFromServer) => void,
     signal: AbortSignal,
   ): Promise<void> {
+    checkListOptions(`watch of ${this.gvr.plural}`, query);
     const path = this.#path(namespace) + queryText({ watch: true, ...query });
     return this.#client.stream(path, (line) => onEvent(parseWhole(line) as WatchEventFromServer), signal);
   }
@@ -146,10 +176,33 @@ export class HttpResource implements ResourceClient {
 }
 
 function deleteOptions(query: DeleteQuery & UntypedDeleteOptions): object {
-  const options = { kind: 'DeleteOptions', apiVersion: 'v1', ...query };
-  // In a query `dryRun` is one word, as a patch takes it. In a body it is a list.
-  if (options.dryRun === 'All') return { ...options, dryRun: ['All'] };
-  return { ...options, dryRun: options.dryRun || undefined };
+  return { kind: 'DeleteOptions', apiVersion: 'v1', ...query, dryRun: dryRunOf(query) };
+}
+
+function writeQuery(options: WriteQuery | undefined): Record<string, unknown> {
+  if (!options) return {};
+  return { dryRun: dryRunOf(options), fieldManager: options.fieldManager, fieldValidation: options.fieldValidation };
+}
+
+/** Returns the list that the server expects. The server refuses any other word than `All`. */
+function dryRunOf(options: WriteQuery | null): string[] | undefined {
+  const dryRun = options?.dryRun || [];
+  const words = dryRun === true ? ['All'] : [dryRun].flat();
+  return words.length === 0 ? undefined : words;
+}
+
+/** Only a delete has preconditions in the API. For an update or a patch, the server compares the metadata in the body instead. */
+function withPreconditions(call: string, body: object, preconditions: DeleteQuery['preconditions']): object {
+  if (!preconditions) return body;
+  const wanted = given({ uid: preconditions.uid, resourceVersion: preconditions.resourceVersion });
+  const fields = Object.entries(wanted);
+  if (Array.isArray(body)) {
+    return [...fields.map(([name, value]) => ({ op: 'test', path: `/metadata/${name}`, value })), ...body];
+  }
+  const { metadata } = body as { metadata?: Record<string, unknown> };
+  const [differing] = fields.find(([name, value]) => metadata?.[name] && metadata[name] !== value) ?? [];
+  if (differing) throw new TypeError(`${call}: preconditions.${differing} differs from metadata.${differing}`);
+  return { ...body, metadata: { ...metadata, ...wanted } };
 }
 
 function queryText(query: Readonly<Record<string, unknown>>): string {

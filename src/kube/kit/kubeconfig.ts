@@ -103,8 +103,7 @@ function accessOf(cluster: Entry, user: Entry): ApiClientOptions {
   const tokenFile = pathOf(user, 'tokenFile');
   const provider = user.fields['auth-provider'] as { config?: Fields } | undefined;
   if (provider) process.emitWarning(`${user.file}: tokens of an auth-provider are not renewed; use an exec plug-in`);
-  if (cluster.fields['proxy-url'])
-    process.emitWarning(`${cluster.file}: proxy-url is not supported; dialing ${server}`);
+  const proxyUrl = text(cluster.fields['proxy-url']);
   const token = text(user.fields.token) ?? text(provider?.config?.['id-token']);
   const extension = listOf(cluster.fields.extensions).find(({ name }) => name === 'client.authentication.k8s.io/exec');
   const exec = execOf(user, {
@@ -112,12 +111,13 @@ function accessOf(cluster: Entry, user: Entry): ApiClientOptions {
     'tls-server-name': tlsServerName,
     'insecure-skip-tls-verify': insecureSkipTlsVerify,
     'certificate-authority-data': ca?.toString('base64'),
+    'proxy-url': proxyUrl,
     config: extension?.extension,
   });
   return {
     server,
     ...given({ ca, cert, key: pemOf(user, 'client-key'), insecureSkipTlsVerify, tlsServerName }),
-    ...given({ token, exec, headers: headersOf(user.fields) }),
+    ...given({ token, exec, proxyUrl, headers: headersOf(user.fields) }),
     ...(tokenFile !== undefined && tokenOf(tokenFile)),
   };
 }

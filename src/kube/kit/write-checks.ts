@@ -1,5 +1,5 @@
 /**
- * Keeps a write to what its caller named. A path without a name stands for all objects, a server or proxy resolves `/`
+ * Keeps a call to what its caller named. A path without a name stands for all objects, a server or proxy resolves `/`
  * and `..` in a name, and the server ignores options that it does not know. Each check throws a TypeError.
  */
 import { inspect } from 'node:util';
@@ -8,18 +8,19 @@ import { nearest } from '../../base/util/did-you-mean.js';
 /** Options that narrow a write, each with other spellings that people use for it, in lower case. */
 type Narrowing = Readonly<Record<string, readonly string[]>>;
 
-const OF_PATCH: Narrowing = { subresource: [], dryRun: [] };
+const OF_CREATE: Narrowing = { dryRun: [] };
+const OF_UPDATE: Narrowing = { subresource: [], preconditions: [], dryRun: [] };
 const OF_DELETE: Narrowing = {
   preconditions: ['uid'],
   propagationPolicy: ['propagation', 'cascade', 'orphan'],
   dryRun: [],
 };
-const OF_COLLECTION: Narrowing = {
-  ...OF_DELETE,
+const OF_LIST: Narrowing = {
   labelSelector: ['selector', 'label', 'labels', 'matchlabels', 'matchexpressions'],
   fieldSelector: ['field', 'fields', 'name', 'names'],
 };
-const SELECTORS = ['labelSelector', 'fieldSelector'];
+const OF_COLLECTION: Narrowing = { ...OF_DELETE, ...OF_LIST };
+const SELECTORS = Object.keys(OF_LIST);
 /** The other fields of Kubernetes' DeleteOptions and ListOptions. */
 const OTHER_OPTIONS = [
   ...['apiVersion', 'kind', 'gracePeriodSeconds', 'orphanDependents', 'pretty', 'timeout', 'timeoutSeconds'],
@@ -42,18 +43,38 @@ export function checkNamespace(call: string, namespace: unknown): void {
 
 /** Checks a plural or a subresource, which may have several segments. */
 export function checkPathPart(call: string, what: string, part: string): void {
-  if (part !== '' && !/(^|\/)\.\.?(\/|$)/.test(part)) return;
+  if (typeof part === 'string' && part !== '' && !/(^|\/)\.\.?(\/|$)/.test(part)) return;
   throw new TypeError(`${call}: ${inspect(part)} is no ${what}`);
 }
 
-export function checkPatchOptions(call: string, options: object): void {
+export function checkListOptions(call: string, options: object): void {
+  if (typeof options === 'object') checkOptions(call, { ...options }, OF_LIST);
+}
+
+export function checkCreateOptions(call: string, options: object | undefined): void {
+  // `objects.map(create)` passes an index.
+  if (options && typeof options !== 'number') checkOptions(call, options, OF_CREATE);
+}
+
+export function checkPostOptions(call: string, options: object | undefined): void {
+  if (!options) return;
+  checkOptions(call, options, OF_CREATE);
+  checkNotGiven(call, options, [...SELECTORS, 'preconditions']);
+}
+
+/** Checks the options of an update or a patch. */
+export function checkUpdateOptions(call: string, options: object | undefined): void {
   // `condition && { ... }` stands for no options.
-  if (options) checkOptions(call, options, OF_PATCH);
+  if (!options) return;
+  checkOptions(call, options, OF_UPDATE);
+  checkNotGiven(call, options, SELECTORS);
+  checkPreconditions(call, options);
 }
 
 export function checkDeleteOptions(call: string, options: object): void {
   if (!options) return;
   checkOptions(call, options, OF_DELETE);
+  checkNotGiven(call, options, [...SELECTORS, 'subresource']);
   checkPreconditions(call, options);
   if ((options as { resourceVersion?: unknown }).resourceVersion) {
     throw new TypeError(`${call}: resourceVersion has no effect here. Did you mean preconditions.resourceVersion?`);
@@ -63,6 +84,7 @@ export function checkDeleteOptions(call: string, options: object): void {
 /** Without a selector all objects are deleted, so nothing else in the options may have been meant as one. */
 export function checkCollectionOptions(call: string, options: object): void {
   checkOptions(call, options, OF_COLLECTION);
+  checkNotGiven(call, options, ['subresource']);
   checkPreconditions(call, options);
   const entries = Object.entries(options);
   const selects = entries.some(([name, value]) => SELECTORS.includes(name) && !/^[\s,]*$/.test(String(value ?? '')));
@@ -95,6 +117,12 @@ function checkOptions(call: string, options: object, narrowing: Narrowing): void
     const meant = names.find((one) => narrowing[one]?.includes(word)) ?? nearest(word, names)[0];
     if (meant !== undefined) throw new TypeError(`${call}: unknown option "${name}". Did you mean ${meant}?`);
   }
+}
+
+/** Refuses the options that narrow other writes, and that the server would ignore in this one. */
+function checkNotGiven(call: string, options: object, names: readonly string[]): void {
+  const name = names.find((one) => (options as Record<string, unknown>)[one]);
+  if (name !== undefined) throw new TypeError(`${call}: this write cannot obey ${name}. Leave the option out`);
 }
 
 function checkPreconditions(call: string, { preconditions }: { preconditions?: object | null }): void {

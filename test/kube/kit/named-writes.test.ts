@@ -2,7 +2,7 @@
 /** No write reaches more objects than its arguments name. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { Loose } from '../../../src/kube/api/object.js';
-import { fromKubeconfig, HttpApiClient, NAMESPACES, NODES, SECRETS } from '../../../src/kube/kit/index.js';
+import { fromKubeconfig, HttpApiClient, NAMESPACES, NODES, orNull, SECRETS } from '../../../src/kube/kit/index.js';
 import { Plane } from '../support/plane.js';
 
 /** `undefined`, `null` and `status` are what a careless path would name. */
@@ -99,10 +99,78 @@ test('a misspelt option that would narrow a write is refused', () =>
     () => secrets.patch('default', 'a', 'merge', LABEL, 'status'),
   ]));
 
-test.each([['All'], [['All']]])('a delete with dryRun %j deletes nothing', async (dryRun) => {
+test.each([['All'], [['All']], [true]])('no write with dryRun %j changes anything', async (dryRun) => {
+  const pods: Loose = client.resource({ ...SECRETS, plural: 'pods' });
+  const accounts: Loose = client.resource({ ...SECRETS, plural: 'serviceaccounts' });
+  const account = await accounts.create('default', { metadata: { generateName: 'a' } });
+  const spec = { serviceAccountName: account.metadata.name, containers: [{ name: 'c', image: 'busybox' }] };
+  const { name } = (await pods.create('default', { metadata: { generateName: 'p' }, spec })).metadata;
+  const state = async () => [(await secrets.list('default')).items, await pods.get('default', name)];
+  const before = await state();
+  await secrets.create('default', { metadata: { name: 'new' } }, { dryRun });
+  await secrets.update('default', { metadata: { name: 'a' } }, undefined, { dryRun });
+  await secrets.patch('default', 'a', 'merge', LABEL, { dryRun });
+  await pods.post(
+    'default',
+    name,
+    'binding',
+    { apiVersion: 'v1', kind: 'Binding', metadata: { name }, target: { name: 'n' } },
+    { dryRun },
+  );
+  await pods.post(
+    'default',
+    name,
+    'eviction',
+    { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } },
+    { dryRun },
+  );
   await secrets.deleteCollection('default', { dryRun });
   await secrets.delete('default', 'a', { dryRun });
-  expect(await left()).toEqual(NAMES);
+  expect(await state()).toEqual(before);
+});
+
+test('create and update obey fieldManager and fieldValidation', async () => {
+  const create = (more: object, options: object) =>
+    secrets.create('default', { metadata: { name: 'b' }, ...more }, options);
+  const update = (more: object, options: object) =>
+    secrets.update('default', { metadata: { name: 'a' }, ...more }, '', options);
+  for (const write of [create, update]) {
+    const { metadata } = await write({ data: { k: 'eA==' } }, { fieldManager: 'mine', dryRun: true });
+    expect(metadata.managedFields).toContainEqual(expect.objectContaining({ manager: 'mine' }));
+    await expect(write({ typo: 1 }, { fieldValidation: 'Strict' })).rejects.toThrow('typo');
+  }
+});
+
+test.each(['uid', 'resourceVersion'])('update and patch obey a precondition on the %s', async (field) => {
+  const object = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a', labels: { app: 'a' } } };
+  const patches = Object.entries({ json: [], merge: LABEL, strategic: LABEL, apply: object });
+  const writes = [
+    (options: object) => secrets.update('default', object, '', options),
+    ...patches.map(
+      ([kind, body]) =>
+        (options: object) =>
+          secrets.patch('default', 'a', kind, body, options),
+    ),
+  ];
+  for (const write of writes) {
+    const writeIf = (value: string) => write({ fieldManager: 'test', preconditions: { [field]: value } });
+    await expect(writeIf('1')).rejects.toMatchObject({ name: 'ApiStatusError' });
+    await writeIf((await secrets.get('default', 'a')).metadata[field]);
+  }
+});
+
+test('an option that narrows other calls is refused where it would be ignored', () =>
+  expectRefused([
+    () => secrets.create('default', { metadata: { name: 'new' } }, { dryrun: 'All' }),
+    () => secrets.update('default', { metadata: { name: 'a' } }, { dryRun: 'All' }),
+    () => secrets.delete('default', 'a', { labelSelector: 'app=other' }),
+    () => secrets.delete('default', 'a', { subresource: 'status' }),
+    () => secrets.patch('default', 'a', 'merge', LABEL, { labelSelector: 'app=other' }),
+    () => secrets.list('default', { selector: 'app=a' }),
+  ]));
+
+test.each([undefined, null, '', '..'])('a read of the name %j finds nothing', async (name) => {
+  expect(await orNull(secrets.get('default', name))).toBeNull();
 });
 
 test('harmless oddities still delete what they name', async () => {

@@ -7,9 +7,9 @@ import { checkServerIdentity, createSecureContext, rootCertificates } from 'node
 import type * as Base from 'agent-base';
 import type * as HttpProxy from 'http-proxy-agent';
 import type * as HttpsProxy from 'https-proxy-agent';
+import { proxyFor } from '../../dns/proxy-for.js';
 import { systemAuthorities } from '../../pki/authorities.js';
 import { loadOptional } from './optional.js';
-import { proxyFor } from './proxy-for.js';
 
 /** The SDK's own defaults. */
 const POOL = { keepAlive: true, maxSockets: 50 };

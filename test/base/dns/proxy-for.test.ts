@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { proxyFor } from '../../../src/base/env/s3/proxy-for.js';
+import { proxyFor } from '../../../src/base/dns/proxy-for.js';
 
 const PROXY = 'http://proxy.test:3128';
 
