@@ -42,6 +42,9 @@ const TOOLS = {
   'node-22': { version: '22.24.0', install: installNode },
   'node-24': { version: '24.24.0', install: installNode },
   'node-26': { version: '26.15.1', install: installNode },
+  bun: { version: '1.5.0', install: runtimeFromNpm('bun') },
+  deno: { version: '2.9.6', install: runtimeFromNpm('deno') },
+  schedulers: { version: 'node-cron@4.6.2 croner@11.2.0 @nestjs/schedule@12.0.4', install: installSchedulers },
   'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
   'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
   'keel-0.3.0': { version: 'f71b1847', install: buildRelease },
@@ -135,10 +138,29 @@ function fromConda(...packages) {
 
 /** The npm package `node` has the official builds. */
 async function installNode(dir, version) {
-  mkdirSync(dir, { recursive: true });
-  await run(...npmCommand(['install', '--prefix', dir, '--no-save', '--no-audit', '--no-fund', `node@${version}`]));
+  await installPackages(dir, `node@${version}`);
   symlinkSync(join('node_modules', 'node', 'bin'), join(dir, 'bin'));
   await run(join(dir, 'bin', 'node'), ['--version']);
+}
+
+function runtimeFromNpm(name) {
+  return async (dir, version) => {
+    await installPackages(dir, `${name}@${version}`);
+    symlinkSync(join('node_modules', '.bin'), join(dir, 'bin'));
+    await run(join(dir, 'bin', name), ['--version']);
+  };
+}
+
+/** Tests find the folder of these libraries as they find a program. */
+async function installSchedulers(dir, packages) {
+  await installPackages(dir, ...packages.split(' '));
+  mkdirSync(join(dir, 'bin'));
+  symlinkSync(join('..', 'node_modules'), join(dir, 'bin', 'schedulers'));
+}
+
+function installPackages(dir, ...packages) {
+  mkdirSync(dir, { recursive: true });
+  return run(...npmCommand(['install', '--prefix', dir, '--no-save', '--no-audit', '--no-fund', ...packages]));
 }
 
 /** Its runner uses the project's Vitest, but does not load without one of its own. */

@@ -4,6 +4,7 @@ import { code, importBuilt, page, table } from './pages.mjs';
 /** Meanings of the client's codes that no text of etcd explains. */
 const MEANINGS = {
   ERR_CANCELED: 'Your signal fired, or you called `close()`. If the signal was a timeout, the message says so.',
+  ERR_COUNT_MISMATCH: 'A semaphore is in use with another count, or its queue has a key that no semaphore wrote.',
   ERR_DATA_LOSS: 'The server reports damaged data.',
   ERR_DEADLINE_EXCEEDED:
     'No member answered within the timeout. If none was reached, the message ends with the reason.',
@@ -12,9 +13,11 @@ const MEANINGS = {
   ERR_GUARD_FAILED: 'The `guard` of a write did not hold, so nothing was written.',
   ERR_INTERNAL: 'The transport failed, or the answer could not be decoded.',
   ERR_INVALID_ARGUMENT: 'An argument or an option is wrong. The message names it.',
-  ERR_INVALID_VALUE: 'A value is not text, is not JSON, does not fit its schema, or would lose fields in an update.',
+  ERR_INVALID_VALUE:
+    'A value is not text, is not JSON, does not fit its schema, or would lose fields in an update. For `once`, the key of the job holds other data.',
   ERR_LEASE_LOST: 'A lease was not renewed for its whole TTL.',
-  ERR_LOCKED: 'Somebody else held the lock during all of `waitMs`, or when you called `tryLock`.',
+  ERR_LOCKED:
+    'Somebody else held the lock, or all slots of the semaphore, during all of `waitMs`, or when you called `tryLock`.',
   ERR_NOT_FOUND: 'The server does not have what the call names.',
   ERR_NOT_LOCKED: '`guard` was called on a Mutex that is not locked.',
   ERR_OUT_OF_RANGE: 'A number in the call is outside the range that the server accepts.',

@@ -32,6 +32,11 @@ export function toBuffer(bytes: Bytes): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
+/** Quotes a key for a message. */
+export function quoted(key: Bytes): string {
+  return JSON.stringify(`${toBuffer(key)}`);
+}
+
 /** The range end that stands for "to the end of the key space". */
 export const OPEN_END = '\0';
 

@@ -1,3 +1,4 @@
+import { shareClass } from './across-packages.js';
 import type { Status } from './core/status.js';
 import { CANCELED, GrpcCode } from './core/status.js';
 import type { WatchEnd } from './core/watcher.js';
@@ -87,6 +88,7 @@ export const CODE_BY_GRPC = {
 
 /** Codes that no gRPC status stands for. */
 export const OWN_CODES = [
+  'ERR_COUNT_MISMATCH',
   'ERR_ELECTION_NOT_LEADER',
   'ERR_GUARD_FAILED',
   'ERR_INVALID_VALUE',
@@ -170,6 +172,8 @@ export class KeelError extends Error {
     return KeelError.fromStatus(CANCELED, reason);
   }
 }
+
+shareClass(KeelError, 'KeelError');
 
 /** Whether the reason of an abort is that of `AbortSignal.timeout`. */
 export function isTimeout(reason: unknown): boolean {

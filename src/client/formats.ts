@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import type { Bytes } from './bytes.js';
-import { toBuffer } from './bytes.js';
+import { quoted, toBuffer } from './bytes.js';
 import { KeelError } from './errors.js';
 import { LITERALS, Rewrite } from './json-rewrite.js';
 import { strandsUnknownField, unknownFields } from './unknown-fields.js';
@@ -145,5 +145,5 @@ function describe({ message, path = [] }: Issue): string {
 }
 
 function invalid(key: Bytes, problem: string, cause?: unknown): KeelError {
-  return new KeelError('ERR_INVALID_VALUE', `the value of ${JSON.stringify(`${toBuffer(key)}`)} ${problem}`, { cause });
+  return new KeelError('ERR_INVALID_VALUE', `the value of ${quoted(key)} ${problem}`, { cause });
 }

@@ -93,19 +93,35 @@ class FailedConnection implements Connection {
   close(): void {}
 }
 
-let loaded: Grpc | null = null;
-let load = (): Grpc => (loader as (requireBuiltin: NodeJS.Require) => Grpc)(createRequire(process.execPath));
-/** The wall clock by which grpc-js judges deadlines. */
-let grpcNow = (): number => Date.now();
+interface GrpcSource {
+  load(): Grpc;
+  loaded?: Grpc;
+  /** The wall clock by which this copy of grpc-js judges deadlines. */
+  now(): number;
+}
+
+const installed: GrpcSource = {
+  load: () => (loader as (requireBuiltin: NodeJS.Require) => Grpc)(createRequire(process.execPath)),
+  now: () => Date.now(),
+};
+
+/** The replacement is global, so that it also reaches the clients of the small package. */
+const REPLACEMENT = Symbol.for('keel.grpc');
+const globals = globalThis as { [REPLACEMENT]?: GrpcSource };
 
 /** @internal gives later connections another copy of grpc-js: keel/testing has one that fake timers do not stop */
-export function useGrpc(other: () => Grpc, now: () => number): void {
-  [loaded, load, grpcNow] = [null, other, now];
+export function useGrpc(load: () => Grpc, now: () => number): void {
+  globals[REPLACEMENT] = { load, now };
 }
 
 function loadGrpc(): Grpc {
-  loaded ??= load();
-  return loaded;
+  const source = globals[REPLACEMENT] ?? installed;
+  source.loaded ??= source.load();
+  return source.loaded;
+}
+
+function grpcNow(): number {
+  return (globals[REPLACEMENT] ?? installed).now();
 }
 
 type ConnectionOptions = Omit<GrpcDialerOptions, 'tls'> & ChannelOptions;

@@ -5,6 +5,7 @@ export type { Caller, CallOptions } from './caller.js';
 export { ClusterService, type Member, type MembersResult } from './cluster.js';
 export { Election } from './concurrency/election.js';
 export { Mutex } from './concurrency/mutex.js';
+export type { CronCoordinator, OnceOptions, TickRun } from './concurrency/once.js';
 export { Session, type SessionOptions } from './concurrency/session.js';
 export type { Isolation, StmOptions, Transaction, UpdateOptions } from './concurrency/stm.js';
 export type { HeldLock, LockOptions } from './concurrency/with-lock.js';

@@ -1,6 +1,7 @@
 import type { OptionNames } from '../base/util/option-check.js';
 import { optionCheck } from '../base/util/option-check.js';
 import { AuthenticateRequest } from '../base/wire/index.js';
+import { shareClass } from './across-packages.js';
 import { AuthService } from './auth.js';
 import type { CallOptions } from './caller.js';
 import { Caller } from './caller.js';
@@ -185,6 +186,8 @@ export class KeelClient extends Namespace {
     return this.close();
   }
 }
+
+shareClass(KeelClient, 'KeelClient');
 
 function callerFor(given: KeelClientOptions): Caller {
   checkNames(given.tls?.servername === undefined ? given : { ...given, tls: { ...given.tls, servername: undefined } });

@@ -24,6 +24,8 @@ interface Shared {
   mayReadPrevious: boolean;
   /** Leases by their key in the whole keyspace, the oldest first. */
   readonly remembered: Map<string, LeaseId>;
+  /** The leases that the program has last renewed with `keepAliveOnce`, the oldest first. */
+  readonly renewed: Set<LeaseId>;
 }
 
 const sharedOfClients = new WeakMap<ClientCore, Shared>();
@@ -35,7 +37,11 @@ export class KeyLeases {
 
   constructor(caller: Caller) {
     this.#caller = caller;
-    this.#shared = sharedOfClients.get(caller.core) ?? { mayReadPrevious: true, remembered: new Map() };
+    this.#shared = sharedOfClients.get(caller.core) ?? {
+      mayReadPrevious: true,
+      remembered: new Map(),
+      renewed: new Set(),
+    };
     sharedOfClients.set(caller.core, this.#shared);
   }
 
@@ -86,13 +92,22 @@ export class KeyLeases {
     return lease;
   }
 
-  /** Revokes a lease in the background, unless keys are attached to it. If that fails, the lease expires. */
+  noteRenewal(id: LeaseId): void {
+    const { renewed } = this.#shared;
+    renewed.delete(id);
+    renewed.add(id);
+    if (renewed.size > REMEMBERED_MAX) renewed.delete(renewed.values().next().value as LeaseId);
+  }
+
+  /** Revokes a lease in the background, unless it has keys or this client renews it. If that fails, the lease expires. */
   release(id: LeaseId | undefined): void {
     if (id === undefined) return;
+    const isRenewed = () => this.#caller.core.leases.isRenewing(id) || this.#shared.renewed.has(id);
+    if (isRenewed()) return;
     const options = { timeoutMs: RELEASE_TIMEOUT_MS };
     const revokeIfEmpty = async (last: Caller) => {
       const { ttl, keys } = await last.ask(Lease.LeaseTimeToLive, { id, keys: true }, 'read', options);
-      if (ttl > 0 && keys.length === 0) await last.ask(Lease.LeaseRevoke, { id }, 'read', options);
+      if (ttl > 0 && keys.length === 0 && !isRenewed()) await last.ask(Lease.LeaseRevoke, { id }, 'read', options);
     };
     this.#caller.cleanUp(revokeIfEmpty).catch(() => {});
   }

@@ -77,7 +77,10 @@ export class KvService {
     if (options.guard) {
       const { lease = 0n, prevKv = false, ignoreValue = false, ignoreLease = false } = options;
       const put = Op.put(key, value, { lease, prevKv, ignoreValue, ignoreLease });
-      const { header, responses } = await this.txn({ compare: [options.guard], success: [put] }, callPart(options));
+      const { header, responses } = await this.txn(
+        { compare: [options.guard].flat(), success: [put] },
+        callPart(options),
+      );
       const [result] = responses;
       if (result?.type !== 'put') throw guardFailed();
       return withJson({ header, prevKv: result.prevKv });
@@ -155,7 +158,7 @@ export class KvService {
   async #delete(range: wire.DeleteRangeRequest, options: GuardOptions & CallOptions): Promise<DeleteResult> {
     if (options.guard) {
       const success = [wire.makeRequestOp(wire.OpKind.DELETE_RANGE, range)];
-      const { header, responses } = await this.txn({ compare: [options.guard], success }, callPart(options));
+      const { header, responses } = await this.txn({ compare: [options.guard].flat(), success }, callPart(options));
       const [result] = responses;
       if (result?.type !== 'delete') throw guardFailed();
       return withJson({ header, deleted: result.deleted, prevKvs: result.prevKvs });

@@ -7,6 +7,7 @@ import type { LeaseKeeper, LeaseLoss, LeaseSink } from './core/lease-keeper.js';
 import { GrpcCode } from './core/status.js';
 import { checked } from './encode.js';
 import { KeelError, timedOut } from './errors.js';
+import { KeyLeases } from './key-leases.js';
 import { tell } from './listeners.js';
 import type { LeaseId } from './ops.js';
 import { callOptions, callPart, optionsOf } from './option-names.js';
@@ -111,6 +112,7 @@ export class LeaseService {
 
   /** Renews a lease once. @throws KeelError ERR_LEASE_NOT_FOUND */
   async keepAliveOnce(id: LeaseId, options: CallOptions = {}): Promise<LeaseKeepAliveResult> {
+    new KeyLeases(this.#caller).noteRenewal(id);
     // A stream of one request is a unary call on the wire. Renewals are idempotent.
     const reply = await this.#caller.ask(Lease.LeaseKeepAlive, { id }, 'read', {
       requireLeader: true,
@@ -194,6 +196,11 @@ export class KeepAlive extends EventEmitter<KeepAliveEvents> {
     if (this.#over) return;
     this.#over = true;
     this.#keeper.drop(this.id, this.#sink);
+  }
+
+  /** The same as `stop`, under the name that all other helpers have. */
+  async close(): Promise<void> {
+    this.stop();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -3,6 +3,9 @@ import type { Bytes } from './bytes.js';
 import { toBuffer, toKey } from './bytes.js';
 import type { CallOptions } from './caller.js';
 import { leaderOf, leadersOf } from './concurrency/leaders.js';
+import { locks, oneLock, semaphore } from './concurrency/lock-target.js';
+import type { CronCoordinator, OnceOptions, TickRun } from './concurrency/once.js';
+import { cronCoordinator, once } from './concurrency/once.js';
 import { queuePrefix } from './concurrency/queue-place.js';
 import type { StmOptions, Transaction, UpdateOptions } from './concurrency/stm.js';
 import { stm, update } from './concurrency/stm.js';
@@ -65,11 +68,43 @@ export class Namespace extends BasicClient {
   }
 
   /**
-   * Waits for a lock, runs a function, and releases the lock.
+   * Waits for a lock, runs a function, and releases the lock. With a list of names it holds all those locks, and two such
+   * calls cannot deadlock.
    * @throws KeelError ERR_SESSION_EXPIRED if the lock was lost before the function ended; ERR_LOCKED after `waitMs`
    */
-  withLock<R>(name: Bytes, work: (lock: HeldLock) => R | Promise<R>, options?: LockOptions): Promise<R> {
-    return withLock(this, name, '', work, options);
+  async withLock<R>(
+    name: Bytes | readonly Bytes[],
+    work: (lock: HeldLock) => R | Promise<R>,
+    options?: LockOptions,
+  ): Promise<R> {
+    return await withLock(this, locks(name), work, options);
+  }
+
+  /**
+   * As withLock, for up to `count` holders at a time.
+   * @throws KeelError ERR_COUNT_MISMATCH if the semaphore is in use with another count
+   */
+  async withSemaphore<R>(
+    name: Bytes,
+    count: number,
+    work: (lock: HeldLock) => R | Promise<R>,
+    options?: LockOptions,
+  ): Promise<R> {
+    return await withLock(this, semaphore(name, count), work, options);
+  }
+
+  /**
+   * Runs a function, unless any replica has claimed this tick of the job, or a later one. The key `name` holds the newest claim.
+   * @param tick the same on all replicas: the time for which the run was scheduled, and not the current time
+   * @returns whether the function ran here
+   */
+  once(name: Bytes, tick: Date | number, work: (run: TickRun) => unknown, options?: OnceOptions): Promise<boolean> {
+    return once(this, name, tick, work, options);
+  }
+
+  /** Returns a coordinator for node-cron's distributed mode. It claims ticks as `once` does, in the key `prefix` + the task's name. */
+  cronCoordinator(prefix: Bytes = 'cron/'): CronCoordinator {
+    return cronCoordinator(this.namespace(prefix));
   }
 
   /** As withLock, for an election: others can read `value`, such as the leader's address. */
@@ -79,7 +114,7 @@ export class Namespace extends BasicClient {
     work: (lock: HeldLock) => R | Promise<R>,
     options?: LockOptions,
   ): Promise<R> {
-    return await withLock(this, name, toBuffer(value), work, options);
+    return await withLock(this, oneLock(name, toBuffer(value)), work, options);
   }
 
   /** Reads the key and value of an election's leader, without a session; undefined if nobody leads. */

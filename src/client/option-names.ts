@@ -9,6 +9,12 @@ export const CALL_NAMES = { timeoutMs: true, signal: true, requireLeader: true }
 /** A call that takes no guard must refuse one, since it would write without it. */
 export const GUARD_ALIAS = { guard: 'txn({ compare, success })' };
 export const CALL_ALIASES = { timeout: 'timeoutMs', deadline: 'timeoutMs', abortSignal: 'signal', ...GUARD_ALIAS };
+/** For a call that takes a signal, but no timeout. */
+export const TIMEOUT_AS_SIGNAL = {
+  abortSignal: 'signal',
+  timeout: 'signal: AbortSignal.timeout(ms)',
+  timeoutMs: 'signal: AbortSignal.timeout(ms)',
+};
 
 export const RANGE_NAMES = { rangeEnd: true, prefix: true, fromKey: true } as const;
 /** As etcdctl, Go's client, jetcd and etcd v2 spell them. */
@@ -49,9 +55,27 @@ export function optionsOf<T>(
     if (!options) return {} as Given;
     if (typeof options !== 'object') throw wrongType(`${subject}: the options`, 'an object', options);
     if (options instanceof AbortSignal) throw new InvalidOption(`${subject}: pass the signal as { signal }`);
-    check(options);
-    return readValues(options, rules);
+    const meant = isKeyValue(options) ? withoutKeyValue(subject, options, names) : options;
+    check(meant);
+    return readValues(meant, rules);
   };
+}
+
+const KEY_VALUE_FIELDS = ['createRevision', 'modRevision', 'version', 'lease', 'key', 'value'];
+/** The calls for which this process has been warned about a key-value. */
+const warned = new Set<string>();
+
+/** Programs pass the key-value that they have read as the options, to keep its lease. Its `version` is then not meant as a condition. */
+function isKeyValue(options: object): boolean {
+  return 'createRevision' in options && 'modRevision' in options && 'version' in options;
+}
+
+function withoutKeyValue<T extends object>(subject: string, options: T, names: object): T {
+  const ignored = KEY_VALUE_FIELDS.filter((name) => !Object.hasOwn(names, name));
+  const message = `${subject}: the options are a key-value, whose fields ${ignored.join(', ')} have no effect, and are no condition`;
+  if (!warned.has(subject)) process.emitWarning(message, { code: 'WARN_UNKNOWN_OPTION' });
+  warned.add(subject);
+  return Object.fromEntries(Object.entries(options).filter(([name]) => !ignored.includes(name))) as T;
 }
 
 /** Makes the reader for a call that takes these options besides CallOptions. */
@@ -71,6 +95,5 @@ export function callPart<T extends object>(options: T): Pick<T, keyof T & keyof 
 
 /** Makes the reader for a call whose only option is `signal`. */
 export function signalOnly(subject: string): OptionReader<object> {
-  const timeout = 'signal: AbortSignal.timeout(ms)';
-  return optionsOf<object>(subject, { signal: true }, { abortSignal: 'signal', timeout, timeoutMs: timeout });
+  return optionsOf<object>(subject, { signal: true }, TIMEOUT_AS_SIGNAL);
 }

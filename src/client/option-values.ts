@@ -55,7 +55,7 @@ const SIZE: Rule = {
   guess: () => Number.POSITIVE_INFINITY,
 };
 
-const COUNT: Rule = {
+export const COUNT: Rule = {
   wanted: 'a whole number above 0',
   read: numberIf((number) => Number.isSafeInteger(number) && number > 0),
   guess: useDefault,
@@ -88,6 +88,7 @@ const RULES: Rules = {
   keysOnly: SWITCH,
   countOnly: SWITCH,
   idempotent: SWITCH,
+  rerunAfterCrash: CLEAR_SWITCH,
   requireLeader: SWITCH,
   timeoutMs: DURATION_OR_NONE,
   requestTimeoutMs: DURATION_OR_NONE,

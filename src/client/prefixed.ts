@@ -4,12 +4,11 @@ import { bytePrefixEnd, OPEN_END } from './bytes.js';
 import { GrpcCode } from './core/status.js';
 import { KeelError } from './errors.js';
 
-/** Conditions whose key is that of the whole keyspace, so that a lock guards transactions in any namespace. */
-const absolute = new WeakSet<object>();
+/** Marks conditions whose key is that of the whole keyspace, so that a lock guards transactions in any namespace. */
+const ABSOLUTE = Symbol.for('keel.Compare.absolute');
 
 export function markAbsolute<T extends object>(compare: T): T {
-  absolute.add(compare);
-  return compare;
+  return Object.freeze({ ...compare, [ABSOLUTE]: true });
 }
 
 /** Moves a request of a namespace to the whole keyspace. An open range ends where the namespace does. */
@@ -36,7 +35,7 @@ export function prefixedTxn(prefix: string, txn: wire.TxnRequest): wire.TxnReque
     );
   };
   return {
-    compare: txn.compare.map((compare) => (absolute.has(compare) ? compare : prefixed(prefix, compare))),
+    compare: txn.compare.map((compare) => (ABSOLUTE in compare ? compare : prefixed(prefix, compare))),
     success: txn.success.map(operation),
     failure: txn.failure.map(operation),
   };

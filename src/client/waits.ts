@@ -85,9 +85,10 @@ export async function persist<T>(caller: Caller, signal: AbortSignal | undefined
 /**
  * Waits until the keys may have changed since they were read at a revision. That is at an event, and whenever one may be
  * hidden: after a compaction, and after the loss of a member, since the next one may have been restored from a backup.
+ * @param events how many events to wait for
  * @returns false if the signal came first
  */
-export async function nextChange(client: BasicClient, key: Bytes, revision: number, options: WatchOptions) {
+export async function nextChange(client: BasicClient, key: Bytes, revision: number, options: WatchOptions, events = 1) {
   const { clock, timers } = client.caller.core.env;
   const began = clock.now();
   const watch = client.watch(key, { ...options, startRevision: revision + 1 });
@@ -98,7 +99,11 @@ export async function nextChange(client: BasicClient, key: Bytes, revision: numb
     watch.once('end', () => timers.clear(timer));
   });
   try {
-    for await (const batch of watch) if (batch.events.length > 0) return true;
+    let seen = 0;
+    for await (const batch of watch) {
+      seen += batch.events.length;
+      if (seen >= events) return true;
+    }
   } catch (err) {
     if (!hasCode(err, 'ERR_COMPACTED')) throw err;
   }

@@ -104,6 +104,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   #iterated = false;
   #error: KeelError | null = null;
   #over = false;
+  #isClosed = false;
   /** Whether a consumer has got the error, or need not. */
   #isReported = false;
   /** Length of the namespace's prefix. */
@@ -182,6 +183,13 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
     this.#end();
   }
 
+  /** Ends the watch, and drops the batches that are still queued. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#queue = [];
+    this.cancel();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.cancel();
   }
@@ -241,7 +249,8 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
 
   #tell(batch: WatchBatch): void {
     this.#emit('batch', batch);
-    if (this.listenerCount('event') > 0) for (const event of batch.events) this.#emit('event', event);
+    if (this.listenerCount('event') === 0) return;
+    for (const event of batch.events) if (!this.#isClosed) this.#emit('event', event);
   }
 
   #emit<K extends keyof WatchEvents>(name: K, ...args: WatchEvents[K]): void {

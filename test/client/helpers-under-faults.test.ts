@@ -23,6 +23,7 @@ function stageOf({ endpoints }: Cluster): Stage {
     actor: (name, user) => ({
       name,
       client: new api.KeelClient({ endpoints, ...(user === null ? {} : { auth: { name: user, password: PASSWORD } }) }),
+      wall: () => performance.now() + (name === 'c2' ? 2700 : 0),
       sleep,
       maybeBlock: async () => {},
       stalledSince: () => false,
@@ -41,7 +42,17 @@ async function keepsPromises(options: ClusterOptions, hasUser: boolean): Promise
   const run = new Run(stageOf(cluster), 1, hasUser);
   /** Each fault hits programs that are at work. */
   const work = async () => {
-    const kinds = ['withLock', 'withLeadership', 'Mutex', 'stm', 'scan', 'update'];
+    const kinds = [
+      'withLock',
+      'withLeadership',
+      'Mutex',
+      'stm',
+      'scan',
+      'update',
+      'once',
+      'withSemaphore',
+      'withLock of a list',
+    ];
     const before = { ...run.counts };
     const isIdle = (kind: string) => run.counts[kind] === before[kind];
     const withError = (kind: string) => `${kind} (${run.errors[kind]})`;

@@ -1,12 +1,14 @@
 /** The leases of puts with a `ttl`. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Rng } from '../../src/base/util/rng.js';
 import type { KeelClient } from '../../src/client/index.js';
-import { Compare } from '../../src/client/index.js';
+import { Compare, Op } from '../../src/client/index.js';
+import { extended } from '../support/tiers.js';
 import { DENIED, fails, losesAnswer } from './concurrency/line.js';
 import type { World } from './concurrency/world.js';
 import { simulated } from './concurrency/world.js';
-import { codeOf, keysOf } from './one-member.js';
+import { codeOf, keysOf, oneMember } from './one-member.js';
+import { collectWarnings } from './warnings.js';
 
 const ttl = 3600;
 
@@ -63,5 +65,58 @@ test(
     for (const value of ['secret', 'secret', 'last']) await client.put('k', value, { ttl });
     expect(line.takeReplies()).not.toContain('secret');
     expect(await leaseCount(world)).toBe(1);
+  }),
+);
+
+describe('with a real member', extended, () => {
+  const { connect } = oneMember('keel');
+
+  test.each(['keepAlive', 'keepAliveOnce'] as const)(
+    'no write revokes a lease that the client renews with %s (K5)',
+    async (renew) => {
+      const client = connect();
+      const renewed: bigint[] = [];
+      for (const write of [() => client.put('k', '', { ttl }), () => client.put('k', ''), () => client.delete('k')]) {
+        await client.put('k', '', { ttl });
+        const { lease } = (await client.get('k')).kvs[0]!;
+        renewed.push(lease);
+        await client.lease[renew](lease);
+        await write();
+      }
+      // This waits for the revokes in the background.
+      await client.close();
+      expect((await connect().lease.leases()).leases).toEqual(expect.arrayContaining(renewed));
+    },
+  );
+});
+
+test.each([
+  [undefined, { expires: false, warnings: 1 }],
+  [{ lease: 0n }, { expires: false, warnings: 0 }],
+  [{ ignoreLease: true }, { expires: true, warnings: 0 }],
+])(
+  'stm changes a key with a ttl, with the options %o and the outcome %o (T4)',
+  simulated(async ({ other }, options, outcome) => {
+    const warnings = collectWarnings();
+    await other.put('k', '', { ttl });
+    await other.stm(async (tx) => {
+      for (const key of ['k', 'new']) tx.put(key, `${await tx.get(key)}+`, options);
+    });
+    expect({ expires: (await other.get('k')).kvs[0]!.lease !== 0n, warnings: warnings.length }).toEqual(outcome);
+  }),
+);
+
+test(
+  'each write takes the key-value that was read as its options, and a put keeps its lease (C6)',
+  simulated(async ({ other }) => {
+    collectWarnings();
+    await other.put('k', '', { ttl });
+    const read = (await other.get('k')).kvs[0]!;
+    await other.put('k', 'put', read);
+    await other.text().put('k', 'text', { ...read, prevKv: true });
+    await other.txn({ success: [Op.put('k', 'txn', read)] });
+    await other.stm((tx) => tx.put('k', 'stm', read));
+    expect((await other.get('k')).kvs).toMatchObject([{ version: 5, lease: read.lease }]);
+    expect((await other.delete('k', read as object)).deleted).toBe(1);
   }),
 );

@@ -1,83 +1,64 @@
 // @module-tag extended
-/** The programs of docs/store/client.md, compiled as a project that has installed the package compiles them, and run. */
-import { execFile } from 'node:child_process';
+/** The programs of the client's pages, compiled as a project that has installed the package compiles them, and run. */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { afterAll, expect, test } from 'vitest';
-import { KeelClient } from '../../src/client/index.js';
-import type { RunningMember } from '../../src/index.js';
-import { nullLogger, startMember } from '../../src/index.js';
-import { REPO_ROOT, reportIfMissing } from '../support/binaries.js';
-import { Authority } from '../support/certificates.js';
-import { blocksOf } from '../support/docs.js';
+import { expect, onTestFinished, test } from 'vitest';
+import { findProgram, REPO_ROOT, reportIfMissing } from '../support/binaries.js';
+import { compileIn, compilePage, runIn, runPage, textOf } from '../support/client-package/page.js';
+import { withCluster } from '../support/cluster.js';
+import { needs } from '../support/tiers.js';
+import { until } from '../support/until.js';
 
-const run = promisify(execFile);
 const lacking = reportIfMissing('the programs of docs/store/client.md', 'keel');
-const dir = mkdtempSync(join(tmpdir(), 'keel-client-page-'));
-const running: RunningMember[] = [];
-afterAll(async () => {
-  await Promise.all(running.map((member) => member.stop()));
-  rmSync(dir, { recursive: true, force: true });
-});
 
-test.skipIf(lacking)('the programs of docs/store/client.md compile, run, and print what the page says', async () => {
-  const blocks = blocksOf('docs/store/client.md');
-  const programs = blocks.filter(({ language }) => language === 'ts').map(({ text }) => text);
-  const ports = { ...(await plainMember()), ...(await secureMember()) };
-  const page = programs.join('\n');
-  writeFileSync(
-    join(dir, 'page.ts'),
-    page.replaceAll(/127\.0\.0\.1:\d+/g, (url) => ports[url] ?? `no member at ${url}`),
-  );
-
+/** Makes a project that has Keel, and these packages of the folder `from`. */
+function projectWith(from: string, ...packages: string[]): string {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-client-page-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
   writeFileSync(join(dir, 'package.json'), '{"type":"module"}');
   mkdirSync(join(dir, 'node_modules'));
   symlinkSync(REPO_ROOT, join(dir, 'node_modules', 'keel'));
-  for (const name of ['@types', 'valibot']) {
-    symlinkSync(join(REPO_ROOT, 'node_modules', name), join(dir, 'node_modules', name));
-  }
-  const tsc = join(REPO_ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
-  const options = '--strict --target es2022 --types node --module node16 --ignoreConfig page.ts';
-  const compiled = run(process.execPath, [tsc, ...options.split(' ')], { cwd: dir });
-  await compiled.catch((err: { stdout: string }) => expect(err.stdout).toBe(''));
+  symlinkSync(join(REPO_ROOT, 'node_modules', '@types'), join(dir, 'node_modules', '@types'));
+  for (const name of packages) symlinkSync(join(from, name), join(dir, 'node_modules', name));
+  return dir;
+}
 
-  const { stdout } = await run(process.execPath, ['page.js'], { cwd: dir });
-  const told = blocks.filter(({ language }) => language === 'text').map(({ text }) => text);
-  expect(stdout.trim()).toBe(told.join('\n'));
+test.skipIf(lacking)('the programs of docs/store/client.md compile, run, and print what the page says', async () => {
+  const project = projectWith(join(REPO_ROOT, 'node_modules'), 'valibot');
+  await compilePage(project, 'keel/client');
+  await runPage(project, [process.execPath]);
 });
 
-/** Three addresses of one member stand for the page's three members. */
-async function plainMember(): Promise<Record<string, string>> {
-  const listenClientUrls = Array.from({ length: 3 }, () => 'http://127.0.0.1:0');
-  const config = { dataDir: join(dir, 'plain'), listenPeerUrls: [] };
-  const member = await startMember({ config, listenClientUrls, logger: nullLogger });
-  running.push(member);
-  const [first, second, third] = member.clientUrls.map((url) => new URL(url).host);
-  return { '127.0.0.1:2379': first!, '127.0.0.1:22379': second!, '127.0.0.1:32379': third! };
-}
+const NEST_APP = `
+  import { Module } from '@nestjs/common';
+  import { NestFactory } from '@nestjs/core';
+  import { ScheduleModule } from '@nestjs/schedule';
+  @Module({ imports: [ScheduleModule.forRoot()], providers: [Reports] })
+  class App {}
+  await NestFactory.createApplicationContext(App, { logger: false });`;
 
-/** Starts a member that requires client certificates and alice's password. */
-async function secureMember(): Promise<Record<string, string>> {
-  const authority = Authority.make('ca', dir);
-  const server = authority.issue('server', { commonName: 'server', hosts: ['127.0.0.1'] });
-  authority.issue('alice', { commonName: 'alice' });
-  const member = await startMember({
-    config: { dataDir: join(dir, 'secure'), listenPeerUrls: [], bcryptCost: 4 },
-    listenClientUrls: ['https://127.0.0.1:0'],
-    clientTls: { certFile: server.cert, keyFile: server.key, trustedCaFile: authority.caFile },
-    logger: nullLogger,
-  });
-  running.push(member);
-  const admin = new KeelClient({ endpoints: 'local', dialer: member.dialer });
-  await admin.auth.userAdd('root', 'secret');
-  await admin.auth.roleAdd('app');
-  await admin.auth.roleGrantPermission('app', 'readwrite', 'app/', { prefix: true });
-  await admin.auth.userAdd('alice', 'wonder');
-  await admin.auth.userGrantRole('alice', 'app');
-  await admin.auth.userGrantRole('root', 'root').catch(() => {});
-  await admin.auth.enable();
-  await admin.close();
-  return { '127.0.0.1:42379': new URL(member.clientUrls[0]!).host };
-}
+test('two replicas with the recipes of docs/store/jobs.md run each tick once', needs('schedulers'), () =>
+  withCluster({ kind: 'keel', size: 1 }, async ({ endpoints }) => {
+    const project = projectWith(findProgram('schedulers')!, 'node-cron', 'croner', '@nestjs');
+    const everyTwoSeconds = textOf('docs/store/jobs.md', 'ts')
+      .replaceAll('0 * * * *', '*/2 * * * * *')
+      .replace('3_600_000', '2000')
+      .replace('127.0.0.1:2379', endpoints[0]!);
+    writeFileSync(join(project, 'jobs.ts'), everyTwoSeconds + NEST_APP);
+    await compileIn(project, 'jobs.ts', '--experimentalDecorators', '--skipLibCheck');
+
+    let output = '';
+    const replicas = [1, 2].map(() => runIn(project, [process.execPath], 'jobs.js'));
+    for (const { child } of replicas) child.stdout?.on('data', (text) => (output += text));
+    const runs = (scheduler: string) => output.split('\n').filter((line) => line.startsWith(`${scheduler} `));
+    const schedulers = ['node-cron', 'croner', 'NestJS'];
+    try {
+      await Promise.race([...replicas, until(() => schedulers.every((name) => runs(name).length >= 3))]);
+    } finally {
+      for (const { child } of replicas) child.kill();
+    }
+    const all = schedulers.flatMap(runs);
+    expect(all).toEqual([...new Set(all)].filter((line) => /[02468]\.000Z$/.test(line)));
+  }),
+);

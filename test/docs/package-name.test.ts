@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { trackedFiles } from '../house/house.js';
 
 /** A package manager's command that names one of our programs as a package, and not as a path. */
-const FETCHES = /\b(?:npx|bunx|(?:npm|pnpm|yarn) (?:i|install|add|exec|dlx))(?: -[\w-]*)* keel(?:ctl|utl)?(?![\w/-])/;
+const FETCHES =
+  /\b(?:npx|bunx|(?:npm|pnpm|yarn) (?:i|install|add|exec|dlx))(?: -[\w-]*)* keel(?:ctl|utl|-client)?(?![\w/-])/;
 
 test('no page, example or help text has a command that fetches keel from npm', () => {
   const files = trackedFiles().filter(({ path }) => !path.startsWith('test/'));

@@ -55,6 +55,19 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
         ],
       },
     ],
+    [
+      'skewed clocks, a pause and lost responses (J1, J2, J5, L13, L14, N1, N2)',
+      {
+        seed: 1,
+        login: 'none',
+        programs: ['job', 'names', 'rerun', 'semaphore'],
+        steps: [
+          { kind: 'fast-clock', at: 0, forMs: 15_000, who: 0 },
+          { kind: 'cut', at: 2000, forMs: 5000, who: 0 },
+          { kind: 'pause', at: 6000, forMs: 6000, who: 1 },
+        ],
+      },
+    ],
   ])('keep their promises through %s', async (_, scenario) => {
     const { violation, counts } = await runScenario(scenario);
     expect(violation).toBeNull();

@@ -86,7 +86,9 @@ async function checkHelpers(options: Options): Promise<Outcome> {
   const clock = new SearchClock(options, print);
   const { seed, mutants, isPlain } = options;
   print(`The client's helpers in simulated clusters, for ${clock.limits}, with --seed ${seed}.`);
-  print('Each run checks the promises of locks, elections, registrations, live maps, update, STM and scans.');
+  print(
+    'Each run checks the promises of locks, semaphores, jobs, elections, registrations, live maps, update, STM and scans.',
+  );
   const totals = ({ faults, restores }: Totals) => `${faults} faults, ${restores} restores`;
   const bugs = mutants.length === 0 ? '' : ` --mutant ${mutants}${isPlain ? ' --plain' : ''}`;
   let runs = 1;

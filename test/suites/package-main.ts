@@ -1,4 +1,4 @@
-/** `npm run test:package`: installs the package as a user would, and runs the system test and the tutorial on it. */
+/** `npm run test:package`: installs both packages as a user would, and runs the system test, the tutorial and the client's page on them. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,15 +7,24 @@ import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Program } from '../support/binaries.js';
 import { findProgram, missingProgram, REPO_ROOT } from '../support/binaries.js';
+import { checkAlone, checkBesideKeel } from '../support/client-package/checks.js';
+import type { Runtime } from '../support/client-package/page.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--git] [--tutorial]
+const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--bun] [--deno] [--git] [--tutorial]
 
   --nodes A,B   run on these releases of Node, from \`npm run tools\`; default: the Node that runs this
+  --bun, --deno run the small package of the client on these too, from \`npm run tools\`
   --git         install the last commit by its git URL, and not the file that \`npm pack\` makes
   --tutorial    run docs/tutorial.md too, on the first of these Nodes; it needs bash and kubectl
 `;
-const flags = suiteArgs(USAGE, { nodes: { type: 'string' }, git: { type: 'boolean' }, tutorial: { type: 'boolean' } });
+const flags = suiteArgs(USAGE, {
+  nodes: { type: 'string' },
+  bun: { type: 'boolean' },
+  deno: { type: 'boolean' },
+  git: { type: 'boolean' },
+  tutorial: { type: 'boolean' },
+});
 
 function fail(problem: string): never {
   console.error(`test:package: ${problem}`);
@@ -24,7 +33,10 @@ function fail(problem: string): never {
 
 function nodeOf(major: string): string {
   if (!['20', '22', '24', '26'].includes(major)) fail('--nodes takes 20, 22, 24 and 26');
-  const program = `node-${major}` as Program;
+  return pathOf(`node-${major}` as Program);
+}
+
+function pathOf(program: Program): string {
   return findProgram(program) ?? fail(missingProgram(program)!);
 }
 
@@ -38,15 +50,33 @@ function npm(cwd: string, ...args: string[]): string {
 }
 
 const nodes = flags.nodes?.split(',').map(nodeOf) ?? [process.execPath];
-const project = mkdtempSync(join(tmpdir(), 'keel-package-'));
-process.once('exit', () => rmSync(project, { recursive: true, force: true, maxRetries: 10 }));
+const runtimes = nodes.map((node): Runtime => [node]);
+if (flags.bun) runtimes.push([pathOf('bun'), '--no-install']);
+if (flags.deno) runtimes.push([pathOf('deno'), 'run', '--allow-all']);
 
+function newProject(manifest: object): string {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-package-'));
+  process.once('exit', () => rmSync(dir, { recursive: true, force: true, maxRetries: 10 }));
+  writeFileSync(join(dir, 'package.json'), JSON.stringify(manifest));
+  return dir;
+}
+
+function install(dir: string, source: string): void {
+  console.log(`installing ${source}`);
+  npm(dir, 'install', '--no-audit', '--no-fund', '--prefer-offline', source);
+}
+
+const clientProject = newProject({ type: 'module' });
+const smallPackage = npm(REPO_ROOT, 'run', '--silent', 'pack:client', '--', clientProject).trim();
+install(clientProject, smallPackage);
+await checkAlone(clientProject, runtimes);
+
+const project = newProject({});
 // The scripts would build, which is done.
 const pack = () => npm(REPO_ROOT, 'pack', '--ignore-scripts', '--silent', '--pack-destination', project).trim();
-const source = flags.git ? `git+${pathToFileURL(REPO_ROOT)}` : `./${pack()}`;
-console.log(`installing ${source}`);
-writeFileSync(join(project, 'package.json'), '{}');
-npm(project, 'install', '--no-audit', '--no-fund', '--prefer-offline', source);
+install(project, flags.git ? `git+${pathToFileURL(REPO_ROOT)}` : `./${pack()}`);
+install(project, smallPackage);
+await checkBesideKeel(project);
 
 const system = fileURLToPath(new URL('system-main.js', import.meta.url));
 

@@ -1,11 +1,11 @@
 import type { BasicClient } from '../basic-client.js';
-import type { Bytes } from '../bytes.js';
-import { toBuffer, toKey } from '../bytes.js';
+import { toKey } from '../bytes.js';
 import { GrpcCode } from '../core/status.js';
 import { isTimeout, KeelError } from '../errors.js';
 import { grant, RenewedLease } from '../renewed-lease.js';
 import { following, pause, unless } from '../waits.js';
-import { Place, queuePrefix } from './queue-place.js';
+import type { LockTarget } from './lock-target.js';
+import type { Place } from './queue-place.js';
 
 /** How long a call that gives up waits for its key to leave the queue. The client goes on trying after that. */
 const LEAVE_MS = 1000;
@@ -13,8 +13,7 @@ const LEAVE_MS = 1000;
 const TOO_LONG = Symbol('waitMs');
 
 export interface LockRequest {
-  readonly name: Bytes;
-  readonly value: Bytes;
+  readonly target: LockTarget;
   readonly ttl: number;
   /** Infinity is no limit. */
   readonly waitMs: number;
@@ -28,34 +27,33 @@ export interface LockRequest {
  * did. A failure revokes the lease.
  */
 export async function acquire(client: BasicClient, request: LockRequest): Promise<[RenewedLease, Place]> {
-  const { name, value, ttl, waitMs, signal, origin } = request;
+  const { target, ttl, waitMs, signal, origin } = request;
   const { caller } = client;
   const { timers } = caller.core.env;
-  const prefix = queuePrefix(name);
   const wait = following(signal, caller.closed);
   const timer = waitMs > 0 && Number.isFinite(waitMs) ? timers.set(waitMs, () => wait.abort(TOO_LONG)) : null;
 
   // Requests that go to different members overtake each other, so the calls of a client join the queue one by one.
-  const queue = caller.prefix + toKey(prefix);
-  let hasTurn = false;
-  const turn = caller.turns.take(queue, wait.signal).then(() => (hasTurn = true));
-  const passTurn = () => {
-    if (hasTurn) caller.turns.pass(queue);
-    hasTurn = false;
+  const queues = target.prefixes.map((prefix) => caller.prefix + toKey(prefix));
+  const ownTurns: string[] = [];
+  const turns = queues.map((queue) => caller.turns.take(queue, wait.signal).then(() => ownTurns.push(queue)));
+  const passTurns = () => {
+    for (const queue of ownTurns.splice(0)) caller.turns.pass(queue);
   };
   const opened = grant(client, ttl, wait.signal).then((lease) => new RenewedLease(client, lease, ttl, origin));
   let place: Place | null = null;
   try {
-    const [session] = await Promise.all([opened, turn]);
-    place = new Place(session, prefix);
-    const taken = place.take({ value, wait: waitMs > 0, signal: wait.signal, onQueued: passTurn });
+    const [session] = await Promise.all([opened, ...turns]);
+    place = target.place(session);
+    const taken = place.take({ value: target.value, wait: waitMs > 0, signal: wait.signal, onQueued: passTurns });
     if (!(await unless(wait.signal, taken))) throw locked(request, 'is taken');
     await unless(wait.signal, session.confirmed);
     return [session, place];
   } catch (err) {
     const failure = wait.signal.aborted ? whyEnded(request, wait.signal.reason, place) : err;
     wait.abort(null);
-    await turn.then(passTurn, passTurn);
+    await Promise.allSettled(turns);
+    passTurns();
     const session = await opened.catch(() => null);
     // A session that was lost may have no member to talk to, and its caller should not wait for one.
     const waits = session?.alive;
@@ -72,19 +70,15 @@ export async function acquire(client: BasicClient, request: LockRequest): Promis
 function whyEnded(request: LockRequest, reason: unknown, place: Place | null): KeelError {
   if (isTimeout(reason)) {
     const detail = { grpcCode: GrpcCode.CANCELLED, cause: reason };
-    return new KeelError('ERR_CANCELED', `the wait for ${subject(request)} timed out`, detail);
+    return new KeelError('ERR_CANCELED', `the wait for ${request.target.subject} timed out`, detail);
   }
   if (reason !== TOO_LONG) return KeelError.canceled(reason);
   const isBehindOthers = place !== null && place.revision !== 0 && place.header === null;
   if (isBehindOthers) return locked(request, `is still taken: the wait timed out after ${request.waitMs} ms`);
-  const message = `the wait for ${subject(request)} timed out after ${request.waitMs} ms, before the store had answered`;
+  const message = `the wait for ${request.target.subject} timed out after ${request.waitMs} ms, before the store had answered`;
   return new KeelError('ERR_DEADLINE_EXCEEDED', message, { grpcCode: GrpcCode.DEADLINE_EXCEEDED });
 }
 
 function locked(request: LockRequest, state: string): KeelError {
-  return new KeelError('ERR_LOCKED', `${subject(request)} ${state}`, { grpcCode: GrpcCode.FAILED_PRECONDITION });
-}
-
-function subject({ name }: LockRequest): string {
-  return `the lock ${JSON.stringify(`${toBuffer(name)}`)}`;
+  return new KeelError('ERR_LOCKED', `${request.target.subject} ${state}`, { grpcCode: GrpcCode.FAILED_PRECONDITION });
 }

@@ -1,7 +1,7 @@
 import type { Bytes } from '../bytes.js';
 import { fromKey, toBuffer, toKey } from '../bytes.js';
 import { KeelError } from '../errors.js';
-import { both } from '../guard.js';
+import { allOf } from '../guard.js';
 import { KvService } from '../kv.js';
 import type { TxnSpec } from '../ops.js';
 import { Compare, Op } from '../ops.js';
@@ -18,9 +18,14 @@ export function queuePrefix(name: Bytes): Buffer {
   return fromKey(`${toKey(name)}/`);
 }
 
+/** Condition that a queue has no keys. */
+export function isEmpty(prefix: Buffer): Compare {
+  return Compare.createRevision(prefix, '=', 0, { prefix: true });
+}
+
 export interface TakeOptions {
   /** Value of the key. Without one, a key that the session already has keeps its own. */
-  readonly value?: Bytes;
+  readonly value?: Bytes | undefined;
   /** False: join only an empty queue. */
   readonly wait?: boolean;
   readonly signal?: AbortSignal | undefined;
@@ -42,32 +47,32 @@ export class Place {
   revision = 0;
   /** Header of the response that showed the key to be the oldest; null before. */
   header: Header | null = null;
-  readonly #session: RenewedLease;
-  readonly #prefix: Buffer;
+  readonly session: RenewedLease;
+  readonly prefix: Buffer;
   /** The key in the whole keyspace. */
-  readonly #absolute: string;
+  readonly absolute: string;
   /** Ends the wait in the queue. */
   readonly #left = following();
   #hasTurn = false;
 
   constructor(session: RenewedLease, prefix: Buffer) {
-    this.#session = session;
-    this.#prefix = prefix;
+    this.session = session;
+    this.prefix = prefix;
     this.key = Buffer.concat([prefix, Buffer.from(session.lease.toString(16))]);
-    this.#absolute = session.client.caller.prefix + toKey(this.key);
+    this.absolute = session.client.caller.prefix + toKey(this.key);
   }
 
   /** Condition that the key is still this place's. */
   isOurs(): Compare {
-    return markAbsolute(Compare.createRevision(fromKey(this.#absolute), '=', this.revision));
+    return markAbsolute(Compare.createRevision(fromKey(this.absolute), '=', this.revision));
   }
 
   /** Condition that this place holds the lock: the key is still its own, and no key of the queue is older. */
   guard(): Compare {
     if (this.#wasAlwaysFirst) return this.isOurs();
-    const queue = fromKey(this.#session.client.caller.prefix + toKey(this.#prefix));
+    const queue = fromKey(this.session.client.caller.prefix + toKey(this.prefix));
     const noneIsOlder = Compare.createRevision(queue, '>', this.revision - 1, { prefix: true });
-    return both(this.isOurs(), markAbsolute(noneIsOlder));
+    return allOf([this.isOurs(), markAbsolute(noneIsOlder)]);
   }
 
   /** Whether the key was created in an empty queue. Otherwise a restore can bring back the keys that were ahead of it. */
@@ -77,12 +82,14 @@ export class Place {
 
   /** Asks the store whether this place holds the lock, and at which revision. */
   async look(signal: AbortSignal): Promise<{ holds: boolean; revision: number }> {
-    const { client } = this.#session;
+    const { client } = this.session;
     const { kvs, header } = this.#wasAlwaysFirst
       ? await client.get(this.key, { keysOnly: true, signal })
-      : await client.get(this.#prefix, { ...FIRST, keysOnly: true, signal });
+      : await client.get(this.prefix, { ...FIRST, keysOnly: true, signal });
     const [first] = kvs;
-    return { holds: first?.createRevision === this.revision && first.key.equals(this.key), revision: header.revision };
+    // A call that locks both `a` and `a/b` has two keys of the same age in the queue of `a`.
+    const isOurs = first !== undefined && toKey(first.key).endsWith(`/${this.session.lease.toString(16)}`);
+    return { holds: isOurs && first.createRevision === this.revision, revision: header.revision };
   }
 
   /**
@@ -91,21 +98,21 @@ export class Place {
    * @throws KeelError ERR_SESSION_EXPIRED, ERR_CANCELED
    */
   take(options: TakeOptions): Promise<boolean> {
-    return this.#session.client.caller.shutdown.awaits(() => this.#take(options));
+    return this.session.client.caller.shutdown.awaits(() => this.#take(options));
   }
 
   async #take({ value, wait = true, signal, onQueued }: TakeOptions): Promise<boolean> {
-    const session = this.#session;
+    const session = this.session;
     const stop = following(signal, session.signal, this.#left.signal);
     try {
-      if (!wait && session.alive && session.client.caller.turns.isTaken(this.#absolute)) return false;
+      if (!wait && session.alive && session.client.caller.turns.isTaken(this.absolute)) return false;
       await this.#takeTurn(stop.signal);
       stop.signal.throwIfAborted();
-      const { header, first } = await this.#join(value, wait);
+      const held = await this.join(value, wait);
       if (this.revision !== 0) onQueued?.();
       stop.signal.throwIfAborted();
-      if (first.createRevision === this.revision) this.header = header;
-      else if (wait) this.header = await this.#waitForOlder(stop.signal);
+      if (held !== null) this.header = held;
+      else if (wait) this.header = await this.waitForOlder(stop.signal);
       else await this.leave();
       return this.header !== null;
     } catch (err) {
@@ -123,7 +130,7 @@ export class Place {
 
   /** Deletes the key. If that fails it rejects, and goes on trying while the session lives: the key blocks all others. */
   async leave(): Promise<void> {
-    const session = this.#session;
+    const session = this.session;
     if (this.#left.signal.aborted) return;
     this.#left.abort(null);
     try {
@@ -143,51 +150,56 @@ export class Place {
     let revision = this.header?.revision ?? this.revision;
     for (;;) {
       await this.#deletion(this.key, revision, signal);
-      const seen = await persist(this.#session.client.caller, signal, () => this.look(signal));
+      const seen = await persist(this.session.client.caller, signal, () => this.look(signal));
       if (!seen.holds) return;
       revision = seen.revision;
     }
   }
 
   async #takeTurn(signal: AbortSignal): Promise<void> {
-    await this.#session.client.caller.turns.take(this.#absolute, signal);
+    await this.session.client.caller.turns.take(this.absolute, signal);
     this.#hasTurn = true;
     // Another Session may go on with the same lease.
-    if (this.#session.alive) this.#session.signal.addEventListener('abort', this.#passTurn);
+    if (this.session.alive) this.session.signal.addEventListener('abort', this.#passTurn);
     else this.#passTurn();
   }
 
   readonly #passTurn = (): void => {
     if (!this.#hasTurn) return;
     this.#hasTurn = false;
-    this.#session.signal.removeEventListener('abort', this.#passTurn);
-    this.#session.client.caller.turns.pass(this.#absolute);
+    this.session.signal.removeEventListener('abort', this.#passTurn);
+    this.session.client.caller.turns.pass(this.absolute);
   };
 
   /**
    * Creates the key, or adopts the one that the session has. A task's abort waits for it, to know what to delete.
    * @param waits false creates no key behind others: until it is deleted, that key would refuse the next caller in turn
+   * @returns the header of the response if the key holds the lock already
    */
-  async #join(value: Bytes | undefined, waits: boolean): Promise<{ header: Header; first: KeyValue }> {
-    const { client, lease } = this.#session;
+  protected async join(value: Bytes | undefined, waits: boolean): Promise<Header | null> {
+    const { lease } = this.session;
     const put = Op.put(this.key, value === undefined ? '' : toBuffer(value), { lease });
-    const reads = [Op.get(this.key), Op.get(this.#prefix, FIRST)];
+    const reads = [Op.get(this.key), Op.get(this.prefix, FIRST)];
     const txn = {
-      compare: [waits ? Compare.missing(this.key) : Compare.createRevision(this.#prefix, '=', 0, { prefix: true })],
+      compare: [waits ? Compare.missing(this.key) : isEmpty(this.prefix)],
       success: [put, ...reads],
       failure: value === undefined || !waits ? reads : [put, ...reads],
     };
-    const result = await client.caller.cleanUp((caller) => this.#send(new KvService(caller), txn));
+    const result = await this.send(txn);
     const [own, first] = result.responses.slice(-2).map(firstKeyOf);
     const hasLostPlace = own === undefined && waits;
     if (first === undefined || hasLostPlace) throw sessionExpired();
     this.revision = own?.createRevision ?? 0;
-    return { header: result.header, first };
+    return first.createRevision === this.revision ? result.header : null;
   }
 
   /** Sends the request to join. It ends with the session, but not when the client closes, which then has to delete the key. */
+  protected send(txn: TxnSpec): Promise<TxnResult> {
+    return this.session.client.caller.cleanUp((caller) => this.#send(new KvService(caller), txn));
+  }
+
   async #send(kv: KvService, txn: TxnSpec): Promise<TxnResult> {
-    const { client, signal: ended } = this.#session;
+    const { client, signal: ended } = this.session;
     const stop = following();
     const giveUp = () => client.caller.closed.aborted || stop.abort(ended.reason);
     ended.addEventListener('abort', giveUp);
@@ -196,17 +208,18 @@ export class Place {
       return await kv.txn(txn, { signal, timeoutMs: client.caller.timeoutMs / 3 });
     } catch (err) {
       if (!isTransient(err)) throw err;
-      new Place(this.#session, this.#prefix).#sweep();
+      new Place(this.session, this.prefix).#sweep();
       return await kv.txn(txn, { signal, idempotent: true });
     } finally {
       ended.removeEventListener('abort', giveUp);
     }
   }
 
-  async #waitForOlder(signal: AbortSignal): Promise<Header> {
-    const { client } = this.#session;
+  /** Waits until the key, which is in the queue, holds the lock. */
+  async waitForOlder(signal: AbortSignal): Promise<Header> {
+    const { client } = this.session;
     const newest = { ...FIRST, sortOrder: 'descend', maxCreateRevision: this.revision - 1, keysOnly: true } as const;
-    const reads = { success: [Op.get(this.key, { keysOnly: true }), Op.get(this.#prefix, newest)] };
+    const reads = { success: [Op.get(this.key, { keysOnly: true }), Op.get(this.prefix, newest)] };
     for (;;) {
       const { header, responses } = await persist(client.caller, signal, () => client.txn(reads, { signal }));
       const [own, older] = responses.map(firstKeyOf);
@@ -225,11 +238,11 @@ export class Place {
    * at any later time, also after its task has left, and its key would then hold the lock for nobody.
    */
   #sweep(): void {
-    const session = this.#session;
+    const session = this.session;
     const { client, signal } = session;
     const keys = swept.get(session) ?? new Set();
-    if (keys.has(this.#absolute)) return;
-    swept.set(session, keys.add(this.#absolute));
+    if (keys.has(this.absolute)) return;
+    swept.set(session, keys.add(this.absolute));
     const loop = async () => {
       for (;;) {
         await this.#takeTurn(signal);
@@ -244,22 +257,27 @@ export class Place {
   }
 
   #read(signal: AbortSignal) {
-    const { client } = this.#session;
+    const { client } = this.session;
     return persist(client.caller, signal, () => client.get(this.key, { keysOnly: true, signal }));
   }
 
   #delete(createRevision: number): Promise<unknown> {
     const txn = { compare: [Compare.createRevision(this.key, '=', createRevision)], success: [Op.delete(this.key)] };
-    return this.#session.client.caller.cleanUp((caller) => new KvService(caller).txn(txn, { idempotent: true }));
+    return this.session.client.caller.cleanUp((caller) => new KvService(caller).txn(txn, { idempotent: true }));
   }
 
   /** Waits until the key may have been deleted after the revision. */
   async #deletion(key: Buffer, revision: number, signal: AbortSignal): Promise<void> {
-    if (await nextChange(this.#session.client, key, revision, { filters: ['noput'], signal })) return;
+    if (await nextChange(this.session.client, key, revision, { filters: ['noput'], signal })) return;
     throw KeelError.canceled(signal.reason);
   }
 }
 
 function firstKeyOf(result: OpResult): KeyValue | undefined {
-  return result.type === 'range' ? result.kvs[0] : undefined;
+  return keysOf(result)[0];
+}
+
+/** Returns the keys that an operation of a transaction has read. */
+export function keysOf(result: OpResult | undefined): KeyValue[] {
+  return result?.type === 'range' ? result.kvs : [];
 }

@@ -1,13 +1,13 @@
 import type { BasicClient } from '../basic-client.js';
 import type { Bytes } from '../bytes.js';
-import { fromKey, toKey } from '../bytes.js';
+import { fromKey, quoted, toKey } from '../bytes.js';
 import type { CallOptions } from '../caller.js';
 import { wrongType } from '../encode.js';
 import { KeelError } from '../errors.js';
 import type { Format } from '../formats.js';
 import type { GuardOptions } from '../guard.js';
 import { checkGuard, GUARD_ALIASES, guardFailed } from '../guard.js';
-import type { LeaseId } from '../ops.js';
+import type { PutOptions } from '../ops.js';
 import { Compare, Op } from '../ops.js';
 import { CALL_ALIASES, CALL_NAMES, callPart, optionsOf } from '../option-names.js';
 import type { KeyValue } from '../results.js';
@@ -31,8 +31,8 @@ export interface StmOptions extends UpdateOptions {
 export interface Transaction<Out, In = Out> {
   /** Reads a value, or what this transaction has written; undefined for a missing key. */
   get(key: Bytes): Promise<Out | undefined>;
-  /** Writes a value at the commit. */
-  put(key: Bytes, value: In, options?: { readonly lease?: LeaseId }): void;
+  /** Writes a value at the commit. As with any put, the key loses its lease, unless you set `ignoreLease` or `lease`. */
+  put(key: Bytes, value: In, options?: Pick<PutOptions, 'lease' | 'ignoreLease'>): void;
   /** Deletes a key at the commit. */
   delete(key: Bytes): void;
 }
@@ -66,13 +66,30 @@ export async function stm<Out, In, R>(
     const attempt = new Attempt(client, format, isolation, call);
     try {
       const result = await work(attempt);
-      if (await attempt.commit(guard)) return result;
+      if (await attempt.commit(guard)) {
+        if (attempt.madePermanent !== null) warnOfLostLease(client, attempt.madePermanent);
+        return result;
+      }
     } catch (err) {
       if (!attempt.isCompacted) throw err;
     }
     const limitMs = Math.min(BACKOFF_MS_MAX, 2 ** conflicts);
     if (conflicts > 0) await pause(client.caller, client.caller.core.env.rng.below(limitMs), call.signal);
   }
+}
+
+/** The clients that have warned of a lost lease. */
+const warned = new WeakSet<object>();
+
+/** Keeping the lease instead would delete keys that programs make permanent in this way, as they can with Go's STM. */
+function warnOfLostLease({ caller }: BasicClient, key: Buffer): void {
+  if (warned.has(caller.core)) return;
+  warned.add(caller.core);
+  process.emitWarning(
+    `stm: the key ${quoted(key)} had a ttl or a lease, and will now never expire. ` +
+      'Give tx.put the option { ignoreLease: true } to keep the lease, or { lease: 0n } to remove it without this warning',
+    { code: 'WARN_LEASE_REMOVED' },
+  );
 }
 
 export async function update<Out, In>(
@@ -95,14 +112,16 @@ interface Write {
   readonly op: Op;
   /** Null for a deletion. */
   readonly value: Buffer | null;
-  /** Makes the same operation with another value. Missing where nothing of the stored value is to be kept. */
-  readonly withValue?: (value: Buffer) => Op;
+  /** The options of a put that changes the stored value. Missing where nothing of that value is to be kept. */
+  readonly options?: PutOptions;
 }
 
 /** A run of an STM function, by the rules of etcd's client/v3/concurrency/stm.go. */
 class Attempt<Out, In> implements Transaction<Out, In> {
   /** Whether the revision of its reads was compacted under it. */
   isCompacted = false;
+  /** A key that the function has read with a lease, and written without a word about that lease. */
+  madePermanent: Buffer | null = null;
   readonly #client: BasicClient;
   readonly #format: Format<Out, In>;
   readonly #isolation: Isolation;
@@ -126,15 +145,13 @@ class Attempt<Out, In> implements Transaction<Out, In> {
     return bytes ? await this.#format.decode(key, bytes) : undefined;
   }
 
-  put(key: Bytes, value: In, options: { readonly lease?: LeaseId } = {}): void {
+  put(key: Bytes, value: In, options: PutOptions = {}): void {
     const bytes = this.#format.encode(key, value);
     const write = { op: Op.put(key, bytes, options), value: bytes };
-    const name = toKey(key);
-    const earlier = this.#writes.get(name);
+    const earlier = this.#writes.get(toKey(key));
     // After a deletion the value is a new one.
-    if (earlier !== undefined && earlier.withValue === undefined) return this.#write(key, write);
-    const settings = { ...options };
-    this.#write(key, { ...write, withValue: (whole) => Op.put(fromKey(name), whole, settings) });
+    if (earlier !== undefined && earlier.options === undefined) return this.#write(key, write);
+    this.#write(key, { ...write, options: { ...options } });
   }
 
   delete(key: Bytes): void {
@@ -150,7 +167,7 @@ class Attempt<Out, In> implements Transaction<Out, In> {
   }
 
   /** @returns false after a conflict. @throws KeelError ERR_GUARD_FAILED */
-  async commit(guard: Compare | undefined): Promise<boolean> {
+  async commit(guard: GuardOptions['guard']): Promise<boolean> {
     this.#isOver = true;
     const seen = new Map<string, number>();
     for (const [name, kv] of this.#reads) seen.set(name, (await kv)?.modRevision ?? 0);
@@ -172,7 +189,7 @@ class Attempt<Out, In> implements Transaction<Out, In> {
     }
     // The guard has an outer transaction of its own, so that its failure does not look like a conflict.
     const isGuarded = guard !== undefined && this.#writes.size > 0;
-    const txn = isGuarded ? { compare: [guard], success: [Op.txn({ compare, success })] } : { compare, success };
+    const txn = isGuarded ? { compare: [guard].flat(), success: [Op.txn({ compare, success })] } : { compare, success };
     const send = async ({ idempotent }: { idempotent: boolean }): Promise<boolean> => {
       const { succeeded, responses } = await this.#client.txn(txn, { ...this.#call, idempotent });
       if (!isGuarded) return succeeded;
@@ -192,12 +209,17 @@ class Attempt<Out, In> implements Transaction<Out, In> {
   }
 
   /** Refuses a value that its readers would refuse, and keeps what the function could not see of a value that it read. */
-  async #checked(name: string, { op, value, withValue }: Write): Promise<Op> {
+  async #checked(name: string, { op, value, options }: Write): Promise<Op> {
     if (value === null) return op;
-    await this.#format.decode(fromKey(name), value);
+    const key = fromKey(name);
+    await this.#format.decode(key, value);
+    if (options === undefined || !this.#reads.has(name)) return op;
     const stored = await this.#reads.get(name);
-    if (stored === undefined || withValue === undefined || this.#format.keepHidden === undefined) return op;
-    return withValue(await this.#format.keepHidden(fromKey(name), stored.value, value));
+    // etcd refuses `ignoreLease` for a key that is new.
+    if (stored === undefined) return Op.put(key, value, { ...options, ignoreLease: false });
+    if (stored.lease !== 0n && options.lease === undefined && !options.ignoreLease) this.madePermanent = key;
+    if (this.#format.keepHidden === undefined) return op;
+    return Op.put(key, await this.#format.keepHidden(key, stored.value, value), options);
   }
 
   #write(key: Bytes, write: Write): void {

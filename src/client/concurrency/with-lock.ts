@@ -1,5 +1,4 @@
 import type { BasicClient } from '../basic-client.js';
-import type { Bytes } from '../bytes.js';
 import { wrongType } from '../encode.js';
 import type { KeelError } from '../errors.js';
 import type { Compare } from '../ops.js';
@@ -8,16 +7,17 @@ import type { RenewedLease } from '../renewed-lease.js';
 import { sessionExpired } from '../renewed-lease.js';
 import { following, hasCode } from '../waits.js';
 import { acquire } from './acquire.js';
+import type { LockTarget } from './lock-target.js';
 import type { Place } from './queue-place.js';
 
 /** Long enough for an election and a change of member, short enough to wait out after a crash. */
 const TTL_DEFAULT = 15;
 
-/** A lock or leadership, as its function gets it. */
+/** A lock, a leadership or a slot of a semaphore, as its function gets it. */
 export interface HeldLock {
   /** Fires when the lock is lost, when the client closes, and with the signal in the options. It does not fire when the lock is released. */
   readonly signal: AbortSignal;
-  /** Fencing token: greater than that of every earlier holder of the lock. */
+  /** Fencing token: greater than that of every earlier holder of the lock. For a semaphore, it gives the order of arrival. */
   readonly token: number;
   /** Condition for a transaction, or `guard` of a write, that must only run while the lock is held. */
   guard(): Compare;
@@ -28,7 +28,7 @@ export interface HeldLock {
   isHeld(): Compare;
 }
 
-/** Options of withLock and withLeadership. */
+/** Options of withLock, withLeadership and withSemaphore. */
 export interface LockOptions {
   /** Seconds until the lock is released if this process dies. Default 15. */
   readonly ttl?: number;
@@ -59,8 +59,7 @@ export function withLock<R>(...args: Parameters<typeof runUnderLock<R>>): Promis
 
 async function runUnderLock<R>(
   client: BasicClient,
-  name: Bytes,
-  value: Bytes,
+  target: LockTarget,
   work: (lock: HeldLock) => R | Promise<R>,
   options: LockOptions = {},
 ): Promise<R> {
@@ -68,7 +67,7 @@ async function runUnderLock<R>(
   options = readOptions(options);
   const { ttl = TTL_DEFAULT, waitMs = Number.POSITIVE_INFINITY, signal } = options;
   const origin = new Error();
-  const [session, place] = await acquire(client, { name, value, ttl, waitMs, signal, origin });
+  const [session, place] = await acquire(client, { target, ttl, waitMs, signal, origin });
 
   const lost = following(session.signal);
   const stop = following(lost.signal, signal);

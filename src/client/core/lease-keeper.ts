@@ -95,6 +95,10 @@ export class LeaseKeeper {
     this.#arm();
   }
 
+  isRenewing(id: bigint): boolean {
+    return this.#leases.has(id);
+  }
+
   /** Removes a sink. Without sinks the lease is no longer renewed, and expires on the server. */
   drop(id: bigint, sink: LeaseSink): void {
     const lease = this.#leases.get(id);

@@ -13,6 +13,19 @@ const ACQUIRE = 'client/concurrency/acquire.js';
 const PLACE = 'client/concurrency/queue-place.js';
 const REDIALER = 'client/core/redialer.js';
 const LIVE_MAP = 'client/live-map.js';
+const NAMESPACE = 'client/namespace.js';
+
+/** Edits that put a user's natural attempt in the place of a call. */
+const asOnce = (to: string) => [{ file: NAMESPACE, from: 'return once(this, name, tick, work, options);', to }];
+const asNestedLocks = (order: string) => [
+  {
+    file: NAMESPACE,
+    from: 'return await withLock(this, locks(name), work, options);',
+    to: `const [outer, ...rest] = ${order};
+      const inner = rest.length === 0 ? work : () => this.withLock(rest, work, options);
+      return await withLock(this, locks(outer), inner, options);`,
+  },
+];
 
 export const CLIENT_MUTANTS: readonly ClientMutant[] = [
   {
@@ -104,7 +117,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     edits: [
       {
         file: ACQUIRE,
-        from: 'caller.turns.take(queue, wait.signal).then(() => (hasTurn = true))',
+        from: 'caller.turns.take(queue, wait.signal).then(() => ownTurns.push(queue))',
         to: 'Promise.resolve()',
       },
     ],
@@ -184,7 +197,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     breaks: 'a call with waitMs 0 joins the queue, where its key refuses others while nobody holds the lock',
     promises: ['L3'],
     aim: { programs: ['order'], faults: ['reset'] },
-    edits: [{ file: PLACE, from: 'this.#join(value, wait)', to: 'this.#join(value, true)' }],
+    edits: [{ file: PLACE, from: 'this.join(value, wait)', to: 'this.join(value, true)' }],
   },
   {
     name: 'client-never-dials-again',
@@ -219,5 +232,53 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
         to: "let isInTouch = true; session.signal.addEventListener('abort', () => session.close());",
       },
     ],
+  },
+  {
+    name: 'client-once-by-lock',
+    breaks: 'a job that only tries a lock runs a tick again on a replica whose clock is behind',
+    promises: ['J1'],
+    aim: { programs: ['job'], faults: ['fast-clock', 'slow-clock'] },
+    edits: asOnce(`return this.withLock(name, work, { waitMs: 0 })
+      .then(() => true, (err) => (err.code === 'ERR_LOCKED' ? false : Promise.reject(err)));`),
+  },
+  {
+    name: 'client-once-by-leader',
+    breaks: 'a job that only the leader runs misses the ticks during a change of leader',
+    promises: ['J2'],
+    aim: { programs: ['job'], faults: ['cut'] },
+    edits:
+      asOnce(`const lead = ({ signal }) => new Promise((end) => (this.term = signal).addEventListener('abort', end));
+      this.campaign ??= this.withLeadership(name, '', lead, { ttl: 3 }).catch(() => (this.campaign = null));
+      this.started ??= new Promise((start) => this.caller.core.env.timers.set(200, start));
+      return this.started.then(() => this.term?.aborted === false && (work({ signal: this.term }), true));`),
+  },
+  {
+    name: 'client-semaphore-by-count',
+    breaks: 'callers that count the holders and then register all find a free slot',
+    promises: ['N1'],
+    aim: { programs: ['semaphore'], faults: ['reset'] },
+    edits: [
+      {
+        file: NAMESPACE,
+        from: 'return await withLock(this, semaphore(name, count), work, options);',
+        to: `if ((await this.get(name + '/', { prefix: true })).count >= count) return;
+          const slot = await this.register(name + '/' + this.caller.core.env.rng.u32(), '', { ttl: options.ttl });
+          return await work({ signal: this.caller.closed }).finally(() => slot.close());`,
+      },
+    ],
+  },
+  {
+    name: 'client-nested-locks-deadlock',
+    breaks: 'nested locks wait for each other for ever',
+    promises: ['C1'],
+    aim: { programs: ['crossed'], faults: ['reset'] },
+    edits: asNestedLocks('[name].flat()'),
+  },
+  {
+    name: 'client-nested-locks-guard',
+    breaks: 'the guard of an inner lock holds after the outer lock was lost',
+    promises: ['L14', 'L7'],
+    aim: { programs: ['names'], faults: ['reset'] },
+    edits: asNestedLocks('[name].flat().sort()'),
   },
 ];

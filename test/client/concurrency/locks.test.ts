@@ -334,21 +334,30 @@ describeStores('locks and elections of the client', (kind) => {
     }
   });
 
-  it("withLock and Go's Mutex in etcdctl wait for each other (L10)", needs('etcdctl'), async () => {
-    const client = connect();
-    const etcdctl = new Etcdctl(cluster());
-    try {
-      let go!: ReturnType<Etcdctl['background']>;
-      const released = await client.withLock('go', async () => {
-        go = etcdctl.background(['lock', 'go', '-w', 'json']);
-        await queued(client, 'go', 2);
-        return (await client.put('k', '')).header.revision;
-      });
-      const answer = JSON.parse(await go.until((stdout) => stdout.endsWith('\n')));
-      expect(answer.header.revision).toBeGreaterThan(released);
-      expect(await codeOf(client.withLock('go', () => {}, { signal: AbortSignal.timeout(300) }))).toBe('ERR_CANCELED');
-    } finally {
-      etcdctl.kill();
-    }
-  });
+  it.each([
+    ['go', 'go'],
+    [['first', 'second'], 'second'],
+  ])(
+    "withLock of %j and Go's Mutex of %s in etcdctl wait for each other (L10, L13)",
+    needs('etcdctl'),
+    async (names, name) => {
+      const client = connect();
+      const etcdctl = new Etcdctl(cluster());
+      try {
+        let go!: ReturnType<Etcdctl['background']>;
+        const released = await client.withLock(names, async () => {
+          go = etcdctl.background(['lock', name, '-w', 'json']);
+          await queued(client, name, 2);
+          return (await client.put('k', '')).header.revision;
+        });
+        const answer = JSON.parse(await go.until((stdout) => stdout.endsWith('\n')));
+        expect(answer.header.revision).toBeGreaterThan(released);
+        expect(await codeOf(client.withLock(names, () => {}, { signal: AbortSignal.timeout(300) }))).toBe(
+          'ERR_CANCELED',
+        );
+      } finally {
+        etcdctl.kill();
+      }
+    },
+  );
 });

@@ -3,7 +3,7 @@ import { getEventListeners } from 'node:events';
 import { setImmediate as settled } from 'node:timers/promises';
 import type { Env } from '../../../src/base/util/env.js';
 import { Rng } from '../../../src/base/util/rng.js';
-import type { KeelError } from '../../../src/client/index.js';
+import type { HeldLock, KeelError } from '../../../src/client/index.js';
 import { KeelClient, Mutex, Session } from '../../../src/client/index.js';
 import { SimCluster } from '../../../src/sim/cluster.js';
 import type { SimTimer } from '../../../src/sim/engine.js';
@@ -173,4 +173,11 @@ export function errorOf(promise: Promise<unknown>): Promise<KeelError> {
 
 export function listenersOf(signal: AbortSignal): number {
   return getEventListeners(signal, 'abort').length;
+}
+
+/** Starts a call whose function holds its lock until `release`. `lock` is set once the function has begun. */
+export function holding(call: (work: (lock: HeldLock) => Promise<void>) => Promise<void>) {
+  const holder = { lock: undefined as HeldLock | undefined, release: () => {} };
+  const work = (lock: HeldLock) => new Promise<void>((release) => Object.assign(holder, { lock, release }));
+  return Object.assign(holder, { call: track(call(work)) });
 }

@@ -67,6 +67,16 @@ export const HELPER_FAULTS = {
     durations: [1500, 6000, 15_000],
     make: (stage, step) => stage.pause(processOf(step), step.forMs),
   },
+  'fast-clock': {
+    phrase: 'the clock of PROCESS is 2.7 s ahead FOR',
+    durations: [4000, 15_000],
+    make: (stage, step) => stage.skew(processOf(step), 2700, step.forMs),
+  },
+  'slow-clock': {
+    phrase: 'the clock of PROCESS is 8 s behind FOR',
+    durations: [4000, 15_000],
+    make: (stage, step) => stage.skew(processOf(step), -8000, step.forMs),
+  },
   busy: {
     phrase: 'the next holder of the lock keeps its process busy FOR',
     durations: [2000, 8000],

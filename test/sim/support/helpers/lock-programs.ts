@@ -18,11 +18,17 @@ interface Holder {
 }
 
 /** Reads and writes in two steps, so that only the lock keeps increments from being lost. */
-async function increment(run: Run, actor: Actor, guard: Compare, between: () => Promise<unknown>): Promise<void> {
+async function increment(
+  run: Run,
+  actor: Actor,
+  guard: Compare,
+  between: () => Promise<unknown>,
+  key = 'app/counter',
+): Promise<void> {
   const { restores, api } = run.stage;
-  const old = Number((await actor.client.text().get('app/counter')) ?? 0);
+  const old = Number((await actor.client.text().get(key)) ?? 0);
   await between();
-  const put = api.Op.put('app/counter', String(old + 1), { prevKv: true });
+  const put = api.Op.put(key, String(old + 1), { prevKv: true });
   const [result] = (await actor.client.txn({ compare: [guard], success: [put] })).responses;
   if (result?.type !== 'put' || restores !== run.stage.restores) return;
   const replaced = Number(result.prevKv?.value ?? 0);
@@ -205,4 +211,85 @@ export const leader: Program = async (run) => {
     await allSee(undefined);
     await run.insist(() => run.admin.withLeadership('app/leader', 'last', () => allSee('last'), { ttl: 60 }));
   };
+};
+
+/** The processes lock one to three names in any order, and each name protects a counter. */
+export const names: Program = async (run) => {
+  const { stage } = run;
+  const lists = ['ab', 'ba', 'bc', 'ca', 'cba', 'b'].map((list) => [...list].map((name) => `app/names/${name}`));
+
+  /** Deletes the holder's key of one name, as an operator might. */
+  const writeAfterLoss = async ({ client }: Actor, held: HeldLock, name: string) => {
+    const { restores } = stage;
+    const { kvs } = await client.get(`${name}/`, { prefix: true, maxCreateRevision: held.token });
+    for (const { key } of kvs) await client.delete(key);
+    const { succeeded } = await client.txn({ compare: [held.guard()], success: [stage.api.Op.put('app/late', '')] });
+    run.check('L14', !succeeded || restores !== stage.restores, () => `a guard held after the lock ${name} was lost`);
+  };
+
+  run.repeat('withLock of a list', LOCK_ERRORS, async (actor, rng) => {
+    const list = rng.pick(lists);
+    const name = rng.pick(list);
+    const work = (held: HeldLock) =>
+      rng.chance(1, 8)
+        ? writeAfterLoss(actor, held, name)
+        : increment(run, actor, held.guard(), () => actor.sleep(rng.pick([0, 800])), `app/counters/${name}`);
+    const waitMs = rng.pick([0, 700, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]);
+    await actor.client.withLock(list, work, { ttl: stage.ttl, waitMs });
+  });
+  return () => queueEmpties(run, 'app/names');
+};
+
+/** Two tasks of each process share two slots. */
+export const semaphore: Program = async (run) => {
+  const { stage } = run;
+  const count = 2;
+  const running = new Set<Pick<Holder, 'actor' | 'lock' | 'calledAt' | 'restores'>>();
+  const oldest = stage.api.Op.get('app/slots/', {
+    prefix: true,
+    sortTarget: 'create',
+    sortOrder: 'ascend',
+    limit: count,
+  });
+
+  const checkCount = () => {
+    const untold = [...running].filter(
+      ({ actor, lock, calledAt, restores }) =>
+        !lock.signal.aborted && restores === stage.restores && !actor.stalledSince(calledAt),
+    );
+    run.check(
+      'N1',
+      untold.length <= count || !stage.isSimulated,
+      () => `${untold.length} functions hold ${count} slots`,
+    );
+  };
+  const checkGuard = async ({ client }: Actor, lock: HeldLock) => {
+    const [found] = (await client.txn({ compare: [lock.guard()], success: [oldest] })).responses;
+    if (found?.type !== 'range') return;
+    const tokens = found.kvs.map(({ createRevision }) => createRevision);
+    run.check('N2', tokens.includes(lock.token), () => `the guard of ${lock.token} held behind ${tokens}`);
+  };
+  const task = async (actor: Actor, rng: Rng) => {
+    const call = { actor, calledAt: stage.now(), restores: stage.restores };
+    const work = async (lock: HeldLock) => {
+      const holder = { ...call, lock };
+      running.add(holder);
+      checkCount();
+      await actor.sleep(rng.pick([100, 1500]));
+      await checkGuard(actor, lock).finally(() => running.delete(holder));
+    };
+    const waitMs = rng.pick([0, 700, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]);
+    await actor.client.withSemaphore('app/slots', count, work, { ttl: stage.ttl, waitMs });
+  };
+  for (const _ of [1, 2]) run.repeat('withSemaphore', LOCK_ERRORS, task);
+  return () => queueEmpties(run, 'app/slots');
+};
+
+/** The processes lock two names in opposite orders. After a deadlock their tasks would not end. */
+export const crossed: Program = async (run) => {
+  const list = ['app/crossed/a', 'app/crossed/b'];
+  run.repeat('withLock in any order', LOCK_ERRORS, (actor, rng) =>
+    actor.client.withLock(rng.pick([list, list.toReversed()]), () => actor.sleep(1000), { ttl: run.stage.ttl }),
+  );
+  return () => queueEmpties(run, 'app/crossed');
 };

@@ -6,6 +6,7 @@ import { CLIENT_MUTANTS } from '../../../../src/sim/mutants/client.js';
 import * as dataPrograms from './data-programs.js';
 import type { HelperFault, Step } from './faults.js';
 import { describeStep, HELPER_FAULTS } from './faults.js';
+import * as jobPrograms from './job-programs.js';
 import * as lockPrograms from './lock-programs.js';
 import { Run } from './run.js';
 import type { Login } from './sim-stage.js';
@@ -13,7 +14,7 @@ import { SimStage } from './sim-stage.js';
 import type { Api } from './stage.js';
 import { Violation } from './stage.js';
 
-export const PROGRAMS = { ...lockPrograms, ...dataPrograms };
+export const PROGRAMS = { ...lockPrograms, ...jobPrograms, ...dataPrograms };
 type ProgramName = keyof typeof PROGRAMS;
 export const PROGRAM_NAMES = (Object.keys(PROGRAMS) as ProgramName[]).sort();
 

@@ -106,15 +106,25 @@ export class Run {
       const rng = this.#rng.split(`${name} ${actor.name} ${this.#running++}`);
       const loop = async () => {
         while (this.#isLoaded && this.violation === null) {
-          await task(actor, rng).then(
-            () => (this.counts[name] = (this.counts[name] ?? 0) + 1),
-            (err) => this.#judge(`${name} in ${actor.name}`, expected, (this.errors[name] = err)),
-          );
+          await this.attempt(name, actor, expected, task(actor, rng));
           await actor.sleep(rng.between(100, 1500));
         }
         this.#running--;
       };
       void loop();
+    }
+  }
+
+  /** Counts a task's success, or judges its error. @returns whether it succeeded */
+  async attempt(name: string, actor: Actor, expected: readonly string[], task: Promise<unknown>): Promise<boolean> {
+    try {
+      await task;
+      this.counts[name] = (this.counts[name] ?? 0) + 1;
+      return true;
+    } catch (err) {
+      this.errors[name] = err;
+      this.#judge(`${name} in ${actor.name}`, expected, err as KeelError);
+      return false;
     }
   }
 

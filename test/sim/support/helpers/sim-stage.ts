@@ -62,6 +62,8 @@ export class SimStage implements Stage {
   readonly #lives = new Map<string, Incarnation>();
   readonly #resumedAt = new Map<string, number>();
   readonly #cutAt = new Map<string, number>();
+  /** How far the wall clock of each process is ahead, in ms. */
+  readonly #skews = new Map<string, number>();
   readonly #operator: KeelClient;
   readonly #hasBalancer: boolean;
   /** The member to which the load balancer has sent the last connection of each process. */
@@ -116,7 +118,7 @@ export class SimStage implements Stage {
       clear: (handle) => engine.cancel(handle as SimTimer),
       defer: (fn) => life.schedule(0, fn),
     };
-    const clock = { now: () => this.now(), wall: () => this.now() };
+    const clock = { now: () => this.now(), wall: () => this.now() + (this.#skews.get(name) ?? 0) };
     const isBalanced = this.#hasBalancer && name !== 'admin' && name !== 'operator';
     let way = net.attach(name, life);
     if (isBalanced) way = behindBalancer(way, () => this.#route(name));
@@ -131,6 +133,7 @@ export class SimStage implements Stage {
     return {
       name,
       client,
+      wall: clock.wall,
       sleep: (ms) => new Promise((resolve) => timers.set(ms, resolve)),
       maybeBlock: async () => {
         const ms = this.#blockMs;
@@ -236,6 +239,13 @@ export class SimStage implements Stage {
     await this.sleep(ms);
     this.#resumedAt.set(name, this.now());
     if (this.#holds.remove(`paused ${name}`)) life.resume();
+  }
+
+  async skew(name: string, byMs: number, forMs: number): Promise<void> {
+    const move = (ms: number) => this.#skews.set(name, (this.#skews.get(name) ?? 0) + ms);
+    move(byMs);
+    await this.sleep(forMs);
+    move(-byMs);
   }
 
   async blockNext(ms: number): Promise<void> {

@@ -11,6 +11,8 @@ export const PASSWORD = 'secret';
 export interface Actor {
   readonly name: string;
   readonly client: ClientModule.KeelClient;
+  /** Its wall clock in ms, which may differ from the stage's time. */
+  wall(): number;
   /** Waits on the process's own timers, which stand still while it is paused. */
   sleep(ms: number): Promise<void>;
   /** Keeps the process busy, as execSync does, if a fault asks for that. Its timers and answers come afterwards. */

@@ -1,0 +1,124 @@
+import type { Bytes } from '../bytes.js';
+import { fromKey, quoted } from '../bytes.js';
+import { GrpcCode } from '../core/status.js';
+import { KeelError } from '../errors.js';
+import { Compare, Op } from '../ops.js';
+import { markAbsolute } from '../prefixed.js';
+import type { RenewedLease } from '../renewed-lease.js';
+import { sessionExpired } from '../renewed-lease.js';
+import type { Header, KeyValue } from '../results.js';
+import { nextChange, persist } from '../waits.js';
+import { FIRST, isEmpty, keysOf, Place } from './queue-place.js';
+
+const VALUE = /^semaphore of (\d+)$/;
+
+/**
+ * A place in a queue whose `count` oldest keys all hold the lock. Each key has the count in its value.
+ *
+ * No comparison of etcd can count the older keys, which a restore may bring back. So a caller that has waited writes its
+ * key once more when it is admitted, and its guard compares the revision of that write, which such a restore undoes.
+ */
+export class SemaphorePlace extends Place {
+  readonly #count: number;
+  readonly #value: string;
+  /** The key's mod revision when it was admitted. */
+  #admittedAt = 0;
+
+  constructor(session: RenewedLease, prefix: Buffer, count: number) {
+    super(session, prefix);
+    this.#count = count;
+    this.#value = `semaphore of ${count}`;
+  }
+
+  override guard(): Compare {
+    return markAbsolute(Compare.modRevision(fromKey(this.absolute), '=', this.#admittedAt));
+  }
+
+  override async look(signal: AbortSignal): Promise<{ holds: boolean; revision: number }> {
+    const { kvs, header } = await this.session.client.get(this.key, { signal });
+    return { holds: kvs[0]?.modRevision === this.#admittedAt, revision: header.revision };
+  }
+
+  protected override async join(_value: Bytes | undefined, waits: boolean): Promise<Header | null> {
+    const { client, signal } = this.session;
+    const allAgree = Compare.value(this.prefix, '=', this.#value, { prefix: true });
+    /** A revision at which the semaphore had room. */
+    let freeAt = 0;
+    for (;;) {
+      const nobodyCame = Compare.createRevision(this.prefix, '<', freeAt + 1, { prefix: true });
+      const compare = [Compare.missing(this.key), allAgree, ...(waits ? [] : [nobodyCame])];
+      // A comparison of values never holds for an empty range.
+      const { header, responses } = await this.send({
+        compare: [isEmpty(this.prefix)],
+        success: [this.#put(), ...this.#reads()],
+        failure: [Op.txn({ compare, success: [this.#put()] }), ...this.#reads()],
+      });
+      const [own] = keysOf(responses[1]);
+      const holders = keysOf(responses[2]);
+      if (own !== undefined) {
+        this.revision = own.createRevision;
+        this.#admittedAt = own.modRevision;
+        // After a lost response the key may have been behind others at first, unless it was created only for a free slot.
+        const wasAdmitted = !waits || (own.createRevision === header.revision && this.#isAmong(holders));
+        return wasAdmitted ? header : null;
+      }
+      this.#checkAgreement(holders);
+      if (waits) this.#checkAgreement((await client.get(this.prefix, { prefix: true, signal })).kvs);
+      else if (holders.length === this.#count) return null;
+      freeAt = header.revision;
+    }
+  }
+
+  override async waitForOlder(signal: AbortSignal): Promise<Header> {
+    const { client } = this.session;
+    const upToOwn = { prefix: true, maxCreateRevision: this.revision, keysOnly: true, signal };
+    for (;;) {
+      const { kvs, header } = await persist(client.caller, signal, () => client.get(this.prefix, upToOwn));
+      if (!this.#isAmong(kvs)) throw sessionExpired();
+      const mustLeave = kvs.length - this.#count;
+      if (mustLeave <= 0) return await this.#recordAdmission(signal);
+      await nextChange(client, this.prefix, header.revision, { prefix: true, filters: ['noput'], signal }, mustLeave);
+    }
+  }
+
+  async #recordAdmission(signal: AbortSignal): Promise<Header> {
+    const { client } = this.session;
+    const txn = {
+      compare: [Compare.modRevision(this.key, '=', this.revision)],
+      success: [this.#put(), ...this.#reads()],
+      failure: this.#reads(),
+    };
+    const send = () => client.txn(txn, { signal, idempotent: true });
+    const { header, responses } = await persist(client.caller, signal, send);
+    const [own] = keysOf(responses.at(-2));
+    if (own === undefined || !this.#isAmong(keysOf(responses.at(-1)))) throw sessionExpired();
+    this.#admittedAt = own.modRevision;
+    return header;
+  }
+
+  #put(): Op {
+    return Op.put(this.key, this.#value, { lease: this.session.lease });
+  }
+
+  /** Reads this place's key, and the keys of the holders. */
+  #reads(): Op[] {
+    return [Op.get(this.key), Op.get(this.prefix, { ...FIRST, limit: this.#count })];
+  }
+
+  #isAmong(kvs: readonly KeyValue[]): boolean {
+    return kvs.some(({ key, createRevision }) => createRevision === this.revision && key.equals(this.key));
+  }
+
+  #checkAgreement(kvs: readonly KeyValue[]): void {
+    const other = kvs.find(({ value }) => `${value}` !== this.#value);
+    if (other === undefined) return;
+    const name = quoted(this.prefix.subarray(0, -1));
+    const count = VALUE.exec(`${other.value}`)?.[1];
+    const problem =
+      count === undefined
+        ? `has the key ${quoted(other.key)} in its queue, which no semaphore wrote: give it a name of its own`
+        : `is in use with a count of ${count}, not ${this.#count}: the count can change only while nobody holds it or waits`;
+    const detail = { grpcCode: GrpcCode.FAILED_PRECONDITION };
+    throw new KeelError('ERR_COUNT_MISMATCH', `the semaphore ${name} ${problem}`, detail);
+  }
+}
