@@ -1,12 +1,16 @@
-{{- $policy := .Values.networkPolicy -}}
-{{- $ports := .Values.containerPorts -}}
-{{- $enabled := $policy.enabled -}}
 {{- /* Bitnami's newer charts have a policy by default. In a namespace that denies all other traffic, its loss would stop the cluster. */ -}}
+{{- define "keel.hasNetworkPolicy" -}}
+{{- $enabled := .Values.networkPolicy.enabled -}}
 {{- if and .Release.IsUpgrade (not (kindIs "bool" $enabled)) -}}
   {{- $live := lookup "networking.k8s.io/v1" "NetworkPolicy" (include "keel.namespace" .) (include "keel.fullname" .) -}}
   {{- $enabled = eq .Release.Name (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $live) -}}
 {{- end -}}
-{{- if $enabled -}}
+{{- if $enabled }}true{{ end -}}
+{{- end -}}
+
+{{- if include "keel.hasNetworkPolicy" . -}}
+{{- $policy := .Values.networkPolicy -}}
+{{- $ports := .Values.containerPorts -}}
 {{- $members := dict "matchLabels" (include "keel.selector" . | fromYaml) | toJson -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
