@@ -32,6 +32,11 @@ const TOOLS = {
   'etcd-3.7': { version: '3.7.5', install: buildEtcd },
   kubernetes: { version: KUBERNETES.version, install: buildControlPlane },
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
+  'cert-manager-crds': { version: '1.21.3', install: crdsOf('cert-manager/cert-manager', 'deploy/crds') },
+  'prometheus-crds': {
+    version: '0.92.1',
+    install: crdsOf('prometheus-operator/prometheus-operator', 'example/prometheus-operator-crd'),
+  },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
   seaweedfs: { version: '4.18', install: fromConda('seaweedfs') },
   prometheus: { version: 'debian', install: unpackPrometheus },
@@ -133,6 +138,17 @@ function fromConda(...packages) {
     if (conda === undefined) throw new Error('it comes from conda-forge: put micromamba, mamba or conda on PATH');
     const specs = packages.map((name) => `${name}=${version}`);
     return run(conda, ['create', '-q', '-y', '-p', dir, '--override-channels', '-c', 'conda-forge', ...specs]);
+  };
+}
+
+/** Copies the CRDs in a folder of a project's Go module. */
+function crdsOf(project, folder) {
+  return async (dir, version) => {
+    needGo(dir);
+    const { stdout } = await run('go', ['mod', 'download', '-json', `github.com/${project}@v${version}`], dir);
+    const source = join(JSON.parse(stdout).Dir, folder);
+    mkdirSync(join(dir, 'bin'));
+    for (const name of readdirSync(source)) copyFileSync(join(source, name), join(dir, 'bin', name));
   };
 }
 

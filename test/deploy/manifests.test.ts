@@ -125,9 +125,7 @@ describe('the StatefulSet', { ...needsSystem('posix'), ...needs('kubectl', 'kube
         const volumes = [...(spec.volumes ?? []), { name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
         const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'keel-0' }, spec: { ...spec, volumes } };
         for (const object of [...objects, pod]) {
-          const group = object.apiVersion === 'v1' ? 'api/v1' : `apis/${object.apiVersion}`;
-          const path = `/${group}/namespaces/store/${object.kind.toLowerCase()}s?dryRun=All&fieldValidation=Strict`;
-          const { status, body } = await server.call('POST', path, object);
+          const { status, body } = await server.dryRun('store', object);
           expect(status, body.message).toBe(201);
         }
       }

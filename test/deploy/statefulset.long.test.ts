@@ -1,107 +1,28 @@
 /**
- * The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/kubernetes.md, kubeadm.md
+ * The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/manifests.md, kubeadm.md
  * and the runbook.
- * KEEL_TEST_IMAGE names an archive of keel:local to use instead of building one.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Host } from '../kube/support/hosts/host.js';
-import { clusterProblem, HostCluster, joinAs, PATIENT } from '../kube/support/hosts/host-cluster.js';
+import { HostCluster, PATIENT } from '../kube/support/hosts/host-cluster.js';
 import { buildImage } from '../kube/support/hosts/images.js';
-import { findProgram, missingProgram, REPO_ROOT } from '../support/binaries.js';
+import { findProgram, REPO_ROOT } from '../support/binaries.js';
 import { skipFor } from '../support/tiers.js';
-import { buildKeelImage } from './image.js';
+import { addVolumes, kubeletsProblem, startKubelets } from './kubelets.js';
+import { Writer } from './writer.js';
 
 const DEPLOY = join(REPO_ROOT, 'deploy');
 const ETCD_IMAGE = 'images.test/etcd:real';
-const problem =
-  clusterProblem() ??
-  (process.env.KEEL_TEST_IMAGE ? undefined : missingProgram('buildah')) ??
-  missingProgram('etcd-3.7');
 
-/** Puts one key after the other through the Service, each until it is acknowledged, and prints its number and the time. */
-const WRITER = `
-import { existsSync, readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { KeelClient } from '/usr/local/lib/keel/dist/client/index.js';
-const [ca, cert, key] = ['ca.crt', 'client.crt', 'client.key'].map((name) => '/client/' + name);
-const tls = existsSync(ca) && { tls: { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) } };
-const client = new KeelClient({ endpoints: [tls ? 'https://keel:2379' : 'http://keel:2379'], ...tls });
-for (let n = 0; ; await sleep(100)) {
-  await client.put('written/' + n, '', { signal: AbortSignal.timeout(3000) }).then(
-    () => console.log('acknowledged', n++, Date.now()),
-    (err) => console.log('failed', n, Date.now(), err.message),
-  );
-}`;
-
-const WRITER_POD = {
-  apiVersion: 'v1',
-  kind: 'Pod',
-  metadata: { name: 'writer' },
-  spec: {
-    restartPolicy: 'Never',
-    terminationGracePeriodSeconds: 0,
-    volumes: [{ name: 'client', secret: { secretName: 'client', optional: true } }],
-    containers: [
-      {
-        name: 'writer',
-        image: 'keel:local',
-        command: ['node', '--input-type=module', '--eval', WRITER],
-        volumeMounts: [{ name: 'client', mountPath: '/client' }],
-      },
-    ],
-  },
-};
-
-const STORAGE_CLASS = {
-  apiVersion: 'storage.k8s.io/v1',
-  kind: 'StorageClass',
-  metadata: { name: 'local', annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' } },
-  provisioner: 'kubernetes.io/no-provisioner',
-  volumeBindingMode: 'WaitForFirstConsumer',
-};
-
-describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }, () => {
+describe('the image on real kubelets', { ...skipFor(kubeletsProblem()), timeout: 900_000 }, () => {
   let cluster: HostCluster;
-
-  async function apply(object: object, namespace = 'default'): Promise<void> {
-    const path = join(cluster.dir, 'object.json');
-    writeFileSync(path, JSON.stringify(object));
-    await cluster.kubectl(`-n ${namespace} apply -f ${path}`);
-  }
-
-  /** Does the job of a provisioner: offers an empty folder of that host, which only root may write. */
-  async function addVolume(host: Host): Promise<void> {
-    const path = await host.sh('mktemp -d /var/lib/disk-XXXXXX');
-    const here = { key: 'kubernetes.io/hostname', operator: 'In', values: [host.name] };
-    const spec = {
-      storageClassName: 'local',
-      capacity: { storage: '8Gi' },
-      accessModes: ['ReadWriteOnce'],
-      local: { path },
-      nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [here] }] } },
-    };
-    const name = path.slice('/var/lib/'.length).toLowerCase();
-    await apply({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name }, spec });
-  }
 
   beforeAll(async () => {
     cluster = await HostCluster.boot(['one', 'two', 'three']);
     const programs = { '/usr/local/bin/etcd': findProgram('etcd-3.7') as string };
-    const images = [
-      process.env.KEEL_TEST_IMAGE ?? (await buildKeelImage(cluster.dir)),
-      buildImage(cluster.dir, { tags: [ETCD_IMAGE], programs }),
-    ];
-    await cluster.startKeel();
-    const line = await cluster.joinCommand();
-    await cluster.prepareNodes(images);
-    await Promise.all(cluster.nodes.map((host) => joinAs(host, line)));
-    await vi.waitFor(() => cluster.kubectl('get nodes one two three'), PATIENT);
-    await cluster.kubectl('wait --for condition=Ready nodes --all --timeout 170s');
-    await cluster.addRoutes();
-    await cluster.kubectl('-n kube-system rollout status deployment/coredns --timeout 170s');
-    await apply(STORAGE_CLASS);
+    await startKubelets(cluster, [buildImage(cluster.dir, { tags: [ETCD_IMAGE], programs })]);
   }, 1_200_000);
 
   beforeEach(({ onTestFailed }) =>
@@ -179,39 +100,27 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
       const node = await kubectl(`get pod ${pod} -o jsonpath={.spec.nodeName}`);
       return cluster.nodes.find(({ name }) => name === node) as Host;
     };
-    const writes = async (): Promise<string[][]> =>
-      (await kubectl('logs writer')).split('\n').map((line) => line.split(' '));
-    const acknowledged = async (): Promise<number> =>
-      (await writes()).filter(([what]) => what === 'acknowledged').length;
-    async function writesGoOn(): Promise<void> {
-      const before = await acknowledged();
-      await expect.poll(acknowledged, PATIENT).toBeGreaterThan(before + 5);
-    }
+    let writer: Writer;
 
     /** Makes a fault under load. Afterwards all members are ready, and each has every key that was acknowledged. */
     async function underLoad(fault: () => Promise<unknown>): Promise<void> {
-      const from = (await writes()).length - 1;
+      const since = Date.now();
       await fault();
       await allReady();
-      await writesGoOn();
-      const lines = (await writes()).slice(from);
-      const count = await acknowledged();
+      await writer.expectProgress();
+      const acknowledged = await writer.acknowledged();
       for (const { metadata } of await pods()) {
         const keys = new Set((await etcdctl(metadata.name, 'get --prefix --keys-only written/')).split('\n'));
-        expect(Array.from({ length: count }, (_, n) => `written/${n}`).filter((key) => !keys.has(key))).toEqual([]);
+        expect(acknowledged.filter(({ key }) => !keys.has(key))).toEqual([]);
       }
-      const times = lines.filter(([what]) => what === 'acknowledged').map(([, , time]) => Number(time));
-      const pause = Math.max(...times.slice(1).map((time, i) => time - times[i]!));
-      console.log(
-        `${times.length} puts acknowledged, ${lines.length - times.length} failed, longest pause ${pause} ms`,
-      );
+      console.log(await writer.summary(since));
     }
 
     afterAll(() => cluster.kubectl(`delete namespace ${namespace} --wait=false`));
 
     test('forms a cluster on three nodes, as a user without a home, on a read-only file system', async () => {
       await cluster.kubectl(`create namespace ${namespace}`);
-      for (const host of cluster.nodes) await addVolume(host);
+      for (const host of cluster.nodes) await addVolumes(cluster, host, 1);
       if (namespace === 'tls') {
         await cluster.control.sh(`cd ${cluster.dir}
           ${DEPLOY}/certificates.sh keel keel.tls.svc '*.keel-members.tls.svc' '*.keel-members.tls.svc.cluster.local'
@@ -224,8 +133,8 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
       expect(new Set((await pods()).map(({ spec }) => spec.nodeName)).size).toBe(3);
       const probe = 'id -u; cat /proc/1/comm; for dir in / /tmp "$HOME"; do [ ! -w $dir ] || echo $dir; done';
       expect(await kubectl(`exec keel-0 -- sh -c '${probe}'`)).toBe('65532\netcd');
-      await apply(WRITER_POD, namespace);
-      await expect.poll(acknowledged, PATIENT).toBeGreaterThan(5);
+      writer = new Writer(cluster, namespace);
+      await writer.start(`${namespace === 'tls' ? 'https' : 'http'}://keel:2379`);
     });
 
     test('saves and checks a snapshot in a pod', async () => {
@@ -276,10 +185,10 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
         await kubectl('delete pvc data-keel-1 --wait=false');
         await kubectl('delete pod keel-1');
         // Two members serve, and the budget lets neither of them go.
-        await writesGoOn();
+        await writer.expectProgress();
         const drain = `drain ${(await hostOf('keel-0')).name} --pod-selector app.kubernetes.io/name=keel --dry-run=server --timeout 3s`;
         await expect(cluster.kubectl(drain)).rejects.toThrow('disruption budget');
-        await addVolume(host);
+        await addVolumes(cluster, host, 1);
       });
       const { 'keel-1': found, ...same } = await members();
       expect(same).toEqual(others);

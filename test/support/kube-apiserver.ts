@@ -54,6 +54,20 @@ export class ApiServer {
     }
   }
 
+  /** Writes a kubeconfig for the server's user. @returns its path */
+  kubeconfig(): string {
+    const cluster = { server: `https://127.0.0.1:${this.#port}`, 'insecure-skip-tls-verify': true };
+    const config = {
+      clusters: [{ name: 'test', cluster }],
+      users: [{ name: 'test', user: { token: 'secret' } }],
+      contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
+      'current-context': 'test',
+    };
+    const path = join(this.#dir, 'kubeconfig');
+    writeFileSync(path, JSON.stringify(config), { mode: 0o600 });
+    return path;
+  }
+
   call(method: string, path: string, body?: object): Promise<{ status: number; body: any }> {
     return new Promise((resolve, reject) => {
       const headers = { authorization: 'Bearer secret', 'content-type': 'application/json' };
@@ -70,6 +84,13 @@ export class ApiServer {
       req.on('error', reject);
       req.end(body === undefined ? undefined : JSON.stringify(body));
     });
+  }
+
+  /** Asks whether the server would create an object. An unknown field is an error. */
+  dryRun(namespace: string, object: { apiVersion: string; kind: string }): ReturnType<ApiServer['call']> {
+    const group = object.apiVersion === 'v1' ? 'api/v1' : `apis/${object.apiVersion}`;
+    const plural = `${object.kind.toLowerCase().replace(/y$/, 'ie')}s`;
+    return this.call('POST', `/${group}/namespaces/${namespace}/${plural}?dryRun=All&fieldValidation=Strict`, object);
   }
 
   /** Names of the objects that a watch tells of, as they come. */

@@ -1,4 +1,4 @@
-/** A real S3 server. It starts only inside `describeIsolated`, where the AWS SDK cannot dial its default addresses. */
+/** A real S3 server. It starts only inside `describeIsolated` or on a test host, where the AWS SDK cannot dial its default addresses. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -27,17 +27,21 @@ export interface Seaweedfs {
   stop(): Promise<void>;
 }
 
-export async function startSeaweedfs(): Promise<Seaweedfs> {
-  if (!isIsolated()) throw new Error('start SeaweedFS inside describeIsolated');
-  const dir = mkdtempSync(join(tmpdir(), 'keel-s3-'));
+/** Writes the server's settings into its folder. @returns the arguments of `unshare` that start the server in that folder */
+export function prepareSeaweedfs(dir: string, address: string): string[] {
   const credentials = [{ accessKey: ACCESS_KEY, secretKey: SECRET_KEY }];
   const identities = [{ name: 'test', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }];
   writeFileSync(join(dir, 's3.json'), JSON.stringify({ identities }));
-  const log = openSync(join(dir, 'log'), 'w');
-  const flags = ['-dir=.', '-ip=127.0.0.1', '-s3', '-s3.config=s3.json', '-master.telemetry=false'];
+  const flags = ['-dir=.', `-ip=${address}`, '-s3', '-s3.config=s3.json', '-master.telemetry=false'];
   const small = ['-master.volumeSizeLimitMB=1024', '-volume.max=32', '-volume.minFreeSpace=0'];
-  const argv = ['--mount', 'sh', '-c', WITH_OWN_TMP, findProgram('weed')!, 'server', ...flags, ...small];
-  const child = spawn('unshare', argv, { cwd: dir, stdio: ['ignore', log, log] });
+  return ['--mount', 'sh', '-c', WITH_OWN_TMP, findProgram('weed')!, 'server', ...flags, ...small];
+}
+
+export async function startSeaweedfs(): Promise<Seaweedfs> {
+  if (!isIsolated()) throw new Error('start SeaweedFS inside describeIsolated');
+  const dir = mkdtempSync(join(tmpdir(), 'keel-s3-'));
+  const log = openSync(join(dir, 'log'), 'w');
+  const child = spawn('unshare', prepareSeaweedfs(dir, '127.0.0.1'), { cwd: dir, stdio: ['ignore', log, log] });
   closeSync(log);
   const exited = once(child, 'exit');
   const stop = async () => {

@@ -13,6 +13,7 @@ const SLOWEST = [
   'interop/mixed',
   'interop/workloads',
   'cli/parity',
+  'deploy/chart/api-server',
   'fuzz/seeded',
   'sim/helpers',
   'interop/snapshot',

@@ -189,6 +189,13 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     ]);
   });
 
+  test("takes each example of the manual's page, and uses all its values", async () => {
+    const page = readFileSync(join(REPO_ROOT, 'docs/deploy/kubernetes.md'), 'utf8').replace('age1...', RECIPIENT);
+    const examples = [...page.matchAll(/```yaml\n(.*?)```/gs)].map(([, text]) => parse(text!));
+    expect(examples.length).toBeGreaterThan(4);
+    for (const values of examples) expect(await valuesWithoutEffect(values)).toEqual([]);
+  });
+
   test('counts every key of values.yaml as having an effect', async () => {
     const filled = (value: any): unknown =>
       value.constructor === Object && Object.keys(value).length > 0

@@ -1,0 +1,209 @@
+// @module-tag extended
+/** The chart on a real kube-apiserver, without nodes. kubelets.long.test.ts runs its pods. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startTestMember } from '../../../src/testing/index.js';
+import { findProgram } from '../../support/binaries.js';
+import { ApiServer } from '../../support/kube-apiserver.js';
+import { needsSystem } from '../../support/systems.js';
+import { needs } from '../../support/tiers.js';
+import { CHART, ETCD_CHART, helm, objectsIn, parentChart, temporaryFolder } from './helm.js';
+
+const CRDS = [
+  'cert-manager.io_certificates.yaml',
+  'monitoring.coreos.com_servicemonitors.yaml',
+  'monitoring.coreos.com_prometheusrules.yaml',
+] as const;
+
+const on = { enabled: true };
+const tls = (values: object) => ({
+  client: { secureTransport: true, ...values },
+  peer: { secureTransport: true, ...values },
+});
+const backup = { url: 's3://bucket/keel', encryptTo: `age1${'q'.repeat(58)}`, s3: { existingSecret: 's3' } };
+
+/** Each row has the choices for one feature. render.test.ts shows that the number of replicas changes nothing else. */
+const MAIN_VALUES: Record<string, any>[][] = [
+  [{ replicaCount: 3 }],
+  [{ create: false }, { rootPassword: 'secret' }, { existingSecret: 'root' }].map((rbac) => ({ auth: { rbac } })),
+  [
+    {},
+    { auth: tls({ existingSecret: 'tls', enableAuthentication: true }) },
+    { auth: tls({}), certManager: { ...on, issuerRef: { name: 'ca' } } },
+  ],
+  [{}, { backup }, { backup, restore: { ...on, time: '2026-01-01T10:00:00Z', identitySecret: 'key' } }],
+  [{}, { metrics: { serviceMonitor: on, prometheusRule: on, dashboard: on } }],
+  [{}, { networkPolicy: on }],
+];
+
+const helper = {
+  image: 'helper',
+  securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
+};
+const OTHER_VALUES = [
+  {
+    replicaCount: 0,
+    persistence: { enabled: false },
+    auth: tls({ useAutoTLS: true }),
+    serviceAccount: { create: false },
+  },
+  {
+    keelImage: { repository: 'images.test:5000/keel', tag: 20260101, pullSecrets: ['one'] },
+    global: { imagePullSecrets: [{ name: 'two' }] },
+    auth: { token: { privateKey: { existingSecret: 'jwt' } } },
+    commonLabels: { team: 7 },
+    commonAnnotations: { note: 'a: b' },
+    podAnnotations: { release: '{{ .Release.Name }}' },
+    podAntiAffinityPreset: 'hard',
+    persistence: {
+      storageClass: '-',
+      labels: { a: 'b' },
+      annotations: { c: 'd' },
+      selector: { matchLabels: { e: 'f' } },
+    },
+    service: { type: 'LoadBalancer', nodePorts: { client: 30001 }, loadBalancerSourceRanges: ['10.0.0.0/8'] },
+    pdb: { minAvailable: '51%' },
+    networkPolicy: {
+      ...on,
+      allowExternal: false,
+      allowExternalEgress: false,
+      ingressNSMatchLabels: { a: 'b' },
+      extraIngress: [{}],
+      extraEgress: [{}],
+    },
+    extraEnvVarsCM: 'variables',
+    extraEnvVarsSecret: 'variables',
+    extraVolumes: [{ name: 'more', emptyDir: {} }],
+    extraVolumeMounts: [{ name: 'more', mountPath: '/more' }],
+    initContainers: [{ name: 'before', ...helper }],
+    sidecars: [{ name: 'beside', ...helper }],
+    extraDeploy: [{ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'more' } }],
+  },
+];
+
+/** Makes a pod as the StatefulSet's controller does. Pod Security refuses only pods, and not their templates. */
+function podOf({ spec: { template, volumeClaimTemplates } }: any): object {
+  const claims = volumeClaimTemplates ? [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] : [];
+  const spec = { ...template.spec, volumes: [...template.spec.volumes, ...claims] };
+  return { apiVersion: 'v1', kind: 'Pod', metadata: { ...template.metadata, name: 'member' }, spec };
+}
+
+describe('the Helm chart on kube-apiserver', {
+  ...needsSystem('posix'),
+  ...needs('helm', 'kubectl', 'kube-apiserver', ...CRDS),
+  timeout: 300_000,
+}, () => {
+  let store: Awaited<ReturnType<typeof startTestMember>>;
+  let server: ApiServer;
+
+  beforeAll(async () => {
+    store = await startTestMember();
+    server = await ApiServer.start(store.endpoints.map((url) => url.replace('http://', '')));
+  }, 300_000);
+
+  afterAll(async () => {
+    server?.stop();
+    await store?.stop();
+  });
+
+  async function kubectl(args: readonly string[], input?: string): Promise<string> {
+    const env = { KUBECONFIG: server.kubeconfig(), HOME: temporaryFolder() };
+    const running = promisify(execFile)(findProgram('kubectl') as string, args, { env });
+    running.child.stdin?.end(input);
+    return (await running).stdout;
+  }
+  const upgrade = (release: string, chart: string, values: object, ...args: string[]) =>
+    helm(['upgrade', '--install', release, chart, ...args], values, server.kubeconfig());
+  const secret = async (name: string) =>
+    (await server.call('GET', `/api/v1/namespaces/default/secrets/${name}`)).body.data;
+  const statefulSet = async (name: string) =>
+    (await server.call('GET', `/apis/apps/v1/namespaces/default/statefulsets/${name}`)).body;
+  const hasPolicy = async (name: string) =>
+    (await server.call('GET', `/apis/networking.k8s.io/v1/namespaces/default/networkpolicies/${name}`)).status === 200;
+
+  test('passes a dry run with each combination of its main values, under the restricted Pod Security Standard', async () => {
+    await kubectl(['create', ...CRDS.map((file) => `--filename=${findProgram(file)}`)]);
+    const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+    await server.call('POST', '/api/v1/namespaces', { metadata: { name: 'store', labels } });
+    const combinations = MAIN_VALUES.reduce((all, choices) =>
+      all.flatMap((values) =>
+        choices.map((choice) => ({ ...values, ...choice, auth: { ...values.auth, ...choice.auth } })),
+      ),
+    );
+    // One run of Helm renders them all as subcharts. They get the same name, so that most objects are equal, and are sent once.
+    const subcharts = Object.fromEntries(
+      [...combinations, ...OTHER_VALUES].map((values, n) => [`keel${n}`, { ...values, nameOverride: 'etcd' }]),
+    );
+    const chart = await parentChart(Object.keys(subcharts));
+    const objects = objectsIn(await helm(['template', 'app', chart, '--namespace=store'], subcharts));
+    const pods = objects.filter(({ kind }) => kind === 'StatefulSet').map(podOf);
+    expect(pods.length).toBeGreaterThan(25);
+    expect(objects.map(({ kind }) => kind)).toEqual(
+      expect.arrayContaining(['Certificate', 'ServiceMonitor', 'PrometheusRule', 'NetworkPolicy']),
+    );
+    await kubectl(['wait', '--for=condition=Established', 'crd', '--all']);
+    for (const object of [...objects, ...pods]) {
+      const { status, body } = await server.dryRun('store', object);
+      expect(status, body.message).toBe(201);
+    }
+  });
+
+  test('keeps its random password and its pods through an upgrade, and the password through a reinstall', async () => {
+    const state = async () => [
+      await secret('kept-etcd'),
+      await secret('kept-etcd-jwt-token'),
+      (await statefulSet('kept-etcd')).spec.template,
+    ];
+    await upgrade('kept', CHART, {});
+    const before = await state();
+    expect(before).not.toContain(undefined);
+    await upgrade('kept', CHART, { replicaCount: 3 });
+    expect(await state()).toEqual(before);
+    await helm(['uninstall', 'kept'], undefined, server.kubeconfig());
+    await upgrade('kept', CHART, { auth: { token: { type: 'simple' } } });
+    expect(await secret('kept-etcd')).toEqual(before[0]);
+  });
+
+  test('cannot overwrite its random password when the output of helm template is applied again', async () => {
+    const apply = async (values: object) =>
+      kubectl(['apply', '--filename=-'], await helm(['template', 'applied', CHART, '--skip-tests'], values));
+    await apply({});
+    const before = await secret('applied-etcd');
+    await expect(apply({})).rejects.toThrow('immutable');
+    await apply({ auth: { rbac: { existingSecret: 'applied-etcd' } } });
+    expect(await secret('applied-etcd')).toEqual(before);
+  });
+
+  test("takes over a release like those of Bitnami's chart 12, with its StatefulSet, Secrets and NetworkPolicy", async () => {
+    const values = {
+      password: 'old',
+      jwtKey: 'key',
+      selectByComponent: true,
+      removeMemberOnContainerTermination: false,
+      hasPolicy: true,
+    };
+    await upgrade('twelve', ETCD_CHART, values);
+    const { uid } = (await statefulSet('twelve-etcd')).metadata;
+    await upgrade('twelve', CHART, { replicaCount: 3 });
+    const { metadata, spec } = await statefulSet('twelve-etcd');
+    expect([metadata.uid, spec.template.spec.containers[0].image]).toEqual([uid, expect.stringMatching(/^keel:/)]);
+    expect(await secret('twelve-etcd')).toEqual({ 'etcd-root-password': btoa('old') });
+    expect(await secret('twelve-etcd-jwt-token')).toEqual({ 'jwt-token.pem': btoa('key') });
+    expect(await hasPolicy('twelve-etcd')).toBe(true);
+  });
+
+  test("names each step that a release like those of Bitnami's chart 8 needs first", async () => {
+    const old = { password: 'old', jwtKey: 'key' };
+    const values = { replicaCount: 3, selectByComponent: false };
+    // Helm 3, which has installed most of these releases, patches on the client's side.
+    await upgrade('eight', ETCD_CHART, old, '--server-side=false');
+    await expect(upgrade('eight', CHART, { replicaCount: 3 })).rejects.toThrow('Set selectByComponent=false');
+    await expect(upgrade('eight', CHART, values)).rejects.toThrow('removeMemberOnContainerTermination=false');
+    await upgrade('eight', ETCD_CHART, { ...old, removeMemberOnContainerTermination: false });
+    await expect(upgrade('eight', CHART, { ...values, replicaCount: 1 })).rejects.toThrow('Set replicaCount=3');
+    await expect(upgrade('eight', CHART, values, '--reuse-values')).rejects.toThrow('--reset-then-reuse-values');
+    await upgrade('eight', CHART, values);
+    expect(await hasPolicy('eight-etcd')).toBe(false);
+  });
+});

@@ -1,0 +1,4 @@
+# The defaults are those of a chart 8 with three replicas.
+selectByComponent: false
+removeMemberOnContainerTermination: true
+hasPolicy: false
