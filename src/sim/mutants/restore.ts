@@ -13,7 +13,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'restore-fails-silently',
-    breaks: 'a backup that cannot be read gives an empty cluster',
+    breaks: 'the founder goes on with an empty store if the backup cannot be read',
     ...shownBy('lost, with a bad backup'),
     edits: [{ file: FROM_BACKUP, from: 'throw new ConfigError(', to: 'new ConfigError(' }],
   },

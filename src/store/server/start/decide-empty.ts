@@ -172,22 +172,8 @@ function isUnused(own: Listed, { members }: MembersAnswer, answered: readonly An
   return witnesses.every(({ peerUrls }) => answered.some(({ urls }) => urlsKey(urls) === urlsKey(peerUrls)));
 }
 
-const FOUNDED_EMPTY =
-  'members without --restore-from have founded a cluster; to restore, stop all members, give them the flag, and move their data directories aside';
-
-function otherRestoreFlags({ urls }: Peer): string {
-  return `the member at ${urls.join()} differs in --restore-from, --restore-time or --restore-history; give all members the same flags`;
-}
-
 function reasonToWait(heard: Heard, answered: readonly Answered[], flags: Flags): string {
-  if (flags.restoreFrom && offeredVolume(heard) === null) {
-    return 'a cluster without a leader has shown itself, so --restore-from does nothing; start its members, or to restore, stop all members and move their data directories aside';
-  }
-  if (flags.restoreFrom) {
-    const { ids } = foundingOf(flags);
-    const founder = flags.initialCluster[ids.findIndex((id) => ids.every((other) => other >= id))];
-    return `member ${founder?.name} restores the backup when all members answer and none has data; its log has the progress or the error`;
-  }
+  if (flags.restoreFrom) return reasonNotRestored(heard, flags);
   if (offeredVolume(heard) !== null)
     return `a new cluster starts when all members of ${listFlag(flags)} answer, and none has data`;
   if (answered.some(({ answer }) => answer.rejoin === undefined)) {
@@ -197,4 +183,26 @@ function reasonToWait(heard: Heard, answered: readonly Answered[], flags: Flags)
     );
   }
   return 'it can only rejoin a cluster that has a leader; if most members have lost their data, see "The quorum is lost" in the runbook';
+}
+
+function reasonNotRestored(heard: Heard, flags: Flags): string {
+  if (heard.volume === null) {
+    return 'it finds no leader, and --restore-from does nothing with --initial-cluster-state existing, or beside the data of a removed member';
+  }
+  if (heard.clusters.length > 0) {
+    return (
+      'a member with data has shown itself, so --restore-from does nothing; if that data is gone now, restart the empty members, ' +
+      'and otherwise see "The quorum is lost" in the runbook'
+    );
+  }
+  const { ids } = foundingOf(flags);
+  const founder = flags.initialCluster[ids.findIndex((id) => ids.every((other) => other >= id))];
+  return `member ${founder?.name} restores the backup when all members answer and none has data; its log has the progress or the error`;
+}
+
+const FOUNDED_EMPTY =
+  'members without --restore-from have founded a cluster; to restore, stop all members, give them the flag, and move their data directories aside';
+
+function otherRestoreFlags({ urls }: Peer): string {
+  return `the member at ${urls.join()} differs in --restore-from, --restore-time or --restore-history; give all members the same flags`;
 }

@@ -5,6 +5,7 @@ import { DataDirLab } from '../../../../src/sim/checks/data-dir-lab.js';
 import type { SimNode } from '../../../../src/sim/node.js';
 import { writeFile } from '../../../../src/store/server/data-dir/markers.js';
 import type { MemberConfig } from '../../../../src/store/server/index.js';
+import { extended } from '../../../support/tiers.js';
 
 const URL = 'file:///backup';
 
@@ -56,7 +57,7 @@ describe('--restore-from', () => {
     lab.mustHaveAll();
   });
 
-  test.each(['process', 'mixed'] as const)('restores all keys after a crash (%s) at any step', (mode) => {
+  test.each(['process', 'mixed'] as const)('restores all keys after a crash (%s) at any step', extended, (mode) => {
     const lab = afterLoss('one');
     const node = lab.nodes[0]!;
     for (let events = 1, hasServed = false; !hasServed; events++) {
