@@ -32,6 +32,20 @@ test('keelctl --auth-jwt-token sends the token with calls and streams, and repor
   });
 });
 
+test('keelctl snapshot save chooses a running member from ETCDCTL_ENDPOINTS, but not between two clusters', async () => {
+  const [a, b] = [await start('a'), await start('b', { config: { initialClusterToken: 'other' } })];
+  const env = { ETCDCTL_ENDPOINTS: `${a.clientUrls[0]},${b.clientUrls[0]}` };
+  const args = ['snapshot', 'save', path('s.db')];
+  await ctl(b, 'put', 'k', 'v');
+  expect((await runKeelctl({ args, env })).err).toContain('one selected node');
+  await a.stop();
+  expect((await runKeelctl({ args: [...args, '--endpoints', env.ETCDCTL_ENDPOINTS] })).err).toContain(
+    'one selected node',
+  );
+  expect(await runKeelctl({ args, env })).toMatchObject({ code: 0 });
+  expect((await runKeelutl(['snapshot', 'status', path('s.db'), '-w', 'json'])).out).toContain('"revision":2');
+});
+
 test('keelutl waits for a running member to stop, up to --timeout', async () => {
   const member = await start('a');
   await ctl(member, 'put', 'k', 'v');

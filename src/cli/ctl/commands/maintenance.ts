@@ -84,13 +84,7 @@ export const MOVE_LEADER: Command = {
 async function runSnapshotSave(context: Context, args: string[]): Promise<void> {
   if (args.length !== 1) throw badArgs('snapshot save expects one argument <filename>');
   const path = args[0]!;
-  const { endpoints } = context;
-  if (endpoints.length !== 1) {
-    throw new Fail(
-      Exit.INTERRUPTED,
-      `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
-    );
-  }
+  const endpoint = await snapshotSource(context);
   const part = `${path}.part`;
   const fd = open(part);
   const log = logLine(context);
@@ -104,8 +98,8 @@ async function runSnapshotSave(context: Context, args: string[]): Promise<void> 
   let version = '';
   const progress = new Progress(context.io);
   try {
-    const stream = context.client.maintenance.snapshot(endpoints[0]!, { signal: timeout.signal });
-    log('fetching snapshot', { endpoint: endpoints[0]! });
+    const stream = context.client.maintenance.snapshot(endpoint, { signal: timeout.signal });
+    log('fetching snapshot', { endpoint });
     for await (const chunk of stream) {
       for (let rest = chunk.blob; rest.length > 0; ) rest = rest.subarray(writeSync(fd, rest));
       size += chunk.blob.length;
@@ -125,11 +119,37 @@ async function runSnapshotSave(context: Context, args: string[]): Promise<void> 
   }
   closeSync(fd);
   const took = formatDurationMs(performance.now() - start);
-  log('fetched snapshot', { endpoint: endpoints[0]!, size: formatBytes(size), took });
+  log('fetched snapshot', { endpoint, size: formatBytes(size), took });
   rename(part, path);
   log('saved', { path });
   context.io.out(`Snapshot saved at ${path}\n`);
   if (version !== '') context.io.out(`Server version ${version}\n`);
+}
+
+/**
+ * Like etcdctl, refuses several endpoints in the flag. ETCDCTL_ENDPOINTS is set for a whole shell, and no flag may override it. So of
+ * its members, this chooses the voter that has applied the most.
+ */
+async function snapshotSource(context: Context): Promise<string> {
+  const { endpoints } = context;
+  if (endpoints.length === 1) return endpoints[0]!;
+  const refusal = new Fail(
+    Exit.INTERRUPTED,
+    `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
+  );
+  if (!context.io.env.ETCDCTL_ENDPOINTS) throw refusal;
+  const { maintenance } = context.client;
+  const results = await Promise.allSettled(
+    endpoints.map(async (endpoint) => ({ ...(await maintenance.status(endpoint)), endpoint })),
+  );
+  const members = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  if (new Set(members.map(({ header }) => header.clusterId)).size > 1) throw refusal;
+  const [newest] = members
+    .filter(({ isLearner }) => !isLearner)
+    .sort((a, b) => b.raftAppliedIndex - a.raftAppliedIndex);
+  if (newest !== undefined) return newest.endpoint;
+  const failure = results.find((result) => result.status === 'rejected');
+  throw failure === undefined ? refusal : new Fail(Exit.INTERRUPTED, errorText(failure.reason));
 }
 
 function rename(part: string, path: string): void {
