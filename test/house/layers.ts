@@ -69,7 +69,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   'agent-base': ['base/env/s3'],
   'http-proxy-agent': ['base/env/s3'],
   'https-proxy-agent': ['base/env/s3'],
-  bcryptjs: ['base/env'],
+  bcryptjs: ['base/env', 'cli'],
   '@preact/signals': ['ui'],
   'classic-level': ['base/env', 'base/leveldb'],
   'dns-packet': ['kube'],

@@ -2,14 +2,15 @@
  * The certificates of a cluster. One CA signs for the client port, and another for the peer port, so no client can pose as a member.
  * A member's certificate for the client port is only a server's, so no member can pose as a user.
  */
-import { createPrivateKey, createPublicKey } from 'node:crypto';
+import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import type { CertificateSpec, KeyAndCertificate } from '../../../base/pki/certificate.js';
 import { makeCertificate, parseCertificate } from '../../../base/pki/certificate.js';
 import { pkcs12 } from '../../../base/pki/pkcs12.js';
+import type { Member } from './cluster.js';
 import type { Folder } from './folder.js';
 import { OPERATOR } from './folder.js';
 import { InitError } from './init-error.js';
-import type { Machine } from './names.js';
 import { isLoopback } from './names.js';
 
 const DAY_MS = 24 * 3_600_000;
@@ -61,12 +62,14 @@ export class Certificates {
     this.#folder.putSecret(path, pkcs12(pair, name, BROWSER_PASSWORD));
   }
 
-  forMember(dir: string, { name, host }: Machine): void {
+  forMember(dir: string, { name, host, formerHosts }: Member): void {
+    // Until a member moves, the hosts in a certificate from the operator's own CA are the operator's choice.
+    const fits = (cert: string): boolean => formerHosts === undefined || isValidFor(cert, host);
     const commonName = `member ${name}`;
-    this.#ensure(`${dir}/server`, 'ca', { commonName, hosts: [host], usages: ['server'] });
+    this.#ensure(`${dir}/server`, 'ca', { commonName, hosts: [host], usages: ['server'] }, fits);
     // A peer checks the address that a connection comes from, and one to 127.0.0.2 comes from 127.0.0.1.
     const hosts = isLoopback(host) ? [...new Set([host, '127.0.0.1'])] : [host];
-    this.#ensure(`${dir}/peer`, 'peer-ca', { commonName, hosts, usages: ['server', 'client'] });
+    this.#ensure(`${dir}/peer`, 'peer-ca', { commonName, hosts, usages: ['server', 'client'] }, fits);
     this.#copyCa('ca', dir);
     this.#copyCa('peer-ca', dir);
   }
@@ -76,19 +79,25 @@ export class Certificates {
     this.#copyCa('ca', dir);
   }
 
+  /** Rewrites a user's key of Keel 0.5.0 as PKCS #8. It stays the same key. */
+  convertKey(dir: string): void {
+    const key = this.#folder.read(`${dir}/client.key`);
+    if (key?.includes('BEGIN EC PRIVATE KEY')) this.#folder.putSecret(`${dir}/client.key`, asPkcs8(key));
+  }
+
   /**
    * Keeps a key that exists. A renewal then replaces a single file, so the key and the certificate match at every moment, here and on
    * the member's machine.
    */
-  #ensure(path: string, ca: CaName, spec: CertificateSpec): void {
+  #ensure(path: string, ca: CaName, spec: CertificateSpec, fits = (_cert: string) => true): void {
     const key = this.#folder.read(`${path}.key`);
     const cert = this.#folder.read(`${path}.crt`);
-    if (key !== null && cert !== null && isPair({ key, cert }) && !this.#renews) return;
+    if (key !== null && cert !== null && isPair({ key, cert }) && fits(cert) && !this.#renews) return;
     if (key !== null && !isKey(key)) {
       throw new InitError(`${this.#folder.pathOf(`${path}.key`)} is not a private key; delete it to get a new one`);
     }
     const issued = this.#issue(ca, key === null ? spec : { ...spec, key });
-    if (key === null) this.#folder.putSecret(`${path}.key`, issued.key);
+    if (key === null) this.#folder.putSecret(`${path}.key`, asPkcs8(issued.key));
     this.#folder.put(`${path}.crt`, issued.cert);
   }
 
@@ -114,6 +123,16 @@ export class Certificates {
     if (text !== null) return text;
     throw new InitError(`${this.#folder.pathOf(path)} is missing. Put it back: keel init never replaces a CA`);
   }
+}
+
+/** Java reads private keys only in this form. */
+function asPkcs8(key: string): string {
+  return String(createPrivateKey(key).export({ type: 'pkcs8', format: 'pem' }));
+}
+
+function isValidFor(cert: string, host: string): boolean {
+  const certificate = new X509Certificate(cert);
+  return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
 }
 
 function isKey(key: string): boolean {

@@ -5,8 +5,8 @@ import type { Machine } from './names.js';
 import { checkBackupUrl, isLoopback, parseMachine } from './names.js';
 
 export interface Member extends Machine {
-  /** Whether it was added by a later run, and so joins a running cluster. */
-  readonly joins: boolean;
+  /** The hosts that earlier runs have given it. Its files, here or on its machine, may still name one of them. */
+  readonly formerHosts?: readonly string[];
 }
 
 export interface Backup {
@@ -19,6 +19,8 @@ export interface Cluster {
   /** `initial-cluster-token`. It also tells a machine of this cluster from one of another. */
   readonly token: string;
   readonly members: readonly Member[];
+  /** Removed members whose folders the operator has not deleted yet. */
+  readonly removed: readonly Member[];
   readonly backup?: Backup;
 }
 
@@ -42,23 +44,49 @@ export function endpoints({ members }: Cluster): string {
   return members.map(clientUrl).join(',');
 }
 
-/** Adds the machines that are not members yet. A machine that is a member may be named again. */
-export function withMachines(members: readonly Member[], machines: readonly Machine[]): Member[] {
+/** Adds machines, gives members other hosts, and removes members. Asking for the same change again changes nothing. */
+export function withMachines(cluster: Cluster, machines: readonly Machine[], removals: readonly string[]): Cluster {
   mustDiffer(machines);
-  const joins = members.length > 0;
-  const all = [...members];
-  for (const machine of machines) {
-    const known = members.find(({ name }) => name === machine.name);
-    if (known === undefined) all.push({ ...machine, joins });
-    else if (known.host !== machine.host) {
+  const known = [...cluster.members, ...cluster.removed];
+  for (const name of removals) {
+    if (named(known, name) === undefined) {
       throw new InitError(
-        `the member ${known.name} has the host ${known.host}. Give a new machine a new name. If the cluster has never run, begin again in an empty folder`,
+        `there is no member ${JSON.stringify(name)} to remove; the members are ${namesOf(cluster.members)}`,
       );
     }
+    if (named(machines, name) !== undefined) {
+      throw new InitError(`${name} cannot both stay and be removed. To give it another machine, leave out --remove`);
+    }
   }
-  mustDiffer(all);
-  mustReachEachOther(all);
-  return all;
+  const leaving = cluster.members.filter(({ name }) => removals.includes(name));
+  const staying = cluster.members.filter((member) => !leaving.includes(member));
+  // A list of only new machines would found a second, empty cluster.
+  if (leaving.length > 0 && staying.length === 0) {
+    throw new InitError(
+      'no member with the data would be left. Add the new machines first, and remove the old ones in a later run',
+    );
+  }
+  const added = machines.filter(({ name }) => named(staying, name) === undefined);
+  const members = [...staying, ...added].map((one) =>
+    atHost(named(known, one.name) ?? one, (named(machines, one.name) ?? one).host),
+  );
+  mustDiffer([...leaving, ...members]);
+  mustReachEachOther(members);
+  return { ...cluster, members, removed: known.filter(({ name }) => named(members, name) === undefined) };
+}
+
+export function named<T extends Machine>(machines: readonly T[], name: string): T | undefined {
+  return machines.find((machine) => machine.name === name);
+}
+
+export function namesOf(machines: readonly Machine[]): string {
+  return machines.map(({ name }) => name).join(', ');
+}
+
+function atHost(member: Member, host: string): Member {
+  if (member.host === host) return member;
+  const formerHosts = [...(member.formerHosts ?? []), member.host].filter((former) => former !== host);
+  return { name: member.name, host, formerHosts };
 }
 
 function mustDiffer(machines: readonly Machine[]): void {
@@ -86,16 +114,19 @@ function mustReachEachOther(machines: readonly Machine[]): void {
 
 /** Reads the text of cluster.json, which the operator may have edited, as strictly as the arguments. @throws Error */
 export function parseCluster(text: string): Cluster {
-  const { token, members, backup } = JSON.parse(text) as Cluster;
+  const { token, members, removed = [], backup } = JSON.parse(text) as Cluster;
   if (typeof token !== 'string' || !/^[\w-]+$/.test(token)) throw new Error('it has no valid "token"');
   if (!Array.isArray(members) || members.length === 0) throw new Error('it has no "members"');
-  const checked = members.map(({ name = '', host = '', joins }) => ({
-    ...parseMachine(`${name}=${host}`),
-    joins: joins === true,
-  }));
-  mustDiffer(checked);
-  if (backup === undefined) return { token, members: checked };
+  const cluster = { token, members: members.map(parseMember), removed: removed.map(parseMember) };
+  mustDiffer(cluster.members);
+  if (backup === undefined) return cluster;
   checkBackupUrl(String(backup.url));
   if (!/^age1[a-z\d]+$/.test(backup.encryptTo)) throw new Error('its backup has no valid "encryptTo"');
-  return { token, members: checked, backup };
+  return { ...cluster, backup };
+}
+
+function parseMember({ name = '', host = '', formerHosts }: Partial<Member>): Member {
+  const machine = parseMachine(`${name}=${host}`);
+  if (formerHosts === undefined) return machine;
+  return { ...machine, formerHosts: formerHosts.map((former) => parseMachine(`${name}=${former}`).host) };
 }

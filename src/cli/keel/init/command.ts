@@ -3,7 +3,7 @@ import { didYouMean } from '../../../base/util/did-you-mean.js';
 import { UsageError } from '../flag-set.js';
 import { Folder } from './folder.js';
 import { checkBackupUrl, checkUserName, parseMachine } from './names.js';
-import type { Wishes } from './plan.js';
+import type { Options } from './plan.js';
 import { plan } from './plan.js';
 import { steps } from './steps.js';
 
@@ -16,15 +16,18 @@ DNS name or IP address at which clients and members reach a machine. The command
 
   keel init prod a=10.0.0.1 b=10.0.0.2 c=10.0.0.3 --backup-url s3://backups/prod
   keel init prod d=10.0.0.4      add a machine
+  keel init prod a=10.0.1.1      give a member another host
+  keel init prod --remove b      remove a machine
   keel init prod --user shop     issue a user's certificate
   keel init prod --renew         renew all certificates
-  keel init prod                 print the first commands again
+  keel init prod                 print the commands that install all machines
 
-A later run never replaces a CA, a private key, or a member's keel.yaml or keel.service.
+A later run never replaces a CA or a private key, and keeps your edits of keel.yaml and keel.service.
 
 Flags:
 
   --backup-url URL   back up continuously, with encryption, to s3://BUCKET/PREFIX or to a shared file:///DIR
+  --remove NAME      remove this member from the cluster; the flag can be repeated
   --user NAME        issue a certificate for this user; the flag can be repeated
   --renew            renew the certificates of all members and users for a year
 `;
@@ -42,10 +45,10 @@ export async function initCommand(args: readonly string[]): Promise<void> {
 
 /** @returns the text to print */
 export async function init(args: readonly string[]): Promise<string> {
-  const { dir, wishes } = parseArguments(args);
+  const { dir, options } = parseArguments(args);
   const folder = new Folder(dir);
   try {
-    const text = steps(folder, wishes, await plan(folder, wishes));
+    const text = steps(folder, options, await plan(folder, options));
     folder.save();
     return text;
   } finally {
@@ -53,10 +56,11 @@ export async function init(args: readonly string[]): Promise<string> {
   }
 }
 
-function parseArguments(args: readonly string[]): { dir: string; wishes: Wishes } {
-  const rest = args.flatMap((arg) => /^(--(?:user|backup-url))=(.*)$/s.exec(arg)?.slice(1) ?? arg);
+function parseArguments(args: readonly string[]): { dir: string; options: Options } {
+  const rest = args.flatMap((arg) => /^(--(?:user|remove|backup-url))=(.*)$/s.exec(arg)?.slice(1) ?? arg);
   const words: string[] = [];
   const users: string[] = [];
+  const removals: string[] = [];
   let backupUrl: string | undefined;
   let renews = false;
   const argumentOf = (flag: string): string => {
@@ -66,10 +70,12 @@ function parseArguments(args: readonly string[]): { dir: string; wishes: Wishes 
   };
   for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
     if (arg === '--user') users.push(argumentOf(arg));
+    else if (arg === '--remove') removals.push(argumentOf(arg));
     else if (arg === '--backup-url') backupUrl = argumentOf(arg);
     else if (arg === '--renew') renews = true;
     else if (!arg.startsWith('-')) words.push(arg);
-    else throw new UsageError(`unknown flag: ${arg}${didYouMean(arg, ['--user', '--backup-url', '--renew'])}`);
+    else
+      throw new UsageError(`unknown flag: ${arg}${didYouMean(arg, ['--user', '--remove', '--backup-url', '--renew'])}`);
   }
   const [dir, ...machines] = words;
   if (dir === undefined) throw new UsageError('keel init takes a folder and its machines: DIR NAME=HOST...');
@@ -80,5 +86,5 @@ function parseArguments(args: readonly string[]): { dir: string; wishes: Wishes 
   }
   for (const user of users) checkUserName(user);
   if (backupUrl !== undefined) checkBackupUrl(backupUrl);
-  return { dir, wishes: { machines: machines.map(parseMachine), users, backupUrl, renews } };
+  return { dir, options: { machines: machines.map(parseMachine), removals, users, backupUrl, renews } };
 }

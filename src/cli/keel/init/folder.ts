@@ -64,6 +64,11 @@ export class Folder {
     return this.has(path) ? readText(this.pathOf(path)) : null;
   }
 
+  /** Returns a member's keel.yaml, or empty text if it has none. */
+  configOf(name: string): string {
+    return this.read(`${memberFolder(name)}/keel.yaml`) ?? '';
+  }
+
   /** Names of the users that have a folder. */
   users(): string[] {
     return this.#entries(this.dir)

@@ -1,5 +1,6 @@
 /** The files that put a member on a machine with systemd. */
 import type { Cluster, Member } from './cluster.js';
+import { editsInShell } from './config-edits.js';
 import { backupPathOf, shellWord } from './names.js';
 
 /** deploy/systemd/keel.service has the same settings except the memory limit, and a test holds the two together. */
@@ -22,7 +23,8 @@ Restart=on-failure
 RestartSec=2
 # A member is ready once a majority runs, however long that takes.
 TimeoutStartSec=0
-TimeoutStopSec=30
+# With members-file, a member goes on voting for up to 3 minutes if the others would lose their quorum without it.
+TimeoutStopSec=240
 LimitNOFILE=65536
 # The member sizes its caches and buffers from this limit. Lower it if other programs share the machine.
 MemoryMax=75%
@@ -48,18 +50,37 @@ export function backupDropIn(url: string): string {
   const head = '# Lets keel.service reach the backup. keel init and install.sh replace this file.\n';
   const path = backupPathOf(url);
   if (path === null) return `${head}[Service]\nEnvironmentFile=/etc/keel/s3.env\n`;
-  const word = `"${path.replaceAll('%', '%%')}"`;
-  const lines = ['[Unit]', `RequiresMountsFor=${word}`, '[Service]', `ReadWritePaths=${word}`];
+  const mounts = mountUnitsOf(path).join(' ');
+  const lines = [
+    '# The member also starts if the mount has failed, and so the directory is missing.',
+    '[Unit]',
+    `Wants=${mounts}`,
+    `After=${mounts}`,
+    '[Service]',
+    `ReadWritePaths="-${path.replaceAll('%', '%%')}"`,
+  ];
   // The unit hides these places.
   if (/^\/(?:home|root|run\/user)(?:\/|$)/.test(path)) lines.push('ProtectHome=read-only');
   if (/^(?:\/var)?\/tmp(?:\/|$)/.test(path)) lines.push('PrivateTmp=false');
   return `${head}${lines.join('\n')}\n`;
 }
 
-export function installScript({ token, backup }: Cluster, { name }: Member): string {
+/** Names the units that may mount a path or a directory above it, as `systemd-escape --path` does. WantsMountsFor= needs systemd 256. */
+function mountUnitsOf(path: string): string[] {
+  const escaped = (character: string): string => Buffer.from(character).toString('hex').replace(/../g, '\\x$&');
+  const names = path
+    .replace(/(?<=^\/)\.|[^\w:./]/gu, escaped)
+    .split('/')
+    .filter((name) => name !== '');
+  return names.map((_, i) => `${names.slice(0, i + 1).join('-')}.mount`);
+}
+
+export function installScript({ token, backup }: Cluster, member: Member): string {
+  const { name } = member;
   return `#!/bin/sh
 # Run as root on the machine of the member ${name}. It is safe to run again. keel init replaces this file.
 #   sh install.sh            installs the member in /etc/keel, and starts it
+#   sh install.sh --members  gives an installed member the current list of members, and keeps its certificates
 #   sh install.sh --renew    only replaces its certificates, which it loads without a restart
 set -eu
 cd "$(dirname "$0")"
@@ -85,35 +106,70 @@ put_certificates() {
     put root 644 $port.crt /etc/keel
   done
 }
+# These two print a keel.yaml with an edit that keel init has made in its own copy.
+${editsInShell(member)}config=/etc/keel/keel.yaml
+needs_edit() { [ "$("$1" $config)" != "$(cat $config)" ]; }
+edit() {
+  cp -p $config $config.new
+  "$1" $config >$config.new
+  sync $config.new
+  mv $config.new $config
+}
 
-[ $# = 0 ] || [ "$*" = --renew ] || fail 'the only option is --renew'
+case $* in '' | --members | --renew) ;; *) fail 'the options are --members and --renew' ;; esac
 [ "$(id -u)" = 0 ] || fail 'run this script as root'
 if [ -e /etc/keel/installed ]; then
   [ "$(cat /etc/keel/installed)" = "$member" ] ||
     fail "this machine has the member $(cat /etc/keel/installed), not $member"
 else
-  [ $# = 0 ] || fail "the member $member is not installed on this machine"
+  [ $# = 0 ] || fail "the member $member is not installed on this machine; run this script without $*"
   for old in /etc/keel/keel.yaml /var/lib/keel/data; do
     [ ! -e $old ] || fail "$old belongs to another member; stop that member, and move it aside"
   done
 fi
-if [ $# = 1 ]; then
+if [ $# = 1 ] && needs_edit with_current_host; then
+  fail "${name} has another host now; run this script without $*"
+fi
+if [ "$*" = --renew ]; then
   put_certificates
   echo 'renewed the certificates of ${name}'
   exit
 fi
 
 id keel >/dev/null 2>&1 || useradd --system --user-group --home-dir /var/lib/keel --shell /usr/sbin/nologin keel
-(cd / && runuser -u keel -- /usr/local/bin/keel version >/dev/null) ||
+flags=$(cd / && runuser -u keel -- /usr/local/bin/keel server --help 2>&1) ||
   fail 'the user keel cannot run /usr/local/bin/keel; install Node and Keel for all users'
+# An older Keel would ignore the list, and could found a cluster of its own.
+case $flags in *--members-file*) ;; *) fail 'this machine needs Keel 0.6.0 or newer; install that first' ;; esac
 mkdir -p /etc/keel
 echo "$member" >/etc/keel/installed.new
 sync /etc/keel/installed.new
 mv /etc/keel/installed.new /etc/keel/installed
-put_certificates
-for file in ca.crt peer-ca.crt keel.yaml; do put_once root 644 $file /etc/keel; done
-put_once root 644 keel.service /etc/systemd/system
+put keel 600 root.hash /etc/keel
+put root 644 members /etc/keel
+if [ $# = 0 ]; then
+  put_certificates
+  for file in ca.crt peer-ca.crt; do put_once root 644 $file /etc/keel; done
+  put_once root 644 keel.service /etc/systemd/system
+fi
 ${backup === undefined ? '' : backupSteps(backup.url)}systemctl daemon-reload
+
+[ -e $config ] || put root 644 keel.yaml /etc/keel
+if needs_edit with_current_host; then
+  # A restart would wait for a quorum, which may need the next machine to move too.
+  systemctl stop keel
+  edit with_current_host
+fi
+if needs_edit with_members_file; then
+  edit with_members_file
+  echo "added members-file to $config; if ${name} is running, it restarts now"
+  systemctl try-restart keel
+fi
+if [ $# = 1 ]; then
+  echo 'gave ${name} the list of members'
+  exit
+fi
+cmp -s keel.yaml $config || echo "kept $config, which differs from $PWD/keel.yaml"
 systemctl enable --now --no-block keel
 echo 'started ${name}; "journalctl -u keel" shows its log'
 `;
@@ -126,10 +182,12 @@ put root 644 backup.conf /etc/systemd/system/keel.service.d
   const path = backupPathOf(url);
   if (path === null) return `put_once root 600 s3.env /etc/keel\n${dropIn}`;
   return `backup=${shellWord(path)}
-mkdir -p "$backup"
-# A directory that is in use keeps its owner. An NFS server may refuse the change.
-[ -n "$(ls -A "$backup" | grep -vx lost+found)" ] || chown keel "$backup" || true
-runuser -u keel -- test -w "$backup" ||
-  fail "the user keel cannot write to $backup; it needs the same user ID on all machines, and must own that directory"
+if [ $# = 0 ]; then
+  mkdir -p "$backup"
+  # A directory that is in use keeps its owner. An NFS server may refuse the change.
+  [ -n "$(ls -A "$backup" | grep -vx lost+found)" ] || chown keel "$backup" || true
+  runuser -u keel -- test -w "$backup" ||
+    fail "the user keel cannot write to $backup; it needs the same user ID on all machines, and must own that directory"
+fi
 ${dropIn}`;
 }

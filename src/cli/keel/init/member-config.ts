@@ -9,12 +9,23 @@ import { isLoopback } from './names.js';
 /** In quotes, a name such as `no` or `1e3` stays text. */
 const quoted = JSON.stringify;
 
+export const MEMBERSHIP_SETTINGS = `# The cluster adds and removes members until it matches this list, which takes the place of initial-cluster.
+members-file: /etc/keel/members
+# A new cluster starts with authentication on. Later, "keelctl user passwd root" changes the password.
+initial-root-password-file: /etc/keel/root.hash
+`;
+
+/** A listen URL needs an IP address, so a member with a DNS name listens on 0.0.0.0. */
+export function listenHost(host: string): string {
+  return isIP(host) !== 0 || isLoopback(host) ? bracketed(host) : '0.0.0.0';
+}
+
+export function metricsHost(host: string): string {
+  return isLoopback(host) ? bracketed(host) : '127.0.0.1';
+}
+
 export function memberConfig(cluster: Cluster, member: Member): string {
-  const { name, host, joins } = member;
-  // A member can listen only on an address.
-  const listened = isIP(host) !== 0 || isLoopback(host) ? bracketed(host) : '0.0.0.0';
-  const local = isLoopback(host) ? listened : '127.0.0.1';
-  const first = cluster.members.filter((other) => joins || !other.joins);
+  const { name, host } = member;
   return `# The member ${name}. "keel server --help" lists all settings. After a change, run "systemctl restart keel".
 name: ${quoted(name)}
 data-dir: /var/lib/keel/data
@@ -22,15 +33,12 @@ data-dir: /var/lib/keel/data
 # Where clients and members reach this machine. Behind NAT, listen on 0.0.0.0.
 advertise-client-urls: ${quoted(clientUrl(member))}
 initial-advertise-peer-urls: ${quoted(peerUrl(member))}
-listen-client-urls: "https://${listened}:${CLIENT_PORT}"
-listen-peer-urls: "https://${listened}:${PEER_PORT}"
+listen-client-urls: "https://${listenHost(host)}:${CLIENT_PORT}"
+listen-peer-urls: "https://${listenHost(host)}:${PEER_PORT}"
 # This port serves /metrics, /livez and /readyz without a certificate.
-listen-metrics-urls: "http://${local}:${METRICS_PORT}"
+listen-metrics-urls: "http://${metricsHost(host)}:${METRICS_PORT}"
 
-# These count only while the data directory is empty.
-initial-cluster: ${quoted(first.map((other) => `${other.name}=${peerUrl(other)}`).join(','))}
-initial-cluster-token: ${quoted(cluster.token)}
-initial-cluster-state: ${joins ? 'existing' : 'new'}
+${MEMBERSHIP_SETTINGS}initial-cluster-token: ${quoted(cluster.token)}
 
 # Each port has its own CA, so a client's certificate does not open the peer port.
 client-transport-security:
@@ -77,6 +85,11 @@ export function commonSettings({ members, backup }: Cluster): Settings[] {
     });
   }
   return settings;
+}
+
+/** Returns the peer URLs in a member's configuration file, where the operator may have chosen another port or network. */
+export function peerUrlsIn(config: string, member: Member): string[] {
+  return String(settingsIn(config)['initial-advertise-peer-urls'] ?? '').match(/[^\s,]+/g) ?? [peerUrl(member)];
 }
 
 /** Lists the keys that have other values in two configuration files. Text that is not valid YAML has no keys. */

@@ -3,18 +3,22 @@ import { randomBytes } from 'node:crypto';
 import { makeIdentity, recipientOf } from '../../../base/env/real-packer.js';
 import { Certificates } from './certificates.js';
 import type { Backup, Cluster, Member } from './cluster.js';
-import { endpoints, parseCluster, withMachines } from './cluster.js';
+import { endpoints, named, parseCluster, withMachines } from './cluster.js';
+import { lacksMembersFile, withCurrentHost, withMembersFile } from './config-edits.js';
 import type { Folder } from './folder.js';
 import { CLUSTER_FILE, memberFolder, OPERATOR, userFolder } from './folder.js';
 import { InitError } from './init-error.js';
 import { backupDropIn, installScript, S3_VARIABLES, UNIT } from './machine-files.js';
-import { memberConfig } from './member-config.js';
+import { memberConfig, peerUrlsIn } from './member-config.js';
 import type { Machine } from './names.js';
 import { backupPathOf, shellWord } from './names.js';
+import { planRootHash } from './root-password.js';
 
 /** The arguments, each of which is valid by itself. */
-export interface Wishes {
+export interface Options {
   readonly machines: readonly Machine[];
+  /** The names of the members to remove. */
+  readonly removals: readonly string[];
   readonly users: readonly string[];
   readonly backupUrl: string | undefined;
   readonly renews: boolean;
@@ -22,49 +26,58 @@ export interface Wishes {
 
 export interface Plan {
   readonly cluster: Cluster;
-  /** The members that no earlier run has known. */
+  /** The members that this run adds. */
   readonly added: readonly Member[];
+  /** The members that this run gives another host. */
+  readonly moved: readonly Member[];
+  /** Whether this run has found the files of Keel 0.5.0. */
+  readonly upgrades: boolean;
   /** All users that have a folder, after this run. */
   readonly users: readonly string[];
   /** The earliest end of a certificate that this run issues, in Unix ms. */
   readonly validUntil: number;
 }
 
-export async function plan(folder: Folder, wishes: Wishes): Promise<Plan> {
-  if (folder.isNew && (wishes.machines.length === 0 || wishes.renews)) {
+export async function plan(folder: Folder, options: Options): Promise<Plan> {
+  if (folder.isNew && (options.machines.length === 0 || options.removals.length > 0 || options.renews)) {
     throw new InitError(`${folder.dir} has no cluster yet; make one with "keel init DIR NAME=HOST..."`);
   }
-  const before = folder.isNew ? { token: `keel-${randomBytes(6).toString('hex')}`, members: [] } : readCluster(folder);
+  const before = folder.isNew
+    ? { token: `keel-${randomBytes(6).toString('hex')}`, members: [], removed: [] }
+    : readCluster(folder);
   const cluster: Cluster = {
-    ...before,
-    members: withMachines(before.members, wishes.machines),
-    ...(wishes.backupUrl === undefined ? {} : { backup: await backupAt(wishes.backupUrl, folder, before) }),
+    ...withMachines(before, options.machines, options.removals),
+    ...(options.backupUrl === undefined ? {} : { backup: await backupAt(options.backupUrl, folder, before) }),
   };
-  const added = cluster.members.slice(before.members.length);
-  const stale = added.map(({ name }) => memberFolder(name)).find((dir) => folder.has(dir));
+  const added = cluster.members.filter(({ name }) => named(before.members, name) === undefined);
+  const moved = cluster.members.filter(({ name, host }) => (named(before.members, name)?.host ?? host) !== host);
+  const upgrades = before.members.some(({ name }) => lacksMembersFile(folder.configOf(name)));
+  const unknown = added.filter(({ name }) => named(before.removed, name) === undefined);
+  const stale = unknown.map(({ name }) => memberFolder(name)).find((dir) => folder.has(dir));
   if (stale !== undefined) throw new InitError(`${folder.pathOf(stale)} is left from an earlier member; move it away`);
   // This comes after the backup's key and before the members, so an interrupted run leaves nothing that the next one cannot complete.
   folder.put(CLUSTER_FILE, `${JSON.stringify(cluster, null, 2)}\n`);
 
-  const certificates = new Certificates(folder, wishes);
-  if (folder.isNew) {
-    certificates.makeCas(cluster.token);
-    folder.putSecret(`${OPERATOR}/root.password`, `${randomBytes(18).toString('base64url')}\n`);
-  }
+  const certificates = new Certificates(folder, options);
+  if (folder.isNew) certificates.makeCas(cluster.token);
   certificates.forOperator(cluster.token);
   folder.put(`${OPERATOR}/keelctl.env`, variables(folder, cluster));
-  for (const member of cluster.members) {
-    certificates.forMember(memberFolder(member.name), member);
-    planMachine(folder, cluster, member);
-  }
-  const users = withUsers(folder.users(), wishes.users);
+  for (const member of cluster.members) certificates.forMember(memberFolder(member.name), member);
+  // A removed member gets the list too. If its folder is ever installed again, it then waits, and founds no cluster.
+  const withFolders = [...cluster.members, ...cluster.removed];
+  for (const member of withFolders) planConfig(folder, cluster, member);
+  const shared = { list: membersFile(folder, cluster), rootHash: planRootHash(folder) };
+  for (const member of withFolders) planMachine(folder, cluster, member, shared);
+  const users = withUsers(folder.users(), options.users);
   for (const user of users) certificates.forUser(userFolder(user), user);
-  return { cluster, added, users, validUntil: certificates.validUntil };
+  for (const user of options.users) certificates.convertKey(userFolder(user));
+  return { cluster, added, moved, upgrades, users, validUntil: certificates.validUntil };
 }
 
 function readCluster(folder: Folder): Cluster {
   try {
-    return parseCluster(folder.read(CLUSTER_FILE) ?? '');
+    const cluster = parseCluster(folder.read(CLUSTER_FILE) ?? '');
+    return { ...cluster, removed: cluster.removed.filter(({ name }) => folder.has(memberFolder(name))) };
   } catch (err) {
     throw new InitError(`${folder.pathOf(CLUSTER_FILE)} cannot be used: ${(err as Error).message}`);
   }
@@ -83,10 +96,29 @@ async function backupAt(url: string, folder: Folder, { backup }: Cluster): Promi
   return { url, encryptTo };
 }
 
-function planMachine(folder: Folder, cluster: Cluster, member: Member): void {
+function planConfig(folder: Folder, cluster: Cluster, member: Member): void {
+  const path = `${memberFolder(member.name)}/keel.yaml`;
+  const config = folder.read(path) ?? memberConfig(cluster, member);
+  folder.put(path, withCurrentHost(withMembersFile(config), member));
+}
+
+function membersFile(folder: Folder, { members }: Cluster): string {
+  const lines = members.flatMap((member) =>
+    peerUrlsIn(folder.configOf(member.name), member).map((url) => `${member.name}=${url}\n`),
+  );
+  return `# The members of the cluster. keel init and install.sh replace this file.\n${lines.join('')}`;
+}
+
+function planMachine(
+  folder: Folder,
+  cluster: Cluster,
+  member: Member,
+  { list, rootHash }: { readonly list: string; readonly rootHash: string },
+): void {
   const dir = memberFolder(member.name);
-  // The operator may have edited these.
-  if (!folder.has(`${dir}/keel.yaml`)) folder.put(`${dir}/keel.yaml`, memberConfig(cluster, member));
+  folder.put(`${dir}/members`, list);
+  if (folder.read(`${dir}/root.hash`) !== rootHash) folder.putSecret(`${dir}/root.hash`, rootHash);
+  // The operator may have edited the unit.
   if (!folder.has(`${dir}/keel.service`)) folder.put(`${dir}/keel.service`, UNIT);
   if (cluster.backup !== undefined) {
     const usesS3 = backupPathOf(cluster.backup.url) === null;
@@ -109,6 +141,7 @@ function withUsers(known: readonly string[], wanted: readonly string[]): string[
 function variables(folder: Folder, cluster: Cluster): string {
   const file = (name: string): string => shellWord(folder.pathOf(`${OPERATOR}/${name}`));
   return `# With these variables, keelctl and etcdctl work as root. keel init replaces this file; run it again if you move the folder.
+# Both refuse a flag whose variable is set. To ask one member, write: ETCDCTL_ENDPOINTS=URL keelctl ...
 export ETCDCTL_ENDPOINTS=${shellWord(endpoints(cluster))}
 export ETCDCTL_CACERT=${file('ca.crt')}
 export ETCDCTL_CERT=${file('root.crt')}

@@ -1,46 +1,57 @@
 /** What `keel init` prints: sentences at the margin, and commands for a POSIX shell indented by four spaces. */
 import { BROWSER_PASSWORD } from './certificates.js';
 import type { Cluster, Member } from './cluster.js';
-import { bracketed, clientUrl, endpoints, peerUrl } from './cluster.js';
+import { bracketed, clientUrl, endpoints, named, namesOf } from './cluster.js';
 import type { Folder } from './folder.js';
 import { memberFolder, OPERATOR, userFolder } from './folder.js';
-import { commonSettings, differingKeys, hasSetting, memberConfig } from './member-config.js';
+import { commonSettings, differingKeys, hasSetting, memberConfig, peerUrlsIn } from './member-config.js';
 import { backupPathOf, shellWord } from './names.js';
-import type { Plan, Wishes } from './plan.js';
+import type { Options, Plan } from './plan.js';
 
-export function steps(folder: Folder, wishes: Wishes, plan: Plan): string {
+/** A learner is not healthy, so this also waits until new members vote. */
+const WAIT_FOR_ALL = 'until keelctl endpoint health; do sleep 1; done';
+
+const UPGRADE = `Keel 0.5.0 wrote this folder. Its members now follow a list, so that a machine that is installed again rejoins the cluster.
+First install this version of Keel on every machine, and check that "keelctl member list" shows no member that the folder lacks.
+Each member restarts once, when install.sh gives it the list.`;
+
+/** The commands follow from the arguments, and not from what has changed. So repeating an interrupted run prints them again. */
+export function steps(folder: Folder, options: Options, plan: Plan): string {
   const { cluster } = plan;
-  const joining = joiningMembers(wishes, plan);
-  const hasOtherWish = wishes.renews || wishes.users.length > 0 || wishes.backupUrl !== undefined;
-  // Without a new wish, the run repeats the first steps, which an interrupted run has not printed.
-  const starts = joining.length === 0 && (wishes.machines.length > 0 || !hasOtherWish);
-  const changesSettings = joining.length > 0 || wishes.backupUrl !== undefined;
+  const changesMembers = options.machines.length > 0 || options.removals.length > 0;
+  const changesBackup = options.backupUrl !== undefined;
+  const hasArguments = changesMembers || changesBackup || options.renews || options.users.length > 0;
+  const toInstall = cluster.members.filter(({ name }) => !hasArguments || named(options.machines, name) !== undefined);
+  const others = cluster.members.filter((member) => !toInstall.includes(member));
+  const leaving = cluster.removed.filter(({ name }) => options.removals.includes(name));
+  const installsAll = others.length === 0;
   const paragraphs = [
     step(
       `Run all commands in one shell. The folder ${OPERATOR}/ has the secrets: keep a copy, and give it to nobody.`,
       [`cd ${shellWord(folder.dir)}`, `. ${OPERATOR}/keelctl.env`],
     ),
-    ...(wishes.renews ? renewal(plan, joining) : []),
-    ...(changesSettings ? missingSettings(folder, cluster) : []),
-    ...(starts ? start(cluster) : []),
-    ...joining.flatMap((member) => join(folder, cluster, member)),
-    ...[...new Set(wishes.users)].flatMap((name) => user(cluster, name)),
-    ...(starts || wishes.backupUrl !== undefined ? backupCheck(cluster) : []),
-    ...(starts ? webUi(cluster) : []),
-    ...(starts || joining.length > 0 ? sizeWarning(cluster) : []),
+    ...(options.renews ? renewal(plan, others) : []),
+    ...moveWarning(plan),
+    ...(plan.upgrades ? [UPGRADE] : []),
+    ...(changesMembers || changesBackup ? missingSettings(folder, plan) : []),
+    ...(changesMembers || plan.upgrades ? [newList(others)] : []),
+    ...plan.added.flatMap((member) => editsOfOthers(folder, cluster, member)),
+    ...installation(cluster, toInstall),
+    ...leaving.map((member) => removal(folder, member)),
+    ...(installsAll ? [step('Check that authentication is on.', ['keelctl auth status'])] : []),
+    ...[...new Set(options.users)].flatMap((name) => user(cluster, name)),
+    ...(installsAll || changesBackup ? backupCheck(cluster) : []),
+    ...(installsAll ? webUi(cluster) : []),
+    ...(installsAll || changesMembers ? sizeWarning(cluster) : []),
     ...expiry(plan),
   ];
   // Several steps can have the same precondition.
-  return `${[...new Set(paragraphs)].join('\n\n')}\n`;
+  return `${[...new Set(paragraphs)].filter((text) => text !== '').join('\n\n')}\n`;
 }
 
-/** The new members. If there are none, the run repeats an earlier one, and prints the steps of the members that it names again. */
-function joiningMembers({ machines }: Wishes, { cluster, added }: Plan): Member[] {
-  const named = cluster.members.filter((member) => machines.some(({ name }) => name === member.name));
-  return (added.length > 0 ? added : named).filter(({ joins }) => joins);
-}
-
+/** Returns empty text if there are no commands. */
 function step(sentence: string, commands: readonly string[]): string {
+  if (commands.length === 0) return '';
   return [sentence, ...commands.map((command) => `    ${command}`)].join('\n');
 }
 
@@ -49,32 +60,47 @@ function install({ name, host }: Member, option = ''): string {
   return `scp -rp ${dir} ${shellWord(`root@${bracketed(host)}:`)} && ssh root@${host} sh ${dir}/install.sh${option}`;
 }
 
-function start(cluster: Cluster): string[] {
-  const founders = cluster.members.filter(({ joins }) => !joins);
+function newList(members: readonly Member[]): string {
+  const commands = members.map((member) => install(member, ' --members'));
+  return step(`Give ${namesOf(members)} the list of members.`, commands);
+}
+
+function moveWarning({ cluster, added, moved }: Plan): string[] {
+  if (moved.length === 0) return [];
+  const keepsQuorum = 2 * moved.length < cluster.members.length - added.length;
+  const data = keepsQuorum
+    ? 'The new machine gets the data from the other members.'
+    : 'Then copy /etc/keel and /var/lib/keel to the new machine, owned by the user keel: the cluster needs that data.';
   return [
-    ...backupNeeds(cluster),
-    step(
-      'Install and start the members. Each machine needs systemd, Node and /usr/local/bin/keel.',
-      founders.map((member) => install(member)),
-    ),
-    step('Wait for the cluster, and turn on authentication.', [
-      'until keelctl endpoint health; do sleep 1; done',
-      `keelctl user add root --interactive=false <${OPERATOR}/root.password`,
-      'keelctl auth enable',
-    ]),
+    `The host of ${namesOf(moved)} has changed, so give the clients the endpoints ${endpoints(cluster)}
+If a new host is another machine, first run "systemctl disable --now keel" on the old machine.
+${data}`,
   ];
 }
 
-function join(folder: Folder, cluster: Cluster, member: Member): string[] {
-  const url = shellWord(peerUrl(member));
-  // A cluster refuses a new member for a few seconds after any start, and a change that times out may have been applied.
-  const add = `until keelctl member list | grep -F ${url}; do keelctl member add ${member.name} --learner --peer-urls ${url} || sleep 1; done`;
-  const wait = `until keelctl member list | grep -F ${shellWord(`${clientUrl(member)}, false`)}; do sleep 1; done`;
+function installation(cluster: Cluster, members: readonly Member[]): string[] {
+  if (members.length === 0) return [];
   return [
-    ...editsOfOthers(folder, cluster, member),
     ...backupNeeds(cluster),
-    step(`Add ${member.name} to the running cluster, start it, and wait until it votes.`, [add, install(member), wait]),
+    step(
+      `Install and start ${namesOf(members)}, and wait until all members vote. Each machine needs systemd, Node and /usr/local/bin/keel.`,
+      [...members.map((member) => install(member)), WAIT_FOR_ALL],
+    ),
   ];
+}
+
+function removal(folder: Folder, member: Member): string {
+  const { name, host } = member;
+  const url = shellWord(peerUrlsIn(folder.configOf(name), member)[0]!);
+  const commands = step(
+    `Stop ${name}, and wait until the cluster has removed it. If its machine is gone, skip the two lines with ssh.`,
+    [
+      install(member, ' --members'),
+      `${WAIT_FOR_ALL} && ssh root@${host} systemctl disable --now keel`,
+      `until list=$(keelctl member list) && ! echo "$list" | grep -F ${url}; do sleep 1; done`,
+    ],
+  );
+  return `${commands}\nThen delete ${memberFolder(name)} here and on its machine. The machine also has keys and data in /etc/keel and /var/lib/keel.`;
 }
 
 function editsOfOthers(folder: Folder, cluster: Cluster, member: Member): string[] {
@@ -82,7 +108,7 @@ function editsOfOthers(folder: Folder, cluster: Cluster, member: Member): string
   const isWorthCopying = (key: string): boolean =>
     !key.startsWith('initial-') && !common.some((line) => line.startsWith(`${key}:`));
   const others = cluster.members.filter((other) => other !== member);
-  const edited = others.flatMap((other) => differingKeys(configOf(folder, other), memberConfig(cluster, other)));
+  const edited = others.flatMap((other) => differingKeys(folder.configOf(other.name), memberConfig(cluster, other)));
   const keys = [...new Set(edited)].filter(isWorthCopying).map((key) => JSON.stringify(key));
   if (keys.length === 0) return [];
   return [
@@ -90,32 +116,29 @@ function editsOfOthers(folder: Folder, cluster: Cluster, member: Member): string
   ];
 }
 
-function configOf(folder: Folder, { name }: Member): string {
-  return folder.read(`${memberFolder(name)}/keel.yaml`) ?? '';
-}
-
-/** No run changes a keel.yaml, so the operator has to. */
-function missingSettings(folder: Folder, cluster: Cluster): string[] {
+/** No run changes these settings in an existing keel.yaml, so the operator has to. */
+function missingSettings(folder: Folder, { cluster, moved }: Plan): string[] {
   const lines = commonSettings(cluster).flatMap((settings) => settings.lines);
-  const behind = cluster.members.filter((member) => lines.some((line) => !hasSetting(configOf(folder, member), line)));
+  const behind = cluster.members.filter((member) =>
+    lines.some((line) => !hasSetting(folder.configOf(member.name), line)),
+  );
   if (behind.length === 0) return [];
   const files = behind.map(({ name }) => `${memberFolder(name)}/keel.yaml`).join(', ');
+  // A member with a new host restarts in a later step, when the others know that host.
+  const unmoved = behind.filter((member) => !moved.includes(member));
   const restart = (member: Member): string => `${install(member)} && ssh root@${member.host} systemctl restart keel`;
   return [
     [`Put these lines into ${files}, and into /etc/keel/keel.yaml on those machines:`, ...lines].join('\n'),
     ...backupNeeds(cluster),
-    step('Then restart those members. Each command returns when its member serves again.', behind.map(restart)),
+    step(`Then restart ${namesOf(unmoved)}. Each command returns when its member serves again.`, unmoved.map(restart)),
   ];
 }
 
-function renewal({ cluster, users }: Plan, joining: readonly Member[]): string[] {
-  const installed = cluster.members.filter((member) => !joining.includes(member));
+function renewal({ users }: Plan, installed: readonly Member[]): string[] {
   const folders = users.map(userFolder);
+  const commands = installed.map((member) => install(member, ' --renew'));
   return [
-    step(
-      'Give the members their new certificates. They load them without a restart.',
-      installed.map((member) => install(member, ' --renew')),
-    ),
+    step('Give the members their new certificates. They load them without a restart.', commands),
     ...(folders.length === 0 ? [] : [`Give the users their folders again: ${folders.join(', ')}.`]),
     `If you use the web UI, import ${OPERATOR}/browser.p12 again. Its password is "${BROWSER_PASSWORD}".`,
   ];

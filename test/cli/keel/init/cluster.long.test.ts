@@ -48,7 +48,7 @@ describe('a cluster of keel init', OPTIONS, () => {
 
   test('starts with TLS, users and an encrypted backup', async () => {
     const output = await init(`a=${HOSTS.a} no=${HOSTS.no} root=${HOSTS.root} --backup-url ${backupUrl()}`);
-    expect(output).toContain('Authentication Enabled');
+    expect(output).toContain('Authentication Status: true');
     expect(output).toContain('no file is missing or damaged');
     await expect(asRoot(`keelutl backup export ${backupUrl()} plain.db`)).rejects.toThrow('--identity');
     expect(readFileSync(machines.pathOn(HOSTS.a, 'log'), 'utf8')).not.toMatch(/unknown key|deprecated|rejected conn/);
@@ -91,6 +91,10 @@ describe('a cluster of keel init', OPTIONS, () => {
     } finally {
       await browser.close();
     }
+  });
+
+  test("saves a snapshot in the operator's shell", async () => {
+    expect(await asRoot('keelctl snapshot save saved.db')).toContain('Snapshot saved at saved.db');
   });
 
   test('gets a fourth voter', async () => {

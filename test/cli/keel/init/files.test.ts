@@ -6,15 +6,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { Decrypter, Encrypter } from 'age-encryption';
+import { compareSync } from 'bcryptjs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { lockFile } from '../../../../src/base/env/file-lock.js';
 import { readConfigFile } from '../../../../src/cli/keel/config-file.js';
 import { init } from '../../../../src/cli/keel/init/command.js';
 import { serverConfig } from '../../../../src/cli/keel/server-config.js';
 import { serverFlags } from '../../../../src/cli/keel/server-flags.js';
-import { KEEL_PROGRAM, onPath, REPO_ROOT } from '../../../support/binaries.js';
+import { findProgram, KEEL_PROGRAM, onPath, REPO_ROOT } from '../../../support/binaries.js';
 import { needsSystem } from '../../../support/systems.js';
-import { extended, skipFor } from '../../../support/tiers.js';
+import { extended, needs, skipFor } from '../../../support/tiers.js';
 import { commandsIn, Machines } from './machines.js';
 
 const THREE = ['a=10.0.0.1', 'b=10.0.0.2', 'c=10.0.0.3'];
@@ -31,6 +32,10 @@ afterEach(() => fs.rmSync(parent, { recursive: true, force: true }));
 const run = (...args: string[]) => init([dir, ...args]);
 const read = (path: string) => fs.readFileSync(join(dir, path), 'latin1');
 const certificate = (name: string) => new X509Certificate(read(`${name}.crt`));
+const listOf = (name: string) => read(`member-${name}/members`).match(/^[^#\n].*/gm);
+const namesIn = (name: string) => listOf(name)?.map((line) => line.split('=')[0]);
+const edit = (path: string, from: string | RegExp, to: string) =>
+  fs.writeFileSync(path, fs.readFileSync(path, 'utf8').replace(from, to));
 
 function files(): Record<string, string> {
   const paths = fs.readdirSync(dir, { recursive: true, encoding: 'utf8' }).map((path) => path.replaceAll('\\', '/'));
@@ -54,8 +59,8 @@ describe('a first run', () => {
   test('gives each member TLS on both ports, compaction, and the public key of the backup', async () => {
     await run(...THREE, ...BACKUP);
     const { member, options } = await configOf('b');
-    expect(member).toMatchObject({ name: 'b', initialClusterState: 'new', autoCompactionRetention: 3_600_000 });
-    expect(member.initialCluster.map(({ name }) => name)).toEqual(['a', 'b', 'c']);
+    expect(member).toMatchObject({ name: 'b', membersFile: '/etc/keel/members', autoCompactionRetention: 3_600_000 });
+    expect(namesIn('b')).toEqual(['a', 'b', 'c']);
     expect(options).toMatchObject({ clientTls: { clientCertAuth: true }, peerTls: { clientCertAuth: true } });
     expect(options.peerTls?.skipClientSanVerification).toBe(false);
 
@@ -75,10 +80,32 @@ describe('a first run', () => {
     }
   });
 
+  test("gives the members the hash of root's password, also after the operator has changed it or taken it away", async () => {
+    await run(...THREE);
+    const isHashOf = (password: string) => compareSync(password, read('member-c/root.hash').trim());
+    expect((await configOf('c')).member.initialRootPasswordFile).toBe('/etc/keel/root.hash');
+    expect(isHashOf(read('operator/root.password').trim())).toBe(true);
+    fs.writeFileSync(join(dir, 'operator/root.password'), 'my own\n');
+    await run();
+    fs.rmSync(join(dir, 'operator/root.password'));
+    await run();
+    expect(isHashOf('my own')).toBe(true);
+  });
+
+  const withOpenssl = { ...extended, ...skipFor(!onPath('openssl') && 'no openssl on PATH') };
+  test("writes keys in the forms that Java and Apple's keychain read", withOpenssl, async () => {
+    await run('a=one', '--user', 'shop');
+    for (const path of ['user-shop/client.key', 'operator/root.key']) expect(read(path)).toContain('BEGIN PRIVATE KEY');
+    const args = ['pkcs12', '-info', '-nodes', '-passin', 'pass:keel', '-in', join(dir, 'operator/browser.p12')];
+    const { stdout, stderr } = spawnSync('openssl', args, { encoding: 'utf8' });
+    expect(stderr).toMatch(/MAC: sha1.*Keybag: pbeWithSHA1And3-KeyTripleDES-CBC/s);
+    expect(new X509Certificate(stdout).checkPrivateKey(createPrivateKey(stdout))).toBe(true);
+  });
+
   test('lets only the owner read folders and secrets, whatever the umask', needsSystem('posix'), async () => {
     const umask = process.umask(0);
     await run(...THREE, ...BACKUP, '--user', 'shop').finally(() => process.umask(umask));
-    const secrets = Object.keys(files()).filter((path) => /\.(key|password|p12)$|s3\.env/.test(path));
+    const secrets = Object.keys(files()).filter((path) => /\.(key|password|hash|p12)$|s3\.env/.test(path));
     expect(secrets.length).toBeGreaterThan(10);
     for (const path of ['.', ...fs.readdirSync(dir), ...secrets])
       expect(fs.statSync(join(dir, path)).mode & 0o077, path).toBe(0);
@@ -108,7 +135,8 @@ describe('a first run', () => {
   ])('takes the member %s at %s', async (name, host, inUrl, inCertificate) => {
     await run(`${name}=${host}`);
     const { member } = await configOf(name);
-    expect(member.initialCluster).toEqual([{ name, peerUrls: [`https://${inUrl}:2380`] }]);
+    expect(member.advertisePeerUrls).toEqual([`https://${inUrl}:2380`]);
+    expect(listOf(name)).toEqual([`${name}=https://${inUrl}:2380`]);
     expect(member.name).toBe(name);
     expect(certificate(`member-${name}/server`).subjectAltName).toBe(inCertificate);
   });
@@ -138,16 +166,24 @@ describe('a first run', () => {
   });
 
   const withSystemd = { ...extended, ...skipFor(!onPath('systemd-analyze') && 'no systemd-analyze on PATH') };
-  test('writes a drop-in for the backup that systemd reads', withSystemd, async () => {
-    await run(...THREE, '--backup-url', "file:///mnt/it's 100%25n");
-    const unit = join(parent, 'keel.service');
-    const text = read('member-a/keel.service').replace('/usr/local/bin/keel', KEEL_PROGRAM);
-    fs.writeFileSync(unit, text + read('member-a/backup.conf'));
-    const env = { ...process.env, SYSTEMD_LOG_LEVEL: 'debug' };
-    const { stdout } = spawnSync('systemd-analyze', ['verify', unit], { env, encoding: 'utf8' });
-    expect(stdout).toContain("ReadWritePaths: /mnt/it's 100%n\n");
-    expect(stdout).toContain("RequiresMountsFor: /mnt/it's 100%n ");
-  });
+  test(
+    'writes a drop-in for the backup with which systemd needs neither the mount nor the directory',
+    withSystemd,
+    async () => {
+      await run(...THREE, '--backup-url', "file:///mnt/ä-b/it's 100%25n");
+      const unit = join(parent, 'keel.service');
+      const text = read('member-a/keel.service').replace('/usr/local/bin/keel', KEEL_PROGRAM);
+      fs.writeFileSync(unit, text + read('member-a/backup.conf'));
+      const env = { ...process.env, SYSTEMD_LOG_LEVEL: 'debug' };
+      const { stdout } = spawnSync('systemd-analyze', ['verify', unit], { env, encoding: 'utf8' });
+      expect(stdout).toContain("ReadWritePaths: -/mnt/ä-b/it's 100%n\n");
+      expect(stdout).not.toMatch(/(Requires|RequiresMountsFor): \/?mnt/);
+      for (const path of ['/mnt', '/mnt/ä-b', "/mnt/ä-b/it's 100%n"]) {
+        const mount = String(execFileSync('systemd-escape', ['--path', '--suffix=mount', path])).trim();
+        for (const kind of ['Wants', 'After']) expect(stdout).toContain(`${kind}: ${mount} `);
+      }
+    },
+  );
 });
 
 describe('a mistake', () => {
@@ -198,7 +234,11 @@ describe('a mistake', () => {
   });
 
   test.each([
-    [['a=10.0.0.9'], 'the member a has the host 10.0.0.1'],
+    [['a=10.0.0.2'], 'a and b both have the host'],
+    [['--remove', 'x'], 'there is no member "x" to remove; the members are a, b, c'],
+    [['--remove', 'c', 'c=10.0.0.9'], 'c cannot both stay and be removed'],
+    [['--remove', 'c', 'd=10.0.0.3'], 'c and d both have the host'],
+    [['--remove=a', '--remove=b', '--remove=c', 'd=10.0.0.4'], 'no member with the data would be left'],
     [['d=10.0.0.4', 'e=10.0.0.1', '--renew'], 'a and e both have the host'],
   ])('in the later run %j changes nothing', async (args, error) => {
     await run(...THREE);
@@ -210,7 +250,7 @@ describe('a mistake', () => {
 
 describe('a later run', () => {
   test('with the same arguments changes nothing, and prints the same commands', async () => {
-    for (const args of [[...THREE, ...BACKUP], [...THREE, 'd=10.0.0.4'], ['--user=shop']]) {
+    for (const args of [[...THREE, ...BACKUP], [...THREE, 'd=10.0.0.4'], ['--user=shop'], ['b=two'], ['--remove=c']]) {
       const commands = commandsIn(await run(...args));
       const before = files();
       expect(commandsIn(await run(...args))).toEqual(commands);
@@ -225,13 +265,65 @@ describe('a later run', () => {
     const before = files();
     const printed = await run('d=10.0.0.4');
     expect(printed).toContain('You have changed "quota-backend-bytes" for other members');
-    expect(commandsIn(printed).join('\n')).not.toMatch(/member-[abc]|auth enable/);
-    expect(changedSince(before)).toEqual(['operator/cluster.json', 'operator/keelctl.env']);
+    expect(printed.match(/\w\/install.sh.*/g)).toEqual([
+      ...[...'abc'].map((name) => `${name}/install.sh --members`),
+      'd/install.sh',
+    ]);
+    expect(changedSince(before)).toEqual([
+      ...[...'abc'].map((name) => `member-${name}/members`),
+      'operator/cluster.json',
+      'operator/keelctl.env',
+    ]);
     const { member } = await configOf('d');
-    expect(member).toMatchObject({ initialClusterState: 'existing', backupUrl: BACKUP[1] });
-    expect(member.initialCluster).toHaveLength(4);
+    expect(member).toMatchObject({ backupUrl: BACKUP[1] });
+    for (const name of 'abcd') expect(namesIn(name)).toEqual([...'abcd']);
     expect(read('operator/keelctl.env')).toContain('https://10.0.0.4:2379');
   });
+
+  test("lists the peer URL that the operator has put into a member's settings", async () => {
+    await run(...THREE);
+    edit(join(dir, 'member-b/keel.yaml'), /:2380/g, ':7000');
+    await run();
+    expect(listOf('a')).toContain('b=https://10.0.0.2:7000');
+  });
+
+  test('removes a member from all lists, can take it back, and forgets it with its folder', async () => {
+    await run(...THREE);
+    const before = files();
+    await run('--remove', 'c');
+    for (const name of 'abc') expect(namesIn(name)).toEqual(['a', 'b']);
+    expect(read('operator/keelctl.env') + (await run('--renew')) + (await run())).not.toContain('10.0.0.3');
+    await run(THREE[2]!);
+    expect(changedSince(before).filter((path) => !/\.(crt|p12)$/.test(path))).toEqual([]);
+    await run('--remove', 'c');
+    fs.rmSync(join(dir, 'member-c'), { recursive: true });
+    await run();
+    expect(JSON.stringify(files())).not.toMatch(/member-c|10\.0\.0\.3/);
+  });
+
+  test.each([
+    ['10.0.0.11', '10.0.0.11', '10.0.0.11', 'IP Address:10.0.0.11'],
+    ['fd00::1', '[fd00::1]', '[fd00::1]', 'IP Address:FD00:0:0:0:0:0:0:1'],
+    ['one.example', 'one.example', '0.0.0.0', 'DNS:one.example'],
+  ])(
+    "moves a member to %s, and keeps its keys and the operator's edits",
+    async (host, inUrl, listened, inCertificate) => {
+      await run(...THREE);
+      edit(join(dir, 'member-a/keel.yaml'), 'retention: 1h', 'retention: 2h');
+      const before = files();
+      await run(`a=${host}`);
+      expect(await configOf('a')).toMatchObject({
+        member: { advertiseClientUrls: [`https://${inUrl}:2379`], autoCompactionRetention: 7_200_000 },
+        options: { listenClientUrls: [`https://${listened}:2379`], listenPeerUrls: [`https://${listened}:2380`] },
+      });
+      expect(listOf('b')).toContain(`a=https://${inUrl}:2380`);
+      for (const port of ['server', 'peer']) expect(certificate(`member-a/${port}`).subjectAltName).toBe(inCertificate);
+      expect(changedSince(before).filter((path) => /\.(crt|key)$/.test(path))).toEqual([
+        'member-a/peer.crt',
+        'member-a/server.crt',
+      ]);
+    },
+  );
 
   test('does not give a new machine the folder of a removed member', async () => {
     await run(...THREE);
@@ -241,7 +333,7 @@ describe('a later run', () => {
     await expect(run('c=10.0.0.9')).rejects.toThrow('member-c is left from an earlier member');
     fs.rmSync(join(dir, 'member-c'), { recursive: true });
     await run('c=10.0.0.9');
-    expect((await configOf('c')).member.initialClusterState).toBe('existing');
+    expect(listOf('a')).toContain('c=https://10.0.0.9:2380');
   });
 
   test('renews every certificate but those of the CAs, and nothing else', async () => {
@@ -327,4 +419,46 @@ describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
       machines.close();
     }
   });
+
+  test(
+    "brings the files of Keel 0.5.0 up to date, follows each new host, and keeps the machine's edits",
+    needs('keel-0.5.0'),
+    async () => {
+      const machines = new Machines({ startsMembers: false });
+      try {
+        dir = join(machines.dir, 'prod');
+        const config = machines.pathOn('one', 'etc/keel/keel.yaml');
+        const install = (option = '') =>
+          machines.run(['scp -rp prod/member-a root@one:', `ssh root@one sh member-a/install.sh ${option}`]);
+        const expectSameEdits = () => {
+          const copied = fs.readFileSync(machines.pathOn('one', 'root/member-a/keel.yaml'), 'utf8');
+          expect(fs.readFileSync(config, 'utf8')).toBe(copied.replace('retention: 1h', 'retention: 2h'));
+        };
+        machines.installKeel(findProgram('keel-0.5.0')!);
+        await machines.run(['keel init prod a=10.0.0.1 --user shop', 'keel init prod b=10.0.0.2']);
+        await install();
+        edit(config, 'retention: 1h', 'retention: 2h');
+        const key = createPrivateKey(read('user-shop/client.key'));
+
+        expect(await run('--user', 'shop')).toContain('member-a/install.sh --members');
+        expect(read('user-shop/client.key')).toBe(key.export({ type: 'pkcs8', format: 'pem' }));
+        expect((await configOf('a')).member.membersFile).toBe('/etc/keel/members');
+        expect(namesIn('a')).toEqual(['a', 'b']);
+        await expect(install('--members')).rejects.toThrow('needs Keel 0.6.0');
+        machines.installKeel();
+        await install('--members');
+        expectSameEdits();
+
+        await run('a=10.9.9.9');
+        await expect(install('--renew')).rejects.toThrow('a has another host now');
+        for (const host of ['fd00::1', 'one.example']) {
+          await run(`a=${host}`);
+          await install();
+          expectSameEdits();
+        }
+      } finally {
+        machines.close();
+      }
+    },
+  );
 });

@@ -3,10 +3,20 @@
  * install.sh are real. Small scripts stand in for ssh, scp, systemctl and the tools that need root.
  */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { KEEL_PROGRAM } from '../../../support/binaries.js';
+import { until } from '../../../support/until.js';
 
 const COMMANDS_MS = 150_000;
 
@@ -28,13 +38,21 @@ const ON_MACHINE: Readonly<Record<string, string>> = {
   runuser: 'shift 3; exec "$@"',
   install: 'cp "$5" "$6"; chmod "$4" "$6"',
   systemctl: `cd "$MACHINE"
-    case $1 in stop | restart)
-      kill "$(cat pid)"; while [ -e pid ]; do sleep 0.1; done
+    [ $1 != try-restart ] || [ -e pid ] || exit 0
+    case $1 in stop | disable | *restart)
+      # A second SIGTERM would end the member at once.
+      if pid=$(cat pid 2>/dev/null) && [ ! -e stopping-$pid ]; then touch stopping-$pid; kill $pid; fi
+      while [ -e pid ] && [ $2 != --no-block ]; do sleep 0.1; done
     esac
-    case $1 in enable | start | restart)
+    starts() { grep -c 'ready to serve' log || true; }
+    touch log; before=$(starts)
+    case $1 in enable | start | *restart)
       [ ! -e pid ] || exit 0
       ($(sed -n 's/^ExecStart=//p' etc/systemd/system/keel.service) & echo $! >pid; wait; rm pid) >>log 2>&1 </dev/null &
       until [ -s pid ]; do sleep 0.1; done
+    esac
+    case $1 in *restart)
+      while [ -e pid ] && [ $(starts) = $before ]; do sleep 0.1; done
     esac`,
 };
 
@@ -48,9 +66,32 @@ export class Machines {
 
   constructor({ startsMembers = true } = {}) {
     const node = (name: string) => `exec '${process.execPath}' '${join(dirname(KEEL_PROGRAM), `${name}.js`)}' "$@"`;
-    this.#write('bin', { ...ON_OPERATOR, keel: node('keel'), keelctl: node('keelctl'), keelutl: node('keelutl') });
+    this.#write('bin', { ...ON_OPERATOR, keelctl: node('keelctl'), keelutl: node('keelutl') });
     this.#write('sbin', startsMembers ? ON_MACHINE : { ...ON_MACHINE, systemctl: ':' });
+    this.installKeel();
     mkdirSync(join(this.dir, 'machines'));
+  }
+
+  /** Changes the program `keel` for the operator and all machines. */
+  installKeel(program = KEEL_PROGRAM): void {
+    this.#write('bin', { keel: `exec '${process.execPath}' '${program}' "$@"` });
+  }
+
+  /** Lets ssh reach a machine at another address too. */
+  addAddress(host: string, other: string): void {
+    symlinkSync(this.pathOn(host, ''), this.pathOn(other, ''));
+  }
+
+  signal(host: string, signal: NodeJS.Signals): void {
+    const pid = this.pathOn(host, 'pid');
+    if (existsSync(pid)) process.kill(Number(readFileSync(pid, 'utf8')), signal);
+  }
+
+  /** Kills a machine's member, and deletes all its files. */
+  async wipe(host: string): Promise<void> {
+    this.signal(host, 'SIGKILL');
+    await until(() => !existsSync(this.pathOn(host, 'pid')));
+    rmSync(this.pathOn(host, ''), { recursive: true });
   }
 
   /** Runs commands in the operator's shell, and stops at the first that fails. @returns what they have printed */
@@ -72,15 +113,13 @@ export class Machines {
   }
 
   close(): void {
-    for (const host of readdirSync(join(this.dir, 'machines'))) {
-      const pid = this.pathOn(host, 'pid');
-      if (existsSync(pid)) process.kill(Number(readFileSync(pid, 'utf8')), 'SIGKILL');
-    }
+    for (const entry of readdirSync(join(this.dir, 'machines'), { withFileTypes: true }))
+      if (entry.isDirectory()) this.signal(entry.name, 'SIGKILL');
     rmSync(this.dir, { recursive: true, force: true, maxRetries: 5 });
   }
 
   #write(folder: string, scripts: Readonly<Record<string, string>>): void {
-    mkdirSync(join(this.dir, folder));
+    mkdirSync(join(this.dir, folder), { recursive: true });
     for (const [name, text] of Object.entries(scripts))
       writeFileSync(join(this.dir, folder, name), `#!/bin/sh\nset -e\n${text}\n`, { mode: 0o755 });
   }

@@ -1,0 +1,73 @@
+/**
+ * The only two edits that `keel init` makes in an existing keel.yaml: it adds the settings that Keel 0.5.0 did not write, and it
+ * replaces a former host. The operator may have changed the folder's copy and the machine's copy in different ways. So each edit has
+ * two forms, of which the second is for install.sh, and a test holds them equal.
+ */
+import type { Member } from './cluster.js';
+import { bracketed } from './cluster.js';
+import { listenHost, MEMBERSHIP_SETTINGS, metricsHost } from './member-config.js';
+import { isLoopback } from './names.js';
+
+/** `line` and `from` are regular expressions that JavaScript and `sed -E` read alike. */
+interface Substitution {
+  readonly line: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+export function lacksMembersFile(config: string): boolean {
+  return /^initial-cluster:/m.test(config) && !/^members-file:/m.test(config);
+}
+
+export function withMembersFile(config: string): string {
+  return lacksMembersFile(config) ? `${config}\n${MEMBERSHIP_SETTINGS}` : config;
+}
+
+export function withCurrentHost(config: string, member: Member): string {
+  if (new RegExp(advertising(member.host), 'm').test(config)) return config;
+  let edited = config;
+  for (const { line, from, to } of substitutions(member)) {
+    edited = edited.replace(new RegExp(`${line}.*`, 'gm'), (text) => text.replace(new RegExp(from, 'g'), to));
+  }
+  return edited;
+}
+
+/** Returns shell functions that print the file `$1` as `withMembersFile` and `withCurrentHost` return it. */
+export function editsInShell(member: Member): string {
+  const expressions = substitutions(member).map(({ line, from, to }) => `-e '/${line}/ s#${from}#${to}#g'`);
+  const replaceHosts = `if grep -Eq '${advertising(member.host)}' "$1"; then cat "$1"; return; fi
+  ${['sed -E', ...expressions].join(' \\\n    ')} "$1"`;
+  return `with_members_file() {
+  cat "$1"
+  if grep -q '^initial-cluster:' "$1" && ! grep -q '^members-file:' "$1"; then
+    cat <<'END'
+
+${MEMBERSHIP_SETTINGS}END
+  fi
+}
+with_current_host() {
+  ${expressions.length === 0 ? 'cat "$1"' : replaceHosts}
+}
+`;
+}
+
+function substitutions({ host, formerHosts = [] }: Member): Substitution[] {
+  return formerHosts.flatMap((former) => {
+    const from = inUrl(former);
+    const forMetrics = isLoopback(former) ? metricsHost(host) : listenHost(host);
+    return [
+      { line: '^(advertise-client|initial-advertise-peer)-urls:', from, to: `//${bracketed(host)}:` },
+      { line: '^listen-(client|client-http|peer)-urls:', from, to: `//${listenHost(host)}:` },
+      { line: '^listen-metrics-urls:', from, to: `//${forMetrics}:` },
+    ];
+  });
+}
+
+/** Matches a file that has been edited already. If a former host is in such a file, the operator wants it there. */
+function advertising(host: string): string {
+  return `^initial-advertise-peer-urls:.*${inUrl(host)}`;
+}
+
+function inUrl(host: string): string {
+  return `//${bracketed(host).replace(/[.[]/g, '\\$&')}:`;
+}
