@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { LogLine } from '../../../../src/base/util/log.js';
 import { memoryLogger } from '../../../../src/base/util/log.js';
 import {
@@ -79,6 +79,12 @@ class NewCluster extends SimCluster {
     expect(this.call(node, (member, done) => member.auth.ask(kind, body, AS_ROOT, done))).toBe('ok');
   }
 
+  makeLeader(node: SimNode): void {
+    this.leader()?.enter(({ inside }) => inside.raft.transferLeadership(node.member!.memberId));
+    this.run(2000);
+    expect(this.leader()?.name).toBe(node.name);
+  }
+
   expectOpen(): void {
     for (const node of this.nodes) expect(this.putAsNobody(node)).toBe('ok');
   }
@@ -149,30 +155,22 @@ describe('a cluster that is founded with a password for root', () => {
     expect(cluster.servedOpen).toEqual([]);
   });
 
-  test.each([1, 2, 3, 4])(
-    'stays open after auth disable, even if a founder that has missed it leads (seed %i)',
-    (seed) => {
-      const cluster = new NewCluster({ seed, config: seed > 2 ? { snapshotCount: 2, snapshotCatchUpEntries: 1 } : {} });
-      const [late, ...others] = cluster.nodes as [SimNode, SimNode, SimNode];
-      cluster.foundAndStop(late);
-      cluster.serve(others);
-      const leader = cluster.leader()!;
-      const follower = others.find((node) => node !== leader)!;
-      cluster.administer(leader, InternalKind.AUTH_DISABLE);
-      const disabledAt = leader.member!.inside.raft.lastIndex;
-      follower.crash('none');
-      // The late founder gets a longer log than the follower, and so wins the next election before it has ever served.
-      late.start();
-      cluster.run(60_000, () => (late.member?.inside.raft.stableIndex ?? 0) > disabledAt);
-      expect(late.ready).toBe(false);
-      leader.crash('none');
-      late.crash('none');
-      cluster.serve([late, follower]);
-      expect(cluster.leader()?.name).toBe(late.name);
-      cluster.serve();
-      cluster.expectOpen();
-    },
-  );
+  test('stays open after auth disable, even if a founder that has applied none of it becomes the leader', () => {
+    const cluster = new NewCluster();
+    const [late, ...others] = cluster.nodes as [SimNode, SimNode, SimNode];
+    cluster.foundAndStop(late);
+    cluster.serve(others);
+    cluster.administer(others[0], InternalKind.AUTH_DISABLE);
+    late.start();
+    cluster.run(10_000, () => late.member?.members().length === 3);
+    // A member applies no entries while its store is busy.
+    const busy = vi.spyOn(late.member!.inside.backend, 'full', 'get').mockReturnValue(true);
+    cluster.run(2000);
+    cluster.makeLeader(late);
+    busy.mockRestore();
+    cluster.serve();
+    cluster.expectOpen();
+  });
 
   test('keeps a founder from serving until authentication is on, if the first leader lacked the setting', () => {
     const cluster = new NewCluster();
@@ -182,7 +180,8 @@ describe('a cluster that is founded with a password for root', () => {
     cluster.serve(others);
     careful.start();
     cluster.run(10_000);
-    expect(careful.ready).toBe(false);
+    cluster.makeLeader(careful);
+    expect([careful.ready, cluster.putAsNobody(others[0])]).toEqual([false, 'ok']);
     expect(cluster.lines.find(({ level }) => level === 'error')?.msg).toContain('keelctl auth enable');
 
     const [open] = others;
