@@ -20,7 +20,9 @@ export function lacksMembersFile(config: string): boolean {
 }
 
 export function withMembersFile(config: string): string {
-  return lacksMembersFile(config) ? `${config}\n${MEMBERSHIP_SETTINGS}` : config;
+  if (!lacksMembersFile(config)) return config;
+  // A new cluster needs all listed members, and one with the state `existing` would never take part.
+  return `${config.replace(/^initial-cluster-state:.*\n?/gm, '')}\n${MEMBERSHIP_SETTINGS}`;
 }
 
 export function withCurrentHost(config: string, member: Member): string {
@@ -38,12 +40,11 @@ export function editsInShell(member: Member): string {
   const replaceHosts = `if grep -Eq '${advertising(member.host)}' "$1"; then cat "$1"; return; fi
   ${['sed -E', ...expressions].join(' \\\n    ')} "$1"`;
   return `with_members_file() {
-  cat "$1"
-  if grep -q '^initial-cluster:' "$1" && ! grep -q '^members-file:' "$1"; then
-    cat <<'END'
+  if ! grep -q '^initial-cluster:' "$1" || grep -q '^members-file:' "$1"; then cat "$1"; return; fi
+  sed '/^initial-cluster-state:/d' "$1"
+  cat <<'END'
 
 ${MEMBERSHIP_SETTINGS}END
-  fi
 }
 with_current_host() {
   ${expressions.length === 0 ? 'cat "$1"' : replaceHosts}

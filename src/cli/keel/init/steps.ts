@@ -34,7 +34,7 @@ export function steps(folder: Folder, options: Options, plan: Plan): string {
     ...moveWarning(plan),
     ...(plan.upgrades ? [UPGRADE] : []),
     ...(changesMembers || changesBackup ? missingSettings(folder, plan) : []),
-    ...(changesMembers || plan.upgrades ? [newList(others)] : []),
+    ...(changesMembers || plan.upgrades ? newList(leaving, others) : []),
     ...plan.added.flatMap((member) => editsOfOthers(folder, cluster, member)),
     ...installation(cluster, toInstall),
     ...leaving.map((member) => removal(folder, member)),
@@ -60,9 +60,16 @@ function install({ name, host }: Member, option = ''): string {
   return `scp -rp ${dir} ${shellWord(`root@${bracketed(host)}:`)} && ssh root@${host} sh ${dir}/install.sh${option}`;
 }
 
-function newList(members: readonly Member[]): string {
-  const commands = members.map((member) => install(member, ' --members'));
-  return step(`Give ${namesOf(members)} the list of members.`, commands);
+/**
+ * All running voters must have the same list, also those that leave. They come first: if one has to restart for its list, the others
+ * must not remove it meanwhile.
+ */
+function newList(leaving: readonly Member[], staying: readonly Member[]): string[] {
+  const give = (members: readonly Member[], advice = ''): string => {
+    const commands = members.map((member) => install(member, ' --members'));
+    return step(`Give ${namesOf(members)} the list of members.${advice}`, commands);
+  };
+  return [give(leaving, ' Skip a machine that is gone.'), give(staying)];
 }
 
 function moveWarning({ cluster, added, moved }: Plan): string[] {
@@ -93,9 +100,8 @@ function removal(folder: Folder, member: Member): string {
   const { name, host } = member;
   const url = shellWord(peerUrlsIn(folder.configOf(name), member)[0]!);
   const commands = step(
-    `Stop ${name}, and wait until the cluster has removed it. If its machine is gone, skip the two lines with ssh.`,
+    `Stop ${name}, and wait until the cluster has removed it. If its machine is gone, skip the first command.`,
     [
-      install(member, ' --members'),
       `${WAIT_FOR_ALL} && ssh root@${host} systemctl disable --now keel`,
       `until list=$(keelctl member list) && ! echo "$list" | grep -F ${url}; do sleep 1; done`,
     ],

@@ -442,7 +442,11 @@ describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
 
         expect(await run('--user', 'shop')).toContain('member-a/install.sh --members');
         expect(read('user-shop/client.key')).toBe(key.export({ type: 'pkcs8', format: 'pem' }));
-        expect((await configOf('a')).member.membersFile).toBe('/etc/keel/members');
+        for (const name of 'ab')
+          expect((await configOf(name)).member).toMatchObject({
+            membersFile: '/etc/keel/members',
+            initialClusterState: 'new',
+          });
         expect(namesIn('a')).toEqual(['a', 'b']);
         await expect(install('--members')).rejects.toThrow('needs Keel 0.6.0');
         machines.installKeel();

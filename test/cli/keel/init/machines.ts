@@ -18,7 +18,7 @@ import { dirname, join } from 'node:path';
 import { KEEL_PROGRAM } from '../../../support/binaries.js';
 import { until } from '../../../support/until.js';
 
-const COMMANDS_MS = 150_000;
+const COMMANDS_MS = 280_000;
 
 const ON_OPERATOR: Readonly<Record<string, string>> = {
   // It moves the absolute paths in the copied files into the machine's folder.
