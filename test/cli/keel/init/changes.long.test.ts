@@ -56,11 +56,13 @@ async function expectMembers(hosts: Record<string, number>): Promise<void> {
 async function reinstallInIsolation(): Promise<void> {
   await machines.wipe(host(1));
   for (const n of [2, 3]) machines.signal(host(n), 'SIGSTOP');
-  await machines.run((await commandsOf(`a=${host(1)}`)).filter((command) => !command.startsWith('until')));
+  const commands = await commandsOf(`a=${host(1)}`);
+  await machines.run(commands.filter((command) => !command.startsWith('until')));
   const log = () => readFileSync(machines.pathOn(host(1), 'log'), 'utf8');
   await until(() => /this member waits|ready to serve/.test(log()));
   expect(log()).not.toContain('ready to serve');
   for (const n of [2, 3]) machines.signal(host(n), 'SIGCONT');
+  await machines.run(commands.filter((command) => !command.startsWith('scp')));
 }
 
 describe('the machines of keel init', OPTIONS, () => {

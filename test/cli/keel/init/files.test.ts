@@ -173,7 +173,7 @@ describe('a first run', () => {
       await run(...THREE, '--backup-url', "file:///mnt/ä-b/it's 100%25n");
       const unit = join(parent, 'keel.service');
       const text = read('member-a/keel.service').replace('/usr/local/bin/keel', KEEL_PROGRAM);
-      fs.writeFileSync(unit, text + read('member-a/backup.conf'));
+      fs.writeFileSync(unit, text + read('member-a/backup.conf'), 'latin1');
       const env = { ...process.env, SYSTEMD_LOG_LEVEL: 'debug' };
       const { stdout } = spawnSync('systemd-analyze', ['verify', unit], { env, encoding: 'utf8' });
       expect(stdout).toContain("ReadWritePaths: -/mnt/ä-b/it's 100%n\n");
