@@ -23,14 +23,14 @@ function useMachines(): void {
   afterAll(() => machines.close());
 }
 
-const LONG_TIMEOUTS = 'export ETCDCTL_DIAL_TIMEOUT=20s ETCDCTL_COMMAND_TIMEOUT=20s';
+const LONG_TIMEOUT = 'export ETCDCTL_COMMAND_TIMEOUT=20s';
 const commandsOf = async (args: string) => [
-  LONG_TIMEOUTS,
+  LONG_TIMEOUT,
   ...commandsIn(await machines.run([`keel init prod ${args}`])),
 ];
 const init = async (args: string) => machines.run(await commandsOf(args));
 const etcdctl = (args: string, variables = '') =>
-  machines.run(['. prod/operator/keelctl.env', LONG_TIMEOUTS, `${variables} ${etcdctlBinary()} ${args}`]);
+  machines.run(['. prod/operator/keelctl.env', LONG_TIMEOUT, `${variables} ${etcdctlBinary()} ${args}`]);
 
 /** Checks that exactly these members vote, and that each of them has authentication on and the keys of all earlier checks. */
 async function expectMembers(hosts: Record<string, number>): Promise<void> {

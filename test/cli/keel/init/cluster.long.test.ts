@@ -33,7 +33,7 @@ describe('a cluster of keel init', OPTIONS, () => {
   const init = async (args: string) =>
     machines.run(commandsIn(await machines.run([`keel init 'our cluster' ${args}`])));
   const asRoot = (...commands: string[]) => machines.run(["cd 'our cluster'", '. operator/keelctl.env', ...commands]);
-  const etcdctl = (args: string) => asRoot(`${etcdctlBinary()} --dial-timeout 30s --command-timeout 30s ${args}`);
+  const etcdctl = (args: string) => asRoot(`${etcdctlBinary()} --command-timeout 30s ${args}`);
 
   /** @returns the serial number of the server's certificate, if the server answers a caller with this one */
   function serialAt(host: string, port: number, name: string): Promise<string> {

@@ -96,7 +96,7 @@ export class Machines {
 
   /** Runs commands in the operator's shell, and stops at the first that fails. @returns what they have printed */
   run(commands: readonly string[]): Promise<string> {
-    const env = { WORLD: this.dir, PATH: `${join(this.dir, 'bin')}:${process.env.PATH}` };
+    const env = { WORLD: this.dir, ETCDCTL_DIAL_TIMEOUT: '30s', PATH: `${join(this.dir, 'bin')}:${process.env.PATH}` };
     // `set -e` does not see a failure before `&&`.
     const script = commands.map((command) => `{ ${command}\n} || exit`).join('\n');
     return new Promise((resolve, reject) => {
