@@ -196,6 +196,13 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     for (const values of examples) expect(await valuesWithoutEffect(values)).toEqual([]);
   });
 
+  test('warns of a certificate and a password that are given but not turned on', async () => {
+    const auth = { client: { existingSecret: 'tls' }, rbac: { create: false, rootPassword: 'secret' } };
+    const output = await helm(['install', 'app', CHART, '--dry-run=client'], { auth });
+    expect(output).toContain('The client port has no TLS');
+    expect(output).toContain("Root's password is not used");
+  });
+
   test('counts every key of values.yaml as having an effect', async () => {
     const filled = (value: any): unknown =>
       value.constructor === Object && Object.keys(value).length > 0
@@ -219,6 +226,8 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     ['backup.url=bucket', 'url'],
     ['backup.url=s3://bucket,backup.encryptTo=AGE-SECRET-KEY-1', 'encryptTo'],
     [`backup.encryptTo=${RECIPIENT}`, 'no backup without backup.url'],
+    ['backup.url=file:///bitnami/etcd/backup', 'a volume that all members share'],
+    ['containerPorts.client=2380', 'three different ports'],
     ['restore.enabled=true', 'needs restore.url or backup.url'],
     ['restore.time=2026-01-01T10:00:00', 'time'],
     [`restore.enabled=true,backup.url=s3://bucket,backup.encryptTo=${RECIPIENT}`, 'needs restore.identitySecret'],

@@ -34,6 +34,9 @@
 {{- if and (eq (toString $values.autoCompactionMode) "revision") (not (regexMatch "^[0-9]+$" $retention)) -}}
   {{- fail (printf "autoCompactionRetention is %s, but autoCompactionMode revision needs a number of revisions." $retention) -}}
 {{- end -}}
+{{- with $values.containerPorts -}}
+  {{- if lt (list .client .peer .metrics | toStrings | uniq | len) 3 }}{{ fail "containerPorts needs three different ports." }}{{ end -}}
+{{- end -}}
 {{- with $values.auth.token -}}
   {{- if and (include "keel.jwt" $) (not .privateKey.existingSecret) (not (regexMatch "^[RP]S" .signMethod)) -}}
     {{- fail (printf "auth.token.signMethod %s needs auth.token.privateKey.existingSecret, since the chart makes only RSA keys." .signMethod) -}}
@@ -45,6 +48,9 @@
 
 {{- if and $values.backup.encryptTo (not $values.backup.url) -}}
   {{- fail "backup.encryptTo is set, but there is no backup without backup.url." -}}
+{{- end -}}
+{{- if and (hasPrefix "file:" (toString $values.backup.url)) (not $values.extraVolumeMounts) -}}
+  {{- fail "A backup.url with file:// needs a volume that all members share, in extraVolumes and extraVolumeMounts." -}}
 {{- end -}}
 {{- with $values.restore -}}
   {{- if and .enabled (not (or .url $values.backup.url)) -}}
