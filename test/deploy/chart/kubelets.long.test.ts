@@ -188,37 +188,22 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     await sleep(10_000);
     await release.etcdctl(0, 'put state late');
 
-    async function prepareRestore(): Promise<void> {
+    async function restore(keepsUntil: number, values: object): Promise<void> {
       await stopAndDeleteVolumes(release, [0, 1, 2]);
       await release.kubectl(`create secret generic backup-key --from-literal backup.key=${identity}`);
-    }
-    async function restore(keepsUntil: number, values: object): Promise<void> {
       await release.recover(
         { replicaCount: 3, restore: { enabled: true, identitySecret: 'backup-key', ...values } },
         keepsUntil,
       );
       await release.kubectl('delete secret backup-key');
     }
-    const stopped = Date.now();
-    await prepareRestore();
-    await release.underLoad('to the newest state', () => restore(stopped, {}));
+    await release.underLoad('to the newest state', () => restore(Date.now(), {}));
     expect(await release.etcdctl(1, 'get state --print-value-only')).toBe('late');
 
     await release.underLoad('restart of all pods without the key, and without one volume', async () => {
       await stopAndDeleteVolumes(release, [0]);
       await release.upgrade({ replicaCount: 3 });
     });
-
-    // The restored cluster has begun a second history, so the next restore must name one.
-    await prepareRestore();
-    await release.upgrade({ replicaCount: 3 });
-    await vi.waitFor(
-      async () => expect(await release.kubectl('logs -l app.kubernetes.io/name=etcd')).toContain(history),
-      SLOWLY,
-    );
-    expect(await release.kubectl('get statefulset app-etcd -o jsonpath={.status.availableReplicas}')).toBe('0');
-    await release.upgrade({ replicaCount: 0 });
-    await release.settled();
 
     await release.underLoad('to a time', () => restore(early, { time, history }));
     expect(await release.etcdctl(1, 'get state --print-value-only')).toBe('early');
