@@ -51,11 +51,11 @@ export class ListLab extends DataDirLab {
 
   /** Runs `act`, and checks that the cluster then keeps its members and its quorum. */
   mustKeepMembers(act: () => void): void {
-    const members = (): string =>
-      this.leader()
-        .member!.members()
-        .map(({ id, name, peerUrls }) => `${name} (${id}) at ${peerUrls.join()}`)
-        .join();
+    const members = (): string => {
+      const { membership } = this.leader().member!.inside;
+      const records = membership.all().map(({ id, name, peerUrls }) => `${name} (${id}) at ${peerUrls.join()}`);
+      return `${records.join()} after ${membership.removed.length} removals`;
+    };
     const before = members();
     act();
     this.wait(6000);

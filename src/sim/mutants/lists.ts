@@ -52,7 +52,7 @@ export const LIST_MUTANTS: readonly Mutant[] = [
     name: 'list-removes-running',
     breaks: 'a member is removed while it serves clients',
     ...shownBy('a member that is not listed stays while it runs'),
-    edits: [{ file: DECIDE, from: 'facts.ownId && !stays(member)', to: 'facts.ownId' }],
+    edits: [{ file: DECIDE, from: 'facts.ownId &&', to: 'facts.ownId || false &&' }],
   },
   {
     name: 'list-trusts-one-file',
