@@ -117,7 +117,7 @@ function followingLists(drawn: SimOptions, rng: Rng): Partial<SimOptions> {
   };
 }
 
-/** Draws no memory budget, or one in which the log in memory, the caches and the intake hold a few entries each. */
+/** Draws no memory budget, or one in which the log in memory, the caches and the admitted writes hold a few entries each. */
 function drawBudget(rng: Rng) {
   return { memoryBudget: rng.chance(1, 4) ? rng.pick([100_000, 400_000, 2_000_000]) : 0 };
 }

@@ -22,12 +22,12 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'replication',
     'data-dir',
     'state',
-    'api+backup-memory+config+errors+ids+memory-shares+metrics',
+    'api+config+errors+ids+metrics',
   ],
   kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
   'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],
   'kube/api': ['cel', '*'],
-  base: ['h2 wire', 'env', 'dns leveldb pki', 'go', 'util'],
+  base: ['h2 wire', 'env', 'dns leveldb memory pki', 'go', 'util'],
 };
 
 const HELPERS = ['base/dns', 'base/pki', 'base/go', 'base/util'];

@@ -19,6 +19,9 @@ const USAGE = `usage: npm run test:memory-mixes -- [--runs N] [--seed N] [--budg
 A member that takes twice its budget is killed.
 `;
 
+/** Time within which a healthy client's large list is answered, whatever is frozen. */
+const LIST_MS_MAX = 5000;
+
 function settings() {
   const values = suiteArgs(USAGE, {
     runs: { type: 'string', default: '200' },
@@ -47,14 +50,15 @@ async function main({ budget, numRuns, seed, pauseMsMax, shrinks, given }: Retur
   const gauge = new Gauge(3, (2 * budget) / 2 ** 20);
   const total = { runs: 0, failed: 0, peakMiB: 0, pauseMs: 0 };
   const holds = async (mix: Mix): Promise<boolean> => {
-    const { peakMiB, pauseMs, failures, problems } = await runMix(mix, budget, gauge);
+    const { peakMiB, pauseMs, listMs, failures, problems } = await runMix(mix, budget, gauge);
     const all = [
       ...problems,
       ...(peakMiB < budget / 2 ** 20 ? [] : [`a member took ${peakMiB} MiB`]),
       ...(pauseMs < pauseMsMax ? [] : [`a main thread paused for ${pauseMs} ms`]),
+      ...(listMs < LIST_MS_MAX ? [] : [`a healthy client's list took ${listMs} ms`]),
     ];
     const errors = [...failures].map(([text, count]) => `; ${count} times "${text}"`).join('');
-    say(`mix ${++total.runs}: at most ${peakMiB} MiB, longest pause ${pauseMs} ms${errors}`);
+    say(`mix ${++total.runs}: at most ${peakMiB} MiB, longest pause ${pauseMs} ms, list ${listMs} ms${errors}`);
     total.peakMiB = Math.max(total.peakMiB, peakMiB);
     total.pauseMs = Math.max(total.pauseMs, pauseMs);
     if (all.length === 0) return true;

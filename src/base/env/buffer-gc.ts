@@ -21,17 +21,16 @@ const YOUNG_BYTES_USUAL = 8 << 20;
 /**
  * Collects dead buffers sooner than V8, which lets 32 MiB of young and 64 MiB of old ones pile up whatever the memory
  * limit is. The allocator keeps the pages of such a peak for good. Only a program calls this, not a library.
- * @param garbageBytes size of the dead buffers, young and old, at which they should be freed
- * @param budget of the process, in bytes; 0: none
+ * @param limits returns the bytes of dead buffers at which they should be freed, and the budget of the process, or 0 for none
  */
-export function collectBuffers(garbageBytes: number, budget: number): void {
+export function collectBuffers(limits: () => { garbageBytes: number; budget: number }): void {
   if (!usesTrick('buffer-gc')) return;
   // Otherwise another thread frees the buffers later, and V8 goes on counting them.
   setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   setFlagsFromString('--expose-gc');
   /** Collects all generations only if there is no argument at all. */
   const collect = runInNewContext('globalThis.gc') as (options?: { type: 'minor' }) => void;
-  const restMs = budget > 0 ? REST_WITH_BUDGET_MS : REST_MS;
+  let { garbageBytes, budget } = limits();
   let last = bufferBytes();
   /** Smallest size of the buffers since the last collection of any kind, and since the last full one. */
   let afterAny = last;
@@ -73,6 +72,7 @@ export function collectBuffers(garbageBytes: number, budget: number): void {
   };
 
   const look = (): void => {
+    ({ garbageBytes, budget } = limits());
     // While V8 marks the heap it collects no young objects, however many there are. A full collection ends the marking.
     if (budget > 0 && youngObjectBytes() > Math.max(garbageBytes, YOUNG_BYTES_USUAL) && isScarce()) collect();
     const [now, bytes] = [performance.now(), bufferBytes()];
@@ -81,7 +81,7 @@ export function collectBuffers(garbageBytes: number, budget: number): void {
     afterAny = Math.min(afterAny, bytes);
     afterFull = Math.min(afterFull, bytes);
     if (bytes - afterAny > garbageBytes / 3) collectSome();
-    lookIn(Math.min(BUSY_MS + now - busyAt, restMs));
+    lookIn(Math.min(BUSY_MS + now - busyAt, budget > 0 ? REST_WITH_BUDGET_MS : REST_MS));
   };
 
   const lookIn = (ms: number): void => {

@@ -22,8 +22,6 @@ export interface LimitedGroup {
   readonly limit: number;
   /** Reads the bytes that the kernel cannot take from the group's processes, and kills one of them for. */
   use(): number;
-  /** Reads the part of these that is in sockets; null under cgroup v1, which does not count them. */
-  socketBytes(): number | null;
 }
 
 const V1: Hierarchy = {
@@ -69,7 +67,6 @@ function groupAt(folder: string, hierarchy: Hierarchy, read: ReadText): LimitedG
       const stat = readStat();
       return hierarchy.useFields.reduce((sum, name) => sum + (fieldOf(stat, name) ?? 0), 0);
     },
-    socketBytes: () => fieldOf(readStat(), 'sock'),
   };
 }
 

@@ -39,16 +39,6 @@ export function usedBytes(budget: number): number {
   }
 }
 
-/** Returns the bytes in the sockets of the innermost cgroup with a limit; null if no cgroup counts them. */
-export function cgroupSocketBytes(): number | null {
-  try {
-    return knownGroups().at(-1)?.socketBytes() ?? null;
-  } catch {
-    // The process is out of file descriptors.
-    return null;
-  }
-}
-
 let hasProc = process.platform === 'linux';
 
 /** Bytes of this process that the kernel cannot reclaim, and kills it for. Outside Linux, all its resident bytes. */

@@ -1,3 +1,5 @@
+import type { Admission, ClientMonitor } from '../memory/index.js';
+import { SendWindow } from '../memory/index.js';
 import { CallTable } from '../util/call-table.js';
 import type { Clock } from '../util/env.js';
 import { RingBuffer } from '../util/ring-buffer.js';
@@ -12,7 +14,6 @@ import type { UnaryStream } from './grpc/unary-stream.js';
 import type { Handlers } from './handlers.js';
 import { HpackEncoder } from './hpack/encoder.js';
 import type { Inflow } from './inflow.js';
-import type { Intake } from './intake.js';
 import type { Limits } from './limits.js';
 import { RAPID_MS, STREAM_BYTES } from './limits.js';
 import type { PingAnswersOwner } from './ping-answers.js';
@@ -36,7 +37,8 @@ export interface ConnectionHost {
   readonly handlers: Handlers;
   readonly slab: Slab;
   readonly inflow: Inflow;
-  readonly intake: Intake;
+  readonly admission: Admission;
+  readonly monitor: ClientMonitor;
   /** Bytes of whole answers and of chunks of answers that are queued on all connections. */
   readonly allAnswers: { bytes: number };
   /** Calls `turn` at the end of this turn of the event loop. */
@@ -73,7 +75,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly clock: Clock;
   readonly wheel: DeadlineWheel;
   readonly handlers: Handlers;
-  readonly intake: Intake;
+  readonly admission: Admission;
+  readonly inFlight: SendWindow;
   readonly allAnswers: { bytes: number };
   readonly peer = new PeerSettings();
   readonly encoder = new HpackEncoder();
@@ -92,8 +95,9 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   partialBytes = 0;
   requestBytes = 0;
   recvWindow: number;
-  /** Bytes written per tick lately. Halves in a tick without any, since a thin or long line takes them in bursts. */
-  sendRate = 0;
+  sentBytes = 0;
+  /** Whether anything was sent between the last two ticks. */
+  isServed = false;
   /** Bytes that the next WINDOW_UPDATE of the connection gives back. */
   #recvCredit = 0;
 
@@ -129,13 +133,9 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #idleSince: number;
   /** Time at which `tick` first found an unfinished header block; -1: none. */
   #unfinishedSince = -1;
-  #stalledSince = -1;
-  #movedBytes = 0;
-  #movedBefore = 0;
+  #sentAtTick = 0;
   /** Time of the write that filled the socket. */
   #filledAt = 0;
-  /** Bytes of answers in that write, which count in `allAnswers` until the socket has drained. */
-  #filledAnswerBytes = 0;
 
   constructor(host: ConnectionHost, socket: Socket) {
     this.#host = host;
@@ -144,7 +144,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.clock = host.clock;
     this.wheel = host.wheel;
     this.handlers = host.handlers;
-    this.intake = host.intake;
+    this.admission = host.admission;
+    this.inFlight = new SendWindow(host.monitor, this.remote, () => (socket.reset ? socket.reset() : socket.destroy()));
     this.allAnswers = host.allAnswers;
     const now = host.clock.now();
     this.#openedAt = now;
@@ -178,9 +179,9 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     return this.#goaways === 2;
   }
 
-  /** Bytes held by this connection. */
-  get weight(): number {
-    return this.partialBytes + this.requestBytes + this.pendingBytes + this.streams.size * STREAM_BYTES;
+  /** Memory of this connection's requests and streams. */
+  get inboundBytes(): number {
+    return this.partialBytes + this.requestBytes + this.streams.size * STREAM_BYTES;
   }
 
   /** Above the connection's bound each stream keeps an equal part of it, so that an unread stream stops no other. */
@@ -188,26 +189,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     const { streamPendingBytesMax, connectionPendingBytesMax } = this.limits;
     if (this.pendingBytes <= connectionPendingBytesMax) return streamPendingBytesMax;
     return Math.min(streamPendingBytesMax, connectionPendingBytesMax / this.streams.size);
-  }
-
-  /** Frees memory for the server. It resets unread streams if they hold most of the weight, and else closes the connection. */
-  shed(bytes: number): void {
-    const unread = [...this.streams.values()].filter((one) => !one.isUnary && !one.isPaced && one.sendWindow <= 0);
-    const before = this.weight;
-    if (2 * unread.reduce((sum, one) => sum + one.pendingBytes, 0) < before) {
-      return this.fail(
-        Code.ENHANCE_YOUR_CALM,
-        'too much memory is in use, and this connection keeps the most',
-        'memory',
-      );
-    }
-    const text = 'too much memory is in use, and streams of this connection are not read';
-    this.#host.onCutOff({ remote: this.remote, reason: 'memory', text, staysOpen: true });
-    for (const stream of unread.sort((a, b) => b.pendingBytes - a.pendingBytes)) {
-      if (before - this.weight >= bytes || stream.pendingBytes === 0) break;
-      // etcd's clients resume a watch after this code. After ENHANCE_YOUR_CALM they would give it up.
-      if (!stream.closed) this.resetStream(stream.id, Code.INTERNAL_ERROR);
-    }
   }
 
   get turnAt(): number {
@@ -231,23 +212,23 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   onData(chunk: Buffer): void {
     const { inflow } = this.#host;
     const hasTime = inflow.isOpen;
-    if (hasTime && this.intake.takes(chunk.length)) return this.#take(chunk);
+    if (hasTime && this.admission.admits(chunk.length)) return this.#take(chunk);
     this.#inbox = chunk;
     this.#socket.pause();
-    if (hasTime) this.intake.hold(this);
+    if (hasTime) this.admission.wait(this.#takeInbox);
     else inflow.wait(this);
   }
 
   takeHeld(): void {
-    if (this.intake.takes(this.#inbox.length)) this.takeChunk();
-    else this.intake.hold(this);
+    if (this.admission.admits(this.#inbox.length)) this.#takeInbox();
+    else this.admission.wait(this.#takeInbox);
   }
 
-  takeChunk(): void {
+  readonly #takeInbox = (): void => {
     this.#take(this.#inbox);
     this.#inbox = NOTHING;
     this.#socket.resume();
-  }
+  };
 
   #take(chunk: Buffer): void {
     if (this.#state !== 'open') return;
@@ -264,7 +245,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   onDrain(): void {
     if (this.#state === 'closed') return;
-    this.#countFilled(0);
     const now = this.clock.now();
     if (now - this.#filledAt >= SLOW_WRITE_MS) {
       this.sender.slowDown();
@@ -285,7 +265,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   onClose(): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
-    this.#countFilled(0);
+    this.inFlight.close();
     this.#disposeStreams();
     this.#host.closed(this);
   }
@@ -401,6 +381,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   pingAcked(opaque: Buffer): void {
     if (this.#goaways === 1 && opaque.equals(DRAIN_PING)) this.#sayLast();
+    this.sender.probeAcked(opaque);
+    if (this.sender.hasWork) this.schedule();
   }
 
   fail(code: ErrorCode, text: string, reason: Reason = 'protocol'): void {
@@ -511,20 +493,11 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     const { slab } = this.#host;
     slab.begin();
     if (!stays) sender.gatherControl(slab);
-    const queuedAnswerBytes = this.allAnswers.bytes;
-    sender.gather(slab);
+    this.sentBytes += sender.gather(slab);
     const { bytes } = slab;
     if (bytes === 0) return;
-    this.#movedBytes += bytes;
     slab.done(this.#socket.write(slab.chunks()));
-    if (!this.#socket.full) return;
-    this.#filledAt = this.clock.now();
-    this.#countFilled(this.#filledAnswerBytes + Math.max(0, queuedAnswerBytes - this.allAnswers.bytes));
-  }
-
-  #countFilled(answerBytes: number): void {
-    this.allAnswers.bytes += answerBytes - this.#filledAnswerBytes;
-    this.#filledAnswerBytes = answerBytes;
+    if (this.#socket.full) this.#filledAt = this.clock.now();
   }
 
   /** Lets blocked handlers send again. */
@@ -544,11 +517,14 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   /** Called by the server about once a second. */
   tick(now: number): void {
     const { limits } = this;
-    const lingerMs = this.#isFinishing ? limits.stallMs : LINGER_MS;
+    const lingerMs = this.#isFinishing ? limits.lingerMs : LINGER_MS;
     if (this.#state === 'closing' && now - this.#closingAt >= lingerMs) return this.#socket.destroy();
     if (this.#state !== 'open') return;
     if (this.#goaways === 1 && now - this.#drainAt >= DRAIN_PING_MS) this.#sayLast();
-    if (this.#lateBeginning(now) || this.#isStalled(now)) return;
+    if (this.#lateBeginning(now)) return;
+    this.isServed = this.sentBytes > this.#sentAtTick;
+    this.#sentAtTick = this.sentBytes;
+    for (const stream of this.streams.values()) if (stream.pendingBytes > 0) this.#host.monitor.track(stream.reader);
     this.#keepAlive(now);
     if (limits.idleMs > 0 && this.streams.size === 0 && now - this.#idleSince >= limits.idleMs) this.drain();
   }
@@ -567,21 +543,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
       this.#unfinishedSince = now;
     } else if (now - this.#unfinishedSince >= limits.headerTimeoutMs) {
       this.fail(Code.ENHANCE_YOUR_CALM, 'a header block that does not end', 'silence');
-      return true;
-    }
-    return false;
-  }
-
-  #isStalled(now: number): boolean {
-    const moved = this.#movedBytes - this.#movedBefore;
-    this.sendRate = Math.max(moved, this.sendRate / 2);
-    this.#movedBefore = this.#movedBytes;
-    if (moved > 0 || this.answerBytes <= this.limits.holdCallsBytes) {
-      this.#stalledSince = -1;
-    } else if (this.#stalledSince < 0) {
-      this.#stalledSince = now;
-    } else if (now - this.#stalledSince >= this.limits.stallMs) {
-      this.fail(Code.ENHANCE_YOUR_CALM, 'answers were not read', 'unread');
       return true;
     }
     return false;

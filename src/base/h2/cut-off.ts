@@ -1,3 +1,5 @@
+import type { SendQueue } from '../memory/index.js';
+
 /** Reasons to close a connection from this side, as metric labels, each with advice for the owner of the client. */
 export const WAYS_OUT = {
   frames: 'no gRPC client needs so many: update the client library, or look for a proxy that repeats them',
@@ -21,4 +23,10 @@ export interface CutOff {
   readonly text: string;
   /** Only some streams were reset. */
   readonly staysOpen?: boolean;
+}
+
+/** Describes the eviction of a reader. */
+export function cutOffOf({ remote, isConnection }: SendQueue): CutOff {
+  const text = 'the client is not reading, and the member needs the memory or disk space that it holds';
+  return { remote, reason: 'unread', text, staysOpen: isConnection !== true };
 }

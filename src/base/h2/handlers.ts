@@ -1,3 +1,4 @@
+import type { ClientReader } from '../memory/index.js';
 import type { Socket } from './socket.js';
 
 /** Result of a call: gRPC's code, and the text for grpc-message. */
@@ -24,29 +25,21 @@ export interface UnaryCall {
   /** First value of a metadata entry, one character per byte. `name` is in lower case; a `-bin` entry is decoded. */
   metadata(name: string): string | undefined;
   /** Whether so many answers wait for their clients that the next should be written in parts, or later. */
-  readonly isCrowded: boolean;
+  readonly isOverloaded: boolean;
   reply(response: Buffer): void;
-  /**
-   * Begins to reply with a message of `bytes` bytes. The call must not be over.
-   * @param options a compressed message is held whole. gRPC lets each message go without compression
-   */
-  replyInParts(
-    bytes: number,
-    listener: Pick<StreamListener, 'onDrain' | 'onClose'>,
-    options?: { readonly mayCompress: boolean },
-  ): PartedReply;
+  /** Begins to reply with a message of `bytes` bytes. The call must not be over. */
+  replyInParts(bytes: number, listener: Pick<StreamListener, 'onDrain' | 'onClose'>): PartedReply;
   refuse(status: Status): void;
 }
 
-/** Reply that is written as the client reads it. Its handler bounds the memory, and judges the progress. */
+/** Reply that is written as the client reads it. Its handler bounds the memory. */
 export interface PartedReply {
-  readonly sentBytes: number;
-  readonly hasUnsent: boolean;
+  readonly reader: ClientReader;
   /** Always takes the part. Returns false when full: then wait for `onDrain`. */
   write(part: Buffer): boolean;
   end(): void;
   /** Resets the stream. */
-  abort(isClientsFault: boolean): void;
+  abort(): void;
 }
 
 /** Call in which client, server or both send streams of messages. */
@@ -62,10 +55,11 @@ export interface StreamCall {
   metadata(name: string): string | undefined;
   /**
    * Set before the first message if the messages are chunks of one answer. The stream is then full after each large chunk, and
-   * its chunks count for `isCrowded` as the answers to unary calls do.
+   * its chunks count for `isOverloaded` as the answers to unary calls do.
    */
   isChunkedAnswer: boolean;
-  readonly isCrowded: boolean;
+  readonly isTruncated: boolean;
+  readonly isOverloaded: boolean;
   /** Requests one message: one `onMessage` or `onHalfClose` follows, never within this call. */
   read(): void;
   /** Always takes the message. Returns false when full: then wait for `onDrain`. */
@@ -74,8 +68,7 @@ export interface StreamCall {
   beginMessage(bytes: number): void;
   /** Like `send`, for the next bytes of that message. They are not copied, so many calls may share them. */
   sendPart(part: Buffer): boolean;
-  /** Measure of the client's progress. */
-  readonly sentBytes: number;
+  readonly reader: ClientReader;
   /** Ends the call at once and drops what is unsent, with the code after which etcd's clients call again. */
   reset(): void;
   /** Ends the call after everything sent. A second call is ignored. */
@@ -109,6 +102,7 @@ export interface HttpRequest {
   readonly certificateName: string;
   /** Connection's socket, as H2Server.accept got it. */
   readonly socket: Socket;
+  readonly reader: ClientReader;
   /** The client sends no body. */
   readonly isEmpty: boolean;
   /** All values, joined with `, ` (for cookies with `; `). `name` is in lower case. */

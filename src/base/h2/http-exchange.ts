@@ -54,10 +54,6 @@ export class HttpExchange extends Stream implements HttpRequest {
     return this.head.authority;
   }
 
-  get remote(): string {
-    return this.connection.remote;
-  }
-
   get certificateName(): string {
     return this.connection.certificateName;
   }

@@ -1,4 +1,4 @@
-export { type CutOff, type Reason, WAYS_OUT } from './cut-off.js';
+export { type CutOff, cutOffOf, type Reason, WAYS_OUT } from './cut-off.js';
 export { ErrorCode } from './error-code.js';
 export type {
   GrpcHandler,
@@ -10,7 +10,6 @@ export type {
   StreamListener,
   UnaryCall,
 } from './handlers.js';
-export { Intake, type IntakeLimits } from './intake.js';
 export { LIMITS, type Limits } from './limits.js';
 export { NodeSocket } from './node-socket.js';
 export { H2Server, type H2ServerOptions } from './server.js';

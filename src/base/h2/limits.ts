@@ -19,13 +19,11 @@ export interface Limits {
   /** Bytes queued on one stream above which `send` returns false; and on one connection, above which streams get less. */
   readonly streamPendingBytesMax: number;
   readonly connectionPendingBytesMax: number;
-  /**
-   * Bytes of unary answers queued on a connection above which its next unary calls wait; and the time after which the
-   * connection is closed, if it stays above that and its client reads nothing.
-   */
+  /** Bytes of unary responses queued on a connection above which its next unary calls wait. */
   readonly holdCallsBytes: number;
-  readonly stallMs: number;
-  /** Memory that all connections of a server may hold together (enforceMemoryLimit). */
+  /** Time for a client that has sent GOAWAY to receive its last responses. */
+  readonly lingerMs: number;
+  /** Memory for the requests of all connections. A server with no monitor of its owner has as much for unsent responses. */
   readonly serverBytesMax: number;
   /** Bytes of control frames queued for a client that does not read. Beyond it the connection ends. */
   readonly controlBytesMax: number;
@@ -64,7 +62,7 @@ export const LIMITS: Limits = {
   streamPendingBytesMax: 256 << 10,
   connectionPendingBytesMax: 8 << 20,
   holdCallsBytes: 16 << 20,
-  stallMs: 60_000,
+  lingerMs: 60_000,
   serverBytesMax: 512 << 20,
   controlBytesMax: 64 << 10,
   settingsTimeoutMs: 10_000,

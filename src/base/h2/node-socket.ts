@@ -1,5 +1,6 @@
 import type { Socket as NetSocket } from 'node:net';
 import { remoteOf } from '../util/addresses.js';
+import { resetConnection } from '../util/tcp-reset.js';
 import type { Socket, SocketListener } from './socket.js';
 
 /** Socket on a net.Socket or tls.TLSSocket. */
@@ -52,6 +53,10 @@ export class NodeSocket implements Socket {
 
   destroy(): void {
     this.#socket.destroy();
+  }
+
+  reset(): void {
+    resetConnection(this.#socket);
   }
 
   listen(listener: SocketListener): void {

@@ -1,3 +1,5 @@
+import { randomInt } from 'node:crypto';
+import type { SendWindow } from '../memory/index.js';
 import { RingBuffer } from '../util/ring-buffer.js';
 import { putUint32 } from '../util/uint32.js';
 import type { Budget } from './budget.js';
@@ -33,6 +35,7 @@ export interface SenderOwner {
   readonly encoder: HpackEncoder;
   readonly peer: PeerSettings;
   readonly pings: PingRule;
+  readonly inFlight: SendWindow;
   /** Budget for control frames; answers pay into it. */
   readonly idleFrames: Budget;
   /** Called when a full stream has sent enough for its handler to continue. */
@@ -66,6 +69,8 @@ export class Sender {
   isLastLarge = false;
   /** Body bytes of the next write. */
   #turnBytes = TURN_BYTES;
+  /** The pings that probe for `inFlight` and are not answered yet, oldest first, each with the bytes before it. */
+  #probes: { readonly token: number; readonly offset: number }[] = [];
 
   constructor(connection: SenderOwner) {
     this.#connection = connection;
@@ -78,7 +83,7 @@ export class Sender {
 
   /** Whether there is something to write at once. */
   get hasWork(): boolean {
-    return this.#controlEnd > this.#pingBytes || this.#ready.length > 0;
+    return this.#controlEnd > this.#pingBytes || (this.#ready.length > 0 && this.#connection.inFlight.room > 0);
   }
 
   // --- control frames ---
@@ -177,19 +182,40 @@ export class Sender {
     this.#turnBytes = THIN_TURN_BYTES;
   }
 
-  /** Adds what streams may send in this turn. */
-  gather(slab: Slab): void {
-    if (this.#ready.length === 0) return;
-    this.#connection.pings.forgive();
-    const bytesMax = this.#turnBytes;
-    const largest = Math.max(TURN_BYTES, this.#connection.limits.connectionPendingBytesMax * TURN_PART);
-    this.#turnBytes = Math.min(2 * bytesMax, largest);
+  /** Adds what streams may send in this turn. @returns the bytes that it has added */
+  gather(slab: Slab): number {
+    if (this.#ready.length === 0) return 0;
+    const { inFlight, limits, pings } = this.#connection;
+    pings.forgive();
+    const start = slab.bytes;
+    const bytesMax = start + Math.min(this.#turnBytes, inFlight.room);
+    const largest = Math.max(TURN_BYTES, limits.connectionPendingBytesMax * TURN_PART);
+    this.#turnBytes = Math.min(2 * this.#turnBytes, largest);
     while (slab.bytes < bytesMax) {
       const stream = this.#ready.shift();
       if (stream === undefined) break;
       if (stream.closed) stream.isQueued = false;
       else this.#write(slab, stream);
     }
+    const bytes = slab.bytes - start;
+    if (inFlight.wrote(bytes)) this.#probe(slab, inFlight.writtenBytes);
+    return bytes;
+  }
+
+  /** The answer to a ping shows that the client has read all before it. The token is random, so that it cannot be guessed. */
+  #probe(slab: Slab, offset: number): void {
+    const token = randomInt(2 ** 30);
+    this.#probes.push({ token, offset });
+    slab.ensure(FRAME_HEAD_BYTES + 8);
+    const at = putFrameHead(slab.buf, slab.pos, 8, FrameType.PING, 0, 0);
+    slab.pos = putUint32(slab.buf, putUint32(slab.buf, at, token), 0);
+  }
+
+  probeAcked(opaque: Buffer): void {
+    const at = this.#probes.findIndex(({ token }) => token === opaque.readUInt32BE(0));
+    if (at < 0) return;
+    this.#connection.inFlight.acknowledge(this.#probes[at]!.offset);
+    this.#probes = this.#probes.slice(at + 1);
   }
 
   /** Lets one stream send its quantum. */

@@ -1,15 +1,16 @@
+import type { AdmissionLimits } from '../memory/index.js';
+import { Admission, ClientMonitor } from '../memory/index.js';
 import type { Clock, TimerHandle, Timers } from '../util/env.js';
 import type { ConnectionHost } from './connection.js';
 import { Connection } from './connection.js';
 import type { CutOff } from './cut-off.js';
+import { cutOffOf } from './cut-off.js';
 import { DeadlineWheel } from './deadline-wheel.js';
+import { ErrorCode } from './error-code.js';
 import type { Handlers } from './handlers.js';
 import { Inflow } from './inflow.js';
-import type { IntakeLimits } from './intake.js';
-import { Intake } from './intake.js';
 import type { Limits } from './limits.js';
 import { LIMITS } from './limits.js';
-import { enforceMemoryLimit } from './memory-limit.js';
 import { Slab } from './slab.js';
 import type { Socket } from './socket.js';
 
@@ -18,7 +19,9 @@ export interface H2ServerOptions {
   /** Fields that are not given have the defaults of LIMITS. */
   readonly limits?: Partial<Limits>;
   /** Default: clients are never slowed down. */
-  readonly intake?: IntakeLimits | null;
+  readonly admission?: AdmissionLimits | undefined;
+  /** Default: a monitor for this server alone. */
+  readonly monitor?: ClientMonitor | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   /** Called for every connection that is closed because of its client's behaviour. */
@@ -35,14 +38,16 @@ function rethrow(err: Error): never {
 
 /** Serves HTTP/2 connections that others accept. Needs no network. */
 export class H2Server implements ConnectionHost {
-  readonly limits: Limits;
+  /** A connection keeps the limits with which it has begun. */
+  limits: Limits;
   readonly clock: Clock;
   readonly handlers: Handlers;
   readonly wheel: DeadlineWheel;
   readonly slab = new Slab();
   readonly allAnswers = { bytes: 0 };
   readonly inflow: Inflow;
-  readonly intake: Intake;
+  readonly admission: Admission;
+  readonly monitor: ClientMonitor;
   readonly onCutOff: (cutOff: CutOff) => void;
   readonly onError: ConnectionHost['onError'];
   readonly #timers: Timers;
@@ -59,7 +64,8 @@ export class H2Server implements ConnectionHost {
     this.#ticker = null;
     const now = this.clock.now();
     for (const connection of this.#connections) connection.tick(now);
-    enforceMemoryLimit(this.#connections, this.limits.serverBytesMax);
+    this.monitor.check(now);
+    this.#boundRequests();
     if (this.#connections.size > 0) this.#ticker ??= this.#timers.set(TICK_MS, this.#tick);
   };
   /** Lets every connection with work write once. */
@@ -82,7 +88,8 @@ export class H2Server implements ConnectionHost {
   constructor({
     handlers,
     limits,
-    intake = null,
+    admission,
+    monitor,
     clock,
     timers,
     onCutOff = () => {},
@@ -95,7 +102,8 @@ export class H2Server implements ConnectionHost {
     this.onError = onError;
     this.#timers = timers;
     this.inflow = new Inflow(clock, timers);
-    this.intake = new Intake(intake, clock, timers);
+    this.admission = new Admission(clock, timers, admission);
+    this.monitor = monitor ?? this.#ownMonitor();
     this.wheel = new DeadlineWheel(clock, timers);
   }
 
@@ -159,6 +167,31 @@ export class H2Server implements ConnectionHost {
     this.#maybeClosed();
   }
 
+  #ownMonitor(): ClientMonitor {
+    const queuedBytesMax = this.limits.serverBytesMax;
+    const monitor = new ClientMonitor({
+      queuedBytesMax,
+      inFlightBytesMax: Number.POSITIVE_INFINITY,
+      isUnderPressure: false,
+    });
+    monitor.onEvicted = (queue) => this.onCutOff(cutOffOf(queue));
+    return monitor;
+  }
+
+  /** Closes the connections with the most requests until the others fit. Those that are being served have twice the bound. */
+  #boundRequests(): void {
+    let excess = -this.limits.serverBytesMax;
+    for (const { inboundBytes } of this.#connections) excess += inboundBytes;
+    if (excess <= 0) return;
+    for (const connection of [...this.#connections].sort((a, b) => b.inboundBytes - a.inboundBytes)) {
+      if (excess <= 0) return;
+      if (connection.isServed && excess <= this.limits.serverBytesMax) continue;
+      excess -= connection.inboundBytes;
+      const text = 'too much memory is in use, and this connection keeps the most';
+      connection.fail(ErrorCode.ENHANCE_YOUR_CALM, text, 'memory');
+    }
+  }
+
   #maybeClosed(): void {
     if (!this.#closing || this.#connections.size > 0) return;
     if (this.#graceTimer !== null) this.#timers.clear(this.#graceTimer);
@@ -166,7 +199,7 @@ export class H2Server implements ConnectionHost {
     this.#graceTimer = null;
     this.#ticker = null;
     this.wheel.stop();
-    this.intake.stop();
+    this.admission.stop();
     for (const cb of this.#onClosed.splice(0)) this.#timers.defer(cb);
   }
 }

@@ -13,6 +13,8 @@ export interface Socket {
   pause(): void;
   resume(): void;
   destroy(): void;
+  /** Like `destroy`, but the kernel drops the unsent bytes too. */
+  reset?(): void;
   /** Address of the client as host:port; '' if there is none (a test, a unix socket). */
   readonly remote?: string;
   /** Common name of the other side's verified certificate; '' for none. */

@@ -1,3 +1,5 @@
+import type { SendQueue } from '../memory/index.js';
+import { ClientReader, TRUNCATED_BYTES } from '../memory/index.js';
 import { RingBuffer } from '../util/ring-buffer.js';
 import type { Timed } from './deadline-wheel.js';
 import { ErrorCode } from './error-code.js';
@@ -9,10 +11,8 @@ import type { Socket } from './socket.js';
 
 /** Bytes of a gRPC message head: a flag and the length. */
 export const MESSAGE_HEAD_BYTES = 5;
-/** Queued bytes above which a paced stream is full. They are few, so that its handler's parts decide what a slow client holds. */
-const PACED_BYTES_MAX = 16 << 10;
-/** Part of the server's memory that queued answers may take before it is crowded. Far beyond it, connections are closed. */
-const CROWDED_PART = 1 / 8;
+/** Part of the server's memory that whole responses may take before handlers are told to respond in chunks. */
+const OVERLOADED_PART = 1 / 8;
 
 /** Connection as its streams see it. */
 export interface StreamOwner {
@@ -30,6 +30,8 @@ export interface StreamOwner {
   /** Queued bytes over all streams that are not paced, and the part of them that answers unary calls. */
   pendingBytes: number;
   answerBytes: number;
+  /** Bytes that all streams have sent. */
+  readonly sentBytes: number;
   /** That part and the chunks of answers, over all connections of the server. */
   readonly allAnswers: { bytes: number };
   /** Bytes that a stream may have queued now before its handler must wait. */
@@ -56,7 +58,7 @@ export interface StreamOwner {
  *
  * RST_STREAM of either side and the end of the connection set `closed` at once. Subclasses interpret the bytes.
  */
-export abstract class Stream implements Timed {
+export abstract class Stream implements Timed, SendQueue {
   readonly connection: StreamOwner;
   readonly id: number;
   readonly head: RequestHead;
@@ -88,6 +90,9 @@ export abstract class Stream implements Timed {
   /** Queued bytes that were not sent, including prefixes; part of connection.pendingBytes. */
   pendingBytes = 0;
   sentBytes = 0;
+  /** Bytes at the end of the last buffer that `truncate` has dropped. */
+  #droppedBytes = 0;
+  #clientReader: ClientReader | null = null;
   headSent = false;
   /** Everything queued was sent at least once. */
   answered = false;
@@ -102,7 +107,7 @@ export abstract class Stream implements Timed {
   isChunkedAnswer = false;
   /** The listener waits for `onDrain`. */
   isFull = false;
-  /** The request waits for room in the server, so its window is not renewed (intake.ts). */
+  /** The request waits for room in the server, so its window is not renewed (memory/admission.ts). */
   waitsForRoom = false;
 
   // --- the deadline ---
@@ -148,6 +153,8 @@ export abstract class Stream implements Timed {
 
   /** Queues bytes after those that wait. @param hasPrefix false for a part of a message, which must not be empty */
   protected enqueue(bytes: Buffer, hasPrefix = true): void {
+    if (this.isTruncated) bytes = bytes.subarray(-this.#droppedBytes);
+    this.#droppedBytes = 0;
     const start = hasPrefix ? 0 : this.prefixBytes;
     if (this.current === null) {
       this.current = bytes;
@@ -170,9 +177,9 @@ export abstract class Stream implements Timed {
     if (this.isUnary || this.isChunkedAnswer) this.connection.allAnswers.bytes += bytes;
   }
 
-  get isCrowded(): boolean {
+  get isOverloaded(): boolean {
     const { allAnswers, limits } = this.connection;
-    return allAnswers.bytes > limits.serverBytesMax * CROWDED_PART;
+    return allAnswers.bytes > limits.serverBytesMax * OVERLOADED_PART;
   }
 
   /** Moves on to the next buffer after the current one was sent. */
@@ -181,7 +188,48 @@ export abstract class Stream implements Timed {
     this.currentPos = this.#more?.starts.shift() ?? 0;
   }
 
-  /** Visits the queued buffers, each with the number of its bytes that were not sent. */
+  get reader(): ClientReader {
+    this.#clientReader ??= new ClientReader(this);
+    return this.#clientReader;
+  }
+
+  get remote(): string {
+    return this.connection.remote;
+  }
+
+  /** A stream with an open window waits only for its turn on the connection, so the connection's progress counts. */
+  get progressBytes(): number {
+    return this.sendWindow > 0 ? this.connection.sentBytes : this.sentBytes;
+  }
+
+  get isTruncated(): boolean {
+    return this.#droppedBytes > 0;
+  }
+
+  truncate(): boolean {
+    const more = this.#more?.buffers.length ? this.#more : null;
+    const last = more?.buffers.last() ?? this.current;
+    const sent = (more?.starts.last() ?? this.currentPos) - this.prefixBytes;
+    // The head of a message is made from the length of its buffer.
+    if (last === null || sent < 0) return false;
+    const kept = Buffer.from(last.subarray(sent, sent + TRUNCATED_BYTES));
+    if (more === null) {
+      this.current = kept;
+      this.currentPos = this.prefixBytes;
+    } else {
+      more.buffers.pop();
+      more.buffers.push(kept);
+    }
+    this.#droppedBytes = last.length - sent - kept.length;
+    this.countPending(-this.#droppedBytes);
+    return this.isTruncated;
+  }
+
+  /** etcd's clients resume a watch after INTERNAL_ERROR. After ENHANCE_YOUR_CALM they would give it up. */
+  evict(): void {
+    this.abort(this.isUnary ? ErrorCode.ENHANCE_YOUR_CALM : ErrorCode.INTERNAL_ERROR);
+  }
+
   forEachQueued(visit: (buffer: Buffer, unsent: number) => void): void {
     const { current } = this;
     if (current !== null) visit(current, current.length - Math.max(0, this.currentPos - this.prefixBytes));
@@ -201,20 +249,21 @@ export abstract class Stream implements Timed {
     return this.pendingBytes;
   }
 
+  /** Whether the stream holds one chunk at a time, which is all that its handler has reserved memory for. */
   get #queuesLittle(): boolean {
-    return this.isPaced || this.isChunkedAnswer;
+    return this.isPaced || this.isChunkedAnswer || this.#clientReader?.holding?.isReserved === true;
   }
 
   /** Whether the handler may continue to send; if not, `onDrain` follows. */
   protected hasRoom(): boolean {
-    if (this.unsentBytes <= (this.#queuesLittle ? PACED_BYTES_MAX : this.connection.streamRoom)) return true;
+    if (this.unsentBytes <= (this.#queuesLittle ? TRUNCATED_BYTES : this.connection.streamRoom)) return true;
     this.isFull = true;
     return false;
   }
 
   /** Whether a full stream has sent enough for its handler to continue. That is always so once it has sent everything. */
   get hasDrained(): boolean {
-    return this.unsentBytes <= (this.#queuesLittle ? PACED_BYTES_MAX : this.connection.streamRoom / 4);
+    return this.unsentBytes <= (this.#queuesLittle ? 0 : this.connection.streamRoom / 4);
   }
 
   /** Gives back bytes that `onBytes` reported as unread. */

@@ -229,14 +229,6 @@ export function encodeRangeChunk(
   return w.finish();
 }
 
-/** Encodes a RangeStreamResponse that has only rows. @param fields the result of `encodeRows` */
-export function encodeChunkOfFields(fields: Buffer): Buffer {
-  const w = scratch.reset();
-  w.reserve(fields.length + 64);
-  w.bytes(10, fields);
-  return w.finish();
-}
-
 /** Tags of the fields that have rows: kvs of a range and prev_kv of a put, and prev_kvs of a deletion. */
 export const RowTag = { KVS: 18, PREV_KVS: 26 } as const;
 

@@ -2,11 +2,12 @@ import { collectBuffers } from '../../base/env/buffer-gc.js';
 import { growHeapFreely, keepYoungGenerationSmall } from '../../base/env/heap.js';
 import { JsonLogger } from '../../base/env/json-logger.js';
 import { usedBytes } from '../../base/env/process-memory.js';
+import { poolsOf } from '../../base/memory/index.js';
 import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import type { RunningMember } from '../../index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
-import { backupBytesOf, memoryBudgetOf, memoryShares } from '../../store/embed/memory-budget.js';
+import { memoryBudgetOf } from '../../store/embed/memory-budget.js';
 import { outliveReaders } from '../closed-pipes.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import { overriddenByFile, readConfigFile } from './config-file.js';
@@ -124,22 +125,22 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   outliveReaders();
   logSettings(log, parsed);
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
-  let keeper = { scale: 1 };
   // A start may wait for other members for long, and PID 1 of a container ignores a signal that has no handler.
   if (process.pid === 1) for (const signal of STOP_SIGNALS) process.on(signal, endBySignal);
   try {
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
     const budget = memoryBudgetOf(config.member.memoryBudget);
-    const { garbage, heapGrowth, young } = memoryShares(budget, backupBytesOf(config.member));
-    keepYoungGenerationSmall(young);
-    growHeapFreely(() => heapGrowth * keeper.scale);
-    collectBuffers(garbage, budget);
+    let memory = { budget, scale: 1, pools: poolsOf({ ...config.member, memoryBudget: budget }) };
+    // The larger young generation saves about 5 % of the CPU time under Kubernetes.
+    keepYoungGenerationSmall(memory.pools.garbage >= 32 << 20 ? 16 << 20 : 8 << 20);
+    growHeapFreely(() => 2 * memory.pools.garbage * memory.scale);
+    collectBuffers(() => ({ garbageBytes: memory.pools.garbage, budget: memory.budget }));
     // With --members-file a removed member starts again, and joins once it is listed.
     do {
       const member = await startMember({ ...config.options, config: config.member, logger });
       // This program is the member alone, so even a budget from the flag is that of the whole process.
       member.member.memory.measure = usedBytes;
-      keeper = member.member.memory;
+      memory = member.member.memory;
       if ((await serve(member, log)) === 'stopped') return;
     } while (config.member.membersFile);
   } catch (err) {

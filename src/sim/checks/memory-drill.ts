@@ -144,6 +144,7 @@ class Drill {
     for (let i = 0; i < 200; i++) this.#connect().call(KV.Range.path, RangeRequest.encode(ALL), { isRead: false });
     this.#watchMemory(200);
     this.#mustSucceed([this.#connect().call(KV.Range.path, RangeRequest.encode({ ...ALL, limit: 2 }))], PROMPT_MS);
+    this.#mustSucceed([this.#connect().call(KV.Range.path, RangeRequest.encode(ALL))]);
   }
 
   #frozenWatch(): void {

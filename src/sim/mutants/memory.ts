@@ -16,13 +16,13 @@ function readsAtApply(field: string): Mutant['edits'] {
 
 export const MEMORY_MUTANTS: readonly Mutant[] = [
   {
-    name: 'memory-intake-never-crowded',
+    name: 'memory-admission-never-waits',
     breaks: 'a burst of writes is refused instead of slowed down',
     ...IN_DRILL,
     edits: [
       {
-        file: 'store/server/maintenance/memory-keeper.js',
-        from: 'this.#parts.proposals.pendingBytes >= bytesMax * this.#scale',
+        file: 'base/memory/budget.js',
+        from: 'this.#user.pendingWriteBytes() >= this.admission.bytesMax() * this.scale',
         to: 'false',
       },
     ],
@@ -34,7 +34,7 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/server/member/assemble.js',
-        from: 'Math.min(tuning.maxPendingBytes, shares.proposals)',
+        from: 'Math.min(tuning.maxPendingBytes, pools.requests)',
         to: 'tuning.maxPendingBytes',
       },
     ],
@@ -45,8 +45,8 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     ...IN_DRILL,
     edits: [
       {
-        file: 'store/server/member/open.js',
-        from: 'Math.min(tuning.readMemoryBytes, shares.reads)',
+        file: 'store/server/member/store-sizes.js',
+        from: 'Math.min(tuning.readMemoryBytes, pools.responses)',
         to: 'tuning.readMemoryBytes',
       },
     ],
@@ -123,9 +123,11 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     edits: [{ file: 'store/mvcc/watch/catch-up.js', from: 'bytes > this.#responseLimits.bytes', to: 'false' }],
   },
   {
-    name: 'memory-frozen-lists-keep-their-shares',
-    breaks: 'a page waits for clients that have stopped reading their lists',
+    name: 'memory-frozen-lists-keep-their-chunks',
+    breaks: 'a list waits for clients that have stopped reading their lists',
     ...IN_DRILL,
-    edits: [{ file: 'store/mvcc/read/budget.js', from: 'account.isBrief && this.#usedByBrief === 0', to: 'false' }],
+    edits: [
+      { file: 'store/rpc/streaming/chunked-response.js', from: 'const HOLD_MS = 50;', to: 'const HOLD_MS = 1e6;' },
+    ],
   },
 ];

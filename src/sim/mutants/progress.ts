@@ -146,7 +146,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-read-waits-at-its-revision',
     breaks: 'a read that has waited for memory goes on at its old revision, which a compaction has passed',
     edits: [
-      { file: 'store/mvcc/read/large-read.js', from: 'yield WAIT; this.oldest = this.pin();', to: 'yield WAIT;' },
+      { file: 'store/mvcc/read/large-read.js', from: 'this.oldest = this.pin(); plan = yield*', to: 'plan = yield*' },
     ],
     settings: focus([], { members: 1, others: { listers: 1 } }),
     needs: ({ tuning }) => tuning.readMemoryBytes <= 100_000,

@@ -163,6 +163,8 @@ export class SimH2Client implements Socket {
           this.#streamWindow = payload.readUInt32BE(at + 2);
       }
       this.#queue(frame(FrameType.SETTINGS, Flag.ACK, 0, Buffer.alloc(0)));
+    } else if (type === FrameType.PING) {
+      this.#queue(frame(FrameType.PING, Flag.ACK, 0, Buffer.from(payload)));
     } else if (type === FrameType.WINDOW_UPDATE) {
       if (id === 0) this.#window += payload.readUInt32BE(0);
       else if (call !== undefined) call.inFlight -= payload.readUInt32BE(0);

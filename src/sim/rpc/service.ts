@@ -1,4 +1,4 @@
-import { Intake } from '../../base/h2/index.js';
+import { Admission } from '../../base/memory/index.js';
 import type { Conn, Env } from '../../base/util/env.js';
 import { StreamCall, UnaryCall } from '../../store/rpc/call.js';
 import type { Status, StreamRoute, UnaryRoute } from '../../store/rpc/index.js';
@@ -14,10 +14,10 @@ import { decodeFrame, encodeFrame } from './frames.js';
  */
 export function serveClients(member: Member, env: Env, address: string, certificateName = ROOT_NAME): void {
   const router = new Router(member, env, { watchProgressMs: 2000 });
-  const intake = new Intake(member.memory.intake, env.clock, env.timers);
+  const admission = new Admission(env.clock, env.timers, member.memory.admission);
   env.net.listen(
     address,
-    (conn) => void new ServedConnection(router, env, conn, intake, certificateName),
+    (conn) => void new ServedConnection(router, env, conn, admission, certificateName),
     (err) => {
       if (err !== null) env.fatal(err);
     },
@@ -36,15 +36,15 @@ class ServedConnection {
   #full = false;
   #isClosed = false;
 
-  constructor(router: Router, env: Env, conn: Conn, intake: Intake, certificateName: string) {
+  constructor(router: Router, env: Env, conn: Conn, admission: Admission, certificateName: string) {
     this.certificateName = certificateName;
     this.#router = router;
     this.env = env;
     this.#conn = conn;
     conn.onData = (chunk) => {
       // Simulated requests are small, so each counts as large: otherwise none would ever wait.
-      if (intake.takes(Number.POSITIVE_INFINITY)) this.#take(chunk);
-      else intake.hold({ takeChunk: () => this.#isClosed || this.#take(chunk) });
+      if (admission.admits(Number.POSITIVE_INFINITY)) this.#take(chunk);
+      else admission.wait(() => this.#isClosed || this.#take(chunk));
     };
     conn.onDrain = () => {
       this.#full = false;

@@ -120,7 +120,7 @@ class Lister implements SimClient {
 
   #drawCaller(): CallContext {
     const rng = this.#rng;
-    const delivery = rng.pick([undefined, 'buffered', 'streamed', 'streamed'] as const);
+    const delivery = rng.pick([undefined, 'streamed', 'streamed', 'streamed'] as const);
     const caller = { ...AS_ROOT, delivery, remote: `lister-${rng.below(4)}`, isOver: false };
     if (rng.chance(1, 8)) this.#work.port.later(rng.pick([10, 1000, 50_000]), () => (caller.isOver = true));
     return caller;
@@ -182,6 +182,11 @@ class Lister implements SimClient {
       }
       large.next((err, rows) => {
         if (err !== null) return done.fail(new ServerError('ERR_INTERNAL', err.message));
+        // A transport drops a chunk whose memory is needed, and reads it again.
+        if (this.#rng.chance(1, 8)) {
+          large.rewind!();
+          return goOn();
+        }
         answers[at]!.kvs.push(...rows);
         for (const row of rows) left[at]! -= rowFieldBytes(row.length);
         if (left[at]! < 0) this.#report(read, 'a range has more bytes than were announced');

@@ -1,6 +1,6 @@
+import { backupBytesOf, MEMORY_BUDGET_MIN } from '../../base/memory/index.js';
 import type { Logger } from '../../base/util/log.js';
 import type { MemberConfig } from '../server/index.js';
-import { backupBytesOf, MEMORY_BUDGET_MIN } from '../server/index.js';
 
 /** Warns if the backup does not fit into the memory budget. The member starts all the same, since a small store may never need it all. */
 export function warnOfBackupMemory(log: Logger, config: MemberConfig): void {

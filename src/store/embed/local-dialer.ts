@@ -1,3 +1,5 @@
+import type { ClientMonitor, SendQueue } from '../../base/memory/index.js';
+import { ClientReader } from '../../base/memory/index.js';
 import type { Clock, Timers } from '../../base/util/env.js';
 import { RingBuffer } from '../../base/util/ring-buffer.js';
 import type {
@@ -27,12 +29,14 @@ export class LocalDialer implements Dialer, Connection {
   readonly #router: Router;
   readonly #env: { readonly clock: Clock; readonly timers: Timers };
   readonly #receiveBytesMax: number;
+  readonly #monitor: ClientMonitor;
   readonly #open = new Set<LocalUnary>();
   /** While false, calls are refused as never sent, and clients retry. */
   serving = false;
 
   /** @param receiveBytesMax largest request, as for gRPC */
-  constructor(router: Router, env: { clock: Clock; timers: Timers }, receiveBytesMax: number) {
+  constructor(router: Router, env: { clock: Clock; timers: Timers }, receiveBytesMax: number, monitor: ClientMonitor) {
+    this.#monitor = monitor;
     this.#router = router;
     this.#env = env;
     this.#receiveBytesMax = receiveBytesMax;
@@ -68,7 +72,7 @@ export class LocalDialer implements Dialer, Connection {
       const { cancel } = this.#refuse((status) => handlers.end(status), refusal);
       return { send() {}, finish() {}, cancel, pause() {}, resume() {} };
     }
-    const call = new LocalStream(this.#router.callMetrics(route), options.metadata, handlers);
+    const call = new LocalStream(this.#router.callMetrics(route), options.metadata, handlers, this.#monitor);
     this.#env.timers.defer(() => call.start(this.#router, route));
     return call.client;
   }
@@ -187,7 +191,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
 }
 
 /** Member's side of a stream; `client` is the other side. */
-class LocalStream extends StreamCall {
+class LocalStream extends StreamCall implements SendQueue {
   readonly deadline = 0;
   readonly client: Stream;
   readonly #metadata: Metadata | null;
@@ -200,7 +204,10 @@ class LocalStream extends StreamCall {
   /** The member waits for a message. */
   #wanted = false;
   readonly #answers = new RingBuffer<Buffer>(4);
-  #answerBytes = 0;
+  pendingBytes = 0;
+  progressBytes = 0;
+  readonly #reader = new ClientReader(this);
+  readonly #monitor: ClientMonitor;
   /** The member waits until the client has read more. */
   #full = false;
   #paused = false;
@@ -210,8 +217,9 @@ class LocalStream extends StreamCall {
   /** The client gets no more events. */
   #silent = false;
 
-  constructor(callMetrics: CallMetrics, metadata: Metadata | null, handlers: StreamHandlers) {
+  constructor(callMetrics: CallMetrics, metadata: Metadata | null, handlers: StreamHandlers, monitor: ClientMonitor) {
     super();
+    this.#monitor = monitor;
     this.#callMetrics = callMetrics;
     this.#metadata = metadata;
     this.#handlers = handlers;
@@ -227,7 +235,7 @@ class LocalStream extends StreamCall {
       },
       cancel: () => {
         this.#silent = true;
-        this.end(CANCELLED);
+        this.#discard(CANCELLED);
       },
       pause: () => {
         this.#paused = true;
@@ -263,8 +271,9 @@ class LocalStream extends StreamCall {
     this.#callMetrics.give(message.length);
     this.trace?.sent(message);
     this.#answers.push(message);
-    this.#answerBytes += message.length;
-    this.#full ||= this.#answerBytes > AHEAD_BYTES_MAX;
+    this.pendingBytes += message.length;
+    this.#full ||= this.pendingBytes > AHEAD_BYTES_MAX;
+    if (this.#full) this.#monitor.track(this.#reader);
     this.#flushSoon();
     return !this.#full;
   }
@@ -276,6 +285,22 @@ class LocalStream extends StreamCall {
     this.trace?.ended(status);
     this.#flushSoon();
     this.over();
+  }
+
+  override get reader(): ClientReader {
+    return this.#reader;
+  }
+
+  evict(): void {
+    // The client must not take a stream that has lost its last messages for complete.
+    if (this.#status !== null) this.#status = UNREAD;
+    this.#discard(UNREAD);
+  }
+
+  #discard(status: Status): void {
+    this.#answers.clear();
+    this.pendingBytes = 0;
+    this.end(status);
   }
 
   #giveSoon(): void {
@@ -305,7 +330,8 @@ class LocalStream extends StreamCall {
     while (!this.#paused && !this.#silent) {
       const message = this.#answers.shift();
       if (message === undefined) break;
-      this.#answerBytes -= message.length;
+      this.pendingBytes -= message.length;
+      this.progressBytes += message.length;
       this.#handlers.message(message);
     }
     if (this.#silent || this.#answers.length > 0) return;
@@ -320,6 +346,7 @@ class LocalStream extends StreamCall {
 }
 
 const OK: ClientStatus = { code: Code.OK, message: '', sent: true };
+const UNREAD: ClientStatus = { code: Code.UNAVAILABLE, message: 'keel: the client has stopped reading', sent: true };
 const CANCELLED: ClientStatus = { code: Code.CANCELLED, message: 'context canceled', sent: true };
 
 function toClient({ code, message }: Status): ClientStatus {

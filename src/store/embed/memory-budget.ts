@@ -1,7 +1,6 @@
 import { memoryLimit } from '../../base/env/process-memory.js';
-import { ConfigError, MEMORY_BUDGET_MIN } from '../server/index.js';
-
-export { backupBytesOf, memoryShares } from '../server/index.js';
+import { MEMORY_BUDGET_MIN } from '../../base/memory/index.js';
+import { ConfigError } from '../server/index.js';
 
 /**
  * Returns the budget of a member in bytes: the given one, else the limit of its container, else 0 for none.

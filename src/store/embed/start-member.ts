@@ -2,8 +2,10 @@ import { AuditFile } from '../../base/env/audit-file.js';
 import { memoryLimit, usedBytes } from '../../base/env/process-memory.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
-import { tcpQueues } from '../../base/env/tcp-queues.js';
+import { readSendQueues } from '../../base/env/tcp-queues.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
+import { cutOffOf } from '../../base/h2/index.js';
+import { poolsOf } from '../../base/memory/index.js';
 import type { LimitRule } from '../../base/util/client-limits.js';
 import type { Logger } from '../../base/util/log.js';
 import type { Dialer } from '../../client/index.js';
@@ -16,22 +18,13 @@ import {
   metricsPagesOf,
   observeCollections,
   Site,
-  SocketBudget,
+  SocketWindows,
 } from '../gateway/index.js';
 import type { Reflector } from '../rpc/index.js';
 import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from '../rpc/index.js';
 import { DEFAULT_CLIENT_URL } from '../server/config.js';
 import type { Member, MemberConfig } from '../server/index.js';
-import {
-  backupBytesOf,
-  ConfigError,
-  ETCD_VERSION,
-  inspect,
-  KEEL_VERSION,
-  memberDefaults,
-  memoryShares,
-  openMember,
-} from '../server/index.js';
+import { ConfigError, ETCD_VERSION, inspect, KEEL_VERSION, memberDefaults, openMember } from '../server/index.js';
 import { warnOfBackupMemory } from './backup-budget.js';
 import { checkBackup } from './backup-check.js';
 import { discoverCluster } from './discovery.js';
@@ -70,6 +63,8 @@ export interface RunningMember {
 
 /** Time for open unary calls after a stop was requested, ms. Without a quorum they would take the full 7 s. */
 const DRAIN_MS = 3000;
+/** LevelDB's buffers stay small: the allocator keeps their pages for each thread, and the row cache has the rows that are read often. */
+const LEVEL_BUFFER_BYTES_MAX = 8 << 20;
 
 /**
  * Starts a member: opens its folder (creates it if needed), binds its ports, and joins its cluster, then resolves.
@@ -84,9 +79,10 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
   const options = withLegacyOptions(checkedOptions(given));
   const standingLimits = standingLimitsOf(options);
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
-  const shares = memoryShares(memoryBudget, backupBytesOf(options.config));
+  const { buffer } = poolsOf({ ...options.config, memoryBudget });
+  const levelBytes = Math.min(buffer, LEVEL_BUFFER_BYTES_MAX);
   const env = new RealEnv({
-    level: { writeBufferSize: shares.levelWriteBuffer, cacheSize: shares.levelCache, scanBytesMax: shares.levelScan },
+    level: { writeBufferSize: levelBytes, cacheSize: levelBytes, scanBytesMax: Math.ceil(buffer / 4) },
     inlineSync: options.inlineSync ?? false,
     ...(options.logger === undefined ? {} : { log: options.logger }),
     ...(options.onFatal === undefined ? {} : { fatal: options.onFatal }),
@@ -202,6 +198,8 @@ class Running implements RunningMember {
       member.memory.measure = usedBytes;
       member.memory.readLimit = memoryLimit;
     }
+    const { clients } = member.memory;
+    clients.onEvicted = (queue) => this.#router.cutOffs.note(cutOffOf(queue), env.log, env.clock.now());
     const grpcOptions = {
       memory: member.memory,
       receiveBytesMax: member.limits.maxRequestBytes + (512 << 10),
@@ -210,7 +208,7 @@ class Running implements RunningMember {
       keepaliveIntervalMs: options.grpcKeepaliveIntervalMs ?? GRPC_DEFAULTS.keepaliveIntervalMs,
       keepaliveTimeoutMs: options.grpcKeepaliveTimeoutMs ?? GRPC_DEFAULTS.keepaliveTimeoutMs,
     };
-    this.dialer = new LocalDialer(this.#router, env, grpcOptions.receiveBytesMax);
+    this.dialer = new LocalDialer(this.#router, env, grpcOptions.receiveBytesMax, clients);
     const site = siteOf(member, env, this.#router, options, grpcOptions.receiveBytesMax, {
       certificates: () => expiries.list(),
       audit: this.#auditFile,
@@ -221,15 +219,14 @@ class Running implements RunningMember {
     const mixedGrpc = ports.some(isMixed) ? new H2GrpcServer(this.#router, env, grpcOptions, http2Of(site)) : plainGrpc;
     this.#grpc = mixedGrpc === plainGrpc ? [plainGrpc] : [plainGrpc, mixedGrpc];
     const lobby = new Lobby(site, this.#router.failed);
-    const http1 = httpServerOf(lobby, undefined, this.#router.failed);
-    const metrics = httpServerOf(metricsPagesOf(site), undefined, this.#router.failed);
-    const socketBudget = socketBudgetOf(member, env, this.#router);
+    const windows = new SocketWindows(clients, process.platform === 'linux' ? readSendQueues : null);
+    const http1 = httpServerOf(lobby, undefined, this.#router.failed, windows);
+    const metrics = httpServerOf(metricsPagesOf(site), undefined, this.#router.failed, windows);
     const serversOf = (port: OpenPort): PortServers => {
       const grpc = isMixed(port) ? mixedGrpc : plainGrpc;
       const { serves } = port;
       const hasGrpc = serves === 'all' || serves === 'grpc';
       return {
-        socketBudget,
         connecting: () => grpc.connecting(),
         acceptHttp2: hasGrpc ? (socket, certificateName) => grpc.accept(socket, certificateName) : null,
         http1: serves === 'grpc' ? null : serves === 'metrics' ? metrics : http1,
@@ -329,16 +326,6 @@ function openAuditFile(path: string, rotation: Rotation | null, log: Logger): Au
   }
 }
 
-/** Returns null without a memory budget, and where the system does not show what its sockets hold. */
-function socketBudgetOf({ memory }: Member, env: RealEnv, router: Router): SocketBudget | null {
-  const queues = memory.budget > 0 ? tcpQueues() : null;
-  if (queues === null) return null;
-  const { clock, timers, log } = env;
-  const text = 'the client has stopped reading, and other clients need the memory of its socket';
-  const onCutOff = (remote: string): void => router.cutOffs.note({ remote, reason: 'unread', text }, log, clock.now());
-  return new SocketBudget(memory.shares.sockets, { queues, clock, timers, onCutOff });
-}
-
 /** Whether HTTP/2 connections carry both gRPC and pages. */
 function isMixed({ serves, secure }: OpenPort): boolean {
   return serves === 'all' && secure;
@@ -369,7 +356,7 @@ function siteOf(
   measured: Pick<SiteOptions, 'certificates' | 'audit'>,
 ): Site {
   const { corsOrigins, hostWhitelist, gatewayLegacyErrors: legacyErrors = false } = options;
-  const json = { receiveBytesMax, legacyErrors, bodiesBytesMax: member.memory.shares.connections / 2 };
+  const json = { receiveBytesMax, legacyErrors, bodiesBytesMax: () => member.memory.queuedBytesMax / 2 };
   const gateway = options.gateway === false ? null : new JsonGateway(router, env, json);
   return new Site(member, env.log, {
     rpcs: router,

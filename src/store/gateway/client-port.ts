@@ -1,14 +1,11 @@
 import type { Server as HttpServer } from 'node:http';
 import * as net from 'node:net';
-import { remoteOf } from '../../base/util/addresses.js';
 import { readAsStream } from '../../base/util/http-over-tls.js';
+import { rememberBelowTls } from '../../base/util/tcp-reset.js';
 import { maxFiles } from './metrics/process.js';
-import type { SocketBudget } from './socket-budget.js';
 
 /** Servers for the connections of a client port. */
 export interface PortServers {
-  /** Bounds what waits in the kernel for the connections of all ports. */
-  readonly socketBudget?: SocketBudget | null;
   /** Called when a connection is accepted, before its first bytes. */
   readonly connecting?: () => void;
   /**
@@ -62,8 +59,6 @@ let connections = 0;
 export class ClientPort {
   readonly #server: net.Server;
   readonly #open = new Set<net.Socket>();
-  /** The TCP sockets below TLS connections, by the addresses of their two ends. */
-  readonly #belowTls = new Map<string, net.Socket>();
   #waiting: net.Socket[] = [];
   #servers: PortServers | null = null;
   readonly #tls: TlsAcceptor | null;
@@ -163,9 +158,7 @@ export class ClientPort {
 
   #enter(socket: net.Socket): void {
     if (this.#tls === null) return this.#sniff(socket, '');
-    const ends = endsOf(socket);
-    this.#belowTls.set(ends, socket);
-    socket.once('close', () => this.#belowTls.delete(ends));
+    rememberBelowTls(socket);
     this.#tls.accept(socket);
   }
 
@@ -186,9 +179,7 @@ export class ClientPort {
   }
 
   #handOn(socket: net.Socket, isHttp2: boolean, certificateName: string): void {
-    const { acceptHttp2 = null, http1 = null, socketBudget } = this.#servers ?? {};
-    // A socket file has no port, and the kernel keeps little for it.
-    if (socket.localPort !== undefined) socketBudget?.add(socket, this.#belowTls.get(endsOf(socket)) ?? socket);
+    const { acceptHttp2 = null, http1 = null } = this.#servers ?? {};
     if (isHttp2 && acceptHttp2 !== null) {
       acceptHttp2(socket, certificateName);
     } else if (isHttp2 || http1 === null) {
@@ -200,10 +191,6 @@ export class ClientPort {
       socket.resume();
     }
   }
-}
-
-function endsOf(socket: net.Socket): string {
-  return `${socket.localAddress} ${remoteOf(socket)}`;
 }
 
 /** Reads until `judge` has enough bytes, puts them back, and runs the function it returned. Closes silent connections. */

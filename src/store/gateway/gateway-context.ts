@@ -29,17 +29,17 @@ const BODIES_MAX = 256 << 20;
 export class BodyBudget {
   /** Limit for one body, or for one message of a stream. */
   readonly bytesMax: number;
-  readonly #totalMax: number;
+  readonly #totalMax: () => number;
   #used = 0;
 
-  constructor(receiveBytesMax: number, totalMax = BODIES_MAX) {
+  constructor(receiveBytesMax: number, totalMax = () => BODIES_MAX) {
     this.bytesMax = receiveBytesMax * JSON_FACTOR;
-    this.#totalMax = Math.max(totalMax, this.bytesMax);
+    this.#totalMax = totalMax;
   }
 
   /** @returns false: no room, and nothing was taken */
   take(bytes: number): boolean {
-    if (this.#used + bytes > this.#totalMax) return false;
+    if (this.#used + bytes > Math.max(this.#totalMax(), this.bytesMax)) return false;
     this.#used += bytes;
     return true;
   }

@@ -1,5 +1,4 @@
-/** Bytes of one write. Node reports a write only when all of it is sent, and a thin line must show progress. */
-export const WRITE_BYTES = 64 << 10;
+import type { ClientReader } from '../../base/memory/index.js';
 
 /** Request from any HTTP transport. */
 export interface HttpRequest {
@@ -40,6 +39,7 @@ export interface BodyRules {
 export interface HttpExchange extends HttpRequest {
   /** Whether the connection has closed. Only for those who keep an exchange waiting: a later listener would not be told. */
   readonly isAbandoned?: boolean;
+  readonly reader: ClientReader;
   /** Sets the listener, before anything is read or written. Without one the body is dropped. */
   listen(listener: ExchangeListener, body: BodyRules): void;
   /** Requests a piece of the body: one `onData` or `onEnd` follows, never within this call. */

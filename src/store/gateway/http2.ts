@@ -1,4 +1,5 @@
 import type { HttpRequest as H2Request, HttpListener } from '../../base/h2/index.js';
+import type { ClientReader } from '../../base/memory/index.js';
 import type { ExchangeListener, HttpExchange } from './http.js';
 import type { Pages } from './site.js';
 import { parseTarget } from './target.js';
@@ -36,6 +37,10 @@ class H2Exchange implements HttpExchange, HttpListener {
 
   get remote(): string {
     return this.#request.remote;
+  }
+
+  get reader(): ClientReader {
+    return this.#request.reader;
   }
 
   get secure(): boolean {

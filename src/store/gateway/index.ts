@@ -7,4 +7,4 @@ export { observeCollections } from './metrics/index.js';
 export { metricsPagesOf } from './metrics-site.js';
 export { httpServerOf } from './node-http.js';
 export { type Pages, Site, type SiteOptions } from './site.js';
-export { SocketBudget } from './socket-budget.js';
+export { SocketWindows } from './socket-windows.js';

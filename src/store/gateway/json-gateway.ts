@@ -13,7 +13,7 @@ export interface JsonGatewayOptions {
   /** Largest request in bytes as protobuf: the same limit as for gRPC. */
   readonly receiveBytesMax: number;
   /** Bytes of all bodies that are being read. Default 256 MiB. */
-  readonly bodiesBytesMax?: number;
+  readonly bodiesBytesMax?: () => number;
   /** Whether errors have the format of etcd 3.5; default false. */
   readonly legacyErrors?: boolean;
 }

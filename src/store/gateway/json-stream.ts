@@ -1,3 +1,4 @@
+import type { ClientReader } from '../../base/memory/index.js';
 import type { CallMetrics, Status, StreamRoute } from '../rpc/index.js';
 import { CLIENT_LEFT, Code, StreamCall } from '../rpc/index.js';
 import { BodyTimer } from './body-timer.js';
@@ -82,6 +83,10 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     return this.#call.exchange.remote;
   }
 
+  override get reader(): ClientReader {
+    return this.#call.exchange.reader;
+  }
+
   override get isRecoded(): boolean {
     return true;
   }
@@ -103,8 +108,11 @@ export class JsonStream extends StreamCall implements ExchangeListener {
 
   send(message: Buffer): boolean {
     if (this.#ended) return true;
-    this.#callMetrics.give(message.length);
-    this.trace?.sent(message);
+    // A message that is sent again has been counted.
+    if (!this.reader.queue.isTruncated) {
+      this.#callMetrics.give(message.length);
+      this.trace?.sent(message);
+    }
     if (!this.#route.rpc.serverStreaming) {
       this.#answer = message;
       return true;
@@ -144,7 +152,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
 
   end(status: Status): void {
     // The error's line would become part of the message.
-    if (this.#restBytes > 0) return this.reset(status);
+    if (this.#restBytes > 0 || this.reader.queue.isTruncated) return this.reset(status);
     if (!this.#finish(status)) return;
     const { context, exchange, cors } = this.#call;
     if (!this.#route.rpc.serverStreaming) {

@@ -20,8 +20,8 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
   #startedAt = 0;
   #timer: unknown = null;
   #over = false;
-  /** Large answer that is being sent. */
-  #parts: JsonParts | null = null;
+  /** The sender of a large response. */
+  #parts: PartListener | null = null;
 
   constructor(call: JsonCall, route: UnaryRoute, request: Buffer) {
     super();
@@ -88,8 +88,8 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     const { exchange, cors } = this.#call;
     const { response: codec } = this.#route.rpc;
     exchange.respond(200, { ...cors, ...FROM_GRPC });
-    this.#parts = new JsonParts(exchange, toJson(codec, codec.decode(outline.sample())), listener);
-    return this.#parts;
+    this.#parts = listener;
+    return new JsonParts(exchange, toJson(codec, codec.decode(outline.sample())));
   }
 
   refuse(status: Status): void {

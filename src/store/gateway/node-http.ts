@@ -2,12 +2,15 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { ClientReader } from '../../base/memory/index.js';
 import { remoteOf } from '../../base/util/addresses.js';
 import type { ExchangeListener, HttpExchange } from './http.js';
-import { httpError, WRITE_BYTES } from './http.js';
+import { httpError } from './http.js';
 import type { Target } from './node-request.js';
 import { Incoming, NodeRequest } from './node-request.js';
+import { ResponseQueue } from './response-queue.js';
 import type { Pages } from './site.js';
+import type { SocketWindows } from './socket-windows.js';
 import { parseTarget } from './target.js';
 
 /** Bytes of a request line and its headers together. More are answered with 431. */
@@ -20,8 +23,6 @@ export interface HttpTimes {
   readonly checkMs: number;
   /** Time for which a connection without a request stays open. */
   readonly idleMs: number;
-  /** Time after which a client that reads nothing of a complete answer is disconnected. Default 60 s. */
-  readonly stallMs?: number;
 }
 
 const TIMES: HttpTimes = { headMs: 10_000, checkMs: 2_000, idleMs: 120_000 };
@@ -35,14 +36,19 @@ function rethrow(err: Error): never {
 }
 
 /** HTTP/1.1 by node:http. It gets its connections from a client port and never listens itself. */
-export function httpServerOf(site: Pages, times: HttpTimes = TIMES, onError: OnError = rethrow): Server {
+export function httpServerOf(
+  site: Pages,
+  times: HttpTimes = TIMES,
+  onError: OnError = rethrow,
+  windows: SocketWindows | null = null,
+): Server {
   const serve = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
     if (incoming.httpVersion === '1.1' && incoming.headers.host === undefined) {
       return hangUpWith(incoming.socket, '400 Bad Request', ': missing required Host header');
     }
     const target = parseTarget(incoming.url ?? '/');
     if (target === null) return hangUpWith(incoming.socket, '400 Bad Request');
-    const exchange = new NodeExchange(incoming, outgoing, target, times.stallMs ?? 60_000, onError);
+    const exchange = new NodeExchange(incoming, outgoing, target, windows, onError);
     exchange.guarded(() => site.handle(exchange));
   };
   const options = {
@@ -64,7 +70,7 @@ export function httpServerOf(site: Pages, times: HttpTimes = TIMES, onError: OnE
     if (target === null) return hangUpWith(socket, '400 Bad Request');
     import('./web-socket.js')
       .then(({ WebSocketExchange }) => {
-        site.handle(new WebSocketExchange(incoming, head, target, { stallMs: times.stallMs ?? 60_000, onError }));
+        site.handle(new WebSocketExchange(incoming, head, target, { windows, onError }));
       })
       .catch((err: Error) => {
         socket.destroy();
@@ -96,7 +102,7 @@ function hangUpWith(socket: Duplex, status: string, why = ''): void {
 class NodeExchange extends NodeRequest implements HttpExchange {
   readonly #in: IncomingMessage;
   readonly #out: ServerResponse;
-  readonly #stallMs: number;
+  readonly #queue: ResponseQueue;
   readonly #onError: OnError;
   #listener: ExchangeListener | null = null;
   #wanted = false;
@@ -104,15 +110,30 @@ class NodeExchange extends NodeRequest implements HttpExchange {
   /** The connection ends with the answer, even if the client still sends. */
   #hangsUp = false;
   #ended = false;
+  #isChunked = false;
 
-  constructor(incoming: IncomingMessage, outgoing: ServerResponse, target: Target, stallMs: number, onError: OnError) {
+  constructor(
+    incoming: IncomingMessage,
+    outgoing: ServerResponse,
+    target: Target,
+    windows: SocketWindows | null,
+    onError: OnError,
+  ) {
     super(incoming, target);
-    this.#stallMs = stallMs;
+    this.#queue = new ResponseQueue(incoming.socket, windows, {
+      write: (bytes) => outgoing.write(bytes),
+      onDrain: () => this.guarded(() => this.#listener?.onDrain()),
+    });
+    outgoing.on('drain', () => this.#queue.resume());
     this.#onError = onError;
     this.#in = incoming;
     this.#out = outgoing;
     // Like Go, announces that the connection is kept only to HTTP/1.0 clients.
     if (incoming.httpVersion === '1.1' && outgoing.shouldKeepAlive) outgoing.removeHeader('Connection');
+  }
+
+  get reader(): ClientReader {
+    return this.#queue.reader;
   }
 
   listen(listener: ExchangeListener): void {
@@ -121,7 +142,6 @@ class NodeExchange extends NodeRequest implements HttpExchange {
     if (this.header('expect')?.toLowerCase() === '100-continue') this.#out.writeContinue();
     incoming.on('readable', () => this.#give());
     incoming.on('end', () => this.#give());
-    this.#out.on('drain', () => this.guarded(() => listener.onDrain()));
     this.#out.on('close', this.#over);
     incoming.on('error', this.#over);
     // Pipelined requests are not told when their connection closes, so each listens to the socket.
@@ -139,10 +159,22 @@ class NodeExchange extends NodeRequest implements HttpExchange {
     const safe: Record<string, string> = {};
     for (const [name, value] of Object.entries(headers)) safe[name] = inHeader(value);
     this.#out.writeHead(status, safe);
+    // Some clients take each HTTP chunk of a watch for one message. Node would make a chunk of each slice of the queue.
+    this.#isChunked = this.#out.chunkedEncoding;
+    this.#out.chunkedEncoding = false;
   }
 
   write(bytes: string | Buffer): boolean {
-    return this.#gone || this.#out.write(bytes);
+    return this.#gone || this.#enqueue(bytes);
+  }
+
+  #enqueue(bytes: string | Buffer): boolean {
+    if (!this.#isChunked || bytes.length === 0) return this.#queue.write(bytes);
+    if (typeof bytes === 'string') return this.#queue.write(httpChunkOf(bytes));
+    // Many watchers may share a buffer, so it is not copied.
+    this.#queue.write(`${bytes.length.toString(16)}\r\n`);
+    this.#queue.write(bytes);
+    return this.#queue.write('\r\n');
   }
 
   end(last?: string | Buffer): void {
@@ -150,13 +182,15 @@ class NodeExchange extends NodeRequest implements HttpExchange {
     if (this.#gone) return;
     this.#ended = true;
     if (this.#listener === null) this.#in.resume();
-    // Without a socket, answers to earlier requests on the connection are still being sent.
-    if (this.#hangsUp && !this.#in.complete && out.socket !== null) return this.#hangUpWith(out.socket, last);
-    if (last === undefined) out.end();
-    else if (last.length <= WRITE_BYTES || !out.headersSent) out.end(last);
-    else this.#endInPieces(typeof last === 'string' ? Buffer.from(last) : last);
+    if (last !== undefined) this.#enqueue(last);
+    if (this.#isChunked) this.#queue.write('0\r\n\r\n');
+    this.#queue.end(() => {
+      // Node would close both sides, and a client that is still sending would see a broken pipe instead of the reason.
+      // Without a socket, responses to earlier requests on the connection are still being sent.
+      if (this.#hangsUp && !this.#in.complete && out.socket !== null) out.socket.end();
+      else out.end();
+    });
     if (!this.#in.complete) this.#dropRest();
-    if (out.writableLength > 0) this.#dropStalled();
   }
 
   hangUp(): void {
@@ -202,16 +236,6 @@ class NodeExchange extends NodeRequest implements HttpExchange {
     this.#listener?.onClose();
   };
 
-  /**
-   * Closes only our side, and drops what still arrives. Node would close the connection with its last answer, and a
-   * client that is still sending would see a broken pipe instead of the reason.
-   */
-  #hangUpWith(socket: Socket, last?: string | Buffer): void {
-    if (last !== undefined) this.#out.write(last);
-    socket.end();
-    this.#dropRest();
-  }
-
   /** Drops the rest of an unwanted body, for a limited time. */
   #dropRest(): void {
     const { socket } = this.#in;
@@ -221,30 +245,17 @@ class NodeExchange extends NodeRequest implements HttpExchange {
     this.#in.removeAllListeners('readable');
     this.#in.resume();
   }
+}
 
-  #endInPieces(bytes: Buffer): void {
-    const out = this.#out;
-    let at = 0;
-    const write = (): void => {
-      while (at < bytes.length) {
-        at += WRITE_BYTES;
-        if (!out.write(bytes.subarray(at - WRITE_BYTES, at))) return void out.once('drain', write);
-      }
-      out.end();
-    };
-    write();
-  }
-
-  #dropStalled(): void {
-    const { socket } = this.#in;
-    let written = socket.bytesWritten;
-    const timer = setInterval(() => {
-      // The next piece, of this answer or an earlier one, is written only when the last was sent.
-      if (socket.bytesWritten === written) socket.destroy();
-      written = socket.bytesWritten;
-    }, this.#stallMs).unref();
-    this.#out.on('close', () => clearInterval(timer));
-  }
+/** Frames a text as one chunk of HTTP/1.1. JSON is nearly always ASCII, which is copied much faster as latin1. */
+function httpChunkOf(text: string): Buffer {
+  const bytes = Buffer.byteLength(text);
+  const head = `${bytes.toString(16)}\r\n`;
+  const chunk = Buffer.allocUnsafe(head.length + bytes + 2);
+  chunk.write(head);
+  chunk.write(text, head.length, bytes === text.length ? 'latin1' : 'utf8');
+  chunk.write('\r\n', head.length + bytes);
+  return chunk;
 }
 
 /** Makes a value valid for a header: one byte per character, without control characters. */

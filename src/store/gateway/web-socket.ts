@@ -3,9 +3,12 @@ import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
+import type { ClientReader } from '../../base/memory/index.js';
 import type { BodyRules, ExchangeListener, HttpExchange } from './http.js';
 import type { Target } from './node-request.js';
 import { NodeRequest } from './node-request.js';
+import { ResponseQueue } from './response-queue.js';
+import type { SocketWindows } from './socket-windows.js';
 
 const NEWLINE = Buffer.from('\n');
 /** Codes of a close frame (RFC 6455 section 7.4, and IANA's registry). */
@@ -15,8 +18,7 @@ const TRY_AGAIN_LATER = 1013;
 const CONTROL_HEAD_BYTES = 6;
 
 interface Options {
-  /** Time after which a client that reads nothing of a complete answer is disconnected. */
-  readonly stallMs: number;
+  readonly windows: SocketWindows | null;
   readonly onError: (err: Error, remote: string) => void;
 }
 
@@ -28,6 +30,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
   readonly #in: IncomingMessage;
   readonly #socket: Socket;
   readonly #options: Options;
+  readonly #queue: ResponseQueue;
   #ws: WebSocket | null = null;
   #listener: ExchangeListener | null = null;
   /** Messages that the listener has not asked for yet; null is the end of the body. */
@@ -42,7 +45,15 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     this.#in = incoming;
     this.#socket = incoming.socket;
     this.#options = options;
+    this.#queue = new ResponseQueue(this.#socket, options.windows, {
+      write: (bytes) => this.#sendFragment(bytes),
+      onDrain: () => this.#guarded(() => this.#listener?.onDrain()),
+    });
     if (head.length > 0) this.#socket.unshift(head);
+  }
+
+  get reader(): ClientReader {
+    return this.#queue.reader;
   }
 
   /** Browsers cannot set headers, so a token may also be the subprotocols `Bearer, <token>`, or the cookie `token`. */
@@ -57,7 +68,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
   listen(listener: ExchangeListener, rules: BodyRules): void {
     const socket = this.#socket;
     this.#listener = listener;
-    socket.on('drain', () => this.#guarded(() => this.#listener?.onDrain()));
+    socket.on('drain', () => this.#queue.resume());
     if (socket.destroyed) queueMicrotask(this.#over);
     else socket.on('close', this.#over);
     const server = new WebSocketServer({
@@ -130,8 +141,10 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
 
   /** @param bytes a line, or a piece of one, which becomes a fragment of a message */
   write(bytes: string | Buffer): boolean {
-    if (this.#ended) return true;
-    const buffer = typeof bytes === 'string' ? Buffer.from(bytes) : bytes;
+    return this.#ended || this.#queue.write(bytes);
+  }
+
+  #sendFragment(buffer: Buffer): boolean {
     const fin = buffer.at(-1) === NEWLINE[0];
     this.#isMidLine = !fin;
     this.#ws?.send(fin ? buffer.subarray(0, -1) : buffer, { binary: false, fin });
@@ -141,19 +154,19 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
   end(last: string | Buffer = ''): void {
     if (this.#ended) return;
     const [ws, socket] = [this.#ws, this.#socket];
-    socket.setTimeout(this.#options.stallMs, () => socket.destroy());
-    if (ws === null) socket.resume().end(last, () => socket.destroy());
-    else {
-      const text = last.toString().replace(/\n$/, '');
-      if (text !== '' || this.#isMidLine) ws.send(text);
-      // A close has a time limit, which must not run while the answer crosses a thin line.
+    this.#ended = true;
+    if (ws === null) return void socket.resume().end(last, () => socket.destroy());
+    const text = last.toString().replace(/\n$/, '');
+    if (text !== '') this.#queue.write(`${text}\n`);
+    this.#queue.end(() => {
+      if (this.#isMidLine) ws.send('');
+      // A close has a time limit, which must not run while the response crosses a slow link.
       socket.write('', () => {
         ws.resume();
         ws.close(NORMAL);
         this.#over();
       });
-    }
-    this.#ended = true;
+    });
   }
 
   /** Every answer closes the connection. */

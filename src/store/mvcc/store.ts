@@ -37,6 +37,7 @@ import type {
   DeleteRangeResult,
   HashKvResult,
   LeaseKeeper,
+  MemorySizes,
   MvccOptions,
   PutResult,
   RangeResult,
@@ -145,10 +146,11 @@ export class MvccStore {
     return this.#space.index.countBytes();
   }
 
-  /** Gives the row cache and the recent events this part of their configured sizes. */
-  scaleCaches(scale: number): void {
-    this.#space.cache.resize(this.#options.valueCacheBytes * scale);
-    this.watch.resizeLog(this.#options.eventLogBytes * scale);
+  /** Follows the memory budget. @param scale the part of their sizes that the row cache and the recent events may use */
+  resize(sizes: MemorySizes, scale: number): void {
+    Object.assign(this.#options, sizes);
+    this.#space.cache.resize(sizes.valueCacheBytes * scale);
+    this.watch.resize(sizes, scale);
   }
 
   /** Rows that compactions deleted since the start, for metrics. */
@@ -607,6 +609,7 @@ function resolve(options: MvccOptions): ResolvedOptions {
       ((err) => {
         throw err;
       }),
+    spill: options.spill ?? null,
     checkpoint: options.checkpoint ?? null,
   };
   assert(resolved.sliceRows > 0 && resolved.compactionSliceRows > 0, 'mvcc: slices hold at least one row');

@@ -1,3 +1,4 @@
+import type { ClientReader, SpillFolder } from '../../base/memory/index.js';
 import type { CostMeter } from '../../base/util/cost-meter.js';
 import type { RangeRequest } from '../../base/wire/range.js';
 import type { ResponsePart } from '../../base/wire/txn.js';
@@ -21,13 +22,10 @@ export interface Caller {
   readonly isOver?: boolean | undefined;
   /** Address of the client. Clients take turns with their large reads. */
   readonly remote?: string | undefined;
-  /**
-   * Set by a caller that takes a large answer as `LargeRows`: 'streamed' if it passes each piece on before it asks for
-   * the next, 'buffered' if it can do that too, but would rather keep them all. See `LargeRows.mayBeKept`.
-   */
-  readonly delivery?: 'streamed' | 'buffered' | undefined;
-  /** Set while many answers wait for slow clients. Only a tiny answer is then given whole, and any other in short pieces. */
-  readonly isCrowded?: boolean | undefined;
+  /** Set by a caller that takes a large response as `LargeRows`, and passes each chunk on before it asks for the next. */
+  readonly delivery?: 'streamed' | undefined;
+  /** Set while many responses wait for slow clients. Only a tiny response is then given whole. */
+  readonly isOverloaded?: boolean | undefined;
   /**
    * Set by a caller that wants only the first page of a range in key order: at most so many slices of the index, and as many pieces
    * of their rows. `count` and `more` then speak of these slices, and `next` of what follows them.
@@ -43,10 +41,14 @@ export interface LargeRows {
   readonly sizes: readonly number[];
   /** Other clients wait for the memory that this answer holds. */
   readonly isWanted: boolean;
-  /** Whether a 'buffered' caller may keep all rows until it closes them. That needs memory to spare. */
-  readonly mayBeKept?: boolean;
+  /** Set by a receiver that holds each chunk for long. Its chunks then leave memory to those of quicker clients. */
+  isSlow?: boolean;
   /** Reads the next rows, all of one range. They may share a large buffer: copy a row to keep it. One call at a time, and none after the last row. */
   next(cb: RowsCallback): void;
+  /** Lets other reads take the memory of the newest chunk, until the next call of `next`. They call `drop` if they do. */
+  makeReclaimable?(drop: () => void): void;
+  /** Makes `next` read the newest chunk again. */
+  rewind?(): void;
   /** Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent. */
   close(): void;
 }
@@ -175,6 +177,8 @@ export interface MvccOptions {
   /** Limit of a watch response for a watcher with `fragment`. Default 1.5 MiB + 512 KiB. */
   readonly watchFragmentBytes?: number;
   readonly leases?: LeaseKeeper;
+  /** Takes the plans of slow clients' reads when others need the memory. Without it, those others wait. */
+  readonly spill?: Pick<SpillFolder, 'write'> | null;
   /** Index checkpoint to start from; null, the default: read every row. */
   readonly checkpoint?: CheckpointSource | null;
   /**
@@ -186,6 +190,11 @@ export interface MvccOptions {
   /** Called when the backend fails or finds damage during work in slices: the member must stop. */
   readonly onError?: (err: BackendError) => void;
 }
+
+/** The options that follow the memory budget. */
+export type MemorySizes = Required<
+  Pick<MvccOptions, 'valueCacheBytes' | 'eventLogBytes' | 'readMemoryBytes' | 'oneReadBytesMax' | 'watchPlanBytes'>
+>;
 
 /** WatchResponse with marshalled events. All watchers share `events`, which must not be changed. */
 export interface WatchPart {
@@ -210,8 +219,8 @@ export interface WatchPart {
  * takes `large` parts, and is full until it has sent such a part.
  */
 export interface WatchSink extends Pick<Caller, 'delivery'> {
-  /** Bytes that the client has taken, if the sink can tell. They show that the client of a full sink is still reading. */
-  readonly sentBytes?: number | null;
+  /** The transport's verdict on the client. Without one, the client counts as reading. */
+  readonly reader?: Pick<ClientReader, 'mustYield'> | null;
   /**
    * Takes any part. Returns false when full: until `WatchStream.resume` it then gets no events, only answers to create,
    * cancel and progress requests.

@@ -1,6 +1,6 @@
+import type { ClientReader } from '../../base/memory/index.js';
 import type { Timers } from '../../base/util/env.js';
 import type { Logger } from '../../base/util/log.js';
-import type { Progress } from '../../base/util/reader-progress.js';
 import type { CallContext, CallIdentity, Completion, MemberApi, ServerError } from '../server/index.js';
 import { ANONYMOUS } from '../server/index.js';
 import type { Status } from './errors.js';
@@ -21,17 +21,21 @@ export interface AnswerEnv {
 export interface ResponseOutline {
   /** Encoded parts before, between and after the rows of its ranges. */
   readonly frames: readonly Buffer[];
-  /** Whether the transport may hold all of it at once, in order to compress it. */
-  readonly mayBeKept?: boolean;
   /** Encodes it with one empty row in each range, for a transport that has an encoding of its own. */
   sample(): Buffer;
 }
 
 /** Transport's end of a large response: the frames of its outline, with the rows of one range between two of them. */
-export interface PartSink<Piece = Buffer> extends Progress {
+export interface PartSink<Chunk = Buffer> {
+  /** It is null for a transport that queues nothing. */
+  readonly reader: ClientReader | null;
   frame(index: number): void;
-  /** Takes rows as fields of the response. @returns false if the next ones should wait for onDrain */
-  rows(encoded: Piece): boolean;
+  /**
+   * Takes rows as fields of the response. After its queue was truncated, it gets the same rows again.
+   * @param place of the chunk in its range
+   * @returns false if the next ones should wait for onDrain
+   */
+  rows(encoded: Chunk, place: { readonly isFirst: boolean; readonly isLast: boolean }): boolean;
   end(): void;
   /** Breaks the response off, so that the client sees an error. */
   abort(status: Status): void;
@@ -66,8 +70,8 @@ export abstract class UnaryCall implements CallContext {
     return false;
   }
 
-  /** Overridden by a transport that compresses. One that makes a whole message hands it over, so it is the client's memory. */
-  get delivery(): 'streamed' | 'buffered' {
+  /** A transport that makes a whole message of the chunks hands it over, so it is the client's memory. */
+  get delivery(): 'streamed' {
     return 'streamed';
   }
 
@@ -77,7 +81,7 @@ export abstract class UnaryCall implements CallContext {
   }
 
   /** Whether many answers wait for slow clients. Overridden by a transport that queues them. */
-  get isCrowded(): boolean {
+  get isOverloaded(): boolean {
     return false;
   }
 
@@ -110,14 +114,10 @@ export abstract class UnaryCall implements CallContext {
       return true;
     };
     return {
-      sentBytes: 0,
-      hasUnsent: false,
+      reader: null,
       frame: (index) => add(frames[index] as Buffer),
       rows: add,
-      end: () => {
-        listener.onClose();
-        this.reply(whole);
-      },
+      end: () => this.reply(whole),
       abort: (status) => this.refuse(status),
     };
   }
@@ -247,16 +247,16 @@ export abstract class StreamCall implements CallContext {
     return false;
   }
 
-  /** Declares that the messages are chunks of one answer, which the transport then counts for `isCrowded`. */
+  /** Declares that the messages are chunks of one answer, which the transport then counts for `isOverloaded`. */
   beginChunks(): void {}
 
-  /** See `UnaryCall.isCrowded`. */
-  get isCrowded(): boolean {
+  /** See `UnaryCall.isOverloaded`. */
+  get isOverloaded(): boolean {
     return false;
   }
 
-  /** Bytes that the client has taken; null if the transport cannot tell. */
-  get sentBytes(): number | null {
+  /** Tells whether the client is reading; null if the transport cannot tell. */
+  get reader(): ClientReader | null {
     return null;
   }
 

@@ -182,9 +182,9 @@ export interface CallContext {
   /** The client has cancelled, or was told that its deadline has passed. */
   readonly isOver?: boolean | undefined;
   /** Set by a caller that takes a large answer in pieces (mvcc/types.ts). */
-  readonly delivery?: 'streamed' | 'buffered' | undefined;
+  readonly delivery?: 'streamed' | undefined;
   /** Set while the transport has no room for whole answers (mvcc/types.ts). */
-  readonly isCrowded?: boolean | undefined;
+  readonly isOverloaded?: boolean | undefined;
   /** Set by a caller that reads a range page by page (mvcc/types.ts). */
   readonly pageSize?: number | undefined;
   /** Auth token: metadata `token`, else `authorization` without `Bearer `. */

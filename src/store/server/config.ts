@@ -30,7 +30,7 @@ export interface MemberConfig {
   /** Compacted revisions do not count against the quota, and NOSPACE clears by itself (maintenance/auto-defrag.ts); default false */
   readonly autoDefrag?: boolean;
   /**
-   * Memory that the member may use, from which its caches and buffers get their sizes (memory-shares.ts). Default 0: the
+   * Memory that the member may use, from which its caches and buffers get their sizes (base/memory/). Default 0: the
    * limit of the container, if there is one.
    */
   readonly memoryBudget?: number;

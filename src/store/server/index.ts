@@ -1,6 +1,5 @@
 export { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../../base/util/versions.js';
 export type * from './api.js';
-export { backupBytesOf } from './backup-memory.js';
 export {
   ConfigError,
   defaultTuning,
@@ -15,9 +14,7 @@ export { refusal, ServerError, type ServerErrorCode } from './errors.js';
 export { clusterIdOf, memberIdOf } from './ids.js';
 export { readCheckpointBlocks } from './maintenance/checkpoint-file.js';
 export { openClientSnapshot, openPinSnapshot } from './maintenance/client-snapshot.js';
-export type { MemoryKeeper } from './maintenance/memory-keeper.js';
 export { Member } from './member/member.js';
-export { MEMORY_BUDGET_MIN, memoryShares } from './memory-shares.js';
 export { type MemberMetrics, MISMATCHES } from './metrics.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
 export { ANONYMOUS } from './requests/call-identity.js';

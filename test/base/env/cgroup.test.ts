@@ -66,9 +66,9 @@ test('the use of a cgroup v2 has its sockets and those of its siblings, but no f
     '/sys/fs/cgroup/stores.slice/keel.service/memory.stat': 'anon 100\nfile 90\nsock 40\npagetables 2\n',
   };
   const groups = limitedGroups((path) => files[path] ?? null);
-  expect(groups.map((group) => ({ limit: group.limit, use: group.use(), sockets: group.socketBytes() }))).toEqual([
-    { limit: 1000, use: 750, sockets: 50 },
-    { limit: 300, use: 142, sockets: 40 },
+  expect(groups.map((group) => ({ limit: group.limit, use: group.use() }))).toEqual([
+    { limit: 1000, use: 750 },
+    { limit: 300, use: 142 },
   ]);
 });
 
@@ -79,5 +79,5 @@ test('the use of a cgroup v1 is the anonymous memory of all its processes', () =
     '/sys/fs/cgroup/memory/memory.stat': 'rss 100\ntotal_cache 500\ntotal_rss 300\ntotal_rss_huge 200\ntotal_shmem 5\n',
   };
   const [group] = limitedGroups((path) => files[path] ?? null);
-  expect({ use: group?.use(), sockets: group?.socketBytes() }).toEqual({ use: 305, sockets: null });
+  expect({ use: group?.use() }).toEqual({ use: 305 });
 });

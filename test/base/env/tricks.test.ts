@@ -92,7 +92,7 @@ test('the trick buffer-gc makes V8 begin to mark the heap after a few MiB of old
      // Each step is one look of the trick, however slow the machine is.
      let look = null;
      globalThis.setTimeout = (fn) => ((look = fn), { unref() {} });
-     collectBuffers(3 << 20, 0);
+     collectBuffers(() => ({ garbageBytes: 3 << 20, budget: 0 }));
      const kept = [];
      for (let step = 0; step < 3; step++) {
        kept.push(Buffer.alloc(2 << 20));
@@ -109,7 +109,7 @@ test('the trick buffer-gc frees young objects that have outgrown the room for ga
      const youngBytes = () => getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_used_size;
      let look = null;
      globalThis.setTimeout = (fn) => ((look = fn), { unref() {} });
-     collectBuffers(1 << 20, 1 << 20);
+     collectBuffers(() => ({ garbageBytes: 1 << 20, budget: 1 << 20 }));
      const kept = [];
      while (youngBytes() < 9 << 20) kept.push(JSON.parse('[{}, {}, {}, {}]'));
      kept.length = 0;

@@ -294,7 +294,7 @@ describe('back-pressure on handlers', () => {
   });
 
   test('holds back a stream that is not read, and neither the streams nor the calls beside it', () => {
-    const server = new TestServer({ ...limits, holdCallsBytes: 10_000, stallMs: 30_000 });
+    const server = new TestServer({ ...limits, holdCallsBytes: 10_000 });
     const client = server.dial([4, 2_000]);
     client.send(stream(1), stream(3));
     const [unread, read] = server.streams;

@@ -283,7 +283,7 @@ describe('a header list that is too long', () => {
 });
 
 describe('a client that does not read its answers', () => {
-  const limits = { holdCallsBytes: 10_000, stallMs: 30_000 };
+  const limits = { holdCallsBytes: 10_000 };
   const big = (id: number) => call(id, '8000', { ':path': '/t.T/Big' });
 
   test('has its calls wait before their handlers see them, until there is room', () => {
@@ -301,15 +301,6 @@ describe('a client that does not read its answers', () => {
     client.send(settings([4, 0]), big(1), big(3), call(5, 'gone'), call(7, 'stays'), reset(5));
     client.send(windowUpdate(1, 10_000));
     expect(server.calls).toEqual(['stays']);
-  });
-
-  test('is closed after a long time without progress', () => {
-    const [client, server] = dial(limits);
-    client.send(settings([4, 0]), big(1), big(3));
-    server.time.advance(25_000);
-    expect(client.goaway).toBe(null);
-    server.time.advance(10_000);
-    expect(client.goaway).toBe(E.ENHANCE_YOUR_CALM);
   });
 
   test('is not closed if it reads a little now and then', () => {

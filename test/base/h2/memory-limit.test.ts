@@ -7,6 +7,8 @@ import { call, data, E, headers, message, request, settings, windowUpdate } from
 // Many connections, each within its bounds, that together exceed them.
 
 const LOOK_MS = 1000;
+/** Time after which a client that has taken nothing is known to be stalled. */
+const STALL_MS = 4000;
 /** Sends a request that the test answers, in frames of allowed size. */
 function hold(id: number, body: string): Buffer {
   const bytes = message(body);
@@ -24,6 +26,7 @@ function connect(clients: number, limits: ConstructorParameters<typeof TestServe
 }
 
 const goaways = (clients: readonly TestClient[]) => clients.map((client) => client.goaway !== null);
+const resets = (clients: readonly TestClient[]) => clients.map((client) => client.resetOf(1) !== null);
 
 test('unanswered requests above the total bound close the connections with the most, until the rest fits', () => {
   const [clients, server] = connect(3, { serverBytesMax: 300_000 });
@@ -67,12 +70,8 @@ test('unread answers above the total bound spare clients that read', () => {
   reader.send(big(1, 200_000));
   for (const client of others) client.send(big(1, 60_000));
   reader.send(windowUpdate(1, 20_000));
-  server.time.advance(LOOK_MS);
-  expect(goaways(clients)).toEqual([false, true, true, false]);
-  reader.send(windowUpdate(1, 20_000));
-  others[2]?.send(big(3, 500_000));
-  server.time.advance(LOOK_MS);
-  expect(goaways(clients)).toEqual([false, true, true, true]);
+  server.time.advance(STALL_MS);
+  expect(resets(clients)).toEqual([false, true, true, false]);
 });
 
 test('unread streams above the total bound are reset, the largest first, and their connection goes on', () => {
@@ -81,30 +80,35 @@ test('unread streams above the total bound are reset, the largest first, and the
   client.send(...[1, 3, 5].map((id) => headers(id, request({ ':path': '/t.T/Stream' }))));
   for (const [i, bytes] of [100_000, 250_000, 10].entries()) server.streams[i]!.call.send(Buffer.alloc(bytes));
   server.time.settle();
-  server.time.advance(LOOK_MS);
+  server.time.advance(STALL_MS);
   expect([1, 3, 5].map((id) => client.resetOf(id))).toEqual([null, E.INTERNAL_ERROR, null]);
   expect(client.goaway).toBe(null);
 });
 
-test('clients that read are closed above twice the total bound', () => {
-  const [clients, server] = connect(3, { serverBytesMax: 300_000 });
-  for (const [i, client] of clients.entries()) client.send(big(1, 260_000 + i), windowUpdate(1, 20_000));
-  server.time.advance(LOOK_MS);
-  expect(goaways(clients)).toEqual([false, false, true]);
+test('above twice the total bound, beside the largest response, the client that has been idle longest loses its call', () => {
+  const [clients, server] = connect(4, { serverBytesMax: 300_000 });
+  for (const [i, client] of clients.entries()) {
+    client.send(big(1, 280_000 + i), windowUpdate(1, 40_000));
+    server.time.advance(LOOK_MS);
+  }
+  expect(resets(clients)).toEqual([true, false, false, false]);
 });
 
-test.each([true, false])('unread messages crowd the server only if they are chunks of an answer: %s', (isChunked) => {
-  const [clients, server] = connect(2, { serverBytesMax: 800_000 });
-  for (const client of clients) client.send(headers(1, request({ ':path': '/t.T/Stream' })));
-  const [unread, other] = server.streams.map(({ call }) => call);
-  unread!.isChunkedAnswer = isChunked;
-  unread!.send(Buffer.alloc(200_000));
-  server.time.settle();
-  expect(other!.isCrowded).toBe(isChunked);
-  unread!.reset();
-  server.time.settle();
-  expect(other!.isCrowded).toBe(false);
-});
+test.each([true, false])(
+  'unread messages overload the server only if they are chunks of an answer: %s',
+  (isChunked) => {
+    const [clients, server] = connect(2, { serverBytesMax: 800_000 });
+    for (const client of clients) client.send(headers(1, request({ ':path': '/t.T/Stream' })));
+    const [unread, other] = server.streams.map(({ call }) => call);
+    unread!.isChunkedAnswer = isChunked;
+    unread!.send(Buffer.alloc(200_000));
+    server.time.settle();
+    expect(other!.isOverloaded).toBe(isChunked);
+    unread!.reset();
+    server.time.settle();
+    expect(other!.isOverloaded).toBe(false);
+  },
+);
 
 test('a reply in several pieces is one message', () => {
   const server = new TestServer();
@@ -128,7 +132,7 @@ test.each([true, false])('unread bytes count once for all the streams that share
     call.sendPart(isShared ? event.subarray() : Buffer.from(event));
   }
   server.time.settle();
-  server.time.advance(LOOK_MS);
+  server.time.advance(STALL_MS);
   expect(clients.filter((client) => client.resetOf(1) === null)).toHaveLength(isShared ? 10 : 1);
 });
 
@@ -138,7 +142,7 @@ test('unread bytes count in full if streams hold different parts of the same mem
   const memory = Buffer.alloc(10 * 200_000);
   for (const [i, { call }] of server.streams.entries()) call.send(memory.subarray(i * 200_000, (i + 1) * 200_000));
   server.time.settle();
-  server.time.advance(LOOK_MS);
+  server.time.advance(STALL_MS);
   expect(clients.filter((client) => client.resetOf(1) === null)).toHaveLength(1);
 });
 

@@ -73,8 +73,8 @@ test('a single answer above the total memory bound is sent over a slow link whil
   client.send(big(1, 50_000_000));
   for (let i = 0; i < 20; i++) carry(2000);
   expect(server.cutOffs).toEqual([]);
-  server.time.advance(10_000);
-  expect(server.cutOffs.map(({ reason }) => reason)).toEqual(['memory']);
+  server.time.advance(310_000);
+  expect(server.cutOffs.map(({ reason }) => reason)).toEqual(['unread']);
 });
 
 test('a ping that measures the bandwidth is answered at once after a large answer', () => {

@@ -35,7 +35,7 @@ test('a member with the smallest budget takes more large writes at once than it 
       most = Math.max(most, keel.member.metrics().proposalsPending);
     });
     await Promise.all(puts);
-    expect(most * value.length).toBeLessThan(keel.member.memory.shares.proposals);
+    expect(most * value.length).toBeLessThan(keel.member.memory.pools.requests);
     const metrics = await (await fetch(`${keel.clientUrls[0]}/metrics`)).text();
     expect(metrics).toContain(`\nkeel_memory_budget_bytes ${96 << 20}\n`);
     expect(metrics).toMatch(/\nkeel_memory_keys_ratio 0\.00\d+\n/);
@@ -62,12 +62,12 @@ test('a backup takes its memory from the caches, and a budget that is too small 
     const lines: LogLine[] = [];
     const keel = await start(name, { config, logger: memoryLogger(lines) });
     const warnings = lines.filter(({ msg }) => msg.includes('memory budget')).map(({ msg }) => msg);
-    return { rowCache: keel.member.memory.shares.rowCache, warnings };
+    return { caches: keel.member.memory.pools.caches, warnings };
   };
   const plain = await started('plain', { memoryBudget: 96 << 20 });
   const tight = await started('tight', { memoryBudget: 96 << 20, ...backup });
   const roomy = await started('roomy', { memoryBudget: 128 << 20, ...backup });
-  expect(tight.rowCache).toBeLessThan(plain.rowCache);
+  expect(tight.caches).toBeLessThan(plain.caches);
   expect(tight.warnings).toEqual([expect.stringContaining('this backup needs a memory budget of at least 100MiB')]);
   expect([...plain.warnings, ...roomy.warnings]).toEqual([]);
 });

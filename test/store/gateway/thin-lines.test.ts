@@ -25,30 +25,24 @@ test('a request body may take minutes on a low-bandwidth link, but must not tric
 });
 
 async function serve(handle: (exchange: HttpExchange) => void, errors: string[] = []): Promise<number> {
-  const times = { headMs: 10_000, checkMs: 2000, idleMs: 10_000, stallMs: 500 };
+  const times = { headMs: 10_000, checkMs: 2000, idleMs: 10_000 };
   const server = httpServerOf({ handle }, times, (err) => errors.push(err.message));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close().closeAllConnections());
   return (server.address() as AddressInfo).port;
 }
 
-test('a large answer over HTTP/1.1 arrives whole, and its connection is closed if nobody reads', async () => {
-  const body = Buffer.alloc(40_000_001, 'abc');
-  let onClose = (): void => {};
+test('each write of a streamed response is one HTTP chunk, since some clients take a chunk for a message', async () => {
+  const line = 'x'.repeat(0x30000);
   const port = await serve((exchange) => {
-    exchange.listen({ onData: () => {}, onEnd: () => {}, onDrain: () => {}, onClose: () => onClose() }, BODY);
-    exchange.respond(200, { 'Content-Length': String(exchange.path === '/all' ? body.length : 200_001) });
-    exchange.end(exchange.path === '/all' ? body : body.subarray(0, 200_001));
+    exchange.respond(200, {});
+    for (const bytes of [line, '', Buffer.from(line)]) exchange.write(bytes);
+    exchange.end();
   });
-  const got = await (await fetch(`http://127.0.0.1:${port}/`)).arrayBuffer();
-  expect(Buffer.from(got).equals(body.subarray(0, 200_001))).toBe(true);
-  const socket = connect(port, '127.0.0.1').on('error', () => {});
-  socket.write('GET /all HTTP/1.1\r\nHost: a\r\n\r\n');
-  await once(socket, 'readable');
-  await new Promise<void>((resolve) => {
-    onClose = resolve;
-  });
-  socket.destroy();
+  const socket = connect(port, '127.0.0.1');
+  socket.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
+  const text = (await socket.toArray()).join('').replaceAll(line, 'line');
+  expect(text).toMatch(/\r\n\r\n30000\r\nline\r\n30000\r\nline\r\n0\r\n\r\n$/);
 });
 
 test('an exception while a request is served over HTTP/1.1 is answered with 500, and reported', async () => {

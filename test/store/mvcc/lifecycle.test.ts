@@ -200,13 +200,14 @@ describe('the owner of a store', () => {
   });
 
   it('can shrink the row cache and the recent events, and let them grow again', () => {
-    const subject = storeAfter('a=1', { valueCacheBytes: 1000, eventLogBytes: 10_000 });
+    const sizes = { valueCacheBytes: 1000, eventLogBytes: 10_000 };
+    const subject = storeAfter('a=1', sizes);
     const stream = subject.store.watch.openStream(new RecordingSink());
     const get = vi.spyOn(subject.backend, 'get');
     const getMany = vi.spyOn(subject.backend, 'getMany');
     /** Counts how often a replay of a new row's event, and two reads of that row, go to the backend. */
     const readsAt = (scale: number): { replay: number; reads: number } => {
-      subject.store.scaleCaches(scale);
+      subject.store.resize({ ...sizes, readMemoryBytes: 1e6, oneReadBytesMax: 1e6, watchPlanBytes: 1e6 }, scale);
       tell(subject, 'a=2').flush();
       getMany.mockClear();
       stream.create(watch({ key: 'a', startRevision: subject.store.currentRev }));

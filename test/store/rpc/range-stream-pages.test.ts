@@ -11,15 +11,12 @@ import { encodeKeyValue, makeKeyValue } from '../../../src/base/wire/key-value.j
 import type { RowsCallback } from '../../../src/store/mvcc/types.js';
 import { RangeStreamCall } from '../../../src/store/rpc/streaming/range-stream.js';
 
-function open(limit: number, hasRoom: boolean) {
+function open(limit: number) {
   const asked: RangeRequest[] = [];
   const sent: Buffer[] = [];
-  const timers: (() => void)[] = [];
-  let openPages = 0;
   const member = { clusterId: 1n, memberId: 1n, raftTerm: 1, range: (request: RangeRequest) => asked.push(request) };
-  const call = { send: (message: Buffer) => sent.push(message) > 0 && hasRoom, end: () => {}, beginChunks: () => {} };
-  const context = { audit: null, timers: { set: (_: number, fn: () => void) => timers.push(fn), clear: () => {} } };
-  const stream = new RangeStreamCall(member as never, call as never, context as never);
+  const call = { send: (message: Buffer) => sent.push(message) > 0, end: () => {}, beginChunks: () => {} };
+  const stream = new RangeStreamCall(member as never, call as never, {} as never);
   stream.onMessage(encodeRangeRequest({ ...makeRangeRequest(), key: 'a', rangeEnd: 'z', limit }));
   /** Answers with a page that has one row in each piece. @returns the rows */
   const page = (keys: string[], more: boolean): Buffer[] => {
@@ -29,34 +26,20 @@ function open(limit: number, hasRoom: boolean) {
       sizes: [rows.reduce((bytes, row) => bytes + rowFieldBytes(row.length), 0)],
       isWanted: false,
       next: (cb: RowsCallback) => cb(null, left.splice(0, 1)),
-      close: () => openPages--,
+      close: () => {},
     };
-    openPages++;
     stream.ok({ revision: 5, kvs: [], more, count: keys.length, large });
     return rows;
   };
   const keys = () =>
     sent.flatMap((chunk) => RangeStreamResponse.decode(chunk).rangeResponse!.kvs.map(({ key }) => key));
-  return { stream, asked, timers, page, keys, openPages: () => openPages };
+  return { stream, asked, page, keys };
 }
 
 test('the rows that reach the limit stay intact while the rest is counted', () => {
-  const { stream, asked, page, keys } = open(2, true);
+  const { stream, asked, page, keys } = open(2);
   for (const row of page(['a', 'b'], true)) row.fill(0);
   expect(asked[1]).toMatchObject({ key: 'b\0', countOnly: true });
   stream.ok({ revision: 5, kvs: [], more: false, count: 3 });
   expect(keys()).toEqual(['a', 'b']);
-});
-
-test('a page that its client does not take is closed, and its rest read again at the same revision', () => {
-  const { stream, asked, timers, page, keys, openPages } = open(0, false);
-  page(['a', 'b', 'c'], false);
-  expect([keys(), openPages()]).toEqual([['a'], 1]);
-  timers.pop()!();
-  expect(openPages()).toBe(0);
-  stream.onDrain();
-  expect(asked[1]).toMatchObject({ key: 'a\0', revision: 5 });
-  page(['b', 'c'], false);
-  stream.onDrain();
-  expect([keys(), openPages()]).toEqual([['a', 'b', 'c'], 0]);
 });

@@ -4,7 +4,6 @@ import { Maintenance, SnapshotResponse } from '../../../src/base/wire/index.js';
 import type { StreamRoute } from '../../../src/store/rpc/index.js';
 import type { SnapshotFile } from '../../../src/store/server/index.js';
 import { refusal } from '../../../src/store/server/index.js';
-import type { VirtualTime } from '../../support/virtual-time.js';
 import { FakeStream, fakeMember, fakeRouter } from './support/fake.js';
 
 const BLOB = 32 << 10;
@@ -38,33 +37,19 @@ class FakeFile implements SnapshotFile {
   }
 }
 
-function open(file: FakeFile | 'refused'): FakeStream & { timers: VirtualTime } {
+function open(file: FakeFile | 'refused'): FakeStream {
   const snapshot = (done: { ok(f: FakeFile): void; fail(e: unknown): void }) =>
     file === 'refused' ? done.fail(refusal('ERR_STOPPED')) : done.ok(file);
-  const { router, timers } = fakeRouter(fakeMember({ snapshot } as never));
+  const { router } = fakeRouter(fakeMember({ snapshot } as never));
   const call = new FakeStream();
   router.stream(router.at(Maintenance.Snapshot.path) as StreamRoute, call);
   call.push(Buffer.alloc(0));
-  return Object.assign(call, { timers });
+  return call;
 }
 
 const sentBy = (call: FakeStream) => call.sent.map((message) => SnapshotResponse.decode(message));
 
 describe('Maintenance.Snapshot', () => {
-  test('goes on as long as its client reads, and releases the file after five minutes without progress', () => {
-    const file = new FakeFile(100 * BLOB);
-    const call = open(file);
-    call.full = true;
-    file.give(null, new Array(50).fill(Buffer.alloc(BLOB)));
-    for (let i = 0; i < 10; i++) {
-      call.timers.advance(290_000);
-      call.handlers.onDrain();
-    }
-    expect([call.sent.length, call.status, file.closed]).toEqual([11, null, 0]);
-    call.timers.advance(300_000);
-    expect([call.status?.code, file.closed]).toEqual([8, 1]);
-  });
-
   test('sends blobs of 32 KiB with the remaining bytes and the version, then the SHA-256', () => {
     const bytes = Buffer.alloc(2 * BLOB + 4096);
     for (let i = 0; i < bytes.length; i++) bytes[i] = i % 251;

@@ -1,5 +1,7 @@
 // @module-tag extended
+
 import { describe, expect, test } from 'vitest';
+import { poolsOf } from '../../../src/base/memory/index.js';
 import {
   DeleteRangeRequest,
   encodePutRequest,
@@ -12,12 +14,11 @@ import {
 import type { SimNode } from '../../../src/sim/node.js';
 import { MessageKind } from '../../../src/store/raft/index.js';
 import type { Member } from '../../../src/store/server/index.js';
-import { MEMORY_BUDGET_MIN, memoryShares } from '../../../src/store/server/index.js';
 import { PeerInbox } from '../../../src/store/server/replication/peer-inbox.js';
 import { NO_DEADLINE, Serving } from './requests/members-support.js';
 
 const BUDGET = 2_000_000;
-const SHARES = memoryShares(BUDGET);
+const POOLS = poolsOf({ memoryBudget: BUDGET });
 
 const memberOf = (node: SimNode) => node.member as Member;
 const raftOf = (node: SimNode) => memberOf(node).inside.raft;
@@ -47,30 +48,13 @@ class Cluster extends Serving {
   }
 }
 
-test('no share of the memory falls as the budget grows, and each is above zero', () => {
-  const budgets = [1000, MEMORY_BUDGET_MIN, 128 << 20, 256 << 20, 2 ** 30, 2 ** 36, 0];
-  const all = budgets.map((budget) => Object.values(memoryShares(budget)));
-  for (const [i, shares] of all.entries()) {
-    for (const [k, bytes] of shares.entries()) expect(bytes).toBeGreaterThanOrEqual(all[i - 1]?.[k] ?? 1);
-  }
-});
-
-test('beside all the keys, a delete fits with the reads and the garbage, and the end of a lease with the garbage', () => {
-  for (const budget of [MEMORY_BUDGET_MIN, 256 << 20, 2 ** 32]) {
-    const { keys, oneWrite, leaseEnd, reads, garbage } = memoryShares(budget);
-    // The keys may take half of what Node leaves.
-    expect(oneWrite + reads + garbage).toBeLessThanOrEqual(keys);
-    expect(leaseEnd + garbage).toBeLessThanOrEqual(keys);
-  }
-});
-
 describe('the log of a member with a memory budget', () => {
   test('stays small in memory, and a follower that was away gets the rest from the WAL', () => {
     const cluster = new Cluster();
     const away = cluster.follower;
     away.crash('process');
     cluster.fill(200, 2000);
-    for (const member of cluster.members()) expect(member.inside.raft.logBytes).toBeLessThan(SHARES.logForFollowers);
+    for (const member of cluster.members()) expect(member.inside.raft.logBytes).toBeLessThan(POOLS.caches / 2);
     expect(cluster.catchUp(away)).toBe(0);
   });
 
@@ -96,7 +80,10 @@ describe('the log of a member with a memory budget', () => {
   test('takes no further entries while it is full of entries that are not applied', () => {
     const stepped: unknown[] = [];
     const raft = { logBytes: 101, appliedIndex: 1, commitIndex: 2, step: (message: unknown) => stepped.push(message) };
-    const inbox = new PeerInbox({ raft, ticker: { appended() {} }, backlogBytes: 100, wake: () => {} } as never, 1000);
+    const inbox = new PeerInbox(
+      { raft, ticker: { appended() {} }, backlogBytes: () => 100, wake: () => {} } as never,
+      1000,
+    );
     const [append, empty] = [[{}], []].map((entries) => ({ kind: MessageKind.App, entries }));
     inbox.onMessages(1n, [append, empty] as never);
     expect(stepped).toEqual([empty]);
@@ -119,7 +106,7 @@ describe('a member with a memory budget', () => {
     expect(scaleAt(0.775)).toBeCloseTo(0.5);
     expect(scaleAt(2)).toBe(1 / 8);
     cluster.fill(50, 200);
-    expect(member.inside.raft.logBytes).toBeLessThan(SHARES.log / 4);
+    expect(member.inside.raft.logBytes).toBeLessThan(POOLS.buffer / 4);
     expect(scaleAt(0.5)).toBe(1);
   });
 
@@ -142,13 +129,13 @@ describe('a member with a memory budget', () => {
     expect(raftOf(cluster.lead).commitIndex).toBe(commitIndex);
   });
 
-  test('allows a write less as the keys grow, and still some once they have outgrown their share', () => {
+  test('allows a write less as the keys grow, and still some once they have outgrown their pool', () => {
     const cluster = new Cluster({}, 1);
     const { memory } = memberOf(cluster.lead);
     const limitAfter = (keys: number): number => {
       cluster.fill(keys, 1, 1000);
       cluster.run(1500);
-      return memory.writeBytesMax / SHARES.oneWrite;
+      return memory.writeBytesMax / POOLS.burst;
     };
     const [few, more, tooMany] = [limitAfter(1), limitAfter(100), limitAfter(300)];
     expect(few).toBeGreaterThan(2.4);
@@ -171,7 +158,7 @@ describe('a member with a memory budget', () => {
       const txn = TxnRequest.make({ failure: [makeRequestOp(OpKind.TXN, inner)] });
       return cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
     };
-    const full = Math.ceil(SHARES.leaseEnd / 4160);
+    const full = Math.ceil((1.5 * POOLS.burst) / 4160);
     for (let i = 0; i < full; i++) expect(put(i, 1n)).toBe('ok');
     expect([put(full, 1n), putInTxn(full, 1n)]).toEqual(['ERR_LEASE_TOO_LARGE', 'ERR_LEASE_TOO_LARGE']);
     expect([put(0, 1n), put(full, 2n), putInTxn(full, 2n)]).toEqual(['ok', 'ok', 'ok']);
@@ -196,7 +183,7 @@ describe('a member with a memory budget', () => {
     expect([remove('k', 'k4'), inTxn(), remove('k', 'l'), mvcc.keyCount]).toEqual(['ok', 'ok', 'ok', 0]);
   });
 
-  test('warns once when its keys outgrow their share, and goes on serving', () => {
+  test('warns once when its keys outgrow their pool, and goes on serving', () => {
     const cluster = new Cluster({}, 1);
     const warnings = () => cluster.warnings(cluster.lead, 'the keys are outgrowing the memory budget');
     cluster.fill(20, 1, 2000);

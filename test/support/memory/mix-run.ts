@@ -1,4 +1,5 @@
 /** Runs one mix against real processes, and measures them from outside. */
+import { existsSync, readFileSync } from 'node:fs';
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -34,6 +35,8 @@ export interface MixResult {
   readonly peakMiB: number;
   /** Longest pause of a member's main thread while it served, in CPU time; 0 if all were below 20 ms. */
   readonly pauseMs: number;
+  /** Time that a healthy client's large list took beside the readers of the mix. */
+  readonly listMs: number;
   /** Number of calls that failed, by their error. */
   readonly failures: ReadonlyMap<string, number>;
   readonly problems: readonly string[];
@@ -53,8 +56,10 @@ const READ_BYTES_MAX = 300 << 20;
 const LINGER_MS = 700;
 /** Time after which a call counts as hanging. */
 const HANG_MS = 120_000;
-/** Time after which the readers leave. A large answer may wait behind them for minutes, but must come once they have left. */
+/** Time after which the readers leave. */
 const READERS_STAY_MS = HANG_MS / 2;
+/** Size of a healthy client's list. */
+const LIST_BYTES = 5_000_000;
 
 const LISTS: Readonly<Record<ListHow, Partial<RangeRequest>>> = {
   all: {},
@@ -83,7 +88,13 @@ export async function playMix(mix: Mix, cluster: Cluster, gauge?: Gauge): Promis
   const run = new MixRun(mix, cluster, gauge);
   try {
     await run.play();
-    return { peakMiB: gauge?.take() ?? 0, pauseMs: run.pauseMs, failures: run.failures, problems: run.problems };
+    return {
+      peakMiB: gauge?.take() ?? 0,
+      pauseMs: run.pauseMs,
+      listMs: run.listMs,
+      failures: run.failures,
+      problems: run.problems,
+    };
   } finally {
     run.close();
     gauge?.follow([]);
@@ -95,6 +106,7 @@ class MixRun {
   readonly failures = new Map<string, number>();
   readonly problems: string[] = [];
   pauseMs = 0;
+  listMs = 0;
   readonly #mix: Mix;
   readonly #cluster: Cluster;
   readonly #gauge: Gauge | undefined;
@@ -129,6 +141,7 @@ class MixRun {
     await Promise.all(running);
     clearTimeout(leaving);
     await this.#within('a client beside the mix', this.#bystander());
+    await this.#within('a list beside the mix', this.#listBeside());
     await sleep(LINGER_MS);
     this.#notePauses();
     for (const { name, process } of this.#cluster.members) {
@@ -269,6 +282,33 @@ class MixRun {
       while (/timed out/.test(outcome)) outcome = await client.call(path, request);
       if (outcome !== 'OK') throw new Error(`${path}: ${outcome}`);
     }
+  }
+
+  /** Lists five large values of its own, and as many bytes of the mix's keys, unless the mix has deleted them. */
+  async #listBeside(): Promise<void> {
+    const client = this.#connect('fast', false);
+    const must = async (path: string, request: Buffer): Promise<void> => {
+      const outcome = await client.call(path, request);
+      if (outcome !== 'OK') throw new Error(`${path}: ${outcome}`);
+    };
+    for (let i = 0; i < 5; i++)
+      await must(KV.Put.path, PutRequest.encode({ key: `m${i}`, value: valueAt(i, LIST_BYTES / 5) }));
+    const limit = Math.ceil(LIST_BYTES / (this.#mix.keyBytes + this.#mix.valueBytes));
+    for (const range of [
+      { key: 'm', rangeEnd: 'n' },
+      { ...ALL, limit },
+    ]) {
+      const start = this.#unhinderedMs();
+      await must(KV.Range.path, RangeRequest.encode(range));
+      this.listMs = Math.max(this.listMs, Math.round(this.#unhinderedMs() - start));
+    }
+  }
+
+  /** A clock that stands still while the member waits for a core, so that a busy machine does not count. */
+  #unhinderedMs(): number {
+    const path = `/proc/${this.#cluster.members[0]?.process.pid}/schedstat`;
+    const waitedNs = existsSync(path) ? Number(readFileSync(path, 'latin1').split(' ')[1]) : 0;
+    return performance.now() - waitedNs / 1e6;
   }
 
   /** @param mayFreeze whether the client stops reading once the mix has read enough */

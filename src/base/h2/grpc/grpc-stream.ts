@@ -31,10 +31,6 @@ export abstract class GrpcStream extends Stream {
     return this.head.encoding === 'gzip';
   }
 
-  get remote(): string {
-    return this.connection.remote;
-  }
-
   get certificateName(): string {
     return this.connection.certificateName;
   }

@@ -53,14 +53,18 @@ export class MessageStream extends GrpcStream implements StreamCall {
 
   send(message: Buffer): boolean {
     if (this.finished || this.#endStatus !== null) return true;
-    if (!this.usesGzip) this.enqueue(message);
-    else if (isWorthDeflating(message)) this.#pack(message, false);
+    if (this.usesGzip && isWorthDeflating(message)) this.#pack(message, false);
+    else if (!this.usesGzip && !this.isChunkedAnswer) this.enqueue(message);
     else {
-      // The stream's own message heads say "compressed", so a plain message brings its head along.
-      this.beginMessage(message.length);
+      // The message brings its head along: the stream's own heads may say "compressed", and a chunk may be truncated.
+      if (!this.isTruncated) this.beginMessage(message.length);
       this.sendPart(message);
     }
     return this.hasRoom();
+  }
+
+  override truncate(): boolean {
+    return !this.usesGzip && super.truncate();
   }
 
   beginMessage(bytes: number): void {

@@ -1,7 +1,7 @@
+import type { Admission } from '../../memory/index.js';
 import { uint32 } from '../../util/uint32.js';
 import { ErrorCode } from '../error-code.js';
 import type { GrpcHandler, PartedReply, Status, UnaryCall } from '../handlers.js';
-import type { Intake } from '../intake.js';
 import type { RequestHead } from '../request-head.js';
 import { MESSAGE_HEAD_BYTES } from '../stream.js';
 import type { GrpcStreamOwner } from './grpc-stream.js';
@@ -11,6 +11,8 @@ import { MessageReader } from './message-reader.js';
 import { Texts } from './texts.js';
 
 const EMPTY = Buffer.alloc(0);
+/** Part of the server's memory up to which large responses are held whole and compressed. gRPC lets any message go without. */
+const COMPRESSED_PART = 1 / 4;
 
 type PartListener = Parameters<UnaryCall['replyInParts']>[1];
 type UnaryHandler = GrpcHandler & { kind: 'unary' };
@@ -19,7 +21,7 @@ type UnaryHandler = GrpcHandler & { kind: 'unary' };
 export interface UnaryStreamOwner extends GrpcStreamOwner {
   /** Bytes of the requests of open unary calls. */
   requestBytes: number;
-  readonly intake: Intake;
+  readonly admission: Admission;
   /** Runs a call whose request is complete. It waits first if too many answers are queued. */
   dispatch(stream: UnaryStream): void;
 }
@@ -33,7 +35,10 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
   #reader: MessageReader | null = null;
   #waiting = true;
   #answered = false;
-  #isLarge = false;
+  /** Set while a request that is larger than the window arrives. */
+  #releaseRequest: (() => void) | null = null;
+  /** Bytes of a large response that is held whole in order to compress it. They count in `allAnswers`. */
+  #wholeBytes = 0;
   #listener: PartListener | null = null;
 
   constructor(connection: UnaryStreamOwner, id: number, head: RequestHead, handler: UnaryHandler) {
@@ -57,9 +62,12 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.finish();
   }
 
-  replyInParts(bytes: number, listener: PartListener, { mayCompress } = { mayCompress: true }): PartedReply {
-    const stream = this;
-    const whole = this.usesGzip && mayCompress ? Buffer.allocUnsafe(bytes) : null;
+  replyInParts(bytes: number, listener: PartListener): PartedReply {
+    const { allAnswers, limits } = this.connection;
+    const compresses = this.usesGzip && allAnswers.bytes + bytes <= limits.serverBytesMax * COMPRESSED_PART;
+    const whole = compresses ? Buffer.allocUnsafe(bytes) : null;
+    this.#wholeBytes = whole?.length ?? 0;
+    allAnswers.bytes += this.#wholeBytes;
     let written = 0;
     this.#answered = true;
     this.#listener = listener;
@@ -72,12 +80,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
       this.enqueue(head);
     }
     return {
-      get sentBytes() {
-        return stream.sentBytes;
-      },
-      get hasUnsent() {
-        return stream.pendingBytes > 0;
-      },
+      reader: this.reader,
       write: (part) => {
         if (this.finished || part.length === 0) return true;
         if (whole === null) this.enqueue(part);
@@ -85,7 +88,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
         return this.hasRoom();
       },
       end: () => (whole === null ? this.finish() : this.#replyPacked(whole)),
-      abort: (isClientsFault) => this.abort(isClientsFault ? ErrorCode.ENHANCE_YOUR_CALM : ErrorCode.INTERNAL_ERROR),
+      abort: () => this.abort(ErrorCode.INTERNAL_ERROR),
     };
   }
 
@@ -131,6 +134,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.#waiting = false;
     this.#answered = true;
     this.connection.requestBytes -= this.request.length;
+    this.connection.allAnswers.bytes -= this.#wholeBytes;
     this.#dropPartial();
     this.#listener?.onClose();
   }
@@ -140,10 +144,13 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     if (!this.#answered) this.#handler.onCall(this);
   }
 
-  /** Called by the intake once the server has room for a large request. */
-  admit(bytes: number): void {
-    this.waitsForRoom = false;
-    this.connection.credit(this, bytes);
+  /** Opens the window for a large request once the server has room for it. */
+  #awaitAdmission(bytes: number): void {
+    this.waitsForRoom = true;
+    this.#releaseRequest = this.connection.admission.reserve(this.connection, bytes, () => {
+      this.waitsForRoom = false;
+      this.connection.credit(this, bytes);
+    });
   }
 
   #keep(buf: Buffer, start: number, end: number): void {
@@ -157,9 +164,8 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     if (!hadHead) {
       const refusal = this.refusalOf(reader.flag, reader.messageLength);
       if (refusal !== null) return this.refuse(refusal);
-      this.#isLarge = reader.messageLength + MESSAGE_HEAD_BYTES > connection.limits.streamWindowBytes;
-      this.waitsForRoom = this.#isLarge;
-      if (this.#isLarge) connection.intake.ask(this, reader.messageLength);
+      const isLarge = reader.messageLength + MESSAGE_HEAD_BYTES > connection.limits.streamWindowBytes;
+      if (isLarge) this.#awaitAdmission(reader.messageLength);
     }
     const { flag } = reader;
     const message = reader.take();
@@ -176,7 +182,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.connection.partialBytes -= this.#reader.length + taken;
     this.#reader = null;
     this.waitsForRoom = false;
-    if (this.#isLarge) this.connection.intake.release(this);
+    this.#releaseRequest?.();
   }
 
   #complete(flag: number, message: Buffer): void {

@@ -11,6 +11,7 @@ export class KeysOnlyRows {
   readonly #source: RowSource;
   /** Key from which the index is walked for the next rows. */
   #from: string;
+  #previousFrom = '';
 
   constructor(plan: RangePlan, source: RowSource) {
     this.#plan = plan;
@@ -18,8 +19,14 @@ export class KeysOnlyRows {
     this.#from = plan.req.key;
   }
 
+  /** Prepares to make the newest rows again. */
+  rewind(): void {
+    this.#from = this.#previousFrom;
+  }
+
   /** @param planned the next rows of the plan */
   *make(planned: readonly PlannedRow[]): Work<Buffer[]> {
+    this.#previousFrom = this.#from;
     const rows = planned.map(({ ready }) => ready);
     if (rows.includes(null) && isInKeyOrder(this.#plan.req)) yield* this.#fillFromIndex(planned, rows);
     const missing = planned.filter((_, at) => rows[at] === null);

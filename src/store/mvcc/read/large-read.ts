@@ -1,56 +1,53 @@
-import type { BackendError } from '../../storage/backend/index.js';
+import type { Reservation, Semaphore } from '../../../base/memory/index.js';
+import { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, LargeRows, ReadAbortReason, ReadCallback, ReadRefusal, RowsCallback } from '../types.js';
-import type { Share } from './budget.js';
+import { sumOf } from './piece.js';
 import type { FetchOwner, Work } from './row-source.js';
 import { RowSource, WAIT } from './row-source.js';
 import type { SmallReads } from './single-key.js';
 
-/** Estimated memory of a read without its plan and rows. */
-const READ_BYTES = 4 << 10;
-/** Pieces that a client holds at a time if it streams, and pieces up to which an answer is brief. */
-const STREAMED_PIECES = 2;
-const BRIEF_PIECES = 4;
+/** A plan of at most so many bytes needs no reservation. It is no larger than the objects of its call. */
+const FREE_PLAN_BYTES = 2 << 10;
+/** Long plans that are made at the same time while memory is short. */
+const PLANNERS_MAX = 8;
+/** A response of at most so many full chunks, such as a page, does not queue behind longer ones. */
+const SHORT_RESPONSE_CHUNKS = 16;
 
 /** The scheduler as its reads see it. */
 export interface ReadOwner extends FetchOwner, SmallReads {
+  /** Memory for the chunks that are being fetched or sent, and the size that a chunk should have now. */
+  readonly chunks: Semaphore;
+  readonly chunkBytes: number;
   /** Asks for a call of the read's `step`. */
   ready(read: LargeRead): void;
   ended(read: LargeRead): void;
 }
 
-/** Memory that a read needs, as far as it has planned. */
-export interface Need {
-  /** Bytes of the plan, and of whatever else grows with it. */
-  readonly planBytes: number;
-  /** Bytes of all rows of the answer. */
-  readonly rowBytes: number;
-  /** Bytes of the smallest pieces in which the answer can be sent. */
-  readonly pieceBytes: number;
-}
-
 /**
- * The life of a read that takes several turns, and its share of the budget. range-read.ts says what it reads.
+ * The life of a read that takes several turns, and its memory. range-read.ts says what it reads.
  *
- *   pin --> plan --> deliver, piece by piece
- *    ^        | no room in the budget
- *    `------ wait, without plan, pin or share
+ *   pin --> plan --> deliver, chunk by chunk
+ *    ^        | no memory for the plan
+ *    `------ wait, without plan, pin or reservation
  */
 export abstract class LargeRead<Plan = unknown, Result = unknown> implements LargeRows {
   readonly sizes: number[] = [];
   readonly source: RowSource;
-  /** Lowest revision that the read still needs; Infinity while it waits for memory, and after its last fetch. */
+  /** Lowest revision that the read still needs; Infinity while it waits for memory for its plan. */
   oldest = Number.POSITIVE_INFINITY;
   /** Whether the plan is complete, so that the read no longer needs the index. */
   isPlanned = false;
   isAnswered = false;
+  isSlow = false;
   protected readonly space: Keyspace;
   protected readonly caller: Caller;
   protected readonly owner: ReadOwner;
   /** Gets the result. Its type is that of the subclass, which a set of mixed reads need not know. */
   readonly #cb: ReadCallback<never>;
   #work: Work<void> | null = null;
-  #share: Share | null = null;
+  protected planMemory: Reservation | null = null;
+  #chunkMemory: Reservation | null = null;
   #onRows: RowsCallback | null = null;
   /** Error that ended the read after its answer. */
   #failure: BackendError | null = null;
@@ -66,7 +63,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
 
   /** Notes the store's revisions for the next plan. @returns the lowest revision that this plan may need */
   protected abstract pin(): number;
-  /** Walks the index, and calls `maybeHold` as the plan grows. @returns null as soon as that fails */
+  /** Walks the index, and calls `maybeReserve` as the plan grows. @returns null as soon as that fails */
   protected abstract plan(): Work<Plan | ReadRefusal | ReadAbortReason | null>;
   /** Fetches the rows, and ends with `end`, or goes on with `stream`. */
   protected abstract deliver(plan: Plan): Work<void>;
@@ -82,8 +79,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     while (plan === null) {
       // No read holds memory while it waits for more, so reads cannot block each other.
       this.unpin();
-      this.#share!.onGranted = () => this.owner.ready(this);
-      yield WAIT;
+      yield* this.#granted(this.planMemory!);
       this.oldest = this.pin();
       plan = yield* this.plan();
     }
@@ -106,8 +102,14 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   /** Does one slice. */
   step(): void {
     if (this.isAbandoned) return this.end(null, 'abandoned');
-    const next = this.#work?.next();
-    if (next?.done === false && next.value !== WAIT) this.owner.ready(this);
+    try {
+      const next = this.#work?.next();
+      if (next?.done === false && next.value !== WAIT) this.owner.ready(this);
+    } catch (err) {
+      // A spilled plan that cannot be read ends only its own call.
+      if (!(err instanceof BackendError) || !this.isAnswered) throw err;
+      this.end(err, null);
+    }
   }
 
   /** Ends the read and tells its caller. Once the read has answered, only an error can be told. */
@@ -122,21 +124,29 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   // --- called by the receiver of the answer ---
 
   get isWanted(): boolean {
-    return this.owner.budget.isShort;
+    return this.planMemory?.isGranted === true && this.owner.plans.hasWaiters;
   }
 
   next(cb: RowsCallback): void {
     if (this.#failure !== null) return cb(this.#failure, []);
     this.#onRows = cb;
+    this.owner.chunks.release(this.#chunkMemory);
     this.owner.ready(this);
+  }
+
+  makeReclaimable(drop: () => void): void {
+    this.owner.chunks.makeReclaimable(this.#chunkMemory!, () => {
+      drop();
+      return true;
+    });
   }
 
   close(): void {
     if (this.#work === null) return;
     this.#work = null;
     this.unpin();
-    if (this.#share !== null) this.owner.budget.release(this.#share);
-    this.#share = null;
+    this.owner.plans.release(this.planMemory);
+    this.owner.chunks.release(this.#chunkMemory);
     this.owner.ended(this);
   }
 
@@ -148,53 +158,47 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     this.source.release();
   }
 
-  protected get hasShare(): boolean {
-    return this.#share !== null;
+  /** Reserves memory for the plan, or enlarges the reservation. @returns false if the read must wait */
+  protected maybeReserve(bytes: number, { isComplete, isBulk }: { isComplete: boolean; isBulk: boolean }): boolean {
+    const { plans } = this.owner;
+    if (bytes <= (this.planMemory?.bytes ?? FREE_PLAN_BYTES)) return true;
+    if (this.planMemory !== null && plans.maybeResize(this.planMemory, bytes)) return true;
+    const acquire = (wanted: number): boolean => {
+      plans.release(this.planMemory);
+      this.planMemory = plans.acquire(this.client, wanted, isBulk ? { isBulk } : undefined);
+      return this.planMemory.isGranted;
+    };
+    if (acquire(bytes)) return true;
+    // The plan is made again after each wait, so a read that must wait asks for ample room.
+    return !isComplete && acquire(Math.max(2 * bytes, plans.capacity / PLANNERS_MAX));
   }
 
-  /** Gets a share, or enlarges it. A plan needs none while it is that of a small read. @returns false if the read must wait */
-  protected maybeHold(need: Need, { isComplete }: { isComplete: boolean }): boolean {
-    const { budget, limits } = this.owner;
-    const pieces = (need.planBytes + need.rowBytes) / limits.readPieceBytes;
-    if (pieces <= 1 && !isComplete) return true;
-    const isBrief = pieces <= BRIEF_PIECES;
-    const bytes = this.memoryOf(need);
-    if (this.#share !== null) {
-      const keepsAccount = isBrief || !this.#share.account.isBrief;
-      if (keepsAccount && budget.maybeGrow(this.#share, bytes)) return true;
-      budget.release(this.#share);
-    }
-    // Room for twice the plan keeps the number of attempts small.
-    this.#share = budget.ask(this.client, bytes + (isComplete ? 0 : this.#growthOf(need)), isBrief);
-    return this.#share.isGranted;
+  /** Waits for the memory of the next chunk. */
+  protected *reserveChunk(bytes: number): Work<void> {
+    const { chunks, limits } = this.owner;
+    const isLong = sumOf(this.sizes, Number) > SHORT_RESPONSE_CHUNKS * limits.readPieceBytes;
+    this.#chunkMemory = chunks.acquire(this.client, bytes, { isBulk: isLong || this.isSlow });
+    yield* this.#granted(this.#chunkMemory);
   }
 
-  #growthOf({ planBytes, rowBytes }: Need): number {
-    return this.caller.delivery === undefined ? planBytes + rowBytes : planBytes;
+  *#granted(reservation: Reservation): Work<void> {
+    reservation.onGranted = () => this.owner.ready(this);
+    if (!reservation.isGranted) yield WAIT;
   }
 
-  /** Sets the share, if there is one, to what the read holds now. */
-  protected resize(bytes: number): void {
-    if (this.#share !== null) this.owner.budget.resize(this.#share, bytes);
-  }
-
-  protected memoryOf({ planBytes, rowBytes, pieceBytes }: Need): number {
-    const heldMax = this.caller.delivery === undefined ? rowBytes : STREAMED_PIECES * pieceBytes;
-    return READ_BYTES + planBytes + Math.min(rowBytes, heldMax);
-  }
-
-  /** Answers with a result that has this read as `large`, and then with a piece for each call of `next`. */
-  protected *stream(result: Result, fetchNext: () => Work<Buffer[]>, isDone: () => boolean): Work<void> {
+  /** Responds with a result that has this read as `large`, and then with a chunk for each call of `next`. */
+  protected *stream(result: Result, fetchNext: () => Work<Buffer[]>): Work<void> {
     this.isAnswered = true;
     this.#cb(null, { ...result, large: this } as never);
-    while (!isDone()) {
+    for (;;) {
       yield WAIT;
-      this.#hand(yield* fetchNext(), isDone());
+      this.#hand(yield* fetchNext());
     }
   }
 
-  #hand(rows: Buffer[], isLast: boolean): void {
-    if (isLast) this.unpin();
+  #hand(rows: Buffer[]): void {
+    const bytes = sumOf(rows, ({ length }) => length);
+    this.owner.chunks.maybeResize(this.#chunkMemory!, bytes);
     const onRows = this.#onRows!;
     this.#onRows = null;
     onRows(null, rows);

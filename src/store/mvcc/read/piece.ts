@@ -1,3 +1,4 @@
+import type { SpillFolder } from '../../../base/memory/index.js';
 import { rowFieldBytes } from '../../../base/wire/key-value.js';
 
 /** The unit of work: rows that are fetched together, as the main, sub and size of each. */
@@ -17,6 +18,7 @@ export interface ReadLimits {
   readonly readSliceKeys: number;
   /** Bytes of rows in a piece, unless it has only one. A read of at most so many bytes is small. */
   readonly readPieceBytes: number;
+  readonly spill: Pick<SpillFolder, 'write'> | null;
 }
 
 export interface StoredRow {

@@ -4,9 +4,8 @@ import { holdsForNone, holdsForRow } from '../compare.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, ReadAbortReason, ReadCallback, ReadRefusal } from '../types.js';
 import { KeysOnlyRows } from './keys-only.js';
-import type { Need, ReadOwner } from './large-read.js';
+import type { ReadOwner } from './large-read.js';
 import { LargeRead } from './large-read.js';
-import type { ReadLimits } from './piece.js';
 import { MESSAGE_BYTES_MAX, ROW_BYTES, sumOf } from './piece.js';
 import { RangePlan } from './plan.js';
 import type { Reading, ReadingResult, Revisions } from './reading.js';
@@ -17,19 +16,21 @@ import type { Work } from './row-source.js';
 const CACHE_PART = 1 / 8;
 /** The same for a sort by value, which reads most of its rows a second time. */
 const SORTED_CACHE_PART = 3 / 4;
-/** While memory is short, a piece has this part of the memory of reads, but at least this part of its usual size. */
-const SHORT_PIECE_MEMORY_PART = 1 / 512;
-const SHORT_PIECE_PART_MIN = 1 / 16;
+const ALL = Number.POSITIVE_INFINITY;
 
 /** Large read of the ranges of a `Reading`. After a wait it begins again, at the revision that is current then. */
 export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
-  /** See `LargeRows.mayBeKept`. */
-  mayBeKept = false;
   readonly #reading: Reading;
   #at!: Revisions;
   #succeeded = true;
-  /** Bytes of the last piece, which the transport may still hold. */
-  #lastPieceBytes = 0;
+  /** The response is small enough to be given whole. */
+  #isSmall = false;
+  /** The plans that are being streamed, and the one from which the newest chunk was taken. */
+  #streamed: readonly RangePlan[] = [];
+  #current!: RangePlan;
+  /** Number of the rows that the next chunk repeats; 0 if it has new ones. */
+  #repeatedRows = 0;
+  #chunkBytes = 0;
   readonly #keysOnly = new Map<RangePlan, KeysOnlyRows>();
 
   constructor(space: Keyspace, reading: Reading, caller: Caller, owner: ReadOwner, cb: ReadCallback<ReadingResult>) {
@@ -59,17 +60,28 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
       while (!plan.isComplete) {
         yield* this.#walk(plan);
         if (sumOf(plans, certainBytesOf) > MESSAGE_BYTES_MAX) return 'too-large';
-        const need = needOf(plans, limits);
-        if (this.memoryOf(need) > limits.oneReadBytesMax) return 'no-memory';
+        if (this.#memoryOf(plans) > limits.oneReadBytesMax) return 'no-memory';
         if (plans.at(-1)!.isComplete) break;
-        if (!this.maybeHold(need, { isComplete: false })) return null;
+        const mayBeSmall = sumOf(plans, (one) => one.memoryBytes + rowBytesOf(one)) <= limits.readPieceBytes;
+        if (!mayBeSmall && !this.#maybeReserveFor(plans)) return null;
         yield;
       }
     }
-    const need = needOf(plans, limits);
-    const answerBytes = sumOf(plans, ({ bytes }) => bytes);
-    const isSmall = !this.hasShare && this.owner.admitSmall(answerBytes, this.caller);
-    return isSmall || this.maybeHold(need, { isComplete: true }) ? plans : null;
+    const responseBytes = sumOf(plans, ({ bytes }) => bytes);
+    this.#isSmall = this.planMemory === null && this.owner.admitSmall(responseBytes, this.caller);
+    return this.#isSmall || this.#maybeReserveFor(plans) ? plans : null;
+  }
+
+  /** A sort holds its memory for long, so it counts as bulk. */
+  #maybeReserveFor(plans: readonly RangePlan[]): boolean {
+    const isBulk = plans.some(({ needsSort }) => needsSort);
+    return this.maybeReserve(this.#memoryOf(plans), { isComplete: plans.at(-1)!.isComplete, isBulk });
+  }
+
+  /** A caller that does not stream gets all rows at once, so they count with the plans. */
+  #memoryOf(plans: readonly RangePlan[]): number {
+    const rowBytes = this.caller.delivery === undefined ? sumOf(plans, rowBytesOf) : 0;
+    return sumOf(plans, ({ memoryBytes }) => memoryBytes) + rowBytes;
   }
 
   *#walk(plan: RangePlan): Work<void> {
@@ -88,7 +100,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     let from: string | undefined = key;
     let count = 0;
     while (holds && from !== undefined) {
-      const { found, next } = plan.walkFrom(from, Number.POSITIVE_INFINITY);
+      const { found, next } = plan.walkFrom(from, ALL);
       this.caller.work?.add('key-read', found.count);
       yield* this.source.fetchEach(found.states, (row) => {
         holds &&= holdsForRow(compare, row);
@@ -101,7 +113,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   }
 
   protected *deliver(plans: RangePlan[]): Work<void> {
-    const { budget, limits } = this.owner;
+    const { limits } = this.owner;
     this.source.fillsCache = fitsCache(plans, this.space.cache.bytesMax);
     for (const plan of plans) {
       yield* plan.isByValue ? plan.sortByValue(this.source) : plan.sort();
@@ -109,10 +121,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
       if (plan.req.keysOnly) this.#keysOnly.set(plan, new KeysOnlyRows(plan, this.source));
     }
     if (sumOf(this.sizes, Number) > MESSAGE_BYTES_MAX) return this.end(null, 'too-large');
-    const need = needOf(plans, limits);
-    this.resize(this.memoryOf(need));
-    this.mayBeKept = this.caller.delivery === 'buffered' && budget.hasSpare(need.rowBytes);
-    if (this.mayBeKept) this.resize(this.memoryOf(need) + need.rowBytes);
+    if (this.planMemory !== null) this.owner.plans.maybeResize(this.planMemory, this.#memoryOf(plans));
     const revision = this.#at.currentRev;
     const kvs = plans.map((): Buffer[] => []);
     const result = {
@@ -120,9 +129,11 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
       succeeded: this.#succeeded,
       ranges: plans.map((plan, i) => plan.result(revision, kvs[i]!)),
     };
-    const isDone = (): boolean => plans.every(({ rows }) => rows.length === 0);
-    if (this.hasShare && this.caller.delivery !== undefined && !isDone())
-      return yield* this.stream(result, () => this.#nextPiece(plans), isDone);
+    if (!this.#isSmall && this.caller.delivery !== undefined && plans.some(({ rows }) => rows.length > 0)) {
+      this.#streamed = plans;
+      if (this.planMemory !== null) this.owner.plans.makeReclaimable(this.planMemory, () => this.#maybeSpill());
+      return yield* this.stream(result, () => this.#nextChunk());
+    }
     for (const [i, plan] of plans.entries()) {
       while (plan.rows.length > 0) {
         kvs[i]!.push(...(yield* this.#fetchFirst(plan, limits.readPieceBytes)));
@@ -132,19 +143,32 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     this.end(null, result);
   }
 
-  /** Fetches a full piece if there is memory to spare, and else a short one, so that many slow clients fit the budget. */
-  #nextPiece(plans: readonly RangePlan[]): Work<Buffer[]> {
-    const { budget, limits } = this.owner;
-    const plan = plans.find(({ rows }) => rows.length > 0)!;
-    if (this.mayBeKept) return this.#fetchFirst(plan, limits.readPieceBytes);
-    const need = needOf(plans, limits);
-    const hasRoom = budget.hasSpare(limits.readPieceBytes) && this.caller.isCrowded !== true;
-    const wantedBytes = hasRoom ? limits.readPieceBytes : shortPieceBytes(limits);
-    const pieceBytes = Math.min(plan.bytes, Math.max(wantedBytes, plan.rows.largestBytes));
-    const heldBytes = need.planBytes + this.#lastPieceBytes + pieceBytes;
-    this.resize(Math.max(this.memoryOf(need), heldBytes));
-    this.#lastPieceBytes = pieceBytes;
-    return this.#fetchFirst(plan, wantedBytes);
+  /** A plan cannot be made again after a compaction, so it moves to the disk when others need its memory. */
+  #maybeSpill(): boolean {
+    const { spill } = this.owner.limits;
+    return spill !== null && this.#streamed.every(({ rows }) => rows.memoryBytes === 0 || rows.maybeSpill(spill));
+  }
+
+  rewind(): void {
+    this.#repeatedRows = this.#current.rows.rewind();
+    this.#keysOnly.get(this.#current)?.rewind();
+  }
+
+  override close(): void {
+    super.close();
+    for (const { rows } of this.#streamed) rows.close();
+  }
+
+  *#nextChunk(): Work<Buffer[]> {
+    const plan = this.#streamed.find(({ rows }) => rows.length > 0)!;
+    const count = this.#repeatedRows;
+    this.#current = plan;
+    this.#repeatedRows = 0;
+    if (count === 0) this.#chunkBytes = this.owner.chunkBytes;
+    yield* this.reserveChunk(Math.min(plan.bytes, Math.max(this.#chunkBytes, plan.rows.largestBytes)));
+    if (count === 0) return yield* this.#fetchFirst(plan, this.#chunkBytes);
+    const keysOnly = this.#keysOnly.get(plan);
+    return yield* keysOnly?.make(plan.rows.take(ALL, count)) ?? this.source.fetch(plan.rows.takePiece(ALL, count));
   }
 
   /** Takes the first rows off a plan. @returns them as the answer has them */
@@ -153,17 +177,6 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     if (keysOnly === undefined) return this.source.fetchFirst(plan.rows, bytesMax);
     return keysOnly.make(plan.rows.take(bytesMax, this.owner.limits.readSliceKeys));
   }
-}
-
-function shortPieceBytes({ readPieceBytes, readMemoryBytes }: ReadLimits): number {
-  const wanted = Math.max(readMemoryBytes * SHORT_PIECE_MEMORY_PART, readPieceBytes * SHORT_PIECE_PART_MIN);
-  return Math.min(wanted, readPieceBytes);
-}
-
-function needOf(plans: readonly RangePlan[], limits: ReadLimits): Need {
-  let pieceBytes = shortPieceBytes(limits);
-  for (const { rows } of plans) pieceBytes = Math.max(pieceBytes, rows.largestBytes);
-  return { planBytes: sumOf(plans, ({ memoryBytes }) => memoryBytes), rowBytes: sumOf(plans, rowBytesOf), pieceBytes };
 }
 
 /** Memory of a plan's rows if all of them are held at once. */

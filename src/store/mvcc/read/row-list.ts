@@ -1,20 +1,22 @@
+import type { SpillFile, SpillFolder } from '../../../base/memory/index.js';
 import { rowFieldBytes } from '../../../base/wire/key-value.js';
 import { putVarint } from '../../../base/wire/varint.js';
+import { BackendError } from '../../storage/backend/index.js';
 import type { PlannedRow, RowPiece } from './piece.js';
 import { STRIDE } from './piece.js';
 
-const FIRST_CHUNK_BYTES = 256;
-const CHUNK_BYTES = 16 << 10;
+const FIRST_BLOCK_BYTES = 256;
+const BLOCK_BYTES = 16 << 10;
 /** A row has four numbers of at most eight bytes each. */
 const NUMBERS_BYTES_MAX = 32;
-const NO_CHUNK = Buffer.alloc(0);
+const NO_BLOCK = Buffer.alloc(0);
 
 /**
  * Queue of planned rows, packed into about eight bytes each, since a slow client keeps its plan for minutes:
  *
- *   chunk   | main, sub, stored bytes, bytes * 2 + isReady, the row if it is ready | main, sub, ...     (varints)
+ *   block   | main, sub, stored bytes, bytes * 2 + isReady, the row if it is ready | main, sub, ...     (varints)
  *
- * The address of a row is the number of its chunk times CHUNK_BYTES, plus its offset. Addresses ascend.
+ * The address of a row is the number of its block times BLOCK_BYTES, plus its offset. Addresses ascend.
  */
 export class RowList {
   /** Number of the rows that were not taken yet, and their bytes as fields of a response. */
@@ -23,28 +25,33 @@ export class RowList {
   /** Bytes of the largest row that was added, as a field of a response. */
   largestBytes = 0;
   memoryBytes = 0;
-  readonly #chunks: Buffer[] = [];
-  /** Used bytes of each chunk. */
+  readonly #blocks: Buffer[] = [];
+  /** Used bytes of each block. */
   readonly #ends: number[] = [];
   /** Address of the first row that was not taken, and of the row after the one that was read last. */
   #first = 0;
   #following = 0;
-  /** Offset of the next varint in the chunk that is being read. */
+  /** Offset of the next varint in the block that is being read. */
   #at = 0;
+  /** The state before the newest rows were taken. */
+  #previous = { first: 0, length: 0, bytes: 0 };
+  /** The file that has the blocks of a spilled list, and the block that was read from it last. */
+  #file: SpillFile | null = null;
+  #loaded: { readonly number: number; readonly block: Buffer } | null = null;
 
   /** Copies a row into the list. @returns its address */
   add({ main, sub, storedBytes, bytes, ready }: PlannedRow): number {
     const last = this.#makeRoom(NUMBERS_BYTES_MAX + (ready?.length ?? 0));
-    const chunk = this.#chunks[last]!;
+    const block = this.#blocks[last]!;
     const start = this.#ends[last]!;
-    let at = putVarint(chunk, start, main);
-    at = putVarint(chunk, at, sub);
-    at = putVarint(chunk, at, storedBytes);
-    at = putVarint(chunk, at, bytes * 2 + (ready === null ? 0 : 1));
-    if (ready !== null) chunk.set(ready, at);
+    let at = putVarint(block, start, main);
+    at = putVarint(block, at, sub);
+    at = putVarint(block, at, storedBytes);
+    at = putVarint(block, at, bytes * 2 + (ready === null ? 0 : 1));
+    if (ready !== null) block.set(ready, at);
     this.#ends[last] = at + (ready?.length ?? 0);
     this.count(bytes);
-    return last * CHUNK_BYTES + start;
+    return last * BLOCK_BYTES + start;
   }
 
   /** Counts a row of so many bytes. A list whose rows were only counted cannot be read. */
@@ -57,17 +64,17 @@ export class RowList {
 
   /** Reads a row that was not taken yet. */
   at(address: number): PlannedRow {
-    const number = Math.floor(address / CHUNK_BYTES);
-    const chunk = this.#chunks[number]!;
-    this.#at = address - number * CHUNK_BYTES;
-    const main = this.#read(chunk);
-    const sub = this.#read(chunk);
-    const storedBytes = this.#read(chunk);
-    const marked = this.#read(chunk);
+    const number = Math.floor(address / BLOCK_BYTES);
+    const block = this.#block(number);
+    this.#at = address - number * BLOCK_BYTES;
+    const main = this.#read(block);
+    const sub = this.#read(block);
+    const storedBytes = this.#read(block);
+    const marked = this.#read(block);
     const bytes = marked >>> 1;
-    const ready = (marked & 1) === 1 ? chunk.subarray(this.#at, this.#at + bytes) : null;
+    const ready = (marked & 1) === 1 ? block.subarray(this.#at, this.#at + bytes) : null;
     const end = this.#at + (ready?.length ?? 0);
-    this.#following = end < this.#ends[number]! ? number * CHUNK_BYTES + end : (number + 1) * CHUNK_BYTES;
+    this.#following = end < this.#ends[number]! ? number * BLOCK_BYTES + end : (number + 1) * BLOCK_BYTES;
     return { main, sub, storedBytes, bytes, ready };
   }
 
@@ -88,72 +95,108 @@ export class RowList {
     }
   }
 
-  /** Takes the rows that `peek` would visit, and frees their memory. No row may be added afterwards. */
+  /** Takes the rows that `peek` would visit. No row may be added afterwards. */
   take(bytesMax: number, rowsMax: number): PlannedRow[] {
     const rows: PlannedRow[] = [];
+    let bytes = 0;
     this.peek(bytesMax, rowsMax, (row) => {
       rows.push(row);
-      this.bytes -= rowFieldBytes(row.bytes);
+      bytes += rowFieldBytes(row.bytes);
     });
-    this.#drop(rows.length);
+    this.#drop(rows.length, bytes);
     return rows;
   }
 
   /** Takes the same rows as `take` from a list in which none is ready. It is faster, since it makes no object for a row. */
   takePiece(bytesMax: number, rowsMax: number): RowPiece {
     const piece = new Float64Array(Math.min(rowsMax, this.length) * STRIDE);
-    let number = Math.floor(this.#first / CHUNK_BYTES);
-    let offset = this.#first - number * CHUNK_BYTES;
+    let number = Math.floor(this.#first / BLOCK_BYTES);
+    let offset = this.#first - number * BLOCK_BYTES;
     let bytes = 0;
     let at = 0;
     for (; at < piece.length; at += STRIDE) {
-      const chunk = this.#chunks[number]!;
+      const block = this.#block(number);
       this.#at = offset;
-      piece[at] = this.#read(chunk);
-      piece[at + 1] = this.#read(chunk);
-      piece[at + 2] = this.#read(chunk);
-      const fieldBytes = rowFieldBytes(this.#read(chunk) >>> 1);
+      piece[at] = this.#read(block);
+      piece[at + 1] = this.#read(block);
+      piece[at + 2] = this.#read(block);
+      const fieldBytes = rowFieldBytes(this.#read(block) >>> 1);
       if (bytes + fieldBytes > bytesMax && at > 0) break;
       bytes += fieldBytes;
       offset = this.#at < this.#ends[number]! ? this.#at : 0;
       if (offset === 0) number++;
     }
-    this.bytes -= bytes;
-    this.#following = number * CHUNK_BYTES + offset;
-    this.#drop(at / STRIDE);
+    this.#following = number * BLOCK_BYTES + offset;
+    this.#drop(at / STRIDE, bytes);
     return at === piece.length ? piece : piece.subarray(0, at);
   }
 
-  /** Frees the rows that were just read, which are so many. */
-  #drop(count: number): void {
-    this.length -= count;
-    const usedUp = Math.floor(this.#following / CHUNK_BYTES);
-    for (let number = Math.floor(this.#first / CHUNK_BYTES); number < usedUp; number++) {
-      this.memoryBytes -= this.#chunks[number]!.length;
-      this.#chunks[number] = NO_CHUNK;
-    }
-    this.#first = this.#following;
+  /** Puts the rows back that were taken last. @returns their number */
+  rewind(): number {
+    const count = this.#previous.length - this.length;
+    ({ first: this.#first, length: this.length, bytes: this.bytes } = this.#previous);
+    return count;
   }
 
-  /** @returns the number of the last chunk, which then has room for so many bytes */
+  /** Moves the blocks to a file, from which they are read one at a time. Call `close` in the end. */
+  maybeSpill(folder: Pick<SpillFolder, 'write'>): boolean {
+    // The unused end of a block is uninitialized memory, which must not reach the disk.
+    this.#file = folder.write(this.#blocks.map((block, number) => block.subarray(0, this.#ends[number])));
+    if (this.#file === null) return false;
+    this.#blocks.fill(NO_BLOCK);
+    this.memoryBytes = 0;
+    return true;
+  }
+
+  close(): void {
+    this.#file?.remove();
+    this.#file = null;
+  }
+
+  /** @throws BackendError if the file cannot be read */
+  #block(number: number): Buffer {
+    if (this.#file === null) return this.#blocks[number]!;
+    try {
+      if (this.#loaded?.number !== number) this.#loaded = { number, block: this.#file.read(number) };
+      return this.#loaded.block;
+    } catch (err) {
+      throw BackendError.from(err, 'reading the plan of a range');
+    }
+  }
+
+  /** Takes off the rows that were just read. Only the blocks before them are freed, because `rewind` needs the others. */
+  #drop(count: number, bytes: number): void {
+    const usedUp = Math.floor(this.#first / BLOCK_BYTES);
+    for (let number = Math.floor(this.#previous.first / BLOCK_BYTES); number < usedUp; number++) {
+      this.memoryBytes -= this.#blocks[number]!.length;
+      this.#blocks[number] = NO_BLOCK;
+    }
+    this.#previous = { first: this.#first, length: this.length, bytes: this.bytes };
+    this.#first = this.#following;
+    this.length -= count;
+    this.bytes -= bytes;
+    this.#loaded = null;
+  }
+
+  /** @returns the number of the last block, which then has room for so many bytes */
   #makeRoom(bytes: number): number {
-    const last = this.#chunks.length - 1;
-    const size = last < 0 ? 0 : Math.min(this.#chunks[last]!.length, CHUNK_BYTES);
+    const last = this.#blocks.length - 1;
+    const size = last < 0 ? 0 : Math.min(this.#blocks[last]!.length, BLOCK_BYTES);
     if (last >= 0 && this.#ends[last]! + bytes <= size) return last;
-    const usualSize = Math.min(Math.max(4 * size, FIRST_CHUNK_BYTES), CHUNK_BYTES);
-    const chunk = Buffer.allocUnsafe(Math.max(usualSize, bytes));
-    this.#chunks.push(chunk);
+    const usualSize = Math.min(Math.max(4 * size, FIRST_BLOCK_BYTES), BLOCK_BYTES);
+    const block = Buffer.allocUnsafe(Math.max(usualSize, bytes));
+    this.#blocks.push(block);
     this.#ends.push(0);
-    this.memoryBytes += chunk.length;
+    this.memoryBytes += block.length;
     return last + 1;
   }
 
-  #read(chunk: Buffer): number {
+  #read(block: Buffer): number {
     let at = this.#at;
-    let byte = chunk[at++]!;
+    let byte = block[at++]!;
     let value = byte & 127;
     for (let unit = 128; byte > 127; unit *= 128) {
-      byte = chunk[at++]!;
+      byte = block[at++]!;
       value += (byte & 127) * unit;
     }
     this.#at = at;

@@ -1,7 +1,7 @@
+import type { Reservation, Semaphore } from '../../../base/memory/index.js';
 import type { CostMeter } from '../../../base/util/cost-meter.js';
 import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
-import type { Budget, Loan } from './budget.js';
 import { Fetch } from './fetch.js';
 import type { ReadLimits, RowPiece, StoredRow } from './piece.js';
 import { cutPieces, pieceOf } from './piece.js';
@@ -14,7 +14,8 @@ export const WAIT = 'wait';
 
 export interface FetchOwner {
   readonly limits: ReadLimits;
-  readonly budget: Budget;
+  /** Memory for the plans of reads, and for the rows that they read ahead. */
+  readonly plans: Semaphore;
   /** Counts a fetch from the backend that begins (1) or ends (-1). */
   fetching(change: 1 | -1): void;
 }
@@ -28,7 +29,8 @@ export class RowSource {
   readonly #space: Keyspace;
   readonly #owner: FetchOwner;
   readonly #onFetched: (err: BackendError | null) => void;
-  #ahead: Loan<ReadAhead> | null = null;
+  #ahead: ReadAhead | null = null;
+  #aheadMemory: Reservation | null = null;
 
   /** @param onFetched ends a `WAIT` */
   constructor(space: Keyspace, owner: FetchOwner, onFetched: (err: BackendError | null) => void) {
@@ -55,7 +57,7 @@ export class RowSource {
   /** Fetches the rows of at most one slice, and holds only a piece of them at a time. */
   *fetchEach<T extends StoredRow>(wanted: readonly T[], visit: (row: Buffer, of: T) => void): Work<void> {
     let at = 0;
-    // A variable of this generator would keep the last rows alive until the read's next turn, and no share counts that.
+    // A variable of this generator would keep the last rows alive until the read's next turn, and no reservation counts that.
     const visitAll = (rows: readonly Buffer[]): void => {
       for (const row of rows) visit(row, wanted[at++]!);
     };
@@ -71,34 +73,41 @@ export class RowSource {
    * taken to its end before another is begun.
    */
   *fetchFirst(list: RowList, bytesMax = this.#owner.limits.readPieceBytes): Work<Buffer[]> {
-    const { budget, limits } = this.#owner;
-    const piece = list.takePiece(bytesMax, this.#ahead?.value?.rowsOfNextPiece ?? limits.readSliceKeys);
-    if (!this.#ahead?.value) yield* this.#readAhead(piece, list);
-    const ahead = this.#ahead?.value;
-    if (!ahead) return yield* this.fetch(piece);
-    const rows = ahead.take(piece);
-    if (ahead.rowsOfNextPiece === 0) budget.repay(this.#ahead);
+    const piece = list.takePiece(bytesMax, this.#ahead?.rowsOfNextPiece ?? this.#owner.limits.readSliceKeys);
+    if (this.#ahead === null) yield* this.#readAhead(piece, list);
+    if (this.#ahead === null) return yield* this.fetch(piece);
+    const rows = this.#ahead.take(piece);
+    if (this.#ahead.rowsOfNextPiece === 0) this.#dropAhead();
     return rows;
   }
 
   *#readAhead(first: RowPiece, rest: RowList): Work<void> {
-    const { budget, limits } = this.#owner;
+    const { plans, limits } = this.#owner;
     const bytes = bytesToReadAhead(first, rest, limits);
-    if (bytes === 0) return;
-    const loan = budget.borrow(bytes, () => new ReadAhead(first, rest, bytes, limits));
-    this.#ahead = loan;
-    const fill = (rows: readonly Buffer[]): void => loan.value?.fill(rows);
+    this.#aheadMemory = bytes === 0 ? null : plans.acquireSpare(bytes);
+    if (this.#aheadMemory === null) return;
+    this.#ahead = new ReadAhead(first, rest, bytes, limits);
+    plans.makeReclaimable(this.#aheadMemory, () => {
+      this.#ahead = null;
+      return true;
+    });
+    const fill = (rows: readonly Buffer[]): void => this.#ahead?.fill(rows);
     for (;;) {
-      const piece: RowPiece | undefined = loan.value?.toFetch.next().value;
+      const piece: RowPiece | undefined = this.#ahead?.toFetch.next().value;
       if (piece === undefined) return;
       fill(yield* this.fetch(piece));
       yield;
     }
   }
 
+  #dropAhead(): void {
+    this.#ahead = null;
+    this.#owner.plans.release(this.#aheadMemory);
+  }
+
   release(): void {
     this.view?.close();
     this.view = null;
-    this.#owner.budget.repay(this.#ahead);
+    this.#dropAhead();
   }
 }

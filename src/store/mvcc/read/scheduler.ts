@@ -1,8 +1,8 @@
+import { FairQueue, Semaphore } from '../../../base/memory/index.js';
 import { BackendError, Bucket } from '../../storage/backend/index.js';
 import { evaluate, needsRows } from '../compare.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, ReadCallback } from '../types.js';
-import { Budget } from './budget.js';
 import { Fetch } from './fetch.js';
 import type { LargeRead, ReadOwner } from './large-read.js';
 import type { ReadLimits } from './piece.js';
@@ -11,7 +11,6 @@ import { LargeRangeRead } from './range-read.js';
 import type { Reading, ReadingResult } from './reading.js';
 import { planBranch } from './reading.js';
 import { isPlain } from './select.js';
-import { Turns } from './turns.js';
 
 /** Part of a piece up to which a read is too small to be counted, or to wait: 4 KiB by default. */
 const TINY_PART = 1 / 128;
@@ -26,10 +25,11 @@ const ALL = Number.POSITIVE_INFINITY;
 /** Runs all reads. A small read is planned and fetched at once; large reads take turns, connection by connection. */
 export class ReadScheduler implements ReadOwner {
   readonly limits: ReadLimits;
-  readonly budget: Budget;
+  readonly plans: Semaphore;
+  readonly chunks: Semaphore;
   readonly #wake: () => void;
   readonly #reads = new Set<LargeRead>();
-  readonly #ready = new Turns<LargeRead>();
+  readonly #ready = new FairQueue<LargeRead>();
   #fetches = 0;
   /** Bytes of the small reads since the last step. After their turn their connections count them. */
   #smallBytes = 0;
@@ -41,8 +41,16 @@ export class ReadScheduler implements ReadOwner {
   /** @param wake called when there is a slice to do: call `step` soon */
   constructor(limits: ReadLimits, wake: () => void) {
     this.limits = limits;
-    this.budget = new Budget(limits.readMemoryBytes * (1 - SMALL_PART));
+    this.plans = new Semaphore(() => limits.readMemoryBytes * (1 / 2 - SMALL_PART));
+    this.chunks = new Semaphore(() => limits.readMemoryBytes / 2);
     this.#wake = wake;
+  }
+
+  /** Chunks shrink as the reads become many, so that each can hold one. */
+  get chunkBytes(): number {
+    const { readPieceBytes } = this.limits;
+    const equalPart = this.chunks.capacity / 2 / this.#reads.size;
+    return Math.min(Math.max(equalPart, readPieceBytes / 16), readPieceBytes);
   }
 
   /** May call back before it returns. */
@@ -61,7 +69,7 @@ export class ReadScheduler implements ReadOwner {
     const { readPieceBytes, readMemoryBytes } = this.limits;
     if (bytes <= readPieceBytes * TINY_PART) return true;
     const max = readMemoryBytes * SMALL_PART;
-    if (bytes > readPieceBytes || this.#smallBytes >= max || caller?.isCrowded === true) return false;
+    if (bytes > readPieceBytes || this.#smallBytes >= max || caller?.isOverloaded === true) return false;
     this.#smallBytes += bytes;
     if (this.#smallBytes > max / 4) this.#wake();
     return true;

@@ -33,7 +33,7 @@ interface Walk {
 
 /** The plans of all late watchers: who uses which, their memory and their pins. One plan is made at a time. */
 export class Plans {
-  readonly #options: PlansOptions;
+  #options: PlansOptions;
   readonly #onFreed: () => void;
   readonly #byRange = new Map<string, Set<EventPlan>>();
   /** Plans of each watcher, for consecutive revisions from its position on. */
@@ -161,6 +161,16 @@ export class Plans {
     if (plan.pin !== null && --plan.pin.plans === 0) plan.pin.view.close();
     const wasUsedUp = this.isUsedUp;
     this.#bytes -= plan.memoryBytes;
+    this.#wakeWaiters(wasUsedUp);
+  }
+
+  resize(watchPlanBytes: number): void {
+    const wasUsedUp = this.isUsedUp;
+    this.#options = { ...this.#options, watchPlanBytes };
+    this.#wakeWaiters(wasUsedUp);
+  }
+
+  #wakeWaiters(wasUsedUp: boolean): void {
     if (!wasUsedUp || this.isUsedUp) return;
     this.#refused.clear();
     this.#onFreed();

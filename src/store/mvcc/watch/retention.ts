@@ -3,8 +3,6 @@ import type { Plans } from './plans.js';
 import type { Roster } from './roster.js';
 import type { Watcher } from './watcher.js';
 
-/** Time for which a client may take nothing from a full stream before it counts as having stopped reading, ms. */
-export const STALLED_MS = 30_000;
 /** Time for which a compaction waits for memory to plan the events of late watchers, ms. */
 export const MEMORY_WAIT_MS = 10_000;
 /**
@@ -84,7 +82,13 @@ export class Retention {
   #deservesPlans(watcher: Watcher, putBytes: number): boolean {
     const oldestPin = this.#hub.plans.of(watcher)[0]?.pin;
     const keepsTooMuch = oldestPin != null && putBytes - oldestPin.putBytes > PINNED_PUT_BYTES_MAX;
-    return watcher.stream.stalledMs < STALLED_MS && !keepsTooMuch;
+    return !this.#mustYield(watcher) && !keepsTooMuch;
+  }
+
+  #mustYield({ stream }: Watcher): boolean {
+    return (
+      stream.full && stream.sink.reader?.mustYield({ isWanted: this.#hub.plans.isUsedUp, pinsRows: true }) === true
+    );
   }
 
   /** Lets a compaction take its course with a late watcher, which is cancelled if it is below that revision. */
@@ -103,7 +107,7 @@ export class Retention {
     const isShort = plans.isUsedUp && this.#shortSince === null;
     for (const watcher of roster.late) {
       if (watcher.state !== 'blocked' || plans.of(watcher).length === 0) continue;
-      if (watcher.stream.stalledMs >= STALLED_MS) this.giveUp(watcher, space.cutRev);
+      if (this.#mustYield(watcher)) this.giveUp(watcher, space.cutRev);
       else if (isShort) plans.dropRepeatable(watcher);
     }
     if (this.#shortSince !== null) this.#wake();

@@ -1,6 +1,6 @@
 import type { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
-import type { WatchSink, WatchStreamOptions } from '../types.js';
+import type { MemorySizes, WatchSink, WatchStreamOptions } from '../types.js';
 import type { CatchUpHub, CatchUpOptions } from './catch-up.js';
 import { CatchUp } from './catch-up.js';
 import type { Changes, RecordedChange } from './change.js';
@@ -47,7 +47,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   readonly recorded: ChangeList;
   /** Called when `isWatched` becomes true. */
   onWatched: (() => void) | null = null;
-  readonly #options: WatchHubOptions;
+  #options: WatchHubOptions;
   readonly #catchUp: CatchUp;
   readonly #retention: Retention;
   readonly #streams = new Set<WatchStream>();
@@ -279,8 +279,10 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     for (const watcher of this.roster.late) this.plans.dropAll(watcher);
   }
 
-  resizeLog(bytes: number): void {
-    this.log.resize(bytes);
+  resize(sizes: MemorySizes, scale: number): void {
+    this.plans.resize(sizes.watchPlanBytes);
+    this.#options = { ...this.#options, ...sizes };
+    this.log.resize(sizes.eventLogBytes * scale);
   }
 
   #newLog(): EventLog {

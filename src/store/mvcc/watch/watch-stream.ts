@@ -32,20 +32,15 @@ export class WatchStream implements WatcherStream {
   /** Time of the next progress notification, ms on the monotonic clock. */
   nextProgress: number;
   full = false;
-  stalledMs = 0;
   closed = false;
   readonly #hub: StreamHub;
   #nextId = 0;
-  /** Time of the last tick, and the sink's count of sent bytes then. */
-  #tickedAt: number;
-  #sentBytes = 0;
 
   constructor(hub: StreamHub, sink: WatchSink, options: WatchStreamOptions, now: number) {
     this.#hub = hub;
     this.sink = sink;
     this.progressIntervalMs = Math.max(options.progressIntervalMs ?? PROGRESS_INTERVAL_MS, PROGRESS_INTERVAL_MIN_MS);
     this.nextProgress = now + this.progressIntervalMs;
-    this.#tickedAt = now;
   }
 
   get watcherCount(): number {
@@ -110,7 +105,6 @@ export class WatchStream implements WatcherStream {
   resume(): void {
     if (this.closed || !this.full) return;
     this.full = false;
-    this.stalledMs = 0;
     for (const watcher of this.blocked) this.#hub.roster.move(watcher, 'behind');
   }
 
@@ -123,17 +117,9 @@ export class WatchStream implements WatcherStream {
   }
 
   tick(now: number): void {
-    if (this.full) this.#measureStall(now - this.#tickedAt);
-    this.#tickedAt = now;
     if (now < this.nextProgress) return;
     this.nextProgress = now + this.progressIntervalMs;
     this.#notifyProgress();
-  }
-
-  #measureStall(elapsedMs: number): void {
-    const sentBytes = this.sink.sentBytes ?? 0;
-    this.stalledMs = sentBytes === this.#sentBytes ? this.stalledMs + elapsedMs : 0;
-    this.#sentBytes = sentBytes;
   }
 
   /** Sends progress_notify to every live watcher that was sent nothing since the last time (W8). */

@@ -17,8 +17,6 @@ export interface WatcherStream {
   readonly sink: WatchSink;
   /** The sink is full, so that no events are sent. */
   readonly full: boolean;
-  /** Time for which the sink has been full without its client taking anything, ms. */
-  readonly stalledMs: number;
   /** Its watchers that are blocked. */
   readonly blocked: Set<Watcher>;
   /** Sends a response, to a full sink too. */

@@ -1,4 +1,5 @@
 import type { StreamCall as H2StreamCall, UnaryCall as H2UnaryCall, StreamListener } from '../../../base/h2/index.js';
+import type { ClientReader } from '../../../base/memory/index.js';
 import type { PartListener, PartSink, ResponseOutline } from '../call.js';
 import { StreamCall, UnaryCall } from '../call.js';
 import type { Status } from '../errors.js';
@@ -25,13 +26,8 @@ export class H2Unary extends UnaryCall {
     return this.#call.isOver;
   }
 
-  override get isCrowded(): boolean {
-    return this.#call.isCrowded;
-  }
-
-  /** A compressed message must be whole before its length can be sent. */
-  override get delivery(): UnaryCall['delivery'] {
-    return this.#call.usesGzip ? 'buffered' : 'streamed';
+  override get isOverloaded(): boolean {
+    return this.#call.isOverloaded;
   }
 
   metadata(name: string): string | undefined {
@@ -57,22 +53,16 @@ export class H2Unary extends UnaryCall {
     this.#call.reply(response);
   }
 
-  override replyInParts(outline: ResponseOutline, bytes: number, listener: PartListener): PartSink {
-    const { frames, mayBeKept = false } = outline;
+  override replyInParts({ frames }: ResponseOutline, bytes: number, listener: PartListener): PartSink {
     this.#callMetrics.give(bytes);
     this.#callMetrics.endUnary(Code.OK, this.#startedAt, this, bytes);
-    const reply = this.#call.replyInParts(bytes, listener, { mayCompress: mayBeKept });
+    const reply = this.#call.replyInParts(bytes, listener);
     return {
-      get sentBytes() {
-        return reply.sentBytes;
-      },
-      get hasUnsent() {
-        return reply.hasUnsent;
-      },
+      reader: reply.reader,
       frame: (index) => reply.write(frames[index] as Buffer),
       rows: (encoded) => reply.write(encoded),
       end: () => reply.end(),
-      abort: ({ code }) => reply.abort(code === Code.RESOURCE_EXHAUSTED),
+      abort: () => reply.abort(),
     };
   }
 
@@ -119,8 +109,11 @@ export class H2Stream extends StreamCall implements StreamListener {
   }
 
   send(message: Buffer): boolean {
-    this.#callMetrics.give(message.length);
-    this.trace?.sent(message);
+    // A message that is sent again has been counted.
+    if (!this.#call.isTruncated) {
+      this.#callMetrics.give(message.length);
+      this.trace?.sent(message);
+    }
     return this.#call.send(message);
   }
 
@@ -139,16 +132,16 @@ export class H2Stream extends StreamCall implements StreamListener {
     this.#call.isChunkedAnswer = true;
   }
 
-  override get isCrowded(): boolean {
-    return this.#call.isCrowded;
+  override get isOverloaded(): boolean {
+    return this.#call.isOverloaded;
   }
 
   override get takesParts(): boolean {
     return !this.#call.usesGzip;
   }
 
-  override get sentBytes(): number {
-    return this.#call.sentBytes;
+  override get reader(): ClientReader {
+    return this.#call.reader;
   }
 
   override reset(status: Status): void {

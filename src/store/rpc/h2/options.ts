@@ -1,4 +1,4 @@
-import type { MemoryKeeper } from '../../server/index.js';
+import type { MemoryBudget } from '../../../base/memory/index.js';
 
 export interface GrpcServerOptions {
   /** Largest message that a client may send, bytes. */
@@ -11,7 +11,7 @@ export interface GrpcServerOptions {
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
   /** The member's memory budget, which bounds what connections hold. Default: none. */
-  readonly memory?: Pick<MemoryKeeper, 'shares' | 'intake'>;
+  readonly memory?: MemoryBudget;
 }
 
 export const GRPC_DEFAULTS: GrpcServerOptions = {

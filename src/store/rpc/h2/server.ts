@@ -1,10 +1,10 @@
 import type { Socket as NetSocket } from 'node:net';
-import type { GrpcHandler, Handlers, HttpListener, HttpRequest, Socket } from '../../../base/h2/index.js';
-import { NodeSocket, H2Server as Server } from '../../../base/h2/index.js';
+import type { GrpcHandler, Handlers, HttpListener, HttpRequest, Limits, Socket } from '../../../base/h2/index.js';
+import { LIMITS, NodeSocket, H2Server as Server } from '../../../base/h2/index.js';
+import { poolsOf } from '../../../base/memory/index.js';
 import type { Clock, Timers } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import { nullLogger } from '../../../base/util/log.js';
-import { memoryShares } from '../../server/index.js';
 import type { CallMetrics } from '../interceptors/call-metrics.js';
 import type { Router } from '../router.js';
 import type { StreamRoute, UnaryRoute } from '../services/route.js';
@@ -19,6 +19,9 @@ import { GRPC_DEFAULTS } from './options.js';
 const STREAM_WINDOW_MIN = 1 << 20;
 const STREAM_WINDOW_MAX = 16 << 20;
 const CONNECTION_WINDOW = 24 << 20;
+/** Under a memory budget, stream windows are so small that this many requests can begin before they are admitted. */
+const UNADMITTED_REQUESTS = 4096;
+const UNADMITTED_BYTES_MIN = 16 << 10;
 
 /** The work for a new connection counts for its first call, which tells its user. */
 const FIRST_STREAM = 1;
@@ -26,6 +29,7 @@ const FIRST_STREAM = 1;
 /** Serves the router's rpcs over HTTP/2. */
 export class H2GrpcServer {
   readonly #server: Server;
+  readonly #options: GrpcServerOptions;
 
   /** @param http handles requests other than gRPC, on ports that serve both */
   constructor(
@@ -39,34 +43,16 @@ export class H2GrpcServer {
       ...(http === undefined ? {} : { http }),
     };
     const log = (env.log ?? nullLogger).with({ caller: 'store/rpc/h2/server.ts' });
-    const { memory } = options;
-    const shares = memory?.shares ?? memoryShares(0);
-    const streamWindow = Math.min(Math.max(options.receiveBytesMax, STREAM_WINDOW_MIN), STREAM_WINDOW_MAX);
-    // While a connection is paused, what its client may send waits in the kernel, which counts it against the memory limit.
-    const connectionWindow = Math.max(Math.floor(shares.sockets / 8), STREAM_WINDOW_MIN);
-    // The largest request must fit, however small the budget is.
-    const connectionsBytes = Math.max(shares.connections, 4 * options.receiveBytesMax);
+    this.#options = options;
     this.#server = new Server({
-      intake: memory?.intake ?? null,
+      admission: options.memory?.admission,
+      monitor: options.memory?.clients,
       handlers,
       clock: env.clock,
       timers: env.timers,
       onCutOff: (cutOff) => router.cutOffs.note(cutOff, log, env.clock.now()),
       onError: router.failed,
-      limits: {
-        messageBytesMax: options.receiveBytesMax,
-        streamWindowBytes: Math.min(streamWindow, shares.streamWindow),
-        connectionPendingBytesMax: shares.connection,
-        holdCallsBytes: 2 * shares.connection,
-        unreadBytesMax: 2 * shares.connection,
-        partialBytesMax: connectionsBytes / 2,
-        serverBytesMax: connectionsBytes,
-        connectionWindowBytes: Math.min(connectionWindow, CONNECTION_WINDOW),
-        concurrentStreamsMax: options.concurrentStreamsMax,
-        pingMinMs: options.pingMinMs,
-        keepaliveIntervalMs: options.keepaliveIntervalMs,
-        keepaliveTimeoutMs: options.keepaliveTimeoutMs,
-      },
+      limits: limitsOf(options),
     });
   }
 
@@ -82,6 +68,8 @@ export class H2GrpcServer {
 
   /** Serves a connection of any kind, such as a simulated one. */
   serve(socket: Socket): void {
+    // The memory budget may have changed.
+    this.#server.limits = limitsOf(this.#options);
     this.#server.accept(socket);
   }
 
@@ -99,6 +87,28 @@ export class H2GrpcServer {
   drain(ms: number, cb: () => void): void {
     this.#server.close(ms, cb);
   }
+}
+
+function limitsOf({ memory, receiveBytesMax, ...flags }: GrpcServerOptions): Limits {
+  const { buffer, burst } = memory?.pools ?? poolsOf({});
+  const streamWindow = Math.min(Math.max(receiveBytesMax, STREAM_WINDOW_MIN), STREAM_WINDOW_MAX);
+  const unadmittedBytes = Math.max(Math.ceil(burst / UNADMITTED_REQUESTS), UNADMITTED_BYTES_MIN);
+  // While a connection is paused, what its client may send waits in the kernel, which counts it against the memory limit.
+  const connectionWindow = Math.max(Math.floor(burst / 16), STREAM_WINDOW_MIN);
+  // The largest request must fit, however small the budget is.
+  const serverBytesMax = Math.max(Math.min(burst, LIMITS.serverBytesMax), 4 * receiveBytesMax);
+  return {
+    ...LIMITS,
+    ...flags,
+    messageBytesMax: receiveBytesMax,
+    streamWindowBytes: Math.min(streamWindow, unadmittedBytes),
+    connectionWindowBytes: Math.min(connectionWindow, CONNECTION_WINDOW),
+    connectionPendingBytesMax: buffer / 2,
+    holdCallsBytes: buffer,
+    unreadBytesMax: buffer,
+    partialBytesMax: serverBytesMax / 2,
+    serverBytesMax,
+  };
 }
 
 function handlerOf(router: Router, path: string): GrpcHandler {

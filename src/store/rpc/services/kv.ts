@@ -27,7 +27,7 @@ import { putCost, txnCost } from '../../server/index.js';
 import type { ResponseOutline, UnaryCall } from '../call.js';
 import { CHECK_STATUS } from '../errors.js';
 import { headerOf } from '../header.js';
-import { LargeAnswer } from '../streaming/large-answer.js';
+import { ChunkedResponse } from '../streaming/chunked-response.js';
 import { RangeStreamCall } from '../streaming/range-stream.js';
 import type { Route } from './route.js';
 import { stream, unary } from './route.js';
@@ -35,7 +35,7 @@ import { stream, unary } from './route.js';
 /** etcdserverpb.KV. */
 export const kvRoutes: Route[] = [
   unary(KV.Range, 'by-request', range, (request) => request.serializable),
-  stream(KV.RangeStream, 'by-request', (member, call, context) => new RangeStreamCall(member, call, context)),
+  stream(KV.RangeStream, 'by-request', (member, call, context) => new RangeStreamCall(member, call, context.answerEnv)),
   unary(KV.Put, 'by-request', put),
   unary(KV.DeleteRange, 'by-request', deleteRange),
   unary(KV.Txn, 'by-request', txn),
@@ -124,14 +124,14 @@ function withEmptyRows(parts: readonly ResponsePart[], gaps: ReadonlyMap<object,
 
 /** Sends a large answer. @param tags of the field that has the rows, for each of its ranges */
 function replyInParts(call: UnaryCall, rows: LargeRows, tags: readonly number[], outline: ResponseOutline): null {
-  const answer = new LargeAnswer(call.env, call.remote, rows, (piece, range) =>
+  const answer = new ChunkedResponse(call.env, call.remote, rows, (piece, range) =>
     encodeRows(tags[range] as number, piece),
   );
   let bytes = 0;
   for (const frame of outline.frames) bytes += frame.length;
   for (const size of rows.sizes) bytes += size;
   if (call.isOver) rows.close();
-  else answer.start(call.replyInParts({ ...outline, mayBeKept: rows.mayBeKept === true }, bytes, answer));
+  else answer.start(call.replyInParts(outline, bytes, answer));
   return null;
 }
 

@@ -25,7 +25,7 @@ export const maintenanceRoutes: Route[] = [
   unary(Maintenance.HashKV, 'root', hashKv),
   downgradeRoute,
   unary(Maintenance.MoveLeader, 'root', moveLeader),
-  stream(Maintenance.Snapshot, 'root', (member, call, { timers }) => new SnapshotCall(member, call, timers), true),
+  stream(Maintenance.Snapshot, 'root', (member, call) => new SnapshotCall(member, call), true),
 ];
 
 function alarm(member: MemberApi, request: AlarmRequest, call: UnaryCall): void {

@@ -1,26 +1,22 @@
-import type { TimerHandle, Timers } from '../../../base/util/env.js';
 import type { RangeRequest } from '../../../base/wire/index.js';
 import {
   decodeKeyValue,
   decodeRequest,
-  encodeChunkOfFields,
   encodeRangeChunk,
-  encodeRows,
   KV,
-  RowTag,
   rowFieldBytes,
   SortOrder,
   SortTarget,
   WireError,
 } from '../../../base/wire/index.js';
-import type { LargeRows, RangeResult } from '../../mvcc/index.js';
+import type { RangeResult } from '../../mvcc/index.js';
 import { checkRange, hasFilter } from '../../mvcc/index.js';
 import type { CallContext, MemberApi, ServerError } from '../../server/index.js';
-import type { AnswerEnv, PartSink, StreamCall, StreamHandlers } from '../call.js';
+import type { AnswerEnv, StreamCall, StreamHandlers } from '../call.js';
 import type { Status } from '../errors.js';
 import { CHECK_STATUS, Code, NO_REQUEST, OK, statusOf, undecodableInStream } from '../errors.js';
 import { headerOf } from '../header.js';
-import { LargeAnswer } from './large-answer.js';
+import { ChunkedResponse } from './chunked-response.js';
 
 const SORTED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support custom sort orders' };
 const FILTERED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support revision filters' };
@@ -28,20 +24,16 @@ const FILTERED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does 
 const PAGE_CHUNKS_MAX = 100;
 /** Rows in a chunk from which they are small enough for that. */
 const SMALL_ROWS_MIN = 128;
-/** Wait for the client after which the rest of a page is dropped, ms. */
-const HOLD_MS = 1000;
 
-/** Page whose rows are read chunk by chunk. */
-interface OpenPage {
-  readonly result: RangeResult;
-  readonly rows: LargeRows;
-  bytesLeft: number;
+interface Chunk {
+  readonly rows: readonly Buffer[];
+  /** Bytes of the rows as fields of a response. */
+  readonly length: number;
 }
 
 /**
  * KV.RangeStream: reads a range as pages at one revision, and sends them in chunks. The last chunk has header, `more` and
- * `count`. Pages grow while the client keeps up. A call that waits for its client soon holds nothing of the store, so a
- * compaction may overtake it, as in etcd.
+ * `count`. A compaction may overtake the call between two pages, as in etcd.
  */
 export class RangeStreamCall implements StreamHandlers, CallContext {
   readonly delivery = 'streamed';
@@ -50,12 +42,9 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   isOver = false;
   readonly #member: MemberApi;
   readonly #call: StreamCall;
-  readonly #timers: Timers;
   readonly #env: AnswerEnv;
   /** Rest of the range, with the rest of the limit. */
   #rest!: RangeRequest;
-  /** Answer to a sorted range, once it is being sent. */
-  #sorted: LargeAnswer | null = null;
   /** Revision of the store at the first page. */
   #revision = 0;
   /** Keys sent, and keys counted beyond the limit. */
@@ -63,13 +52,16 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   #more = false;
   /** Rows that reached the limit. They leave in the last chunk, when the keys behind them are counted. */
   #lastRows: readonly Buffer[] | null = null;
-  #awaitsRoom = false;
-  #page: OpenPage | null = null;
-  #holdTimer: TimerHandle | null = null;
+  #isComplete = false;
+  /** Made once, because a chunk that is sent again must have the same bytes. */
+  #header: ReturnType<typeof headerOf> | null = null;
+  /** The large page that is being sent. */
+  #page: ChunkedResponse<Chunk> | null = null;
+  /** The next page is read when the transport has room. */
+  #awaitsDrain = false;
 
-  constructor(member: MemberApi, call: StreamCall, { timers, answerEnv }: { timers: Timers; answerEnv: AnswerEnv }) {
-    this.#env = answerEnv;
-    this.#timers = timers;
+  constructor(member: MemberApi, call: StreamCall, env: AnswerEnv) {
+    this.#env = env;
     this.#member = member;
     this.#call = call;
     call.beginChunks();
@@ -79,8 +71,8 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     return this.#call.deadline;
   }
 
-  get isCrowded(): boolean {
-    return this.#call.isCrowded;
+  get isOverloaded(): boolean {
+    return this.#call.isOverloaded;
   }
 
   get token(): string | undefined {
@@ -119,18 +111,13 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   }
 
   onDrain(): void {
-    if (!this.#awaitsRoom) return;
-    this.#awaitsRoom = false;
-    this.#stopTimer();
-    if (this.#sorted !== null) this.#sorted.onDrain();
-    else if (this.#page === null) this.#member.range(this.#rest, this, this);
-    else this.#read(this.#page);
+    if (this.#awaitsDrain) this.#nextPage();
+    else this.#page?.onDrain();
   }
 
   onClose(): void {
     this.isOver = true;
-    this.#sorted?.onClose();
-    this.#closePage();
+    this.#page?.onClose();
   }
 
   ok(page: RangeResult): void {
@@ -138,85 +125,52 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     if (this.isOver) return large?.close();
     // Only the last chunk has the revision, and a client may leave before it.
     if (this.#revision === 0) this.#call.trace?.served(OK, { revision: page.revision });
-    if (this.pageSize === undefined) return this.#sendSorted(page);
-    if (large === undefined) return this.#take(page, page.kvs);
-    this.#page = { result: page, rows: large, bytesLeft: large.sizes[0] as number };
-    this.#read(this.#page);
-  }
-
-  #sendSorted({ revision, kvs, more, count, large }: RangeResult): void {
-    const call = this.#call;
-    const end = (): void => {
-      call.send(encodeRangeChunk(headerOf(this.#member, revision), kvs, more, count));
-      call.end(OK);
-    };
-    if (large === undefined) return end();
-    const stream = this;
-    let takenBytes = 0;
-    const sink: PartSink = {
-      get sentBytes() {
-        return call.sentBytes ?? takenBytes;
-      },
-      get hasUnsent() {
-        return stream.#awaitsRoom;
-      },
+    if (large === undefined) {
+      this.#advance(page, page.kvs, { isLast: true });
+      this.#awaitsDrain = !this.#send(page.kvs) && !this.#isComplete;
+      if (!this.#awaitsDrain) this.#nextPage();
+      return;
+    }
+    const { reader } = this.#call;
+    this.#page = new ChunkedResponse(this.#env, this.remote, large, chunkOf);
+    this.#page.start({
+      reader,
       frame: () => {},
-      rows: (fields) => {
-        takenBytes += fields.length;
-        this.#awaitsRoom = !call.send(encodeChunkOfFields(fields));
-        return !this.#awaitsRoom;
+      rows: ({ rows }, place) => {
+        if (reader?.queue.isTruncated !== true) this.#advance(page, rows, place);
+        return this.#send(rows);
       },
-      end: () => {
-        this.#sorted?.onClose();
-        end();
-      },
-      abort: (status) => call.reset(status),
-    };
-    this.#sorted = new LargeAnswer(this.#env, this.remote, large, (rows) => encodeRows(RowTag.KVS, rows));
-    this.#sorted.start(sink);
-  }
-
-  #read(page: OpenPage): void {
-    page.rows.next((err, rows) => {
-      for (const row of rows) page.bytesLeft -= rowFieldBytes(row.length);
-      if (err !== null || page.bytesLeft === 0) this.#closePage();
-      if (err !== null) this.#call.end({ code: Code.INTERNAL, message: err.message });
-      else if (!this.isOver) this.#take(page.bytesLeft === 0 ? page.result : { ...page.result, more: true }, rows);
+      end: () => this.#nextPage(),
+      abort: (status) => this.#call.reset(status),
     });
   }
-
-  #closePage(): void {
-    this.#stopTimer();
-    this.#page?.rows.close();
-    this.#page = null;
-  }
-
-  #stopTimer(): void {
-    if (this.#holdTimer !== null) this.#timers.clear(this.#holdTimer);
-    this.#holdTimer = null;
-  }
-
-  readonly #dropPage = (): void => {
-    this.pageSize = 1;
-    this.#closePage();
-  };
 
   fail(err: ServerError): void {
     this.#call.end(statusOf(err));
   }
 
-  #take(page: RangeResult, rows: readonly Buffer[]): void {
+  #nextPage(): void {
+    this.#awaitsDrain = false;
+    this.#page = null;
+    if (this.#isComplete) this.#call.end(OK);
+    else this.#member.range(this.#rest, this, this);
+  }
+
+  /** Moves the rest of the range past the rows of a chunk. @param place `isLast` says that the chunk ends its page */
+  #advance(page: RangeResult, rows: readonly Buffer[], { isLast }: { isLast: boolean }): void {
     const rest = this.#rest;
     this.#revision ||= page.revision;
-    this.#count += rest.countOnly ? page.count : rows.length;
-    const key = page.more ? `${decodeKeyValue(rows.at(-1) as Buffer).key}\0` : page.next;
-    if (this.#lastRows !== null && page.count > 0) this.#more = true;
-    if (key === undefined) {
-      this.#call.send(
-        encodeRangeChunk(headerOf(this.#member, this.#revision), this.#lastRows ?? rows, this.#more, this.#count),
-      );
-      return this.#call.end(OK);
+    if (this.pageSize === undefined) {
+      this.#count = page.count;
+      this.#more = page.more;
+      this.#isComplete = isLast;
+      return;
     }
+    this.#count += rest.countOnly ? page.count : rows.length;
+    const key = page.more || !isLast ? `${decodeKeyValue(rows.at(-1) as Buffer).key}\0` : page.next;
+    if (this.#lastRows !== null && page.count > 0) this.#more = true;
+    this.#isComplete = key === undefined;
+    if (key === undefined) return;
     // The rows may share a large buffer, which must not stay while the other keys are counted.
     if (rest.limit > 0 && rest.limit === rows.length) this.#lastRows = rows.map((row) => Buffer.from(row));
     this.#rest = {
@@ -227,13 +181,21 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
       countOnly: rest.countOnly || this.#lastRows !== null,
       serializable: true,
     };
-    if (this.#page === null && rows.length >= SMALL_ROWS_MIN)
-      this.pageSize = Math.min(10 * this.pageSize!, PAGE_CHUNKS_MAX);
-    this.#awaitsRoom = true;
-    if (rows.length === 0 || this.#lastRows !== null || this.#call.send(encodeRangeChunk(null, rows, false, 0)))
-      this.onDrain();
-    else if (this.#page !== null) this.#holdTimer = this.#timers.set(HOLD_MS, this.#dropPage);
+    if (isLast && rows.length >= SMALL_ROWS_MIN) this.pageSize = Math.min(10 * this.pageSize, PAGE_CHUNKS_MAX);
   }
+
+  /** @returns whether the transport has room for more */
+  #send(rows: readonly Buffer[]): boolean {
+    if (this.#isComplete) {
+      this.#header ??= headerOf(this.#member, this.#revision);
+      return this.#call.send(encodeRangeChunk(this.#header, this.#lastRows ?? rows, this.#more, this.#count));
+    }
+    return rows.length === 0 || this.#lastRows !== null || this.#call.send(encodeRangeChunk(null, rows, false, 0));
+  }
+}
+
+function chunkOf(rows: readonly Buffer[]): Chunk {
+  return { rows, length: rows.reduce((sum, row) => sum + rowFieldBytes(row.length), 0) };
 }
 
 function refusalOf(request: RangeRequest): Status | null {

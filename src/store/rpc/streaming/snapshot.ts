@@ -1,20 +1,12 @@
-import type { TimerHandle, Timers } from '../../../base/util/env.js';
 import { Sha256 } from '../../../base/util/sha.js';
 import { SnapshotRequest, SnapshotResponse, WireError } from '../../../base/wire/index.js';
 import type { MemberApi, ServerError, SnapshotFile } from '../../server/index.js';
 import type { StreamCall, StreamHandlers } from '../call.js';
-import type { Status } from '../errors.js';
 import { Code, NO_REQUEST, OK, statusOf, undecodableInStream } from '../errors.js';
 
 /** Bytes of the file in one message, as in etcd. A larger page leaves whole, up to the maximum. */
 const BLOB_BYTES = 32 << 10;
 const BLOB_BYTES_MAX = 512 << 10;
-/** Time for which the transport may stay full, ms. The file keeps deleted rows on disk meanwhile. */
-const STALL_MS = 300_000;
-const UNREAD: Status = {
-  code: Code.RESOURCE_EXHAUSTED,
-  message: 'snapshot: the client has read nothing for 5 minutes',
-};
 
 /**
  * Maintenance.Snapshot: sends the file in blobs, each with the number of remaining bytes, then its SHA-256. As in etcd, no
@@ -24,8 +16,6 @@ export class SnapshotCall implements StreamHandlers {
   readonly #member: MemberApi;
   readonly #call: StreamCall;
   readonly #hash = new Sha256();
-  readonly #timers: Timers;
-  #stallTimer: TimerHandle | null = null;
   #file: SnapshotFile | null = null;
   /** Pages that are not sent completely. */
   #pages: Buffer[] = [];
@@ -39,8 +29,7 @@ export class SnapshotCall implements StreamHandlers {
   #full = false;
   #closed = false;
 
-  constructor(member: MemberApi, call: StreamCall, timers: Timers) {
-    this.#timers = timers;
+  constructor(member: MemberApi, call: StreamCall) {
     this.#member = member;
     this.#call = call;
   }
@@ -59,6 +48,8 @@ export class SnapshotCall implements StreamHandlers {
   ok(file: SnapshotFile): void {
     if (this.#closed) return file.close();
     this.#file = file;
+    const { reader } = this.#call;
+    if (reader !== null) reader.holding = { isWanted: () => false, pinsRows: true, isReserved: false };
     this.#remaining = file.size;
     this.#sendMore();
   }
@@ -73,14 +64,12 @@ export class SnapshotCall implements StreamHandlers {
 
   onDrain(): void {
     this.#full = false;
-    this.#stopTimer();
     this.#sendMore();
   }
 
   onClose(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#stopTimer();
     this.#pages = [];
     this.#file?.close();
   }
@@ -100,7 +89,6 @@ export class SnapshotCall implements StreamHandlers {
       this.#hash.update(blob);
       this.#send(file, blob);
     }
-    if (this.#full && !this.#closed) this.#stallTimer ??= this.#timers.set(STALL_MS, () => this.#giveUp());
     if (this.#full || this.#closed || this.#reading) return;
     if (this.#remaining === 0) {
       this.#send(file, this.#hash.digest());
@@ -121,16 +109,6 @@ export class SnapshotCall implements StreamHandlers {
       }
       this.#sendMore();
     });
-  }
-
-  #giveUp(): void {
-    this.onClose();
-    this.#call.end(UNREAD);
-  }
-
-  #stopTimer(): void {
-    if (this.#stallTimer !== null) this.#timers.clear(this.#stallTimer);
-    this.#stallTimer = null;
   }
 
   #take(bytes: number): Buffer {

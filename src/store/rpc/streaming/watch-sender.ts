@@ -1,3 +1,4 @@
+import type { ClientReader } from '../../../base/memory/index.js';
 import type { CostMeter } from '../../../base/util/cost-meter.js';
 import { failpoint } from '../../../base/util/failpoints.js';
 import type { WatchId } from '../../../base/wire/index.js';
@@ -7,8 +8,8 @@ import type { MemberApi } from '../../server/index.js';
 import type { AnswerEnv, PartSink, StreamCall } from '../call.js';
 import { Code } from '../errors.js';
 import { headerOf } from '../header.js';
+import { ChunkedResponse } from './chunked-response.js';
 import { partsOf } from './event-parts.js';
-import { LargeAnswer } from './large-answer.js';
 
 /** Bytes that the copies of a response would take if all streams got it, up to which it is copied and may be compressed. */
 const COPIES_BYTES_MAX = 4 << 20;
@@ -17,7 +18,7 @@ const PART_BYTES_MIN = 4 << 10;
 const NO_EVENTS: readonly Buffer[] = [];
 
 /** Some events of a large revision, and their bytes. They are not joined, since all watchers share their buffers. */
-interface EventPiece {
+interface EventChunk {
   readonly events: readonly Buffer[];
   readonly length: number;
 }
@@ -31,7 +32,7 @@ export class WatchSender implements WatchSink {
   readonly #onRoom: () => void;
   #hasRoom = true;
   /** Large revision that is being sent, and the responses that must wait for its end. */
-  #large: LargeAnswer<EventPiece> | null = null;
+  #large: ChunkedResponse<EventChunk> | null = null;
   #held: WatchPart[] = [];
 
   /** @param onRoom called when the sender is no longer full */
@@ -42,8 +43,8 @@ export class WatchSender implements WatchSink {
     this.#onRoom = onRoom;
   }
 
-  get sentBytes(): number | null {
-    return this.#call.sentBytes;
+  get reader(): ClientReader | null {
+    return this.#call.reader;
   }
 
   get isFull(): boolean {
@@ -88,37 +89,28 @@ export class WatchSender implements WatchSink {
     for (const buffer of partsOf(events)) this.#note(this.#call.sendPart(buffer));
   }
 
-  /** Sends a revision as the client reads it: as one message, or as a fragment for each piece. */
+  /** Sends a revision as the client reads it: as one message, or as a fragment for each chunk. */
   #sendLarge(part: WatchPart, large: LargeRows): void {
     const call = this.#call;
     const bytes = large.sizes[0] as number;
-    let taken = 0;
-    const sender = this;
-    const sink: PartSink<EventPiece> = {
-      get sentBytes() {
-        return call.sentBytes ?? taken;
-      },
-      get hasUnsent() {
-        return !sender.#hasRoom;
-      },
+    const sink: PartSink<EventChunk> = {
+      reader: call.reader,
       frame: (index) => {
         if (index === 0 && !part.fragment) call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
       },
-      rows: ({ events, length }) => {
-        taken += length;
-        if (part.fragment) this.#sendWhole({ ...part, events, eventBytes: length, fragment: taken < bytes });
+      rows: ({ events, length }, { isLast }) => {
+        if (part.fragment) this.#sendWhole({ ...part, events, eventBytes: length, fragment: !isLast });
         else this.#sendParts(events);
         return this.#hasRoom;
       },
       end: () => this.#largeEnded(),
       abort: ({ message }) => call.reset({ code: Code.UNAVAILABLE, message }),
     };
-    this.#large = new LargeAnswer(this.#env, call.remote, large, pieceOf);
+    this.#large = new ChunkedResponse(this.#env, call.remote, large, chunkOf);
     this.#large.start(sink);
   }
 
   #largeEnded(): void {
-    this.#large?.onClose();
     this.#large = null;
     for (const part of this.#held.splice(0)) this.send(part);
     if (!this.isFull) this.#onRoom();
@@ -137,6 +129,6 @@ export class WatchSender implements WatchSink {
   }
 }
 
-function pieceOf(events: readonly Buffer[]): EventPiece {
+function chunkOf(events: readonly Buffer[]): EventChunk {
   return { events, length: events.reduce((sum, event) => sum + event.length, 0) };
 }

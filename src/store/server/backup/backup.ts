@@ -1,3 +1,4 @@
+import { poolsOf } from '../../../base/memory/index.js';
 import { AssertionError, assert } from '../../../base/util/assert.js';
 import type { Env } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
@@ -5,10 +6,8 @@ import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { PeerAnswer } from '../../peer/index.js';
 import type { Entry } from '../../raft/index.js';
 import type { BackupSnapshot, Completion } from '../api.js';
-import { backupBytesOf } from '../backup-memory.js';
 import { BACKUP_PULSE_MS, recipientsOf } from '../config.js';
 import { refusal, ServerError } from '../errors.js';
-import { memoryShares } from '../memory-shares.js';
 import type { BackupMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
 import { isAges } from './ages.js';
@@ -96,8 +95,8 @@ export class Backup {
   constructor(parts: BackupParts) {
     const { env, config, raft, backend, mvcc, reads } = parts;
     const log = env.log.with({ caller: 'store/server/backup/backup.ts' });
-    const shares = memoryShares(config.memoryBudget, backupBytesOf(config));
-    const tailBytes = Math.min(config.tuning.backupTailBytes, shares.backupTail);
+    // A few seconds of writes must fit under any budget, or the backup would have gaps.
+    const tailBytes = Math.min(config.tuning.backupTailBytes, Math.max(4 << 20, poolsOf(config).caches));
     const tail = new Tail(env.clock, raft, { index: backend.appliedIndex, revision: mvcc.currentRev }, tailBytes);
     const store = env.openObjects(config.backupUrl, {
       sse: config.backupS3Sse,

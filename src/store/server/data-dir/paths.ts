@@ -14,6 +14,9 @@ export const logFolder = ({ dataDir, walDir }: Folders): string => walDir || `${
 /** The log's mark stays in the data directory wherever the log is, so that it outlives the log's disk. */
 export const markFile = (dataDir: string): string => `${dataDir}/member/wal.synced`;
 
+/** Temporary files of large reads. Each start removes them. */
+export const spillFolder = (dataDir: string): string => `${dataDir}/member/spill`;
+
 export const lockFile = (dataDir: string): string => `${dataDir}/member/lock`;
 
 /** The folder of etcd's database. In Keel's own directory it holds the marker that keeps etcd out. */

@@ -1,14 +1,12 @@
+import { MemoryBudget } from '../../../base/memory/index.js';
 import { Backup } from '../backup/backup.js';
-import { backupBytesOf } from '../backup-memory.js';
 import { requestTimeoutMs } from '../config.js';
 import { bestEffort, damageOf, noteDamage } from '../data-dir/damage.js';
 import { setNote } from '../data-dir/markers.js';
 import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
-import { MemoryKeeper } from '../maintenance/memory-keeper.js';
 import { Upkeep } from '../maintenance/upkeep.js';
 import { VersionMonitor } from '../maintenance/version-monitor.js';
-import { memoryShares } from '../memory-shares.js';
 import { depart } from '../reconcile/departure.js';
 import { Inspector } from '../reconcile/inspector.js';
 import { Reconciler } from '../reconcile/reconciler.js';
@@ -51,6 +49,7 @@ import { Lifecycle } from './lifecycle.js';
 import { Member } from './member.js';
 import { PeerFinder } from './peer-finder.js';
 import { Publisher } from './publisher.js';
+import { storeSizesOf } from './store-sizes.js';
 
 /**
  * Makes a member of its opened parts. Each object is handed the earlier ones that it needs; nothing runs before
@@ -66,13 +65,18 @@ export function makeMember(opened: MemberParts): Member {
 
   // Requests
   const ids = new RequestIds(opened.memberId, env.clock.wall());
-  const shares = memoryShares(config.memoryBudget, backupBytesOf(config));
-  const proposals = new Proposals(
-    { ...tuning, maxPendingBytes: Math.min(tuning.maxPendingBytes, shares.proposals) },
-    env.clock,
-  );
+  const proposalBounds = { ...tuning };
+  const proposals = new Proposals(proposalBounds, env.clock);
+  const memory = new MemoryBudget(config, log, {
+    keysBytes: () => mvcc.indexBytes + opened.lessor.bytes,
+    pendingWriteBytes: () => proposals.pendingBytes,
+    resize: (pools, scale) => {
+      proposalBounds.maxPendingBytes = Math.min(tuning.maxPendingBytes, pools.requests);
+      mvcc.resize(storeSizesOf(config, pools), scale);
+    },
+  });
   const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx), env.rng.below(0x7fff_ffff));
-  const trimmed = new TrimmedLog(base, shares);
+  const trimmed = new TrimmedLog(base, memory);
   const kept = new KeptLog(base, trimmed);
   raft.useOlderLog(kept);
   const transfer = new SnapshotTransfer({ ...base, kept });
@@ -123,7 +127,6 @@ export function makeMember(opened: MemberParts): Member {
 
   // Upkeep, and the start of service
   const upkeep = new Upkeep({ ...base, proposer, reads, refuseRequests });
-  const memory = new MemoryKeeper({ ...base, proposals, trimmed }, config.memoryBudget ?? 0, shares);
   const initialAuth = new InitialAuth({ ...base, ids });
   raft.useFirstEntries(() => initialAuth.firstEntries());
   const publisher = new Publisher({ ...base, proposer }, () => {
@@ -211,7 +214,7 @@ export function makeMember(opened: MemberParts): Member {
   const questions = new PeerQuestions({ ...opened, leases, changes, inspector, reconciler });
   leadership.ticker = ticker;
   const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions, backup, traffic };
-  opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: shares.backlog }, timeoutMs);
+  opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: () => memory.pools.requests }, timeoutMs);
 
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
   const lifecycle = new Lifecycle({

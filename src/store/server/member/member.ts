@@ -1,3 +1,4 @@
+import type { MemoryBudget } from '../../../base/memory/index.js';
 import { failpoint } from '../../../base/util/failpoints.js';
 import type { Logger } from '../../../base/util/log.js';
 import { ETCD_VERSION, KEEL_VERSION, storageVersionOf } from '../../../base/util/versions.js';
@@ -34,7 +35,6 @@ import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import { openClientSnapshot } from '../maintenance/client-snapshot.js';
 import { answerHash, answerHashKv } from '../maintenance/hashes.js';
-import type { MemoryKeeper } from '../maintenance/memory-keeper.js';
 import { memberStatus } from '../maintenance/status.js';
 import type { VersionMonitor } from '../maintenance/version-monitor.js';
 import type { MemberMetrics } from '../metrics.js';
@@ -123,7 +123,7 @@ export class Member implements MemberApi, MemberEvents {
     };
   }
 
-  get memory(): MemoryKeeper {
+  get memory(): MemoryBudget {
     return this.#services.counting.memory;
   }
 

@@ -1,3 +1,4 @@
+import { poolsOf, SpillFolder } from '../../../base/memory/index.js';
 import type { Env } from '../../../base/util/env.js';
 import type { Task } from '../../../base/util/task.js';
 import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
@@ -8,19 +9,18 @@ import { Raft } from '../../raft/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import { readKeelFile } from '../../storage/backend/index.js';
 import type { Wal, WalOpened } from '../../storage/wal/index.js';
-import { backupBytesOf } from '../backup-memory.js';
 import type { MemberConfig } from '../config.js';
 import { leaseTtlMin } from '../config.js';
-import { storeFolder } from '../data-dir/paths.js';
+import { spillFolder, storeFolder } from '../data-dir/paths.js';
 import { openLineage } from '../data-dir/stamps.js';
 import { findCheckpoint } from '../maintenance/checkpoint-file.js';
 import { IndexCheckpoint } from '../maintenance/index-checkpoint.js';
-import { memoryShares } from '../memory-shares.js';
 import { parseConfState } from '../state/conf-changes.js';
 import type { ReplicatedState } from '../state/load.js';
 import { openState } from '../state/load.js';
 import { makeMember } from './assemble.js';
 import type { Member } from './member.js';
+import { storeSizesOf } from './store-sizes.js';
 
 /** What a start hands over once it has decided to serve: a store and a log that belong together. */
 export interface Opened {
@@ -38,14 +38,14 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
   const { backend, log, tokens, wasImported, unlock } = opened;
   const { nodeId: memberId, clusterId } = log.metadata;
   const state = yield* loadState(env, config, backend);
-  const shares = memoryShares(config.memoryBudget, backupBytesOf(config));
+  const pools = poolsOf(config);
   const versions = { version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
   const lineage = openLineage(env.disk, config.dataDir);
   const identity = { clusterId, memberId, ...versions, peerUrls: config.advertisePeerUrls, lineage };
   const hub = new NetPeerHub(env, identity, {
     ...linkTimesFor(config.electionMs),
-    pendingBytesMax: Math.min(config.tuning.peerPendingBytesMax, shares.peerQueue),
-    snapshotWindowBytes: shares.snapshotWindow,
+    pendingBytesMax: Math.min(config.tuning.peerPendingBytesMax, pools.requests),
+    snapshotWindowBytes: pools.buffer,
   });
   const fromLog = { wal: log.wal, commit: log.hardState?.commit ?? 0, uncertain: log.uncertain };
   try {
@@ -72,7 +72,6 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
 
 function* loadState(env: Env, config: MemberConfig, backend: StoredBackend): Task<ReplicatedState> {
   const { tuning } = config;
-  const shares = memoryShares(config.memoryBudget, backupBytesOf(config));
   let mvcc: MvccStore | null = null;
   // Runs a slice of compaction, and of the watchers' catching up, each turn.
   const step = (): void => {
@@ -88,12 +87,9 @@ function* loadState(env: Env, config: MemberConfig, backend: StoredBackend): Tas
   const leases = { minTtl: leaseTtlMin(config), checkpointMs: config.leaseCheckpoint ? tuning.leaseCheckpointMs : 0 };
   const keys = {
     checkpoint: findCheckpoint(env, folder, storeName() ?? '', { index, term }),
-    valueCacheBytes: Math.min(tuning.valueCacheBytes, shares.rowCache),
-    eventLogBytes: shares.events,
-    watchPlanBytes: Math.min(tuning.readMemoryBytes, shares.watchPlans),
+    ...storeSizesOf(config, poolsOf(config)),
+    spill: new SpillFolder(env.disk, spillFolder(config.dataDir)),
     txnSliceKeys: tuning.txnSliceKeys,
-    readMemoryBytes: Math.min(tuning.readMemoryBytes, shares.reads),
-    oneReadBytesMax: shares.oneRead,
     readSliceKeys: tuning.readSliceKeys,
     readPieceBytes: tuning.readPieceBytes,
     watchFragmentBytes: tuning.watchFragmentBytes,
@@ -133,10 +129,7 @@ function makeRaft(env: Env, config: MemberConfig, { backend, log, hasPeers }: Op
     preVote: config.preVote,
     maxAppendBytes: tuning.maxAppendBytes,
     maxInflightMessages: tuning.maxInflightMessages,
-    maxInflightBytes: Math.max(
-      tuning.maxAppendBytes,
-      memoryShares(config.memoryBudget, backupBytesOf(config)).inflight,
-    ),
+    maxInflightBytes: Math.max(tuning.maxAppendBytes, Math.ceil(poolsOf(config).requests / 4)),
     maxCommittedBytesPerReady: tuning.maxCommittedBytesPerReady,
     initial: {
       hardState: { ...hardState, term: Math.max(hardState.term, appliedTerm), commit },

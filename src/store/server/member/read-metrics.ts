@@ -1,5 +1,5 @@
+import type { MemoryBudget } from '../../../base/memory/index.js';
 import type { Backup } from '../backup/backup.js';
-import type { MemoryKeeper } from '../maintenance/memory-keeper.js';
 import type { MemberMetrics } from '../metrics.js';
 import type { Reconciler } from '../reconcile/reconciler.js';
 import type { MemberParts } from '../replication/parts.js';
@@ -15,7 +15,7 @@ import type { SlowApplies } from '../state/slow-applies.js';
 
 /** Sources of the counters that are not in MemberParts. */
 export interface CounterSources {
-  readonly memory: MemoryKeeper;
+  readonly memory: MemoryBudget;
   readonly proposals: Proposals;
   readonly indexer: ReadIndexer;
   readonly pump: Pump;
@@ -79,7 +79,7 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     leases: lessor.size,
     authRevision: auth.revision,
     overlayBytes: backend.overlayBytes,
-    memory: { budget: memory.budget, keys: memory.keysBytes, keysMax: memory.shares.keys, scale: memory.scale },
+    memory: { budget: memory.budget, keys: memory.keysBytes, keysMax: memory.pools.keys, scale: memory.scale },
     rows: backend.rowCount,
     walBatches: pump.walBatches,
     applyBatches: pump.applyBatches,

@@ -1,9 +1,12 @@
+import type { MemoryBudget } from '../../../base/memory/index.js';
 import { hex } from '../../../base/util/hex.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { Entry, OlderLog, Raft } from '../../raft/index.js';
 import type { Wal, WalCursor } from '../../storage/wal/index.js';
-import type { MemoryShares } from '../memory-shares.js';
+
+/** Bytes of applied entries that stay in memory although no follower needs them. */
+const REPLICATED_BYTES_MAX = 512 << 10;
 
 export interface TrimmedLogParts {
   readonly log: Logger;
@@ -22,10 +25,8 @@ export interface TrimmedLogParts {
  *             #base              #end
  */
 export class TrimmedLog implements OlderLog {
-  /** Part of its shares that the log may use (maintenance/memory-keeper.ts). */
-  scale = 1;
   readonly #parts: TrimmedLogParts;
-  readonly #shares: Pick<MemoryShares, 'log' | 'logForFollowers'>;
+  readonly #memory: Pick<MemoryBudget, 'pools' | 'scale'>;
   #base = 0;
   /** Nothing is trimmed unless raft's memory begins right after this index: a snapshot may have replaced the log. */
   #end = -1;
@@ -38,9 +39,9 @@ export class TrimmedLog implements OlderLog {
   /** Followers for which entries were read in this turn. */
   readonly #served = new Set<bigint>();
 
-  constructor(parts: TrimmedLogParts, shares: Pick<MemoryShares, 'log' | 'logForFollowers'>) {
+  constructor(parts: TrimmedLogParts, memory: Pick<MemoryBudget, 'pools' | 'scale'>) {
     this.#parts = parts;
-    this.#shares = shares;
+    this.#memory = memory;
   }
 
   get #hasTrimmed(): boolean {
@@ -102,11 +103,12 @@ export class TrimmedLog implements OlderLog {
       raft.replicate();
       wake();
     }
-    const wanted = this.#shares.log * this.scale;
+    const { pools, scale } = this.#memory;
+    const wanted = Math.min(REPLICATED_BYTES_MAX, pools.buffer) * scale;
     this.#left = Math.min(this.#left, raft.logBytes);
     // The log is trimmed in steps, since each step copies raft's list of entries.
     if (raft.logBytes <= Math.max(wanted, this.#left + wanted / 4)) return;
-    const forced = raft.compactableTo(this.#shares.logForFollowers * this.scale);
+    const forced = raft.compactableTo((pools.caches / 2) * scale);
     this.#trim(Math.max(forced, Math.min(raft.compactableTo((3 * wanted) / 4), this.#replicated())));
     // Entries that are not applied yet are trimmed as soon as they are, even if no further ones come.
     this.#left = raft.appliedIndex < raft.commitIndex && forced === raft.appliedIndex ? 0 : raft.logBytes;

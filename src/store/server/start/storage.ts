@@ -1,3 +1,4 @@
+import { poolsOf } from '../../../base/memory/index.js';
 import { assert } from '../../../base/util/assert.js';
 import type { Env } from '../../../base/util/env.js';
 import type { Task } from '../../../base/util/task.js';
@@ -8,10 +9,8 @@ import type { StoredBackend } from '../../storage/backend/index.js';
 import { BackendError, openBackend } from '../../storage/backend/index.js';
 import type { WalOpened, WalOptions, WalPoint } from '../../storage/wal/index.js';
 import { segmentsAmong, Wal, WalError } from '../../storage/wal/index.js';
-import { backupBytesOf } from '../backup-memory.js';
 import type { MemberConfig } from '../config.js';
 import { logFolder, markFile, storeFolder } from '../data-dir/paths.js';
-import { memoryShares } from '../memory-shares.js';
 import { readClusterVersion } from '../state/cluster-version.js';
 import { membersAt, parseConfState } from '../state/conf-changes.js';
 import { loadMembers } from '../state/load.js';
@@ -53,10 +52,10 @@ export class Storage {
 
   /** Opens the store, or creates an empty one. */
   *openStore(): Task<void> {
-    const { tuning, memoryBudget, dataDir } = this.#config;
+    const { tuning, dataDir } = this.#config;
     const { flushIntervalMs: flushMs, largeRowBytes, valueFileBytes } = tuning;
-    const shares = memoryShares(memoryBudget, backupBytesOf(this.#config));
-    const sizes = { flushBytes: Math.min(tuning.flushBytes, shares.flush), overlayBytesMax: shares.overlay };
+    const { buffer } = poolsOf(this.#config);
+    const sizes = { flushBytes: Math.min(tuning.flushBytes, Math.ceil(buffer / 2)), overlayBytesMax: 2 * buffer };
     const options = { ...sizes, flushMs, largeRowBytes, valueFileBytes, replayFrom: this.#replayFrom() };
     const backend = yield* wait<StoredBackend>((done) => openBackend(this.#env, storeFolder(dataDir), options, done));
     this.#backend = backend;
@@ -145,8 +144,8 @@ export class Storage {
   }
 
   #logOptions(): WalOptions {
-    const { tuning, maxWals, snapshotCatchUpEntries: keepEntries, memoryBudget, dataDir } = this.#config;
-    const keepBytes = memoryShares(memoryBudget, backupBytesOf(this.#config)).logForFollowers;
+    const { tuning, maxWals, snapshotCatchUpEntries: keepEntries, dataDir } = this.#config;
+    const keepBytes = poolsOf(this.#config).caches / 2;
     return { segmentBytes: tuning.walSegmentBytes, maxWals, keepEntries, keepBytes, markFile: markFile(dataDir) };
   }
 }

@@ -3,13 +3,13 @@ import type {
   Handlers,
   HttpListener,
   HttpRequest,
-  IntakeLimits,
   Limits,
   Socket,
   SocketListener,
   StreamCall,
 } from '../../../../src/base/h2/index.js';
 import { H2Server } from '../../../../src/base/h2/index.js';
+import type { AdmissionLimits } from '../../../../src/base/memory/index.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 import type { Frame } from './wire.js';
 import { F, FrameLog, PREFACE, settings, settingsAck, T } from './wire.js';
@@ -75,7 +75,7 @@ export class TestServer {
   /** Requests of /t.T/Hold, to be answered by the test. */
   readonly held: { reply(response: Buffer): void }[] = [];
 
-  constructor(limits: Partial<Limits> = {}, withHttp = false, intake: IntakeLimits | null = null) {
+  constructor(limits: Partial<Limits> = {}, withHttp = false, admission?: AdmissionLimits) {
     const handlers: Handlers = {
       lookup: (path) => {
         switch (path) {
@@ -149,7 +149,7 @@ export class TestServer {
     this.server = new H2Server({
       handlers,
       limits,
-      intake,
+      admission,
       clock: this.time.clock,
       timers: this.time,
       onCutOff,

@@ -1,3 +1,4 @@
+import { ClientReader } from '../../../../src/base/memory/index.js';
 import type { ExchangeListener, HttpExchange, HttpResponse } from '../../../../src/store/gateway/index.js';
 
 export interface Asked {
@@ -11,6 +12,7 @@ export interface Asked {
 
 /** Request without a transport, and its response. */
 export class FakeExchange implements HttpExchange {
+  readonly reader = new ClientReader({ remote: '', pendingBytes: 0, progressBytes: 0, evict: () => this.abort() });
   readonly method: string;
   readonly path: string;
   readonly query: URLSearchParams;

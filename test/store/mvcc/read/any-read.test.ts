@@ -9,12 +9,13 @@ import { plainRange, plainTxn } from '../support/answers.js';
 import { compare, del, opDel, opPut, opRange, range, txn } from '../support/requests.js';
 import { Twin } from '../support/twin.js';
 import { firstKeys, keysOf, ObservedStore } from './support/observed-store.js';
-import { Reader, readAll } from './support/reader.js';
+import { Reader, readAll, SPILL } from './support/reader.js';
 
 /** The keys fill several leaves of the index, or a part of one. */
 const anyKeyCount = fc.constantFrom(5, 60, 700, 1400);
 const anyOptions: fc.Arbitrary<MvccOptions> = fc.record({
   readMemoryBytes: fc.constantFrom(8000, 100_000, 1 << 28),
+  spill: fc.constantFrom(null, SPILL),
   readPieceBytes: fc.constantFrom(150, 2000, 1 << 19),
   readSliceKeys: fc.constantFrom(7, 100, 1000),
   valueCacheBytes: fc.constantFrom(0, 0, 20_000, 1 << 24),
@@ -153,7 +154,7 @@ class Story {
   #ask(): void {
     const rng = this.#rng;
     const req = rng.chance(1, 4) ? this.#txn() : this.#range();
-    const delivery = rng.pick<Caller['delivery']>([undefined, 'buffered', 'streamed', 'streamed']);
+    const delivery = rng.pick<Caller['delivery']>([undefined, 'streamed', 'streamed', 'streamed']);
     const caller = { remote: `client-${rng.below(3)}`, delivery, isOver: false };
     this.asked.push({ reader: new Reader(this.subject.store, req, caller), req, caller, revision: this.#twin.rev });
   }

@@ -4,7 +4,7 @@ import { decodeKeyValue, SortOrder, SortTarget } from '../../../../src/base/wire
 import type { Caller, MvccOptions, RangeResult } from '../../../../src/store/mvcc/index.js';
 import { opPut, opRange, range, txn } from '../support/requests.js';
 import { ObservedStore } from './support/observed-store.js';
-import { Reader, readAll } from './support/reader.js';
+import { Reader, readAll, SPILL } from './support/reader.js';
 
 const KEYS = 3000;
 const ALL = { key: 'k', rangeEnd: 'l' };
@@ -125,9 +125,9 @@ describe('a range of 800 KB, if one read may hold 150 KB,', () => {
     { limit: 10, keysOnly: true, sortTarget: SortTarget.MOD, ...DESCEND },
     { limit: 10, ...BY_VALUE },
     { minModRevision: 31 },
-  ])('is served, also to a client that compresses: %j', (init) => {
+  ])('is served: %j', (init) => {
     const subject = filled({ oneReadBytesMax: 150_000, readMemoryBytes: 100_000 });
-    expect(read(subject, init, { delivery: 'buffered' }).count).toBe(KEYS);
+    expect(read(subject, init).count).toBe(KEYS);
   });
 
   test('is refused if a transaction asks for it a hundred times', () => {
@@ -143,13 +143,6 @@ test('a sort by value needs no memory for the values', () => {
   expect(read(subject, BY_VALUE).kvs).toHaveLength(KEYS);
 });
 
-test('a caller that compresses may keep a whole answer only while there is memory to spare', () => {
-  const subject = filled({ readMemoryBytes: 3_000_000 });
-  const readers = ['a', 'b'].map((remote) => ask(subject, {}, { remote, delivery: 'buffered' }));
-  subject.loop.run();
-  expect(readers.map(({ large }) => large?.mayBeKept)).toEqual([true, false]);
-});
-
 test('an answer beyond the largest message is refused before any row is read', () => {
   const subject = new ObservedStore();
   for (let i = 0; i < 20; i++) subject.write(opPut(`k${i}`, 'x'.repeat(1e6)));
@@ -159,14 +152,28 @@ test('an answer beyond the largest message is refused before any row is read', (
 });
 
 describe('beside clients that have stopped reading', () => {
-  test('a list is served at once, although their full pieces would fill the budget', () => {
-    const subject = filled({ readMemoryBytes: 1 << 20, readPieceBytes: 100_000 });
-    const frozen = freeze(subject, 10, { limit: 1700 });
+  test.each<Partial<RangeRequest>>([{}, { keysOnly: true }, DESCEND])(
+    'the same list is served at once, and they get theirs when they read again: %j',
+    (init) => {
+      const subject = filled({ readMemoryBytes: 100_000, spill: SPILL });
+      const frozen = freeze(subject, 15, init);
+      const wanted = Buffer.concat(read(subject, init).kvs);
+      subject.write(opPut('k12500')).compact();
+      readAll(subject, frozen);
+      for (const { outcome } of frozen) expect(Buffer.concat((outcome as RangeResult).kvs).equals(wanted)).toBe(true);
+    },
+  );
+
+  test('a spilled plan that cannot be read ends only its own call', () => {
+    const spill = { write: () => ({ read: () => expect.unreachable('the disk fails'), remove: () => {} }) };
+    const subject = filled({ readMemoryBytes: 300_000, spill });
+    const [first] = freeze(subject, 10);
+    readAll(subject, [first!]);
+    expect(first!.outcome).toMatchObject({ code: 'ERR_IO' });
     expect(read(subject, {}).kvs).toHaveLength(KEYS);
-    expect(frozen.map(({ large }) => large?.isWanted)).toEqual(new Array(10).fill(false));
   });
 
-  test('further lists wait once the budget is full, and all are served when the clients read again', () => {
+  test('further lists wait if no plan can be spilled, and all are served when the clients read again', () => {
     const subject = filled({ readMemoryBytes: 300_000 });
     const frozen = freeze(subject, 20);
     expect(answered(frozen)).toBeLessThan(10);
@@ -175,11 +182,14 @@ describe('beside clients that have stopped reading', () => {
     expect(frozen.map(({ outcome }) => (outcome as RangeResult).kvs.length)).toEqual(new Array(20).fill(KEYS));
   });
 
-  test.each(['another client', 'frozen-0'])('pages pass the lists that wait, for the client %j', (remote) => {
-    const subject = filled({ readMemoryBytes: 300_000 });
-    freeze(subject, 20);
-    for (let i = 0; i < 3; i++) expect(read(subject, { limit: 120 }, streamed(remote)).kvs).toHaveLength(120);
-  });
+  test.each(['another client', 'frozen-0'])(
+    'a paginated range is served while large ranges wait for memory, for the client %j',
+    (remote) => {
+      const subject = filled({ readMemoryBytes: 300_000 });
+      freeze(subject, 20);
+      for (let i = 0; i < 3; i++) expect(read(subject, { limit: 120 }, streamed(remote)).kvs).toHaveLength(120);
+    },
+  );
 
   test('a waiting read leaves the queue when its caller is gone', () => {
     const subject = filled({ readMemoryBytes: 300_000 });
@@ -195,11 +205,10 @@ describe('beside clients that have stopped reading', () => {
 
 describe('the many reads of one connection', () => {
   test('leave memory for the list of another', () => {
-    const subject = filled({ readMemoryBytes: 600_000 });
+    const subject = filled({ readMemoryBytes: 600_000, spill: SPILL });
     const many = Array.from({ length: 30 }, () => ask(subject, {}));
     subject.loop.run();
     expect(read(subject, {}, streamed('b')).kvs).toHaveLength(KEYS);
-    expect(answered(many)).toBeLessThan(30);
     expect(many.some(({ large }) => large?.isWanted)).toBe(false);
   });
 
@@ -222,9 +231,9 @@ describe('the many reads of one connection', () => {
   });
 });
 
-test('only a tiny answer is given whole while the transport is crowded', () => {
+test('only a tiny answer is given whole while the transport is overloaded', () => {
   const subject = filled({ readSliceKeys: 1000, readPieceBytes: 1 << 19 });
-  const readers = [1, 100].map((limit) => ask(subject, { limit }, { ...streamed('a'), isCrowded: true }));
+  const readers = [1, 100].map((limit) => ask(subject, { limit }, { ...streamed('a'), isOverloaded: true }));
   subject.loop.run();
   expect(readers.map(({ large }) => large === null)).toEqual([true, false]);
 });
@@ -245,7 +254,7 @@ test('a store that closes tells the answers that are being sent', () => {
   expect(reader!.outcome).toMatchObject({ code: 'ERR_CLOSED' });
 });
 
-test('a read closes its view of compacted rows with its last fetch', () => {
+test('a read closes its view of compacted rows when it is closed', () => {
   const subject = filled();
   const { large } = subject.read({}, streamed('a'));
   subject.write(opPut('k10000')).compact();
@@ -255,5 +264,6 @@ test('a read closes its view of compacted rows with its last fetch', () => {
     expect(subject.disk.openViews).toBe(1);
     rows += subject.take(large!, 1)[0]!.length;
   }
+  large!.close();
   expect(subject.disk.openViews).toBe(0);
 });

@@ -251,6 +251,7 @@ export class Model {
     loop.run();
     for (const stream of this.#streams) {
       if (hasMemory && !stream.sink.isFrozen) continue;
+      stream.sink.hasStalled = stream.sink.isFrozen;
       this.#stopped.add(stream);
       for (const revision of this.#compactions) stream.mayLoseTo(revision);
     }

@@ -17,7 +17,9 @@ export class Socket implements WatchSink {
   readonly parts: WatchPart[] = [];
   /** The pieces of all large revisions. */
   readonly pieces: (readonly Buffer[])[] = [];
-  sentBytes = 0;
+  /** Set by a test that lets so much time pass that a frozen client counts as stalled. */
+  hasStalled = false;
+  readonly reader = { mustYield: () => this.hasStalled };
   isFrozen = false;
   onPart: (part: WatchPart) => void = () => {};
   /** Gets the events of a large revision when all have arrived. */
@@ -72,7 +74,7 @@ export class Socket implements WatchSink {
   /** Takes what is in the buffer, or asks for the next piece of a large revision. A frozen client reads only so. */
   read(): void {
     const message = this.#message;
-    this.sentBytes += this.#unreadBytes;
+    this.hasStalled = false;
     this.#unreadBytes = 0;
     if (message === null) {
       this.#isFull = false;

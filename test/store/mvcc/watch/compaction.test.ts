@@ -10,10 +10,9 @@ function filled(options: MvccOptions = {}): WatchedStore {
   return new WatchedStore({ readPieceBytes: 1000, ...options }).fill(200).toDisk();
 }
 
-/** Lets so many seconds pass. @param eachSecond runs before each of them */
-function pass(subject: WatchedStore, seconds: number, eachSecond = (): void => {}): void {
+/** Lets so many seconds pass. */
+function pass(subject: WatchedStore, seconds: number): void {
   for (const second of numbers(1, seconds)) {
-    eachSecond();
     subject.hub.tick(second * 1000);
     subject.loop.run();
   }
@@ -37,12 +36,17 @@ describe('a compaction that overtakes watchers (W6)', () => {
     expect(subject.disk.openViews).toBe(0);
   });
 
-  it('cancels one whose client has read nothing for 30 seconds, and lets go of its rows', () => {
+  it('cancels one whose client has stalled, and lets go of its rows', () => {
     const subject = filled();
-    const client = subject.watch().stall();
+    let hasStalled = false;
+    const client = subject
+      .open({ reader: { mustYield: () => hasStalled } })
+      .watch()
+      .stall();
     subject.put('k', '', 3).compact();
     pass(subject, 29);
     expect({ said: client.said(), views: subject.disk.openViews }).toEqual({ said: [], views: 1 });
+    hasStalled = true;
     subject.hub.tick(30_000);
     expect({ said: client.said(), views: subject.disk.openViews }).toEqual({
       said: ['0 @0 canceled compacted 5'],
@@ -52,19 +56,24 @@ describe('a compaction that overtakes watchers (W6)', () => {
 
   it('cancels at once one whose client had stopped reading before', () => {
     const subject = filled();
-    const client = subject.watch().stall();
+    const client = subject
+      .open({ reader: { mustYield: () => true } })
+      .watch()
+      .stall();
     pass(subject.put('k', '', 3), 30);
     subject.compact();
     expect(client.said()).toEqual(['0 @0 canceled compacted 5']);
     expect(subject.disk.viewsOpened).toBe(0);
   });
 
-  it('keeps one whose stream stays full for minutes while its client takes bytes', () => {
+  it('keeps one whose stream stays full for minutes while its client is reading', () => {
     const subject = filled();
-    const sink = { sentBytes: 0 };
-    const client = subject.open(sink).watch().stall();
+    const client = subject
+      .open({ reader: { mustYield: () => false } })
+      .watch()
+      .stall();
     subject.put('k', '', 3).compact();
-    pass(subject, 300, () => void Object.assign(client.sink, { sentBytes: ++sink.sentBytes }));
+    pass(subject, 300);
     expect(client.resume().said()).toEqual(['0 @5 k@3 k@4 k@5']);
   });
 

@@ -1,13 +1,14 @@
 /** The limits that a member derives from its memory budget. */
+
 import { expect, test } from 'vitest';
+import { poolsOf } from '../../../../src/base/memory/index.js';
 import { PutRequest, RangeRequest } from '../../../../src/base/wire/index.js';
 import type { RangeResult } from '../../../../src/store/mvcc/index.js';
 import type { Completion, Member } from '../../../../src/store/server/index.js';
-import { memoryShares } from '../../../../src/store/server/index.js';
 import { NO_DEADLINE, Serving } from '../requests/members-support.js';
 
 const BUDGET = 2_000_000;
-const SHARES = memoryShares(BUDGET);
+const POOLS = poolsOf({ memoryBudget: BUDGET });
 const VALUE_BYTES = 10_000;
 
 function serving(memoryBudget: number): Serving {
@@ -32,7 +33,7 @@ function putAtOnce(cluster: Serving, count: number): string[] {
 }
 
 test('writes are refused while the pending ones fill their share of the budget, and taken again afterwards', () => {
-  const fitting = Math.ceil(SHARES.proposals / VALUE_BYTES);
+  const fitting = Math.ceil(POOLS.requests / VALUE_BYTES);
   const taken = (count: number) => Array(count).fill('ok');
   const cluster = serving(BUDGET);
   expect(putAtOnce(cluster, fitting + 1)).toEqual([...taken(fitting), 'ERR_TOO_MANY_REQUESTS']);
@@ -42,12 +43,13 @@ test('writes are refused while the pending ones fill their share of the budget, 
 
 test.each([
   ['without a budget all run at once', 0, [3]],
-  ['with a small budget the last waits until the others are sent', BUDGET, [2, 1]],
+  ['with a small budget each waits for the chunk before it to be sent', BUDGET / 2, [1, 1, 1]],
 ])('of three long lists, %s', (_, budget, rounds) => {
   const cluster = serving(budget);
-  for (let i = 0; i < 12; i++) expect(cluster.call(cluster.lead, (member, done) => put(member, i, done))).toBe('ok');
+  for (let i = 0; i < 60; i++) expect(cluster.call(cluster.lead, (member, done) => put(member, i, done))).toBe('ok');
   const answers: RangeResult[] = [];
-  const done = { ok: (answer: RangeResult) => answers.push(answer), fail: (err: Error) => expect.fail(err.message) };
+  const ok = (answer: RangeResult) => answer.large?.next(() => answers.push(answer));
+  const done = { ok, fail: (err: Error) => expect.fail(err.message) };
   const all = RangeRequest.make({ key: 'k', rangeEnd: 'l' });
   cluster.lead.enter((member) => {
     for (let i = 0; i < 3; i++) member.range(all, { ...NO_DEADLINE, delivery: 'streamed' }, done);

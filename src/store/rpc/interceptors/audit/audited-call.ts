@@ -34,12 +34,8 @@ export class AuditedCall extends UnaryCall {
     return this.#call.isOver;
   }
 
-  override get delivery(): UnaryCall['delivery'] {
-    return this.#call.delivery;
-  }
-
-  override get isCrowded(): boolean {
-    return this.#call.isCrowded;
+  override get isOverloaded(): boolean {
+    return this.#call.isOverloaded;
   }
 
   override get remote(): string | undefined {

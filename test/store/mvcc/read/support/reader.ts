@@ -1,8 +1,20 @@
 import type { RangeRequest, TxnRequest } from '../../../../../src/base/wire/index.js';
 import { rowFieldBytes } from '../../../../../src/base/wire/index.js';
-import type { Caller, LargeRows, MvccStore, RangeResult, TxnResult } from '../../../../../src/store/mvcc/index.js';
+import type {
+  Caller,
+  LargeRows,
+  MvccOptions,
+  MvccStore,
+  RangeResult,
+  TxnResult,
+} from '../../../../../src/store/mvcc/index.js';
 
 type Result = RangeResult | TxnResult;
+
+/** Stands for the folder of spill files. */
+export const SPILL: NonNullable<MvccOptions['spill']> = {
+  write: (blocks) => ({ read: (number) => Buffer.from(blocks[number]!), remove: () => {} }),
+};
 
 /** Client of one range or read-only transaction, which takes a large answer only as far as the test tells it to. */
 export class Reader {
@@ -14,6 +26,9 @@ export class Reader {
   #taken: Buffer[][] = [];
   #bytesLeft: number[] = [];
   #isTaking = false;
+  #droppedAt = 0;
+  /** Takes the newest chunk back, after the store has reclaimed its memory. */
+  #undo: (() => void) | null = null;
 
   constructor(store: MvccStore, req: RangeRequest | TxnRequest, caller: Caller) {
     if ('compare' in req) store.txnLater(req, this.#answered, caller);
@@ -41,16 +56,30 @@ export class Reader {
     const { large } = this;
     if (large === null || this.outcome !== null || this.#isTaking) return;
     this.#isTaking = true;
+    this.#undo?.();
+    this.#undo = null;
     large.next((err, rows) => {
       this.#isTaking = false;
       if (err !== null) return this.#end(err);
       const at = this.#bytesLeft.findIndex((bytes) => bytes !== 0);
+      const [count, bytesLeft] = [this.#taken[at]!.length, this.#bytesLeft[at]!];
       for (const row of rows) {
         this.#taken[at]!.push(Buffer.from(row));
         this.#bytesLeft[at]! -= rowFieldBytes(row.length);
       }
       if (rows.length === 0 || this.#bytesLeft[at]! < 0) throw new Error('the rows do not have the announced size');
-      if (this.#bytesLeft.every((bytes) => bytes === 0)) this.#end(this.#whole());
+      if (this.#bytesLeft.every((bytes) => bytes === 0)) return this.#end(this.#whole());
+      // Each chunk is dropped only once, or readers that take turns would never get ahead.
+      const isRepeat = this.#droppedAt === bytesLeft;
+      large.makeReclaimable!(() => {
+        if (isRepeat) return;
+        this.#droppedAt = bytesLeft;
+        this.#undo = () => {
+          large.rewind!();
+          this.#taken[at]!.length = count;
+          this.#bytesLeft[at] = bytesLeft;
+        };
+      });
     });
   }
 

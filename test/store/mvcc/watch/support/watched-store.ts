@@ -12,7 +12,7 @@ import { put, watch } from '../../support/requests.js';
 import { Socket } from '../../support/socket.js';
 import { plainEvent, RecordingSink } from '../../support/watch-log.js';
 
-type Receiver = Pick<WatchSink, 'delivery' | 'sentBytes'>;
+type Receiver = Pick<WatchSink, 'delivery' | 'reader'>;
 
 export const bytesOf = (events: readonly Buffer[]): number => events.reduce((sum, { length }) => sum + length, 0);
 

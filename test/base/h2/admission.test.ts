@@ -7,9 +7,9 @@ const WINDOW = 16 << 10;
 const LARGE = message(Buffer.alloc(100_000, 'x'));
 
 function setUp() {
-  const handlers = { isCrowded: false };
-  const intake = { bytesMax: 150_000, isCrowded: () => handlers.isCrowded };
-  return { handlers, server: new TestServer({ streamWindowBytes: WINDOW }, false, intake) };
+  const handlers = { isOverloaded: false };
+  const admission = { bytesMax: () => 150_000, isOverloaded: () => handlers.isOverloaded };
+  return { handlers, server: new TestServer({ streamWindowBytes: WINDOW }, false, admission) };
 }
 
 /** Sends as much of a large request as the initial window allows. */
@@ -79,18 +79,18 @@ describe('a request that is larger than its window', () => {
   });
 });
 
-describe('while the handlers are crowded', () => {
+describe('while the handlers are overloaded', () => {
   const write = call(1, 'w'.repeat(5000));
 
   test('a socket with much to read is paused until they have room, and small calls pass', () => {
     const { server, handlers } = setUp();
     const [writer, reader] = [server.dial(), server.dial()];
-    handlers.isCrowded = true;
+    handlers.isOverloaded = true;
     writer.send(write);
     reader.send(call(1, 'r'));
     server.time.advance(500);
     expect([server.calls, writer.socket.paused]).toEqual([['r'], true]);
-    handlers.isCrowded = false;
+    handlers.isOverloaded = false;
     server.time.advance(5);
     expect([writer.answer(1).code, writer.socket.paused]).toEqual(['0', false]);
   });
@@ -98,7 +98,7 @@ describe('while the handlers are crowded', () => {
   test('a socket is read after a second if they make no progress, so that its pings are answered', () => {
     const { server, handlers } = setUp();
     const writer = server.dial();
-    handlers.isCrowded = true;
+    handlers.isOverloaded = true;
     writer.send(write);
     server.time.advance(1010);
     expect(writer.answer(1).code).toBe('0');

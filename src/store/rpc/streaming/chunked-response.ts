@@ -1,0 +1,130 @@
+import type { TimerHandle } from '../../../base/util/env.js';
+import type { LargeRows } from '../../mvcc/index.js';
+import type { AnswerEnv, PartListener, PartSink } from '../call.js';
+import { Code } from '../errors.js';
+
+/**
+ * Time for which a chunk may wait for its client before other reads may reclaim its memory. It doubles whenever a client comes
+ * back for a reclaimed chunk, so that a slow client's rows are not read over and over. A stalled client never comes back.
+ */
+const HOLD_MS = 50;
+const HOLD_MS_MAX = 32 * HOLD_MS;
+/** Hold time from which a client counts as slow. */
+const SLOW_HOLD_MS = 8 * HOLD_MS;
+
+/** Encodes rows as fields of the response. @param range position of their range in the response */
+type EncodeChunk<Chunk> = (rows: readonly Buffer[], range: number) => Chunk;
+
+/**
+ * Sends a large response chunk by chunk, and reads the next rows only when the transport has room. The store is the buffer:
+ * if others need the memory of an unsent chunk, the transport drops it, and it is read again when the client continues.
+ */
+export class ChunkedResponse<Chunk extends { readonly length: number } = Buffer> implements PartListener {
+  readonly #env: AnswerEnv;
+  readonly #remote: string | undefined;
+  readonly #rows: LargeRows;
+  readonly #encode: EncodeChunk<Chunk>;
+  #sink: PartSink<Chunk> | null = null;
+  /** The range that is being sent, and the positions in its bytes at which the newest chunk starts and ends. */
+  #range = -1;
+  #start = 0;
+  #end = 0;
+  #awaitsDrain = false;
+  #isTruncated = false;
+  #isClosed = false;
+  #holdMs = HOLD_MS;
+  #timer: TimerHandle | null = null;
+
+  constructor(env: AnswerEnv, remote: string | undefined, rows: LargeRows, encode: EncodeChunk<Chunk>) {
+    this.#env = env;
+    this.#remote = remote;
+    this.#rows = rows;
+    this.#encode = encode;
+  }
+
+  start(sink: PartSink<Chunk>): void {
+    if (this.#isClosed) return;
+    this.#sink = sink;
+    this.#continue();
+  }
+
+  onDrain(): void {
+    if (!this.#awaitsDrain) return;
+    this.#awaitsDrain = false;
+    this.#stopTimer();
+    if (this.#isTruncated) {
+      this.#rows.rewind!();
+      this.#end = this.#start;
+      this.#holdMs = Math.min(2 * this.#holdMs, HOLD_MS_MAX);
+    } else {
+      this.#holdMs = Math.max(this.#holdMs / 2, HOLD_MS);
+    }
+    this.#rows.isSlow = this.#holdMs >= SLOW_HOLD_MS;
+    this.#continue();
+  }
+
+  onClose(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#stopTimer();
+    if (this.#sink?.reader) this.#sink.reader.holding = null;
+    this.#rows.close();
+  }
+
+  #continue(): void {
+    if (this.#isClosed) return;
+    const { sizes } = this.#rows;
+    while (this.#end === (sizes[this.#range] ?? 0)) {
+      this.#sink!.frame(++this.#range);
+      this.#end = 0;
+      if (this.#range < sizes.length) continue;
+      this.onClose();
+      return this.#sink!.end();
+    }
+    this.#rows.next((err, rows) => {
+      if (this.#isClosed) return;
+      if (err !== null) return this.#abort(err.message);
+      try {
+        this.#send(this.#encode(rows, this.#range));
+      } catch (thrown) {
+        this.#abort(this.#env.failed(thrown as Error, this.#remote).message);
+      }
+    });
+  }
+
+  #send(chunk: Chunk): void {
+    this.#start = this.#end;
+    this.#end += chunk.length;
+    const isLast = this.#end === this.#rows.sizes[this.#range];
+    const isReserved = this.#rows.makeReclaimable !== undefined;
+    this.#declareHolding({ isReserved });
+    this.#awaitsDrain = !this.#sink!.rows(chunk, { isFirst: this.#start === 0, isLast });
+    this.#isTruncated = false;
+    if (!this.#awaitsDrain || this.#isClosed) return this.#continue();
+    if (isReserved) this.#timer = this.#env.timers.set(this.#holdMs, this.#offerChunk);
+  }
+
+  readonly #offerChunk = (): void => {
+    this.#timer = null;
+    this.#rows.makeReclaimable!(() => {
+      this.#isTruncated = this.#sink!.reader?.queue.truncate?.() ?? false;
+      this.#declareHolding({ isReserved: this.#isTruncated });
+    });
+  };
+
+  #declareHolding({ isReserved }: { isReserved: boolean }): void {
+    const { reader } = this.#sink!;
+    if (reader) reader.holding = { isWanted: () => this.#rows.isWanted, pinsRows: true, isReserved };
+  }
+
+  #stopTimer(): void {
+    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
+    this.#timer = null;
+  }
+
+  #abort(message: string): void {
+    this.#env.log.warn('failed to send a large response', { 'remote-addr': this.#remote ?? '', reason: message });
+    this.#sink!.abort({ code: Code.INTERNAL, message });
+    this.onClose();
+  }
+}

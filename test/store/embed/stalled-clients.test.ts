@@ -1,0 +1,138 @@
+// @module-tag extended
+/** Clients that stop reading, on real sockets and on every transport. */
+import { createHash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import * as http from 'node:http';
+import * as http2 from 'node:http2';
+import * as https from 'node:https';
+import type { Readable } from 'node:stream';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { createWebSocketStream, WebSocket } from 'ws';
+import type { Rpc } from '../../../src/base/wire/index.js';
+import { KV, Maintenance, RangeRequest } from '../../../src/base/wire/index.js';
+import { KeelClient } from '../../../src/client/index.js';
+import type { RunningMember } from '../../../src/index.js';
+import { Authority } from '../../support/certificates.js';
+import { Members } from '../../support/members.js';
+import { PacedClient } from '../../support/memory/paced-client.js';
+import { needsSystem } from '../../support/systems.js';
+import { until } from '../../support/until.js';
+import { framed } from '../rpc/support/h2-client.js';
+
+const ALL = RangeRequest.encode({ key: 'k', rangeEnd: 'l' });
+const ALL_JSON = '{"key":"aw==","range_end":"bA=="}';
+const INSECURE = { rejectUnauthorized: false };
+const members = new Members();
+let keel: RunningMember;
+let plain: string;
+let secure: string;
+
+beforeAll(async () => {
+  const ca = Authority.make();
+  const { cert, key } = ca.issue('server', { commonName: 'server', hosts: ['127.0.0.1'] });
+  keel = await members.start({
+    config: { memoryBudget: 96 << 20 },
+    listenClientUrls: ['http://127.0.0.1:0', 'https://127.0.0.1:0'],
+    clientTls: { certFile: cert, keyFile: key },
+  });
+  await keel.ready;
+  [plain, secure] = keel.clientUrls as [string, string];
+  const client = new KeelClient({ endpoints: plain, requestTimeoutMs: 60_000 });
+  for (let i = 0; i < 8; i++) await client.put(`k${i}`, randomBytes(600_000));
+  await client.close();
+  return () => ca.remove();
+});
+afterAll(() => members.dispose());
+
+function overHttp2(url: string, headers: http2.OutgoingHttpHeaders, body: Buffer | string): Readable {
+  const session = http2.connect(url, INSECURE).on('error', () => {});
+  onTestFinished(() => session.destroy());
+  return session.request({ ':method': 'POST', ...headers }).end(body);
+}
+
+const grpc = ({ path }: Pick<Rpc, 'path'>) =>
+  overHttp2(plain, { ':path': path, 'content-type': 'application/grpc' }, framed(ALL));
+
+async function overHttp1(url: string): Promise<Readable> {
+  const request = (url.startsWith('https') ? https : http).request(url, { method: 'POST', agent: false, ...INSECURE });
+  return (await once(request.on('error', () => {}).end(ALL_JSON), 'response'))[0];
+}
+
+async function overWebSocket(): Promise<Readable> {
+  const ws = new WebSocket(`${plain.replace('http', 'ws')}/v3/kv/range`);
+  await once(ws, 'open');
+  ws.send(ALL_JSON);
+  ws.pause();
+  return createWebSocketStream(ws);
+}
+
+type Ask = () => Readable | Promise<Readable>;
+const TRANSPORTS: [string, Ask][] = [
+  ['a range', () => grpc(KV.Range)],
+  ['a RangeStream', () => grpc(KV.RangeStream)],
+  ['JSON over HTTP/1.1', () => overHttp1(`${plain}/v3/kv/range`)],
+  ['JSON over TLS', () => overHttp1(`${secure}/v3/kv/range`)],
+  ['JSON over HTTP/2', () => overHttp2(secure, { ':path': '/v3/kv/range' }, ALL_JSON)],
+];
+
+async function stall(ask: Ask, count: number): Promise<Readable[]> {
+  const all = await Promise.all(Array.from({ length: count }, ask));
+  for (const response of all) onTestFinished(() => void response.destroy());
+  return all.map((response) => response.on('error', () => {}));
+}
+
+async function digestOf(response: Readable) {
+  const bytes = Buffer.concat(await response.toArray());
+  return { isLarge: bytes.length > 4_800_000, hash: createHash('sha256').update(bytes).digest('hex') };
+}
+
+/** Adds up the send queues of the plain port, as `netstat` shows them. */
+function kernelBytes(): number {
+  const rows = readFileSync('/proc/net/tcp', 'latin1').trim().split('\n').slice(1);
+  return rows
+    .map((row) => row.trim().split(/[\s:]+/))
+    .filter((fields) => Number.parseInt(fields[2]!, 16) === Number(new URL(plain).port))
+    .reduce((sum, fields) => sum + Number.parseInt(fields[6]!, 16), 0);
+}
+
+describe('beside more stalled clients than the memory has chunks for', () => {
+  test.each<[string, Ask]>([...TRANSPORTS, ['a WebSocket', overWebSocket]])(
+    '%s is served, and the stalled clients get the same bytes when they read again',
+    async (_, ask) => {
+      const stalled = await stall(ask, 8);
+      const wanted = await digestOf(await ask());
+      expect(wanted.isLarge).toBe(true);
+      for (const response of stalled) expect(await digestOf(response)).toEqual(wanted);
+    },
+  );
+
+  test('the kernel holds only a few megabytes for all of them', needsSystem('linux'), async () => {
+    await stall(() => overHttp1(`${plain}/v3/kv/range`), 10);
+    for (let i = 0; i < 10; i++) {
+      const client = new PacedClient(new URL(plain).host, { pace: 'stalled' });
+      onTestFinished(() => client.close());
+      client.open(KV.Range.path).send(ALL);
+    }
+    await digestOf(grpc(KV.Range));
+    expect(kernelBytes()).toBeGreaterThan(100_000);
+    expect(kernelBytes()).toBeLessThan(6e6);
+  });
+});
+
+test.each<[string, Ask]>([...TRANSPORTS, ['a snapshot', () => grpc(Maintenance.Snapshot)]])(
+  'a client that takes nothing of %s for five minutes gets an error',
+  needsSystem('linux'),
+  async (_, ask) => {
+    const [response] = await stall(ask, 1);
+    await once(response!, 'readable');
+    const { memory, inside } = keel.member;
+    let isEvicted = false;
+    memory.clients.onEvicted = () => (isEvicted = true);
+    await until(() => {
+      for (const ms of [0, 301_000]) memory.clients.check(inside.env.clock.now() + ms);
+      return isEvicted;
+    });
+    await expect(response!.toArray()).rejects.toThrow();
+  },
+);
