@@ -11,7 +11,16 @@ import { importsOf } from './house.js';
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   '': ['sim', 'cli', 'testing', 'kube', 'cluster', 'index', 'store', 'client', 'base', 'ui'],
   store: ['embed', 'gateway', 'rpc', 'server', 'peer', 'auth lease mvcc', 'storage', 'raft'],
-  'store/rpc': ['index', 'h2', 'router', 'services', 'interceptors streaming', 'call', 'observers', 'errors header'],
+  'store/rpc': [
+    'index',
+    'h2',
+    'router',
+    'services',
+    'interceptors streaming',
+    'call',
+    'observers',
+    'catch-up errors header',
+  ],
   'store/server': [
     'index',
     'start',

@@ -59,3 +59,12 @@ function isIpv6(host: string): boolean {
 function invalid(what: string, text: string, remedy: string): LimitSyntaxError {
   return new LimitSyntaxError(`invalid ${what} ${JSON.stringify(text.slice(0, 100))}: ${remedy}`);
 }
+
+/** Lists the users that have a limit but do not exist. */
+export function unknownUsersOf(rules: readonly LimitRule[], auth: { hasUser(name: string): boolean }): string[] {
+  return rules.filter(({ kind, name }) => kind === 'user' && !auth.hasUser(name)).map(({ name }) => name);
+}
+
+export function unknownUserWarning(name: string): string {
+  return `user ${name} does not exist, so its limit applies only to a client certificate with that name`;
+}

@@ -63,6 +63,7 @@ export type LimitRequest = MessageType<typeof LimitRequest>;
 export const LimitResponse = define('keelpb.LimitResponse', {
   header: message(1, () => ResponseHeader),
   members: list(message(2, () => TopMember)),
+  unknownUsers: list(string(3)),
 });
 export type LimitResponse = MessageType<typeof LimitResponse>;
 

@@ -7,6 +7,7 @@ import { CertificateExpiries } from '../../base/env/tls/index.js';
 import { cutOffOf } from '../../base/h2/index.js';
 import { poolsOf } from '../../base/memory/index.js';
 import type { LimitRule } from '../../base/util/client-limits.js';
+import { unknownUsersOf, unknownUserWarning } from '../../base/util/client-limits.js';
 import type { Logger } from '../../base/util/log.js';
 import type { Dialer } from '../../client/index.js';
 import type { PortServers, SiteOptions } from '../gateway/index.js';
@@ -253,6 +254,8 @@ class Running implements RunningMember {
         clearTimeout(lobbyTimer);
         this.#serve(serversOf);
         lobby.open();
+        for (const user of unknownUsersOf(standingLimits, member.guard))
+          env.log.warn(`--client-limits: ${unknownUserWarning(user)}`);
         resolve();
       };
     });

@@ -1,7 +1,7 @@
 import { AssertionError } from '../../base/util/assert.js';
 import { CallTable } from '../../base/util/call-table.js';
 import type { LimitRule } from '../../base/util/client-limits.js';
-import type { Env, Timers } from '../../base/util/env.js';
+import type { Env } from '../../base/util/env.js';
 import { nullLogger } from '../../base/util/log.js';
 import type { Rpc } from '../../base/wire/index.js';
 import { decodeRequest, TOP_LIMIT_MAX, TopMember, TopResponse, WireError } from '../../base/wire/index.js';
@@ -99,8 +99,8 @@ export class Router implements StreamContext {
     this.#traffic = new Traffic(env.clock, () => member.members().length);
     member.traffic.report = (sort) => this.#trafficReport(sort);
     const limitsEnv = { clock: env.clock, timers: env.timers, log: this.answerEnv.log };
-    this.limiter = new Limiter(member.guard, limitsEnv, options.standingLimits ?? []);
-    this.limiter.table.onChanged = () => this.#endCutOffStreams();
+    this.limiter = new Limiter(member, limitsEnv, options.standingLimits ?? []);
+    this.limiter.table.onChanged = () => this.#limitsChanged();
     member.traffic.limit = (request) => changeLimits(this.limiter.table, request);
     const built = [
       kvRoutes,
@@ -209,8 +209,9 @@ export class Router implements StreamContext {
     this.#member.guard.asRoot(call, { fail: (err) => call.end(statusOf(err)) }, () => call.read());
   }
 
-  #endCutOffStreams(): void {
+  #limitsChanged(): void {
     for (const { call, trace } of [...this.#streams.values()]) this.limiter.endIfCutOff(trace.rpc, call);
+    this.limiter.reschedule();
   }
 
   /** Has as many rows as a client may ask for, so that the sum over the members misses few. */
@@ -239,10 +240,6 @@ export class Router implements StreamContext {
     else this.cutOffs.noteError(err, remote, this.answerEnv.log, this.#env.clock.now());
     return INTERNAL_ERROR;
   };
-
-  get timers(): Timers {
-    return this.#env.timers;
-  }
 
   get recheckWatches(): boolean {
     return this.#options.recheckWatches ?? false;

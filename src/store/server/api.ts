@@ -43,6 +43,8 @@ export interface MemberApi {
   /** Answers ttl -1 if the lease does not exist. */
   leaseTimeToLive(id: bigint, keys: boolean, ctx: CallContext, done: Completion<LeaseTimeToLive>): void;
   leases(): bigint[];
+  /** The leases as this member has applied them. `leaseOf` returns 0n for a key that has none. */
+  readonly lessor: { exists(id: bigint): boolean; leaseOf(key: string): bigint };
 
   memberList(linearizable: boolean, ctx: CallContext, done: Completion<MemberInfo[]>): void;
   /** Members as applied here. */
@@ -128,6 +130,7 @@ export interface AuthGuard {
   toSeeLeases(ids: readonly bigint[], keys: boolean, ctx: CallContext, refused: Refused, go: () => void): void;
   /** Whether a user may read a range by the current users and roles, for open watchers. */
   mayStillRead(username: string, key: string, rangeEnd: string): boolean;
+  hasUser(username: string): boolean;
   /** Whether a user has the role root. */
   isRoot(username: string): boolean;
   /** Finds out who makes a call. The router asks once, and keeps the answer in the call's `identity`. */

@@ -1,11 +1,19 @@
 // @module-tag extended
 /** `keelctl limit` and --client-limits on real members. limiter.test.ts has the rates and times. */
+
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
+import { Etcd3 } from 'etcd3';
 import { expect, onTestFinished, test } from 'vitest';
+import type { LogLine } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/log.js';
 import type { Rpc } from '../../../src/base/wire/index.js';
 import {
   Auth,
+  CompareResult,
   Election,
   Health,
   Keel,
@@ -30,6 +38,7 @@ import { freePorts } from '../../support/ports.js';
 import { needs } from '../../support/tiers.js';
 import { AuthCaller } from '../auth/support/caller.js';
 import { perm, put, range } from '../auth/support/story.js';
+import { compare, opDel } from '../mvcc/support/requests.js';
 
 const POLL = { timeout: 30_000 };
 const TOO_MANY = '2 etcdserver: too many requests';
@@ -88,7 +97,9 @@ test('a limit holds at all members without the log, and a member that is down or
   await all[2].stop();
   expect(await ctl(first, 'limit', 'set', 'user:ann=5')).toMatchObject({
     code: 1,
-    err: 'Error: m2 has not confirmed the change: it does not answer\n',
+    err: expect.stringMatching(
+      /^Warning: user ann does not exist.*\nError: m2 has not confirmed the change: it does not answer\n$/,
+    ),
   });
   await startOne(2);
   await expect.poll(async () => (await ctl(first, 'limit', 'list')).err, POLL).toBe('');
@@ -104,7 +115,7 @@ test('a limit holds at all members without the log, and a member that is down or
   expect(await connect(urlOf(all[1])).call(KV.Put, put('a'))).toMatchObject({ ok: true });
 });
 
-test('a limit of 0 refuses every rpc, as gRPC and as JSON, except renewals, probes and the calls of the operator', async () => {
+test('a limit of 0 refuses every rpc, as gRPC and as JSON, except revokes, renewals, probes and the calls of the operator', async () => {
   const member = await start({ clientLimits: 'address:127.0.0.1=0' });
   const url = urlOf(member);
   const caller = connect(url);
@@ -119,10 +130,18 @@ test('a limit of 0 refuses every rpc, as gRPC and as JSON, except renewals, prob
     return !isRefused;
   };
   const passed = await Promise.all(RPCS.map(passes));
-  const exempt = [Lease.LeaseKeepAlive, Auth.Authenticate, ...Object.values(Health), Keel.Top, Keel.Limit];
+  const exempt = [
+    Lease.LeaseRevoke,
+    Lease.LeaseKeepAlive,
+    Auth.Authenticate,
+    ...Object.values(Health),
+    Keel.Top,
+    Keel.Limit,
+  ];
   expect(RPCS.filter((_, i) => passed[i]).map(shortNameOf)).toEqual(exempt.map(shortNameOf));
   expect((await ctl(url, 'endpoint', 'health')).code).toBe(0);
-  expect(await caller.call(KV.Range, range('/registry/health'))).toMatchObject({ ok: true });
+  for (const key of ['/registry/health', '/kubernetes.io/health', '/health'])
+    expect(await caller.call(KV.Range, range(key))).toMatchObject({ ok: true });
   expect(await caller.call(KV.Range, range('health', '\0'))).toEqual(REFUSED);
   for (const path of ['/health', '/livez', '/readyz']) expect((await fetch(url + path)).status).toBe(200);
   expect(await (await fetch(`${url}/metrics`)).text()).toMatch(
@@ -180,26 +199,65 @@ test('a limit of 0 ends the watches of a client that has stopped reading', async
   expect(member.member.watch.watcherCount).toBe(0);
 });
 
-test('watches beyond a limit are refused in their order on an old stream, whose other watches go on', async () => {
-  const member = await start();
-  const caller = connect(urlOf(member));
-  const stream = caller.watch(null);
-  stream.send(watchOf('a'));
-  await stream.next();
-  await caller.call(Keel.Limit, { set: ['address:127.0.0.1=5'] });
-  const ids = Array.from({ length: 250 }, (_, i) => 1 + i);
-  for (const watchId of ids)
-    stream.send({ kind: WatchKind.CREATE, request: WatchCreateRequest.make({ key: 'b', watchId }) });
-  const reasons = new Set<string>();
-  for (const id of ids) {
-    const { watchId, canceled, cancelReason = '' } = (await stream.next()) ?? {};
-    expect(watchId).toBe(canceled && id > 5 ? -1 : id);
-    reasons.add(cancelReason);
-  }
-  expect([...reasons]).toEqual(['', 'rpc error: code = Unknown desc = etcdserver: too many requests']);
-  await caller.call(Keel.Limit, { remove: ['address:127.0.0.1'] });
-  await caller.call(KV.Put, put('a'));
-  expect((await stream.next())?.events).toHaveLength(1);
+test('a client that is cut off can give back its leases and its places in locks and elections, and nothing else', async () => {
+  const caller = connect(urlOf(await start()));
+  for (const id of [0xabn, 7n]) await caller.call(Lease.LeaseGrant, { id, ttl: 600 });
+  const held = ['delete/ab', 'decimal/171', 'txn/ab', 'unlock/ab', 'resign/ab'];
+  for (const key of [...held, 'name', 'other/7']) await caller.call(KV.Put, put(key, { lease: 0xabn }));
+  await caller.call(KV.Put, put('unleased/0'));
+  await caller.call(Keel.Limit, { set: ['address:127.0.0.1=0'] });
+  const guarded = { compare: [compare({ key: 'txn/ab', result: CompareResult.GREATER })], success: [opDel('txn/ab')] };
+  const refused = await Promise.all([
+    ...['name', 'other/7', 'unleased/0', 'missing/ab'].map((key) => caller.call(KV.DeleteRange, { key })),
+    caller.call(KV.DeleteRange, { key: 'delete/ab', rangeEnd: 'z' }),
+    caller.call(KV.Txn, { ...guarded, failure: [opDel('name')] }),
+    caller.call(KV.Txn, { success: [opDel('txn/ab'), opDel('name')] }),
+    caller.call(KV.Txn, { ...guarded, compare: [compare({ key: 'a', rangeEnd: 'z' })] }),
+  ]);
+  expect(refused).toEqual(refused.map(() => REFUSED));
+  const passed = [
+    await caller.call(KV.DeleteRange, { key: 'delete/ab' }),
+    await caller.call(KV.DeleteRange, { key: 'decimal/171' }),
+    await caller.call(KV.Txn, guarded),
+    await caller.call(Lock.Unlock, { key: 'unlock/ab' }),
+    await caller.call(Election.Resign, { leader: { name: 'resign', key: 'resign/ab', rev: 6, lease: 0xabn } }),
+    await caller.call(Lease.LeaseRevoke, { id: 7n }),
+  ];
+  expect(passed).toMatchObject(passed.map(() => ({ ok: true })));
+  expect(await caller.call(Lease.LeaseRevoke, { id: 7n })).toMatchObject({
+    text: expect.stringContaining('not found'),
+  });
+});
+
+test('the package etcd3 opens all its watches under a limit, and they continue after a limit of 0', async () => {
+  const url = urlOf(await start({ clientLimits: 'address:127.0.0.1=4' }));
+  const client = new Etcd3({ hosts: url });
+  onTestFinished(() => client.close());
+  const watchers = await Promise.all(Array.from({ length: 8 }, () => client.watch().key('a').create()));
+  const events = Promise.all(watchers.map((watcher) => once(watcher, 'put')));
+  for (const rate of [0, 1000]) await ctl(url, 'limit', 'set', `address:127.0.0.1=${rate}`);
+  await client.put('a').value('1');
+  expect(await events).toHaveLength(8);
+});
+
+test('etcdctl renews and revokes a lease with a password under a limit of 0', needs('etcdctl'), async () => {
+  const url = urlOf(await start());
+  const caller = connect(url);
+  await addUsers(caller, ['ann']);
+  await caller.call(Lease.LeaseGrant, { id: 1n, ttl: 600 }, 'ann');
+  expect((await ctl(url, ROOT, 'limit', 'set', 'user:ann=0')).err).toBe('');
+  const flags = ['--endpoints', url, '--user=ann:ann', '--dial-timeout=30s', '--command-timeout=30s'];
+  const lease = (...args: string[]) => promisify(execFile)(findProgram('etcdctl')!, [...flags, 'lease', ...args]);
+  expect((await lease('keep-alive', '--once', '1')).stdout).toContain('keepalived');
+  expect((await lease('revoke', '1')).stdout).toContain('revoked');
+});
+
+test('a member warns of a configured limit on a user that does not exist', async () => {
+  const lines: LogLine[] = [];
+  await start({ clientLimits: 'user:ann=1,address:10.0.0.7=1', logger: memoryLogger(lines) });
+  expect(JSON.stringify(lines).match(/--client-limits: user \S+ does not exist/g)).toEqual([
+    '--client-limits: user ann does not exist',
+  ]);
 });
 
 test('only root sets limits, also while it is cut off, and a client that is cut off can log in and renew', async () => {

@@ -3,11 +3,11 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseLimit } from '../../../src/base/util/client-limits.js';
 import type { Input } from '../../../src/base/wire/index.js';
-import { KV, LimitRequest, TopMember } from '../../../src/base/wire/index.js';
-import type { UnaryRoute } from '../../../src/store/rpc/index.js';
+import { KV, LimitRequest, TopMember, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
+import type { StreamRoute, UnaryRoute } from '../../../src/store/rpc/index.js';
 import type { AuthGuard, CallContext, Refused } from '../../../src/store/server/index.js';
 import { KnownCaller, PendingCaller } from '../../../src/store/server/requests/call-identity.js';
-import { FakeUnary, fakeMember, fakeRouter, OPEN } from './support/fake.js';
+import { FakeStream, FakeUnary, fakeMember, fakeRouter, OPEN } from './support/fake.js';
 
 const TOO_MANY = { code: 2, message: 'etcdserver: too many requests' };
 
@@ -31,7 +31,7 @@ function setUp(standing: string[] = [], guard: Partial<AuthGuard> = {}) {
   const served = (calls: number, who: Parameters<typeof read>[0] = {}): number =>
     Array.from({ length: calls }, () => read(who)).filter(({ response }) => response !== null).length;
   const change = (request: Input<LimitRequest>) => TopMember.decode(member.traffic.limit(LimitRequest.encode(request)));
-  return { router, timers, read, served, change };
+  return { member, router, timers, read, served, change };
 }
 
 test('a client that wants more gets its rate, and at most the calls of one more second', () => {
@@ -115,4 +115,47 @@ test('a user whose login this member has not applied yet does not slip past its 
   applied();
   timers.advance(1000);
   expect(call.status).toMatchObject(TOO_MANY);
+});
+
+test('watches wait for their turns in order, also beside a flood of calls, and no longer once the limit is gone', () => {
+  const { member, router, timers, served, change } = setUp();
+  const created: number[] = [];
+  const watchers = { create: ({ key }: WatchCreateRequest) => created.push(Number(key)), close: () => {} };
+  Object.assign(member, { watch: { openStream: () => watchers } });
+  change({ set: ['user:ann=2'] });
+  const streams = Array.from({ length: 10 }, (_, i) => {
+    const call = new FakeStream({ token: 'ann' });
+    router.stream(router.at(Watch.Watch.path) as StreamRoute, call);
+    call.push(
+      Watch.Watch.request.encode({ kind: WatchKind.CREATE, request: WatchCreateRequest.make({ key: `${i}` }) }),
+    );
+    return call;
+  });
+  for (let i = 0; i < 10; i++) {
+    timers.advance(100);
+    served(10);
+  }
+  expect(created).toEqual([0, 1, 2, 3]);
+  streams[5]!.cutOff(TOO_MANY);
+  change({ remove: ['user:ann'] });
+  expect(created).toEqual([0, 1, 2, 3, 4, 6, 7, 8, 9]);
+  timers.advance(10_000);
+  expect(created).toHaveLength(9);
+});
+
+test('a client that is cut off can release a lock at a member that has not applied the lock yet', () => {
+  const { member, router } = setUp(['user:ann=0']);
+  let lease = 0n;
+  const deleted: string[] = [];
+  Object.assign(member, {
+    lessor: { leaseOf: () => lease },
+    range: (_request: unknown, _ctx: unknown, done: { ok(): void }) => {
+      lease = 0xabn;
+      done.ok();
+    },
+    deleteRange: ({ key }: { key: string }) => deleted.push(key),
+  });
+  const call = new CallFrom(KV.DeleteRange.request.encode({ key: 'lock/ab' }), { token: 'ann' });
+  router.unary(router.at(KV.DeleteRange.path) as UnaryRoute, call);
+  expect(deleted).toEqual(['lock/ab']);
 });

@@ -1,4 +1,10 @@
-import { LIMITS_MAX, LimitSyntaxError, parseClient, parseLimit } from '../../../base/util/client-limits.js';
+import {
+  LIMITS_MAX,
+  LimitSyntaxError,
+  parseClient,
+  parseLimit,
+  unknownUsersOf,
+} from '../../../base/util/client-limits.js';
 import { Keel, LimitRequest, LimitResponse, TopMember, WireError } from '../../../base/wire/index.js';
 import type { MemberApi, MemberTraffic } from '../../server/index.js';
 import type { UnaryCall } from '../call.js';
@@ -15,10 +21,12 @@ export const limitRoutes: Route[] = [unary(Keel.Limit, 'root', limit, true)];
 function limit(member: MemberApi, request: LimitRequest, call: UnaryCall): void {
   const change = changeOf(request);
   if (typeof change === 'string') return call.refuse({ code: Code.INVALID_ARGUMENT, message: `keel: ${change}` });
-  member.traffic.limitAll(LimitRequest.encode(request), call.answer(encodeMembers));
+  const unknownUsers = unknownUsersOf(change.set, member.guard);
+  const done = call.answer((_, answers: MemberTraffic[]) => encodeMembers(member, answers, unknownUsers));
+  member.traffic.limitAll(LimitRequest.encode(request), done);
 }
 
-function encodeMembers(member: MemberApi, answers: MemberTraffic[]): Buffer {
+function encodeMembers(member: MemberApi, answers: MemberTraffic[], unknownUsers: string[]): Buffer {
   const members = answers.map(({ id, name, report, error }): TopMember => {
     try {
       return { ...(report === null ? TopMember.make({ error }) : TopMember.decode(report)), id, name };
@@ -27,7 +35,7 @@ function encodeMembers(member: MemberApi, answers: MemberTraffic[]): Buffer {
       return TopMember.make({ id, name, error: `its answer cannot be read: ${err.message}` });
     }
   });
-  return LimitResponse.encode({ header: headerOf(member, member.revision), members });
+  return LimitResponse.encode({ header: headerOf(member, member.revision), members, unknownUsers });
 }
 
 /** Carries a LimitRequest out at this member, whichever member the client has asked. @returns an encoded TopMember */

@@ -1,9 +1,7 @@
-import type { Timers } from '../../../base/util/env.js';
 import type { Rpc } from '../../../base/wire/index.js';
-import { makeRangeRequest } from '../../../base/wire/index.js';
 import type { MemberApi, ServerError } from '../../server/index.js';
-import { INTERNAL_CALL } from '../../server/index.js';
 import type { AnswerEnv, StreamCall, StreamHandlers, UnaryCall } from '../call.js';
+import { catchUp } from '../catch-up.js';
 import type { Limiter } from '../interceptors/limits/limiter.js';
 
 /**
@@ -41,7 +39,6 @@ export interface StreamContext {
   /** --auth-recheck-watches: watchers end when they lose their permission. */
   readonly recheckWatches: boolean;
   readonly limiter: Limiter;
-  readonly timers: Timers;
   readonly answerEnv: AnswerEnv;
   /** Calls `fn` at the end of the turn. */
   readonly defer: (fn: () => void) => void;
@@ -68,12 +65,9 @@ function guarded<Req>(access: Access, run: Run<Req>): Run<Req> {
       guard[access === 'root' ? 'asRoot' : 'asUser'](call, refused, go);
     // This member may lag behind a grant or an `auth disable` that the caller has seen. Without a leader it cannot learn.
     const again = { ok: () => check(call), fail: () => check(call) };
-    check({ fail: (err) => (member.hasLeader ? member.range(ANY_READ, INTERNAL_CALL, again) : call.fail(err)) });
+    check({ fail: (err) => (member.hasLeader ? catchUp(member, again) : call.fail(err)) });
   };
 }
-
-/** Linearizable read that costs nothing else. */
-const ANY_READ = { ...makeRangeRequest(), key: '\0', countOnly: true };
 
 export function stream(
   // biome-ignore lint/suspicious/noExplicitAny: streams decode their messages themselves.

@@ -3,16 +3,12 @@ import { decodeWatchRequest, Watch, WatchKind, WireError } from '../../../base/w
 import type { WatchStream } from '../../mvcc/index.js';
 import type { MemberApi, ServerError } from '../../server/index.js';
 import type { StreamCall, StreamHandlers } from '../call.js';
-import type { Status } from '../errors.js';
-import { OK, SERVER_STATUS, statusOf, undecodableInStream } from '../errors.js';
+import { OK, statusOf, undecodableInStream } from '../errors.js';
 import type { Limiter } from '../interceptors/limits/limiter.js';
 import { WatchSender } from '../streaming/watch-sender.js';
 import type { Route, StreamContext } from './route.js';
 import { stream } from './route.js';
 import { refusedReason, WatchPermits } from './watch-permits.js';
-
-/** Creates beyond a limit that wait for their refusal, from which a stream is not read on. */
-const OWED_REFUSALS_MAX = 100;
 
 /** etcdserverpb.Watch. */
 export const watchRoutes: Route[] = [
@@ -36,7 +32,6 @@ class WatchCall implements StreamHandlers {
   /** The next request is read once the transport has drained. */
   #readHeld = false;
   readonly #limiter: Limiter;
-  #owedRefusals = 0;
 
   constructor(member: MemberApi, call: StreamCall, context: StreamContext) {
     this.#member = member;
@@ -51,7 +46,8 @@ class WatchCall implements StreamHandlers {
   onMessage(message: Buffer): void {
     try {
       const request = decodeWatchRequest(message);
-      if (request.kind === WatchKind.CREATE) return this.#create(request.request);
+      if (request.kind === WatchKind.CREATE)
+        return this.#limiter.admitWatch(this.#call, () => this.#create(request.request));
       if (request.kind === WatchKind.CANCEL) this.#cancel(request.request.watchId);
       else if (request.kind === WatchKind.PROGRESS) this.#watchers.progress();
     } catch (err) {
@@ -69,10 +65,6 @@ class WatchCall implements StreamHandlers {
 
   /** Creates a watcher. Reads the next request after the permission check, to keep the order of requests. */
   #create(request: WatchCreateRequest): void {
-    const limited = this.#limiter.admitWatch(this.#call);
-    if (limited !== null) return this.#refuseSoon(limited);
-    // A client matches the answers to its creates by their order.
-    this.#sendOwedRefusals();
     const { guard } = this.#member;
     if (!guard.enabled && this.#permits === null) {
       this.#call.trace?.served(OK);
@@ -95,20 +87,6 @@ class WatchCall implements StreamHandlers {
     });
   }
 
-  #refuseSoon(status: Status): void {
-    this.#call.trace?.served(status);
-    const owed = ++this.#owedRefusals;
-    if (owed === 1) this.#limiter.refuseSoon(this.#call, () => this.#sendOwedRefusals());
-    if (owed < OWED_REFUSALS_MAX) this.#next();
-  }
-
-  #sendOwedRefusals(): void {
-    const owed = this.#owedRefusals;
-    this.#owedRefusals = 0;
-    for (let i = 0; i < owed; i++) this.#watchers.refuse(refusedReason(SERVER_STATUS.ERR_TOO_MANY_REQUESTS));
-    if (owed === OWED_REFUSALS_MAX) this.#next();
-  }
-
   #cancel(id: WatchId): void {
     this.#permits?.delete(id);
     this.#watchers.cancel(id);
@@ -128,6 +106,7 @@ class WatchCall implements StreamHandlers {
   }
 
   onClose(): void {
+    this.#limiter.cancelWait(this.#call);
     this.#permits?.close();
     this.#watchers.close();
     this.#sender.close();

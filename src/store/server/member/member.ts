@@ -272,6 +272,10 @@ export class Member implements MemberApi, MemberEvents {
     );
   }
 
+  get lessor(): MemberApi['lessor'] {
+    return this.inside.lessor;
+  }
+
   leases(): bigint[] {
     return this.inside.lessor.list();
   }

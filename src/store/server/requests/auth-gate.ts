@@ -151,6 +151,10 @@ export class AuthGate implements AuthGuard {
     return this.#auth.permissions.mayRead(who, key, rangeEnd) === null;
   }
 
+  hasUser(username: string): boolean {
+    return this.#auth.user(username) !== undefined;
+  }
+
   isRoot(username: string): boolean {
     return this.#auth.permissions.isRoot(username);
   }

@@ -38,6 +38,7 @@ export const OPEN: AuthGuard = {
   toRead: (_key, _end, _ctx, _refused, go) => go({ username: '', revision: 0 }),
   toSeeLeases: (_ids, _keys, _ctx, _refused, go) => go(),
   mayStillRead: () => true,
+  hasUser: () => true,
   isRoot: () => false,
   identityOf: () => ANONYMOUS,
   nameOf: () => '',

@@ -2,8 +2,8 @@ import type { AlarmRequest, AuthenticateRequest, RangeRequest, Rpc } from '../..
 import { AlarmAction, Auth, Health, Keel, KV, Lease, Maintenance } from '../../../../base/wire/index.js';
 import type { AuthGuard } from '../../../server/index.js';
 
-/** Keys that `etcdctl endpoint health` and kube-apiserver read as their probes. */
-const PROBED_KEYS: readonly string[] = ['health', '/registry/health'];
+/** `etcdctl endpoint health` reads the key `health`, and kube-apiserver reads it below its --etcd-prefix. */
+const isProbed = (key: string): boolean => key === 'health' || (key.startsWith('/') && key.endsWith('/health'));
 
 const EXEMPT_RPCS = new Set<unknown>([Lease.LeaseKeepAlive, ...Object.values(Health), Keel.Limit, Keel.Top]);
 
@@ -16,7 +16,7 @@ export function isExempt(rpc: Rpc, request: unknown, guard: AuthGuard): boolean 
   switch (rpc) {
     case KV.Range: {
       const { key, rangeEnd } = request as RangeRequest;
-      return rangeEnd === '' && PROBED_KEYS.includes(key);
+      return rangeEnd === '' && isProbed(key);
     }
     // This is the second call of `etcdctl endpoint health`.
     case Maintenance.Alarm:

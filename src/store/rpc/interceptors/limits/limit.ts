@@ -4,35 +4,43 @@ import type { ClientLimit } from '../../../../base/wire/index.js';
 import type { Status } from '../../errors.js';
 import { SERVER_STATUS } from '../../errors.js';
 
-/** A client that is cut off can still log in so often, since it needs a token to renew its leases. */
-const LOGINS_PER_SECOND_MIN = 1;
+/** A client that is cut off still needs tokens to renew its leases. Go's client logs in when it connects, and for each stream. */
+const LOGINS_PER_SECOND_MIN = 2;
+const LOGIN_BURST_MIN = 10;
 
 /** etcd's `too many requests`, with the limit that is its cause, for the audit log. */
 export interface LimitedStatus extends Status {
   readonly limit: string;
 }
 
-/** Token bucket that holds the calls of one second. */
-export class Allowance {
+/** Its balance is negative while calls wait for the tokens that they have taken in advance. */
+export class TokenBucket {
   readonly #perSecond: number;
-  #calls: number;
+  readonly #burst: number;
+  #tokens: number;
   #filledAt: number;
 
-  constructor(perSecond: number, now: number) {
+  constructor(perSecond: number, burst: number, now: number) {
     this.#perSecond = perSecond;
-    this.#calls = perSecond;
+    this.#burst = burst;
+    this.#tokens = burst;
     this.#filledAt = now;
   }
 
-  hasCall(now: number): boolean {
+  /** Returns the time until the next token is there; Infinity at a rate of 0. */
+  waitMs(now: number): number {
     const earned = ((now - this.#filledAt) / 1000) * this.#perSecond;
-    this.#calls = Math.min(this.#perSecond, this.#calls + earned);
+    this.#tokens = Math.min(this.#burst, this.#tokens + earned);
     this.#filledAt = now;
-    return this.#calls >= 1;
+    return Math.max(0, (1000 * (1 - this.#tokens)) / this.#perSecond);
   }
 
-  takeCall(): void {
-    this.#calls--;
+  take(): void {
+    this.#tokens--;
+  }
+
+  refund(): void {
+    this.#tokens++;
   }
 }
 
@@ -41,8 +49,8 @@ export class Limit {
   readonly rule: LimitRule;
   /** ms on the monotonic clock; Infinity for a standing limit. */
   readonly endsAt: number;
-  /** Logins have an allowance of their own, so that a flood of other calls cannot leave its client without a token. */
-  readonly allowances: { readonly call: Allowance; readonly login: Allowance };
+  /** Logins have a bucket of their own, so that a flood of other calls cannot leave its client without a token. */
+  readonly buckets: { readonly call: TokenBucket; readonly login: TokenBucket };
   readonly status: LimitedStatus;
   refused = 0;
 
@@ -50,9 +58,13 @@ export class Limit {
     const { callsPerSecond } = rule;
     this.rule = rule;
     this.endsAt = endsAt;
-    this.allowances = {
-      call: new Allowance(callsPerSecond, now),
-      login: new Allowance(Math.max(callsPerSecond, LOGINS_PER_SECOND_MIN), now),
+    this.buckets = {
+      call: new TokenBucket(callsPerSecond, callsPerSecond, now),
+      login: new TokenBucket(
+        Math.max(callsPerSecond, LOGINS_PER_SECOND_MIN),
+        Math.max(callsPerSecond, LOGIN_BURST_MIN),
+        now,
+      ),
     };
     this.status = { ...SERVER_STATUS.ERR_TOO_MANY_REQUESTS, limit: `${clientText(rule)}=${callsPerSecond}` };
   }

@@ -2,15 +2,21 @@ import { hostOfRemote } from '../../../../base/util/addresses.js';
 import type { LimitRule } from '../../../../base/util/client-limits.js';
 import type { AuthenticateRequest, Rpc } from '../../../../base/wire/index.js';
 import { Auth, Watch } from '../../../../base/wire/index.js';
-import type { AuthGuard } from '../../../server/index.js';
+import type { MemberApi } from '../../../server/index.js';
 import type { StreamCall, UnaryCall } from '../../call.js';
+import { catchUp } from '../../catch-up.js';
 import type { Status } from '../../errors.js';
-import { statusOf } from '../../errors.js';
+import { SERVER_STATUS, statusOf } from '../../errors.js';
 import { isExempt } from './exempt.js';
-import type { Limit, LimitedStatus } from './limit.js';
+import type { Held } from './give-back.js';
+import { givenBackBy, isHeld } from './give-back.js';
+import type { Limit, LimitedStatus, TokenBucket } from './limit.js';
 import type { LimitsEnv } from './limit-table.js';
 import { LimitTable } from './limit-table.js';
 import { SlowRefusals } from './slow-refusals.js';
+
+/** Longest wait of a login for its turn. It is well within the five seconds that clients usually allow. */
+const LOGIN_WAIT_MS_MAX = 2000;
 
 type Call = UnaryCall | StreamCall;
 
@@ -19,18 +25,20 @@ interface Route {
   readonly access: string;
 }
 
-/** Lets calls pass or refuses them, by the limits on their user and their address. A call must be within both. */
+/** Lets calls pass, makes them wait or refuses them, by the limits on their user and their address. A call must be within both. */
 export class Limiter {
   readonly table: LimitTable;
   /** Calls that were refused since the start, for metrics. */
   refusedCalls = 0;
-  readonly #guard: AuthGuard;
+  readonly #member: MemberApi;
   readonly #env: LimitsEnv;
   readonly #refusals: SlowRefusals;
+  /** The calls that wait for their turn, in their order. A stream of watches has one creation waiting at most. */
+  readonly #waiting = new Map<Call, { cancel(): void; retry(): void }>();
 
-  constructor(guard: AuthGuard, env: LimitsEnv, standing: readonly LimitRule[]) {
+  constructor(member: MemberApi, env: LimitsEnv, standing: readonly LimitRule[]) {
     this.table = new LimitTable(env, standing);
-    this.#guard = guard;
+    this.#member = member;
     this.#env = env;
     this.#refusals = new SlowRefusals(env);
   }
@@ -41,42 +49,75 @@ export class Limiter {
 
   /** Calls `go` unless the call is refused. */
   admitUnary(route: Route, request: unknown, call: UnaryCall, go: () => void): void {
-    if (isExempt(route.rpc, request, this.#guard)) return go();
+    if (isExempt(route.rpc, request, this.#member.guard)) return go();
     const refuse = (status: Status): void => call.refuse(status);
     this.#whenNamed(route, call, refuse, () => {
-      const status =
-        route.rpc === Auth.Authenticate
-          ? this.#take('login', (request as AuthenticateRequest).name, call)
-          : this.#take('call', call.identity.user, call);
-      if (status === null) go();
-      else this.#refusals.add({ deadline: call.deadline, bytes: call.request.length }, () => refuse(status));
+      if (route.rpc === Auth.Authenticate) return this.#admitLogin((request as AuthenticateRequest).name, call, go);
+      const held = givenBackBy(route.rpc, request);
+      if (held !== null && isHeld(held, this.#member)) return go();
+      const exceeded = this.#take(call);
+      if (exceeded === undefined) go();
+      else if (held === null || !this.#member.hasLeader) this.#refuseSoon(call, this.#countRefusal(exceeded));
+      else this.#admitIfHeld(held, exceeded, call, go);
     });
+  }
+
+  /** Clients try only once to give something back, so the member makes sure that it is not just behind the others. */
+  #admitIfHeld(held: Held, exceeded: Limit, call: UnaryCall, go: () => void): void {
+    const refuse = (): void => this.#refuseSoon(call, this.#countRefusal(exceeded));
+    const decide = (): void => {
+      if (isHeld(held, this.#member)) go();
+      // This is the response that the revoke would get, but a flood of them stays out of the log.
+      else if (typeof held === 'bigint') this.#refuseSoon(call, SERVER_STATUS.ERR_LEASE_NOT_FOUND);
+      else refuse();
+    };
+    catchUp(this.#member, { ok: decide, fail: refuse });
+  }
+
+  #admitLogin(user: string, call: UnaryCall, go: () => void): void {
+    const limits = this.#limitsOn(user, call);
+    const exceeded = limits.find(({ buckets }) => buckets.login.waitMs(this.#env.clock.now()) > LOGIN_WAIT_MS_MAX);
+    if (exceeded !== undefined) return this.#refuseSoon(call, this.#countRefusal(exceeded));
+    this.#awaitTurn(call, () => this.#limitsOn(user, call).map(({ buckets }) => buckets.login), go);
   }
 
   /** The same for a new stream. A stream of watches is no call by itself, since each of its watches is one. */
   admitStream(route: Route, call: StreamCall, go: () => void): void {
-    if (isExempt(route.rpc, null, this.#guard)) return go();
+    if (isExempt(route.rpc, null, this.#member.guard)) return go();
     const refuse = (status: Status): void => call.end(status);
     this.#whenNamed(route, call, refuse, () => {
-      const status = route.rpc === Watch.Watch ? this.#cutOff(call) : this.#take('call', call.identity.user, call);
-      if (status === null) go();
-      else this.refuseSoon(call, () => refuse(status));
+      const exceeded = route.rpc === Watch.Watch ? this.#cutOff(call) : this.#take(call);
+      if (exceeded === undefined) return go();
+      const status = this.#countRefusal(exceeded);
+      this.#refusals.add({ deadline: call.deadline, bytes: 0 }, () => refuse(status));
     });
   }
 
-  /** Counts the creation of a watch. @returns null if it may go on */
-  admitWatch(call: StreamCall): LimitedStatus | null {
-    return this.table.size === 0 ? null : this.#take('call', call.identity.user, call);
+  /**
+   * Calls `go` when it is the turn of a new watch. Clients do not recover from a refusal: clientv3 and jetcd give the watch up,
+   * and the package etcd3 never creates another one. Call `cancelWait` when the stream ends.
+   */
+  admitWatch(call: StreamCall, go: () => void): void {
+    if (this.table.size === 0) return go();
+    this.#awaitTurn(call, () => this.#limitsOn(call.identity.user, call).map(({ buckets }) => buckets.call), go);
   }
 
-  refuseSoon({ deadline }: StreamCall, refuse: () => void): void {
-    this.#refusals.add({ deadline, bytes: 0 }, refuse);
+  cancelWait(call: Call): void {
+    this.#waiting.get(call)?.cancel();
+    this.#waiting.delete(call);
+  }
+
+  /** Gives the waiting calls new turns, after the limits have changed. */
+  reschedule(): void {
+    const waiting = [...this.#waiting];
+    for (const [call] of waiting) this.cancelWait(call);
+    for (const [, { retry }] of waiting) retry();
   }
 
   /** Ends an open stream if its client has a limit of 0. */
   endIfCutOff(rpc: Rpc, call: StreamCall): void {
-    const status = isExempt(rpc, null, this.#guard) ? null : this.#cutOff(call);
-    if (status !== null) call.cutOff(status);
+    const limit = isExempt(rpc, null, this.#member.guard) ? undefined : this.#cutOff(call);
+    if (limit !== undefined) call.cutOff(this.#countRefusal(limit));
   }
 
   stop(): void {
@@ -87,21 +128,42 @@ export class Limiter {
   /** A client that has just logged in at another member would otherwise pass as nobody. */
   #whenNamed({ access }: Route, call: Call, refuse: (status: Status) => void, go: () => void): void {
     if (access === 'anybody' || !call.identity.isPending) return go();
-    this.#guard.asUser(call, { fail: (err) => refuse(statusOf(err)) }, go);
+    this.#member.guard.asUser(call, { fail: (err) => refuse(statusOf(err)) }, go);
   }
 
-  #take(kind: keyof Limit['allowances'], user: string, call: Call): LimitedStatus | null {
-    const now = this.#env.clock.now();
-    const limits = this.#limitsOn(user, call);
-    const exceeded = limits.find(({ allowances }) => !allowances[kind].hasCall(now));
-    if (exceeded !== undefined) return this.#countRefusal(exceeded);
-    for (const { allowances } of limits) allowances[kind].takeCall();
-    return null;
+  /** Takes the tokens at once, so that later calls cannot overtake this one. */
+  #awaitTurn(call: Call, bucketsOf: () => TokenBucket[], go: () => void): void {
+    const { clock, timers } = this.#env;
+    const buckets = bucketsOf();
+    const waitMs = Math.max(0, ...buckets.map((bucket) => bucket.waitMs(clock.now())));
+    for (const bucket of buckets) bucket.take();
+    if (waitMs === 0) return go();
+    const onTurn = (): void => {
+      this.#waiting.delete(call);
+      go();
+    };
+    const timer = Number.isFinite(waitMs) ? timers.set(waitMs, onTurn) : null;
+    const cancel = (): void => {
+      if (timer !== null) timers.clear(timer);
+      for (const bucket of buckets) bucket.refund();
+    };
+    this.#waiting.set(call, { cancel, retry: () => this.#awaitTurn(call, bucketsOf, go) });
   }
 
-  #cutOff(call: StreamCall): LimitedStatus | null {
-    const limit = this.#limitsOn(call.identity.user, call).find(({ cutsOff }) => cutsOff);
-    return limit === undefined ? null : this.#countRefusal(limit);
+  /** Counts a call if all its limits have a token. @returns otherwise, a limit that has none */
+  #take(call: Call): Limit | undefined {
+    const limits = this.#limitsOn(call.identity.user, call);
+    const exceeded = limits.find(({ buckets }) => buckets.call.waitMs(this.#env.clock.now()) > 0);
+    if (exceeded === undefined) for (const { buckets } of limits) buckets.call.take();
+    return exceeded;
+  }
+
+  #cutOff(call: StreamCall): Limit | undefined {
+    return this.#limitsOn(call.identity.user, call).find(({ cutsOff }) => cutsOff);
+  }
+
+  #refuseSoon(call: UnaryCall, status: Status): void {
+    this.#refusals.add({ deadline: call.deadline, bytes: call.request.length }, () => call.refuse(status));
   }
 
   #limitsOn(user: string, { remote = '' }: Call): Limit[] {

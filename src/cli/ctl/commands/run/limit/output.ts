@@ -40,6 +40,6 @@ export function memberJson({ id, name, error, limits }: TopMember): object {
   return { id: id.toString(16), name, ...(error !== '' && { error }), limits: limitsJson };
 }
 
-function shownText(text: string): string {
+export function shownText(text: string): string {
   return shownName(Buffer.from(text).toString('latin1'));
 }

@@ -1,11 +1,16 @@
-import { LimitSyntaxError, parseClient, parseLimit } from '../../../../../base/util/client-limits.js';
+import {
+  LimitSyntaxError,
+  parseClient,
+  parseLimit,
+  unknownUserWarning,
+} from '../../../../../base/util/client-limits.js';
 import type { Input, LimitRequest, TopMember } from '../../../../../base/wire/index.js';
 import { Keel } from '../../../../../base/wire/index.js';
 import type { Context } from '../../../context.js';
 import { orFail } from '../../../context.js';
 import { badArgs, Exit, Fail } from '../../../fail.js';
 import { askKeel } from '../ask-keel.js';
-import { LIMIT_OUTPUT, memberName } from './output.js';
+import { LIMIT_OUTPUT, memberName, shownText } from './output.js';
 
 const FORMATS = ['simple', 'table', 'json'];
 
@@ -43,6 +48,7 @@ async function askAndPrint(context: Context, request: Input<LimitRequest>): Prom
   if (!FORMATS.includes(format)) throw new Fail(Exit.BAD_FEATURE, `${format} not supported as output format`);
   const response = await orFail(askKeel(context, Keel.Limit, request, 'limit needs Keel 0.5.0 or later'));
   context.printer.print(LIMIT_OUTPUT, response);
+  for (const user of response.unknownUsers) context.io.err(`Warning: ${unknownUserWarning(shownText(user))}\n`);
   return response.members.filter(({ error }) => error !== '');
 }
 
