@@ -28,6 +28,8 @@ export interface SimRules {
   readonly liveMs: number | null;
   /** Time that the container takes to stop when asked; null: it runs until it is killed. */
   readonly stopMs: number | null;
+  /** A server or a sidecar exits with 0 at SIGTERM. A task dies of the signal, with its work undone. */
+  readonly stopsCleanly: boolean;
   readonly cpuMillis: number;
   readonly memoryBytes: number;
   /** Line that is logged repeatedly. */
@@ -75,6 +77,7 @@ export function rulesOf(pod: Pod, container: Container, role: ContainerRole): Si
     ready: text('ready') !== 'false',
     liveMs: ms('live-for') ?? null,
     stopMs: text('stop-delay') === 'never' ? null : (ms('stop-delay') ?? 0),
+    stopsCleanly: role === 'sidecar' || (steps === null && (run ?? usual) === null),
     cpuMillis: amount(text('cpu'), 'cpu') ?? 1,
     memoryBytes: amount(text('memory'), 'memory') ?? 10 * 1024 * 1024,
     log: text('log')?.slice(0, LOG_CHARS_MAX) ?? null,

@@ -41,10 +41,9 @@ export class SimContainer implements RunningContainer {
     this.#after(graceMs, () => this.#exit(137, 9));
     if (this.#stopping) return;
     this.#stopping = true;
-    const { stopMs, runMs, steps } = this.rules();
-    // A server shuts down cleanly at SIGTERM. A command or a task dies of it, with its work undone.
-    const isServer = runMs === null && steps === null;
-    if (stopMs !== null) this.#after(Math.min(stopMs, graceMs), () => (isServer ? this.#exit(0) : this.#exit(143, 15)));
+    const { stopMs, stopsCleanly } = this.rules();
+    const exit = () => (stopsCleanly ? this.#exit(0) : this.#exit(143, 15));
+    if (stopMs !== null) this.#after(Math.min(stopMs, graceMs), exit);
   }
 
   #play(restart: number): void {
