@@ -68,7 +68,7 @@ export interface WatchEventFromServer<T extends KubeObject = KubeObject> {
 
 /**
  * Client of one resource. Calls reject with an ApiStatusError if the server refuses, with another Error if it cannot be
- * reached. A call rejects with a TypeError if its arguments could reach more objects than they name.
+ * reached. A write rejects with a TypeError if its arguments could reach more objects than they name.
  */
 export interface ResourceClient<T extends KubeObject = KubeObject> {
   readonly gvr: Gvr<T>;

@@ -1,6 +1,6 @@
 /**
  * Keeps a call to what its caller named. A path without a name stands for all objects, a server or proxy resolves `/`
- * and `..` in a name, and the server ignores options that it does not know. Each check throws a TypeError.
+ * and `..` in a name, and the server ignores options that it does not know. A check throws a TypeError, or warns.
  */
 import { inspect } from 'node:util';
 import { nearest } from '../../base/util/did-you-mean.js';
@@ -9,7 +9,8 @@ import { nearest } from '../../base/util/did-you-mean.js';
 type Narrowing = Readonly<Record<string, readonly string[]>>;
 
 const OF_CREATE: Narrowing = { dryRun: [] };
-const OF_UPDATE: Narrowing = { subresource: [], preconditions: [], dryRun: [] };
+const OF_PATCH: Narrowing = { subresource: [], dryRun: [] };
+const OF_UPDATE: Narrowing = { ...OF_PATCH, preconditions: [] };
 const OF_DELETE: Narrowing = {
   preconditions: ['uid'],
   propagationPolicy: ['propagation', 'cascade', 'orphan'],
@@ -48,33 +49,36 @@ export function checkPathPart(call: string, what: string, part: string): void {
 }
 
 export function checkListOptions(call: string, options: object): void {
-  if (typeof options === 'object') checkOptions(call, { ...options }, OF_LIST);
+  if (options) warnOnly(() => checkOptions(call, options, OF_LIST));
 }
 
 export function checkCreateOptions(call: string, options: object | undefined): void {
   // `objects.map(create)` passes an index.
-  if (options && typeof options !== 'number') checkOptions(call, options, OF_CREATE);
+  if (options && typeof options !== 'number') warnOnly(() => checkOptions(call, options, OF_CREATE));
 }
 
 export function checkPostOptions(call: string, options: object | undefined): void {
-  if (!options) return;
-  checkOptions(call, options, OF_CREATE);
-  checkNotGiven(call, options, [...SELECTORS, 'preconditions']);
+  checkCreateOptions(call, options);
+  if (options) warnIfGiven(call, options, [...SELECTORS, 'preconditions']);
 }
 
-/** Checks the options of an update or a patch. */
 export function checkUpdateOptions(call: string, options: object | undefined): void {
-  // `condition && { ... }` stands for no options.
   if (!options) return;
-  checkOptions(call, options, OF_UPDATE);
-  checkNotGiven(call, options, SELECTORS);
-  checkPreconditions(call, options);
+  warnOnly(() => checkOptions(call, options, OF_UPDATE));
+  warnOnly(() => checkPreconditions(call, options));
+  warnIfGiven(call, options, SELECTORS);
+}
+
+export function checkPatchOptions(call: string, options: object): void {
+  // `condition && { ... }` stands for no options.
+  if (options) checkOptions(call, options, OF_PATCH);
+  checkUpdateOptions(call, options);
 }
 
 export function checkDeleteOptions(call: string, options: object): void {
   if (!options) return;
   checkOptions(call, options, OF_DELETE);
-  checkNotGiven(call, options, [...SELECTORS, 'subresource']);
+  warnIfGiven(call, options, [...SELECTORS, 'subresource']);
   checkPreconditions(call, options);
   if ((options as { resourceVersion?: unknown }).resourceVersion) {
     throw new TypeError(`${call}: resourceVersion has no effect here. Did you mean preconditions.resourceVersion?`);
@@ -84,7 +88,7 @@ export function checkDeleteOptions(call: string, options: object): void {
 /** Without a selector all objects are deleted, so nothing else in the options may have been meant as one. */
 export function checkCollectionOptions(call: string, options: object): void {
   checkOptions(call, options, OF_COLLECTION);
-  checkNotGiven(call, options, ['subresource']);
+  warnIfGiven(call, options, ['subresource']);
   checkPreconditions(call, options);
   const entries = Object.entries(options);
   const selects = entries.some(([name, value]) => SELECTORS.includes(name) && !/^[\s,]*$/.test(String(value ?? '')));
@@ -119,10 +123,26 @@ function checkOptions(call: string, options: object, narrowing: Narrowing): void
   }
 }
 
-/** Refuses the options that narrow other writes, and that the server would ignore in this one. */
-function checkNotGiven(call: string, options: object, names: readonly string[]): void {
+/** Warns of the options that narrow other writes, and that the server ignores in this one. */
+function warnIfGiven(call: string, options: object, names: readonly string[]): void {
   const name = names.find((one) => (options as Record<string, unknown>)[one]);
-  if (name !== undefined) throw new TypeError(`${call}: this write cannot obey ${name}. Leave the option out`);
+  if (name !== undefined) warnOnce(`${call}: ${name} has no effect here`);
+}
+
+/** Turns a refusal into a warning, for calls that earlier releases let through. */
+function warnOnly(check: () => void): void {
+  try {
+    check();
+  } catch (err) {
+    warnOnce((err as Error).message);
+  }
+}
+
+const warned = new Set<string>();
+
+function warnOnce(message: string): void {
+  if (!warned.has(message)) process.emitWarning(message, { code: 'WARN_UNKNOWN_OPTION' });
+  warned.add(message);
 }
 
 function checkPreconditions(call: string, { preconditions }: { preconditions?: object | null }): void {

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { Loose } from '../../../src/kube/api/object.js';
 import { fromKubeconfig, HttpApiClient, NAMESPACES, NODES, orNull, SECRETS } from '../../../src/kube/kit/index.js';
+import { collectWarnings } from '../../client/warnings.js';
 import { Plane } from '../support/plane.js';
 
 /** `undefined`, `null` and `status` are what a careless path would name. */
@@ -159,15 +160,17 @@ test.each(['uid', 'resourceVersion'])('update and patch obey a precondition on t
   }
 });
 
-test('an option that narrows other calls is refused where it would be ignored', () =>
-  expectRefused([
-    () => secrets.create('default', { metadata: { name: 'new' } }, { dryrun: 'All' }),
-    () => secrets.update('default', { metadata: { name: 'a' } }, { dryRun: 'All' }),
-    () => secrets.delete('default', 'a', { labelSelector: 'app=other' }),
-    () => secrets.delete('default', 'a', { subresource: 'status' }),
-    () => secrets.patch('default', 'a', 'merge', LABEL, { labelSelector: 'app=other' }),
-    () => secrets.list('default', { selector: 'app=a' }),
-  ]));
+test('an option that narrows other calls causes one warning where it has no effect', async () => {
+  const warnings = collectWarnings();
+  const dryRun = true;
+  for (const _ of [1, 2]) {
+    await secrets.delete('default', 'a', { dryRun, labelSelector: 'app=other' });
+    await secrets.delete('default', 'a', { dryRun, subresource: 'status' });
+    await secrets.patch('default', 'a', 'merge', LABEL, { dryRun, labelSelector: 'app=other' });
+    await secrets.list('default', { selector: 'app=a' });
+  }
+  expect(warnings).toEqual(Array(4).fill(expect.stringMatching(/of secrets: .*(labelSelector|subresource)/)));
+});
 
 test.each([undefined, null, '', '..'])('a read of the name %j finds nothing', async (name) => {
   expect(await orNull(secrets.get('default', name))).toBeNull();
