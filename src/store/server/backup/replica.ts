@@ -60,7 +60,7 @@ export class Replica {
   *load(file: BackupFile, plain: Pieces): Task<void> {
     const { backend, mvcc } = this;
     const preload = mvcc.preload();
-    const incoming = new SnapshotImport(this.#env, backend, preload);
+    const incoming = new SnapshotImport(this.#env, backend, preload, { isBulk: true });
     try {
       yield* readSnapshot(file, plain, (chunk) => wait((done) => incoming.write(chunk, done)));
       yield* wait((done) => incoming.end((err) => done(err)));

@@ -170,6 +170,7 @@ class Start {
       case 'ask':
         return yield* this.#survey?.next(action.reason, action.leader) ?? this.#beginSurvey(facts);
       case 'download':
+        this.#survey?.explain('it is reading the backup');
         yield* downloadBackup(env, config);
         this.#hasDownload = true;
         return;

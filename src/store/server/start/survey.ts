@@ -111,9 +111,14 @@ export class Survey implements WaitingHandlers {
     };
   }
 
+  /** Sets the reason in the log lines that say what the member waits for. */
+  explain(reason: string): void {
+    this.#reason = reason;
+  }
+
   /** Waits until `heard` has changed. @param leader a peer to ask for a new member ID meanwhile */
   *next(reason = '', leader?: Peer): Task<void> {
-    this.#reason = reason;
+    this.explain(reason);
     if (leader === undefined) this.#refusal = '';
     else this.#askForId(leader);
     if (!this.#hasNews) yield* wait((done) => (this.#wake = () => done(null)));

@@ -26,6 +26,7 @@ export class SnapshotImport {
   readonly #backend: StoredBackend;
   readonly #revisions: RowListener | null;
   readonly #path: string;
+  readonly #isBulk: boolean;
   readonly #reader = new ChunkReader();
   #jobs: ((done: Done) => void)[] = [];
   #working = false;
@@ -38,8 +39,12 @@ export class SnapshotImport {
   #failure: SnapshotError | null = null;
   #state: 'open' | 'complete' | 'installed' | 'aborted' = 'open';
 
-  /** @param revisions is shown each row of the bucket `key`, in order; its error fails the import */
-  constructor(env: Env, backend: StoredBackend, revisions: RowListener | null = null) {
+  /**
+   * @param revisions is shown each row of the bucket `key`, in order; its error fails the import
+   * @param options.isBulk writes small batches, which take less memory and more fsyncs
+   */
+  constructor(env: Env, backend: StoredBackend, revisions: RowListener | null = null, { isBulk = false } = {}) {
+    this.#isBulk = isBulk;
     this.#revisions = revisions;
     this.#env = env;
     this.#backend = backend;
@@ -141,7 +146,7 @@ export class SnapshotImport {
 
   #open(done: Done): void {
     this.#backend.createSide(this.#path, (err, store) => {
-      if (store !== null) this.#builder = new StoreBuilder(store);
+      if (store !== null) this.#builder = new StoreBuilder(store, this.#isBulk);
       done(err);
     });
   }
