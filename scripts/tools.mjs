@@ -15,7 +15,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
+import { basename, delimiter, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { npmCommand, root, say } from './ensure.mjs';
 
@@ -32,10 +32,9 @@ const TOOLS = {
   'etcd-3.7': { version: '3.7.5', install: buildEtcd },
   kubernetes: { version: KUBERNETES.version, install: buildControlPlane },
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
-  'cert-manager-crds': { version: '1.21.3', install: crdsOf('cert-manager/cert-manager', 'deploy/crds') },
-  'prometheus-crds': {
-    version: '0.92.1',
-    install: crdsOf('prometheus-operator/prometheus-operator', 'example/prometheus-operator-crd'),
+  'kubernetes-models': {
+    version: '@kubernetes-models/cert-manager@4.3.1 @kubernetes-models/prometheus-operator@4.0.0',
+    install: installLibraries,
   },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
   seaweedfs: { version: '4.18', install: fromConda('seaweedfs') },
@@ -49,7 +48,7 @@ const TOOLS = {
   'node-26': { version: '26.15.1', install: installNode },
   bun: { version: '1.5.0', install: runtimeFromNpm('bun') },
   deno: { version: '2.9.6', install: runtimeFromNpm('deno') },
-  schedulers: { version: 'node-cron@4.6.2 croner@11.2.0 @nestjs/schedule@12.0.4', install: installSchedulers },
+  schedulers: { version: 'node-cron@4.6.2 croner@11.2.0 @nestjs/schedule@12.0.4', install: installLibraries },
   'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
   'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
   'keel-0.3.0': { version: 'f71b1847', install: buildRelease },
@@ -141,17 +140,6 @@ function fromConda(...packages) {
   };
 }
 
-/** Copies the CRDs in a folder of a project's Go module. */
-function crdsOf(project, folder) {
-  return async (dir, version) => {
-    needGo(dir);
-    const { stdout } = await run('go', ['mod', 'download', '-json', `github.com/${project}@v${version}`], dir);
-    const source = join(JSON.parse(stdout).Dir, folder);
-    mkdirSync(join(dir, 'bin'));
-    for (const name of readdirSync(source)) copyFileSync(join(source, name), join(dir, 'bin', name));
-  };
-}
-
 /** The npm package `node` has the official builds. */
 async function installNode(dir, version) {
   await installPackages(dir, `node@${version}`);
@@ -168,10 +156,10 @@ function runtimeFromNpm(name) {
 }
 
 /** Tests find the folder of these libraries as they find a program. */
-async function installSchedulers(dir, packages) {
+async function installLibraries(dir, packages) {
   await installPackages(dir, ...packages.split(' '));
   mkdirSync(join(dir, 'bin'));
-  symlinkSync(join('..', 'node_modules'), join(dir, 'bin', 'schedulers'));
+  symlinkSync(join('..', 'node_modules'), join(dir, 'bin', basename(dir)));
 }
 
 function installPackages(dir, ...packages) {

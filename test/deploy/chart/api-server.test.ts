@@ -8,13 +8,8 @@ import { findProgram } from '../../support/binaries.js';
 import { ApiServer } from '../../support/kube-apiserver.js';
 import { needsSystem } from '../../support/systems.js';
 import { needs } from '../../support/tiers.js';
+import { operatorCrds } from './crds.js';
 import { CHART, ETCD_CHART, helm, objectsIn, parentChart, temporaryFolder } from './helm.js';
-
-const CRDS = [
-  'cert-manager.io_certificates.yaml',
-  'monitoring.coreos.com_servicemonitors.yaml',
-  'monitoring.coreos.com_prometheusrules.yaml',
-] as const;
 
 const on = { enabled: true };
 const tls = (values: object) => ({
@@ -91,7 +86,7 @@ function podOf({ spec: { template, volumeClaimTemplates } }: any): object {
 
 describe('the Helm chart on kube-apiserver', {
   ...needsSystem('posix'),
-  ...needs('helm', 'kubectl', 'kube-apiserver', ...CRDS),
+  ...needs('helm', 'kubectl', 'kube-apiserver', 'kubernetes-models'),
   timeout: 300_000,
 }, () => {
   let store: Awaited<ReturnType<typeof startTestMember>>;
@@ -123,7 +118,7 @@ describe('the Helm chart on kube-apiserver', {
     (await server.call('GET', `/apis/networking.k8s.io/v1/namespaces/default/networkpolicies/${name}`)).status === 200;
 
   test('passes a dry run with each combination of its main values, under the restricted Pod Security Standard', async () => {
-    await kubectl(['create', ...CRDS.map((file) => `--filename=${findProgram(file)}`)]);
+    for (const crd of operatorCrds()) await kubectl(['create', '--filename=-'], JSON.stringify(crd));
     const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
     await server.call('POST', '/api/v1/namespaces', { metadata: { name: 'store', labels } });
     const combinations = MAIN_VALUES.reduce((all, choices) =>
