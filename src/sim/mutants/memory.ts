@@ -46,8 +46,8 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/server/member/store-sizes.js',
-        from: 'Math.min(tuning.readMemoryBytes, pools.responses)',
-        to: 'tuning.readMemoryBytes',
+        from: 'readMemoryBytes: Math.min(tuning.readMemoryBytes, pools.responses)',
+        to: 'readMemoryBytes: tuning.readMemoryBytes',
       },
     ],
   },
