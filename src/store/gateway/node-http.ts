@@ -8,6 +8,7 @@ import type { ExchangeListener, HttpExchange } from './http.js';
 import { httpError } from './http.js';
 import type { Target } from './node-request.js';
 import { Incoming, NodeRequest } from './node-request.js';
+import type { Output } from './response-queue.js';
 import { ResponseQueue } from './response-queue.js';
 import type { Pages } from './site.js';
 import type { SocketWindows } from './socket-windows.js';
@@ -70,7 +71,8 @@ export function httpServerOf(
     if (target === null) return hangUpWith(socket, '400 Bad Request');
     import('./web-socket.js')
       .then(({ WebSocketExchange }) => {
-        site.handle(new WebSocketExchange(incoming, head, target, { windows, onError }));
+        const queueFor = (sink: Output): ResponseQueue => new ResponseQueue(socket, windows, sink);
+        site.handle(new WebSocketExchange(incoming, head, target, { queueFor, onError }));
       })
       .catch((err: Error) => {
         socket.destroy();

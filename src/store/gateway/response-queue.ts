@@ -9,7 +9,7 @@ import type { SocketWindows } from './socket-windows.js';
 /** Bytes of one write. Node reports a write only when all of it is sent, and a slow link must show progress. */
 const WRITE_BYTES = 64 << 10;
 
-interface Output {
+export interface Output {
   /** @returns false when full; call the queue's `resume` at the drain */
   write(bytes: Buffer): boolean;
   /** Called when the queue is empty again, after its `write` has returned false. */

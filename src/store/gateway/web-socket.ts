@@ -7,8 +7,7 @@ import type { ClientReader } from '../../base/memory/index.js';
 import type { BodyRules, ExchangeListener, HttpExchange } from './http.js';
 import type { Target } from './node-request.js';
 import { NodeRequest } from './node-request.js';
-import { ResponseQueue } from './response-queue.js';
-import type { SocketWindows } from './socket-windows.js';
+import type { Output, ResponseQueue } from './response-queue.js';
 
 const NEWLINE = Buffer.from('\n');
 /** Codes of a close frame (RFC 6455 section 7.4, and IANA's registry). */
@@ -18,7 +17,8 @@ const TRY_AGAIN_LATER = 1013;
 const CONTROL_HEAD_BYTES = 6;
 
 interface Options {
-  readonly windows: SocketWindows | null;
+  /** This module is loaded on demand. If it imported the queue, rolldown would move that out of a member's bundle into a shared chunk. */
+  readonly queueFor: (sink: Output) => ResponseQueue;
   readonly onError: (err: Error, remote: string) => void;
 }
 
@@ -45,7 +45,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     this.#in = incoming;
     this.#socket = incoming.socket;
     this.#options = options;
-    this.#queue = new ResponseQueue(this.#socket, options.windows, {
+    this.#queue = options.queueFor({
       write: (bytes) => this.#sendFragment(bytes),
       onDrain: () => this.#guarded(() => this.#listener?.onDrain()),
     });
