@@ -65,7 +65,7 @@ export class SimDisk implements Disk, FileDisk {
   #identity: FileIdentity = { inode: '1', createdAt: '', mount: '1' };
   /** Counters for tests and coverage. */
   /** Files that come from outside the volume, such as a ConfigMap. They can only be read. */
-  readonly mounted = new Map<string, Buffer>();
+  readonly mounted: Map<string, Buffer> = new Map();
   readonly stats = { writes: 0, syncs: 0, dirSyncs: 0, faults: 0, crashes: 0 };
 
   constructor(deps: SimDiskDeps) {
