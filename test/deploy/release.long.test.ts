@@ -28,7 +28,7 @@ exec unshare --net --mount ${quoted([...buildah, 'build', ...buildFlags])} "$@"
   expect(made.code, made.err).toBe(0);
 
   const run = (program: string, ...args: string[]) =>
-    execFileSync(program, args, { cwd: out, encoding: 'utf8', stdio: 'pipe' }).trim();
+    execFileSync(program, args, { cwd: out, encoding: 'utf8', stdio: 'pipe', timeout: 300_000 }).trim();
   const archive = `keel-image-${KEEL_VERSION}.tar`;
   const image = `${registry}/keel:${KEEL_VERSION}`;
   expect(run('sha256sum', '--check', 'SHA256SUMS')).toContain(`${archive}: OK`);
