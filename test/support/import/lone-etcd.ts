@@ -78,7 +78,13 @@ export class LoneEtcd {
   /** Runs etcdctl. @param line its arguments, with spaces between them */
   ctl(line: string): Promise<string> {
     const user = this.user === null ? [] : [`--user=${this.user}`];
-    return this.run('etcdctl', [`--endpoints=${this.#endpoint}`, '--command-timeout=30s', ...user, ...line.split(' ')]);
+    return this.run('etcdctl', [
+      `--endpoints=${this.#endpoint}`,
+      '--dial-timeout=30s',
+      '--command-timeout=30s',
+      ...user,
+      ...line.split(' '),
+    ]);
   }
 
   ctlV2(line: string): Promise<string> {
