@@ -251,7 +251,7 @@ export abstract class Stream implements Timed, SendQueue {
 
   /** Whether the stream holds one chunk at a time, which is all that its handler has reserved memory for. */
   get #queuesLittle(): boolean {
-    return this.isPaced || this.isChunkedAnswer || this.#clientReader?.holding?.isReserved === true;
+    return this.isPaced || this.isChunkedAnswer || this.#clientReader?.isReserved === true;
   }
 
   /** Whether the handler may continue to send; if not, `onDrain` follows. */

@@ -47,7 +47,8 @@ export class ClientMonitor {
     };
     for (const one of largestFirst) {
       const { holding } = one.reader;
-      const isWanted = isUnderPressure || (one.bytes > 0 && total > queuedBytesMax) || holding?.isWanted() === true;
+      const isShort = isUnderPressure || total > queuedBytesMax;
+      const isWanted = (isShort && one.bytes > 0) || holding?.isWanted === true;
       if (one.reader.mustYield({ isWanted, pinsRows: holding?.pinsRows === true })) evict(one);
     }
     // The largest queue does not count here, so that a single response of any size can be sent.
@@ -66,7 +67,7 @@ interface Weighed {
 
 /** Sorts readers by their queued bytes. Each pays only its part of a shared buffer, such as an event for many watchers. */
 function weigh(readers: readonly ClientReader[], bytesMax: number): Weighed[] {
-  const all = readers.map((reader) => ({ reader, bytes: reader.holding?.isReserved ? 0 : reader.queue.pendingBytes }));
+  const all = readers.map((reader) => ({ reader, bytes: reader.isReserved ? 0 : reader.queue.pendingBytes }));
   if (all.reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax) discountShared(all.filter(({ bytes }) => bytes > 0));
   return all.sort((a, b) => b.bytes - a.bytes || b.reader.queue.pendingBytes - a.reader.queue.pendingBytes);
 }

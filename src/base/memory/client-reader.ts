@@ -31,11 +31,9 @@ export interface SendQueue {
 /** What a reader holds beside its queue. */
 export interface Holding {
   /** Whether other clients wait for its memory. */
-  isWanted(): boolean;
+  readonly isWanted: boolean;
   /** Whether it keeps deleted rows on the disk. */
   readonly pinsRows: boolean;
-  /** Whether the queue's bytes are bounded elsewhere, so that they do not count towards the limit of all queues. */
-  readonly isReserved: boolean;
 }
 
 /**
@@ -45,6 +43,8 @@ export interface Holding {
 export class ClientReader {
   readonly queue: SendQueue;
   holding: Holding | null = null;
+  /** Whether the queue's bytes are bounded elsewhere, so that they do not count towards the limit of all queues. */
+  isReserved = false;
   /** Time for which bytes have waited, and the client has taken none. */
   idleMs = 0;
   #progressBytes = 0;
@@ -58,7 +58,7 @@ export class ClientReader {
   }
 
   /** The one rule for when a reader loses what it holds: once it is stalled if others need that, and else after the timeout. */
-  mustYield({ isWanted, pinsRows }: { isWanted: boolean; pinsRows: boolean }): boolean {
+  mustYield({ isWanted, pinsRows }: Holding): boolean {
     return (isWanted && this.#isStalled) || (pinsRows && this.idleMs >= TIMEOUT_MS);
   }
 

@@ -1,5 +1,5 @@
 import type { ClientMonitor } from './client-monitor.js';
-import type { SendQueue } from './client-reader.js';
+import type { Holding, SendQueue } from './client-reader.js';
 import { ClientReader } from './client-reader.js';
 
 /** Bounds of the window that every connection has, however much the others hold. */
@@ -14,7 +14,8 @@ const RECEIVE_BUFFER_BYTES = 256 << 10;
  *
  * Half of the memory for such bytes is open to all connections. The other half is for those that have shown that they read.
  */
-export class SendWindow implements SendQueue {
+export class SendWindow implements SendQueue, Holding {
+  readonly pinsRows = false;
   readonly isConnection = true;
   readonly remote: string;
   writtenBytes = 0;
@@ -32,8 +33,13 @@ export class SendWindow implements SendQueue {
     this.remote = remote;
     this.#reset = reset;
     monitor.windows.count++;
-    const isWanted = (): boolean => monitor.windows.inFlightBytes > (3 / 4) * monitor.limits.inFlightBytesMax;
-    this.#reader.holding = { isWanted, pinsRows: false, isReserved: true };
+    this.#reader.holding = this;
+    this.#reader.isReserved = true;
+  }
+
+  get isWanted(): boolean {
+    const { windows, limits } = this.#monitor;
+    return limits.isUnderPressure || windows.inFlightBytes > (3 / 4) * limits.inFlightBytesMax;
   }
 
   get pendingBytes(): number {

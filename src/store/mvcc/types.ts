@@ -41,6 +41,8 @@ export interface LargeRows {
   readonly sizes: readonly number[];
   /** Other clients wait for the memory that this answer holds. */
   readonly isWanted: boolean;
+  /** Whether it may keep rows on the disk that a compaction has deleted. */
+  readonly pinsRows: boolean;
   /** Set by a receiver that holds each chunk for long. Its chunks then leave memory to those of quicker clients. */
   isSlow?: boolean;
   /** Reads the next rows, all of one range. They may share a large buffer: copy a row to keep it. One call at a time, and none after the last row. */

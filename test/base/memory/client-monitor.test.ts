@@ -12,6 +12,7 @@ interface Scene {
   readonly refillPart?: number;
   readonly isWanted?: boolean;
   readonly pinsRows?: boolean;
+  readonly isReserved?: boolean;
   readonly isUnderPressure?: boolean;
   readonly pendingBytes?: number;
 }
@@ -24,7 +25,8 @@ function evictedAt(scene: Scene): number | null {
   let isEvicted = false;
   const queue = { remote: '', pendingBytes, progressBytes: bufferBytes, evict: () => (isEvicted = true) };
   const reader = new ClientReader(queue);
-  reader.holding = { isWanted: () => isWanted, pinsRows, isReserved: false };
+  reader.holding = { isWanted, pinsRows };
+  reader.isReserved = scene.isReserved ?? false;
   monitor.track(reader);
   let readBytes = 0;
   for (let second = 1; second <= 1200; second++) {
@@ -53,6 +55,7 @@ test.each<[string, Partial<Scene>, number | null]>([
   ['after 20 seconds if the queues are over their limit', { pendingBytes: 1.5e6 }, 20],
   ['after five minutes if it pins rows', { pinsRows: true }, 301],
   ['never if it is in nobody’s way', {}, null],
+  ['never under pressure if its chunk can be read again', { isUnderPressure: true, isReserved: true }, null],
   ['never while the member has nothing for it', { isWanted: true, pinsRows: true, pendingBytes: 0 }, null],
 ])('a client that takes nothing loses its call %s', (_, scene, second) => {
   expect(evictedAt({ bytesPerSecond: 0, bufferBytes: 64 << 10, ...scene })).toBe(second);

@@ -7,6 +7,7 @@ import * as http from 'node:http';
 import * as http2 from 'node:http2';
 import * as https from 'node:https';
 import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { createWebSocketStream, WebSocket } from 'ws';
 import type { Rpc } from '../../../src/base/wire/index.js';
@@ -120,17 +121,34 @@ describe('beside more stalled clients than the memory has chunks for', () => {
   });
 });
 
+/** Shows the member a time that is five minutes later. */
+function skipFiveMinutes(): void {
+  const { memory, inside } = keel.member;
+  for (const ms of [0, 301_000]) memory.clients.check(inside.env.clock.now() + ms);
+}
+
+test('a client that takes nothing of a RangeStream for five minutes keeps it, as long as nothing is compacted', async () => {
+  const [response] = await stall(() => grpc(KV.RangeStream), 1);
+  await once(response!, 'readable');
+  // The member looks for blocked streams once a second.
+  await sleep(2500);
+  skipFiveMinutes();
+  expect((await digestOf(response!)).isLarge).toBe(true);
+});
+
 test.each<[string, Ask]>([...TRANSPORTS, ['a snapshot', () => grpc(Maintenance.Snapshot)]])(
-  'a client that takes nothing of %s for five minutes gets an error',
+  'a client that takes nothing of %s for five minutes gets an error after a compaction',
   needsSystem('linux'),
   async (_, ask) => {
     const [response] = await stall(ask, 1);
     await once(response!, 'readable');
-    const { memory, inside } = keel.member;
+    const client = new KeelClient({ endpoints: plain });
+    onTestFinished(() => client.close());
+    await client.kv.compact((await client.kv.put('other', '')).header.revision);
     let isEvicted = false;
-    memory.clients.onEvicted = () => (isEvicted = true);
+    keel.member.memory.clients.onEvicted = () => (isEvicted = true);
     await until(() => {
-      for (const ms of [0, 301_000]) memory.clients.check(inside.env.clock.now() + ms);
+      skipFiveMinutes();
       return isEvicted;
     });
     await expect(response!.toArray()).rejects.toThrow();

@@ -25,6 +25,7 @@ function open(limit: number) {
     const large = {
       sizes: [rows.reduce((bytes, row) => bytes + rowFieldBytes(row.length), 0)],
       isWanted: false,
+      pinsRows: false,
       next: (cb: RowsCallback) => cb(null, left.splice(0, 1)),
       close: () => {},
     };

@@ -127,6 +127,10 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     return this.planMemory?.isGranted === true && this.owner.plans.hasWaiters;
   }
 
+  get pinsRows(): boolean {
+    return this.source.view !== null;
+  }
+
   next(cb: RowsCallback): void {
     if (this.#failure !== null) return cb(this.#failure, []);
     this.#onRows = cb;

@@ -19,6 +19,7 @@ export interface LargeRevisionOwner {
  * so even one message of a gigabyte is sent piece by piece. It outlives its watcher, since a message cannot be broken off.
  */
 export class LargeRevision implements LargeRows {
+  readonly pinsRows = true;
   readonly plan: EventPlan;
   readonly count: number;
   readonly sizes: readonly number[];

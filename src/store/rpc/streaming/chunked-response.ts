@@ -67,7 +67,7 @@ export class ChunkedResponse<Chunk extends { readonly length: number } = Buffer>
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#stopTimer();
-    if (this.#sink?.reader) this.#sink.reader.holding = null;
+    this.#declareHolding({ isReserved: false });
     this.#rows.close();
   }
 
@@ -113,8 +113,10 @@ export class ChunkedResponse<Chunk extends { readonly length: number } = Buffer>
   };
 
   #declareHolding({ isReserved }: { isReserved: boolean }): void {
-    const { reader } = this.#sink!;
-    if (reader) reader.holding = { isWanted: () => this.#rows.isWanted, pinsRows: true, isReserved };
+    const reader = this.#sink?.reader;
+    if (!reader) return;
+    reader.holding = this.#isClosed ? null : this.#rows;
+    reader.isReserved = isReserved;
   }
 
   #stopTimer(): void {

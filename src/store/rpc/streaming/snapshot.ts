@@ -49,7 +49,7 @@ export class SnapshotCall implements StreamHandlers {
     if (this.#closed) return file.close();
     this.#file = file;
     const { reader } = this.#call;
-    if (reader !== null) reader.holding = { isWanted: () => false, pinsRows: true, isReserved: false };
+    if (reader !== null) reader.holding = { isWanted: false, pinsRows: true };
     this.#remaining = file.size;
     this.#sendMore();
   }
