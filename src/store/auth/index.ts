@@ -1,5 +1,6 @@
 export { AuthStore, isValidRange } from './auth-store.js';
 export type { AuthRows } from './auth-tables.js';
+export type { HashJob } from './hash-queue.js';
 export { HashQueue } from './hash-queue.js';
 export { JwtTokens } from './jwt.js';
 export { LoginLimiter } from './login-limiter.js';
@@ -8,3 +9,4 @@ export { SimpleTokens } from './simple-tokens.js';
 export type { TokenOptions } from './token-options.js';
 export type { AuthRefusal, Identity, TokenEvents, TokenProvider } from './types.js';
 export { NOBODY, ROOT } from './types.js';
+export { VerifiedPasswords } from './verified-passwords.js';

@@ -1,6 +1,9 @@
 import type { Clock, SlowCrypto } from '../../base/util/env.js';
 import type { Identity, TokenProvider } from './types.js';
 
+/** Bounds the memory of a client that logs in for every call. Logins with a verified password can come by the thousand a second. */
+const TOKENS_PER_USER_MAX = 100_000;
+
 interface Holder {
   readonly username: string;
   /** Expiry if not used before, ms, monotonic. */
@@ -47,6 +50,7 @@ export class SimpleTokens implements TokenProvider {
     let tokens = this.#byUser.get(username);
     if (tokens === undefined) this.#byUser.set(username, (tokens = new Set()));
     tokens.add(token);
+    if (tokens.size > TOKENS_PER_USER_MAX) this.#drop(tokens.values().next().value as string);
     return token;
   }
 

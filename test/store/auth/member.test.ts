@@ -244,7 +244,7 @@ describe('a member with auth enabled', () => {
     const flood = Array.from({ length: 100 }, () => logIn('root', 'r'));
     const own = Array.from({ length: 17 }, () => logIn('alice', 'a'));
     expect(new Set(await Promise.all(own))).toEqual(new Set(['OK']));
-    expect(new Set(await Promise.all(flood))).toEqual(new Set(['OK', 'ERR_TOO_MANY_REQUESTS']));
+    expect(new Set(await Promise.all(flood))).toEqual(new Set(['OK']));
   });
 
   it('writes callers and requests to the audit log, without secrets', needsSystem('posix'), async () => {

@@ -249,7 +249,7 @@ describe('beside ordinary traffic on 3,000 other prefixes, top names first', ext
       for (let i = 0; i < 3000; i++) stream.send(watchOf(`${prefix}${i}`));
       for (let i = 0; i < 3000; i++) await stream.next();
     },
-    'a flood of logins': (caller, user) => repeat(100, () => caller.login(user, user)),
+    'a flood of logins': (caller, user) => repeat(2000, () => caller.login(user, user)),
   };
 
   test.each(Object.entries(CULPRITS))('the user of %s', async (kind, misbehave) => {

@@ -1,5 +1,5 @@
 import { hostOfRemote } from '../../../base/util/addresses.js';
-import type { Clock, SlowCrypto } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import {
   AuthRoleAddRequest,
@@ -8,8 +8,8 @@ import {
   InternalAuthenticateRequest,
   InternalKind,
 } from '../../../base/wire/index.js';
-import type { AuthStore, TokenProvider } from '../../auth/index.js';
-import { HashQueue, LoginLimiter } from '../../auth/index.js';
+import type { AuthStore, HashJob, TokenProvider } from '../../auth/index.js';
+import { HashQueue, LoginLimiter, VerifiedPasswords } from '../../auth/index.js';
 import { KEY_BYTES_MAX } from '../../storage/bbolt/index.js';
 import type { AuthApi, AuthGuard, CallContext, Completion, Refused } from '../api.js';
 import { refusal, ServerError } from '../errors.js';
@@ -18,7 +18,7 @@ import { authRefusal } from '../state/auth-errors.js';
 export interface AuthCallsParts {
   readonly auth: AuthStore;
   readonly tokens: TokenProvider;
-  readonly env: { readonly crypto: SlowCrypto; readonly clock: Clock };
+  readonly env: Pick<Env, 'crypto' | 'clock' | 'timers'>;
   readonly log: Logger;
   readonly gate: AuthGuard;
   readonly proposer: { propose(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null): void };
@@ -32,7 +32,7 @@ const LOGGED_CHARS_MAX = 256;
 export class AuthCalls implements AuthApi {
   readonly #auth: AuthStore;
   readonly #tokens: TokenProvider;
-  readonly #env: { readonly crypto: SlowCrypto; readonly clock: Clock };
+  readonly #env: AuthCallsParts['env'];
   readonly #cost: number;
   readonly #gate: AuthCallsParts['gate'];
   readonly #proposer: AuthCallsParts['proposer'];
@@ -40,6 +40,7 @@ export class AuthCalls implements AuthApi {
   readonly #log: Logger;
   readonly #limiter = new LoginLimiter();
   readonly #hashes = new HashQueue();
+  readonly #verified: VerifiedPasswords;
   #isClosed = false;
 
   /** @param cost of a password's hash */
@@ -52,6 +53,7 @@ export class AuthCalls implements AuthApi {
     this.#proposer = parts.proposer;
     this.#reads = parts.reads;
     this.#log = parts.log;
+    this.#verified = new VerifiedPasswords(parts.env);
   }
 
   ask<T>(kind: number, request: Buffer, ctx: CallContext, done: Completion<T>): void {
@@ -100,15 +102,29 @@ export class AuthCalls implements AuthApi {
     if (user === undefined) return failed();
     if (user.options?.noPassword === true) return done.fail(authRefusal('no-password-user'));
     const { revision } = this.#auth;
-    this.#queue(name, ctx, done, (hashed) =>
+    const succeeded = (): void => {
+      this.#limiter.succeeded(who);
+      this.#assign(name, password, who, revision, ctx, done);
+    };
+    // The cache is asked only in the login's turn, and a miss is hashed and counted even if its caller has left. If the cache
+    // were asked earlier, the lack of a quick response would tell a caller that its guess is wrong, at no cost.
+    this.#queue({ user: name, isLogin: true }, ctx, done, (release) => {
+      const isVerified = this.#verified.matches(user, password);
+      const isMiss = !isVerified && this.#verified.has(user);
+      if (ctx.isOver === true && !isMiss) return cancel(release, done);
+      if (isVerified) {
+        release();
+        return succeeded();
+      }
+      ctx.work?.add('hash-round', 2 ** this.#cost);
       this.#env.crypto.bcryptCompare(password, user.password, (err, same) => {
-        hashed();
-        if (err !== null) return done.fail(new ServerError('ERR_INTERNAL', err.message));
-        if (!same) return failed();
-        this.#limiter.succeeded(who);
-        this.#assign(name, password, who, revision, ctx, done);
-      }),
-    );
+        if (same && !this.#isClosed) this.#verified.add(user, password);
+        release(!same);
+        if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
+        else if (same) succeeded();
+        else failed();
+      });
+    });
   }
 
   /** Proposes the token. The password was right at `revision`: if users changed before the token was assigned, checks again. */
@@ -132,28 +148,23 @@ export class AuthCalls implements AuthApi {
   }
 
   #hash(password: string, ctx: CallContext, done: Completion<void>, go: (hash: string) => void): void {
-    this.#queue(this.#gate.nameOf(ctx), ctx, done, (hashed) =>
+    this.#queue({ user: this.#gate.nameOf(ctx) }, ctx, done, (release) => {
+      if (ctx.isOver === true) return cancel(release, done);
+      ctx.work?.add('hash-round', 2 ** this.#cost);
       this.#env.crypto.bcryptHash(password, this.#cost, (err, hash) => {
-        hashed();
+        release();
         if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
         else go(Buffer.from(hash).toString('base64'));
-      }),
-    );
+      });
+    });
   }
 
-  /** Calls `hash` when it is the caller's turn, unless the caller has left by then. */
-  #queue(user: string, ctx: CallContext, done: Refused, hash: (hashed: () => void) => void): void {
+  /** Calls `run` when it is the caller's turn at the hashing thread. */
+  #queue(job: Pick<HashJob, 'user' | 'isLogin'>, ctx: CallContext, done: Refused, run: HashJob['run']): void {
     this.#hashes.add({
-      user,
+      ...job,
       host: hostOfRemote(ctx.remote ?? ''),
-      run: (hashed) => {
-        if (ctx.isOver === true) {
-          hashed();
-          return done.fail(refusal('ERR_CANCELED'));
-        }
-        ctx.work?.add('hash-round', 2 ** this.#cost);
-        hash(hashed);
-      },
+      run,
       refuse: () => done.fail(refusal(this.#isClosed ? 'ERR_STOPPED' : 'ERR_TOO_MANY_REQUESTS')),
     });
   }
@@ -162,7 +173,13 @@ export class AuthCalls implements AuthApi {
   close(): void {
     this.#isClosed = true;
     this.#hashes.clear();
+    this.#verified.clear();
   }
+}
+
+function cancel(release: () => void, done: Refused): void {
+  release();
+  done.fail(refusal('ERR_CANCELED'));
 }
 
 /** Refuses a name that is too long for a key in etcd's database file, which is the format of snapshots. */
