@@ -33,8 +33,9 @@ export class StoredRows {
   }
 
   #ask(node: SimNode): void {
-    // A member that knows of its removal has closed its store.
-    if (node.leaving || this.#oracle.installing.has(node.name)) return;
+    // A member that knows of its removal closes its store, even if a list has named it again.
+    const isRemoved = node.member !== null && this.#oracle.isRemoved(node.member.memberId);
+    if (node.leaving || isRemoved || this.#oracle.installing.has(node.name)) return;
     node.enter((member) => {
       const { backend } = member.inside;
       const before = member.leases().map(String).sort().join(' ');
