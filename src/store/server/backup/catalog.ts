@@ -15,6 +15,8 @@ export interface Range {
 interface Stretch {
   readonly from: BackupFile;
   readonly to: BackupFile;
+  /** The first entry at which one of the files resumes the log after a gap; Infinity if none does. */
+  readonly resumesAt: number;
 }
 
 /** Damaged files that are named. The others are counted. */
@@ -69,13 +71,14 @@ export class Catalog {
 
   #extendStretches(file: BackupFile): void {
     let from = file;
+    let resumesAt = file.isResumed ? file.first : Number.POSITIVE_INFINITY;
     for (let last = this.#stretches.at(-1); last !== undefined && from.first <= last.to.index + 1; ) {
-      const resumesAtSameEntry = last.from.first === from.first && last.from.isResumed;
-      if (last.from.first < from.first || resumesAtSameEntry) from = last.from;
+      if (last.from.first < from.first) from = last.from;
+      resumesAt = Math.min(resumesAt, last.resumesAt);
       this.#stretches.pop();
       last = this.#stretches.at(-1);
     }
-    this.#stretches.push({ from, to: file });
+    this.#stretches.push({ from, to: file, resumesAt });
   }
 
   /** Returns a sentence for each damaged file and each hole. A gap that a member has left on purpose is no hole. */
@@ -90,8 +93,9 @@ export class Catalog {
     if (end === undefined)
       return [`${this.history} has no snapshot: it was deleted, or the first one is not complete yet`];
     let isAfterGap = false;
-    for (const { from, to } of this.#stretches) {
-      if (from.first > end.index + 1 && !from.isResumed) {
+    for (const { from, to, resumesAt } of this.#stretches) {
+      // Members cut their files at different entries, so another member's file may reach back into the gap.
+      if (from.first > end.index + 1 && resumesAt > from.index) {
         missing.push(
           `the log from entry ${end.index + 1} to ${from.first - 1} is missing, between ${end.name} and ${from.name}`,
         );

@@ -49,6 +49,7 @@ describe('a history', () => {
     '4 8-8 r7-9 9',
     '4 r7-8 5-9',
     '4 7-8 8 r6-9',
+    '4 r9-9 9 7-12',
   ])('with the files %s has no problem', (files) => {
     expect(catalogOf(files).problems).toEqual([]);
   });
