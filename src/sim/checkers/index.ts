@@ -26,8 +26,6 @@ export interface CheckInput {
   log: readonly LogRevision[];
   /** State before the history. Default: the empty store at revision 1. */
   initial?: ModelState;
-  /** Times at which each member was restarted. */
-  restarts?: ReadonlyMap<string, readonly number[]>;
   /** Keys to search; default: every key of the log. */
   sampleKeys?: readonly string[];
 }
@@ -44,10 +42,10 @@ export interface CheckReport {
 }
 
 /** Runs all checks of a history: durability, monotonic revisions, the sweep, and the search on keys. */
-export function checkHistory({ records, log, initial = emptyModel(), restarts, sampleKeys }: CheckInput): CheckReport {
+export function checkHistory({ records, log, initial = emptyModel(), sampleKeys }: CheckInput): CheckReport {
   const history = withExpiries(records);
   const swept = sweep({ records: history, log, initial });
-  const violations = [...checkDurable(records, log), ...checkMonotonic(records, restarts), ...swept.violations];
+  const violations = [...checkDurable(records, log), ...checkMonotonic(records), ...swept.violations];
   const keys = sampleKeys ?? [...new Set(log.flatMap((entry) => entry.events.map((event) => event.kv.key)))];
   const searched: string[] = [];
   const undecided: string[] = [];

@@ -4,23 +4,16 @@ import type { Rule } from './rules.js';
 
 /**
  * Checks that revisions never decrease for a client: in responses of linearizable operations from any member, and in
- * serializable reads from the same member.
- *
- * @param restarts times at which a member was restarted. It may have lost commits of others that it had not persisted,
- *   so serializable reads are only compared between restarts
+ * serializable reads from the same member, even across its crashes.
  */
-export function checkMonotonic(
-  records: readonly OpRecord[],
-  restarts: ReadonlyMap<string, readonly number[]> = new Map(),
-): Violation[] {
+export function checkMonotonic(records: readonly OpRecord[]): Violation[] {
   const violations: Violation[] = [];
   const linear = new Map<number, OpRecord>();
   const local = new Map<string, OpRecord>();
   for (const record of [...records].sort((a, b) => a.invoke - b.invoke)) {
     if (record.outcome !== 'ok' || !record.response || record.op.kind === 'log') continue;
     if (isLinearizable(record.op)) compare(linear, record.client, record, 'revision of a client');
-    const epoch = (restarts.get(record.member) ?? []).filter((time) => time < record.invoke).length;
-    compare(local, `${record.client} ${record.member} ${epoch}`, record, 'revision of a member');
+    compare(local, `${record.client} ${record.member}`, record, 'revision of a member');
   }
   return violations;
 

@@ -25,6 +25,7 @@ export const RULES = [
   'I24 rejoin',
   'I25 memory',
   'I26 member list',
+  'I27 own log',
   'W1 ordered',
   'W2 unique',
   'W3 atomic',

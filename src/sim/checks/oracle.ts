@@ -8,6 +8,7 @@ import type { SimNode } from '../node.js';
 import { authText } from './auth-model.js';
 import { Configurations, configurationText, peerUrlsText } from './configurations.js';
 import { LogWatch } from './log-watch.js';
+import { watchOwnLog } from './own-log.js';
 import { ReplicaModel } from './replica-model.js';
 
 type RaftEntry = Parameters<Member['inside']['applier']['apply']>[0][number];
@@ -26,6 +27,7 @@ const ENTRY_OVERHEAD_BYTES = 100;
  *   I14 the same members at the same index, in the members' table and in raft; one change at a time
  *   I22 no request is in the log twice
  *   I24 a member that has lost its volume never runs under its old id
+ *   I27 what must wait for a member's own log does so (own-log.ts)
  *
  * A model of the state is driven by the first member that applies an entry.
  */
@@ -121,6 +123,7 @@ export class Oracle {
       });
     };
 
+    watchOwnLog(member, (message) => this.report('I27 own log', `${name} ${message}`));
     this.#logs.follows(name);
     this.#logs.opened(name, raft);
     const ready = raft.ready.bind(raft);

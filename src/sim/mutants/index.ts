@@ -6,6 +6,7 @@ import { LIST_MUTANTS } from './lists.js';
 import { MEMORY_MUTANTS } from './memory.js';
 import type { Mutant } from './mutant.js';
 import { MVCC_MUTANTS } from './mvcc.js';
+import { OWN_LOG_MUTANTS } from './own-log.js';
 import { PROGRESS_MUTANTS } from './progress.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RESTORE_MUTANTS } from './restore.js';
@@ -18,6 +19,7 @@ import { VALUE_MUTANTS } from './values.js';
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...SERVER_MUTANTS,
+  ...OWN_LOG_MUTANTS,
   ...MVCC_MUTANTS,
   ...LEASE_MUTANTS,
   ...AUTH_MUTANTS,

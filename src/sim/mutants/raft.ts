@@ -69,7 +69,11 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     settings: focus(['crash']),
     needs: ({ tuning }) => tuning.maxCommittedBytesPerReady <= 300,
     edits: [
-      { file: 'store/raft/log.js', from: 'this.#applying += page.length;', to: 'this.#applying = this.#applicable;' },
+      {
+        file: 'store/raft/log.js',
+        from: 'return page;',
+        to: 'this.#applying = Math.max(this.#applying, Math.min(this.#committed, this.#stable)); return page;',
+      },
     ],
   },
   {

@@ -27,10 +27,10 @@ interface Write {
  *       compacted   |      entries
  *   ----------------+-------------------------------------------->
  *             offset   applied   applying   committed   lastIndex
- *                                   (both also <= stable <= offered <= lastIndex)
+ *             offset             stable   offered      lastIndex
  *
  * Entries up to `offered` were handed to the disk, those up to `stable` are on it. Entries up to `applying` were handed to
- * the state machine, those up to `applied` are done. Only stable entries are handed out to be applied.
+ * the state machine, those up to `applied` are done. A committed entry is on a quorum's disks, so `applying` may pass `stable`.
  */
 export class RaftLog {
   #entries: Entry[];
@@ -48,6 +48,10 @@ export class RaftLog {
   #uncommittedBytes = 0;
   /** Bytes of the entries after `applied`, up to `applying`. */
   #applyingBytes = 0;
+  /** Bytes of the entries after `stable`, up to `applying`. */
+  #aheadBytes = 0;
+  /** From so many of these bytes on, entries wait until they are stable. */
+  aheadBytesMax = 0;
   /** Snapshot that was received and is not durable yet. */
   #snapshot: SnapshotMeta | null = null;
   #snapshotOffered = false;
@@ -90,6 +94,13 @@ export class RaftLog {
   }
   get applied(): number {
     return this.#applied;
+  }
+  /** Last index that is both applied and stable. Only such entries may leave the memory. */
+  get appliedStable(): number {
+    return Math.min(this.#applied, this.#stable);
+  }
+  get aheadBytes(): number {
+    return this.#aheadBytes;
   }
   get bytes(): number {
     return this.#bytes;
@@ -210,16 +221,11 @@ export class RaftLog {
 
   /** Entries from `from` on, up to `maxBytes` but at least one. */
   slice(from: number, maxBytes: number): Entry[] {
-    return this.#page(from, this.lastIndex, maxBytes);
-  }
-
-  #page(from: number, to: number, maxBytes: number): Entry[] {
     const start = from - this.#offset - 1;
-    const end = to - this.#offset;
     assert(start >= 0, () => `raft: entries from ${from} were compacted (first ${this.firstIndex})`);
     let i = start;
     let bytes = 0;
-    while (i < end) {
+    while (i < this.#entries.length) {
       bytes += entryBytes(this.#entries[i] as Entry);
       if (bytes > maxBytes && i > start) break;
       i++;
@@ -265,19 +271,20 @@ export class RaftLog {
       this.#snapshot = null;
       this.#snapshotOffered = false;
     }
+    const lastAhead = Math.min(w.last, this.#applying);
+    for (let i = this.#stable + 1; i <= lastAhead; i++) this.#aheadBytes -= entryBytes(this.at(i));
     if (w.last > this.#stable) this.#stable = w.last;
     return w;
   }
 
   // --- the state machine ---
 
+  /** Whether the entry after `applying` may be handed out now. */
   get hasUnapplied(): boolean {
-    return this.#applying < this.#applicable && !this.#applyIsFull;
-  }
-
-  /** Last index that is committed and on our own disk. */
-  get #applicable(): number {
-    return this.#snapshot !== null ? 0 : Math.min(this.#committed, this.#stable);
+    if (this.#applying >= this.#committed || this.#snapshot !== null || this.#applyIsFull) return false;
+    if (this.#applying < this.#stable) return true;
+    // A configuration change waits for our own disk, so that a crash cannot take a change that was in force here.
+    return this.#aheadBytes < this.aheadBytesMax && this.at(this.#applying + 1).type === EntryType.NORMAL;
   }
 
   get #applyIsFull(): boolean {
@@ -292,9 +299,16 @@ export class RaftLog {
   /** Takes the entries to apply next. */
   takeCommitted(): readonly Entry[] {
     if (!this.hasUnapplied) return NO_ENTRIES;
-    const page = this.#page(this.#applying + 1, this.#applicable, this.#applyingBytesMax - this.#applyingBytes);
-    for (const e of page) this.#applyingBytes += entryBytes(e);
-    this.#applying += page.length;
+    const page: Entry[] = [];
+    while (this.hasUnapplied) {
+      const entry = this.at(this.#applying + 1);
+      const bytes = entryBytes(entry);
+      if (page.length > 0 && this.#applyingBytes + bytes > this.#applyingBytesMax) break;
+      page.push(entry);
+      this.#applying++;
+      this.#applyingBytes += bytes;
+      if (entry.index > this.#stable) this.#aheadBytes += bytes;
+    }
     return page;
   }
 
@@ -331,16 +345,17 @@ export class RaftLog {
     return before;
   }
 
-  /** Lowest index whose compaction leaves at most `bytes`, but none that is not applied. */
+  /** Lowest index whose compaction leaves at most `bytes`, but none above `appliedStable`. */
   compactableTo(bytes: number): number {
     let index = this.#offset;
-    for (let left = this.#bytes; left > bytes && index < this.#applied; ) left -= entryBytes(this.at(++index));
+    for (let left = this.#bytes; left > bytes && index < this.appliedStable; ) left -= entryBytes(this.at(++index));
     return index;
   }
 
   compact(index: number): void {
     assert(index <= this.#applied, () => `raft: compaction at ${index}, applied is ${this.#applied}`);
     if (index <= this.#offset) return;
+    assert(index <= this.#stable, () => `raft: compaction at ${index}, stable is ${this.#stable}`);
     const term = this.term(index);
     const n = index - this.#offset;
     for (let i = 0; i < n; i++) this.#bytes -= entryBytes(this.#entries[i] as Entry);
@@ -362,6 +377,7 @@ export class RaftLog {
     this.#bytes = 0;
     this.#uncommittedBytes = 0;
     this.#applyingBytes = 0;
+    this.#aheadBytes = 0;
     this.#snapshot = s;
     this.#snapshotOffered = false;
   }

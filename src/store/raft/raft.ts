@@ -74,6 +74,14 @@ export class Raft {
   get stableIndex(): number {
     return this.#core.log.stable;
   }
+  /** Index of the last entry that is both applied and on our own disk. */
+  get appliedStableIndex(): number {
+    return this.#core.log.appliedStable;
+  }
+  /** Estimated bytes of the entries that were handed out to be applied, and that our own disk does not have yet. */
+  get aheadBytes(): number {
+    return this.#core.log.aheadBytes;
+  }
   /** Index of the oldest entry in memory. */
   get firstIndex(): number {
     return this.#core.log.firstIndex;
@@ -90,7 +98,7 @@ export class Raft {
   get logBytes(): number {
     return this.#core.log.bytes;
   }
-  /** Lowest index whose compaction leaves at most `bytes` in memory, or else the applied index. */
+  /** Lowest index whose compaction leaves at most `bytes` in memory, or else `appliedStableIndex`. */
   compactableTo(bytes: number): number {
     return this.#core.log.compactableTo(bytes);
   }
@@ -266,6 +274,11 @@ export class Raft {
     p.paused = true;
   }
 
+  /** Lets committed entries be applied before our own disk has them, until `aheadBytes` reaches this limit. At first it is 0. */
+  applyAhead(bytesMax: number): void {
+    this.#core.log.aheadBytesMax = bytesMax;
+  }
+
   /** Sets where a leader looks for compacted entries before it sends a snapshot. */
   useOlderLog(log: OlderLog): void {
     this.#core.olderLog = log;
@@ -324,7 +337,7 @@ export class Raft {
     if (this.#core.role === Role.Leader) this.#core.waits(id);
   }
 
-  /** Drops the entries up to `index` <= applied from memory. Keep some for members that lag. */
+  /** Drops the entries up to `index` <= `appliedStableIndex` from memory. Keep some for members that lag. */
   compact(index: number): void {
     this.#core.log.compact(index);
   }

@@ -187,10 +187,9 @@ describe('the check of monotonic revisions', () => {
     expect(checkMonotonic([read(5, 0, false), read(4, 10, false, 'm2')])).toHaveLength(1);
   });
 
-  it('lets a serializable revision decrease only on another member or after a restart', () => {
+  it('lets a serializable revision decrease only on another member', () => {
     expect(checkMonotonic([read(5, 0, true), read(4, 10, true, 'm2')])).toEqual([]);
     expect(checkMonotonic([read(5, 0, true), read(4, 10, true)])).toHaveLength(1);
-    expect(checkMonotonic([read(5, 0, true), read(4, 10, true)], new Map([['m1', [5]]]))).toEqual([]);
   });
 });
 

@@ -79,7 +79,12 @@ describe('the log of a member with a memory budget', () => {
 
   test('takes no further entries while it is full of entries that are not applied', () => {
     const stepped: unknown[] = [];
-    const raft = { logBytes: 101, appliedIndex: 1, commitIndex: 2, step: (message: unknown) => stepped.push(message) };
+    const raft = {
+      logBytes: 101,
+      appliedStableIndex: 1,
+      commitIndex: 2,
+      step: (message: unknown) => stepped.push(message),
+    };
     const inbox = new PeerInbox(
       { raft, ticker: { appended() {} }, backlogBytes: () => 100, wake: () => {} } as never,
       1000,
@@ -87,7 +92,7 @@ describe('the log of a member with a memory budget', () => {
     const [append, empty] = [[{}], []].map((entries) => ({ kind: MessageKind.App, entries }));
     inbox.onMessages(1n, [append, empty] as never);
     expect(stepped).toEqual([empty]);
-    raft.appliedIndex = 2;
+    raft.appliedStableIndex = 2;
     inbox.onMessages(1n, [append] as never);
     expect(stepped).toEqual([empty, append]);
   });

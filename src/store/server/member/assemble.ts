@@ -69,7 +69,7 @@ export function makeMember(opened: MemberParts): Member {
   const proposals = new Proposals(proposalBounds, env.clock);
   const memory = new MemoryBudget(config, log, {
     keysBytes: () => mvcc.indexBytes + opened.lessor.bytes,
-    pendingWriteBytes: () => proposals.pendingBytes,
+    pendingWriteBytes: () => proposals.pendingBytes + raft.aheadBytes,
     resize: (pools, scale) => {
       proposalBounds.maxPendingBytes = Math.min(tuning.maxPendingBytes, pools.requests);
       mvcc.resize(storeSizesOf(config, pools), scale);
@@ -173,8 +173,9 @@ export function makeMember(opened: MemberParts): Member {
   const isAttended = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
   mvcc.watch.onWatched = waker.wake;
   const pacing = { isAttended, answering, answered, turnEnded, spareGapMs: tuning.spareGapMs };
+  const disk = new DiskWatch({ ...base, memory });
   const pump = new Pump(
-    { ...opened, ...pacing, waker, proposals, reads: indexer, applier, leadership, transfer, installer },
+    { ...opened, ...pacing, disk, waker, proposals, reads: indexer, applier, leadership, transfer, installer },
     opened.commit,
   );
   backend.onError = (err) => {
@@ -182,6 +183,8 @@ export function makeMember(opened: MemberParts): Member {
     env.fatal(err);
   };
   backend.onDrain = waker.wake;
+  backend.beforeFlush = (index, proceed) =>
+    index <= raft.stableIndex ? proceed(null) : opened.wal.afterSaves(proceed);
 
   // Time, in the order of the ticks
   const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
@@ -199,7 +202,7 @@ export function makeMember(opened: MemberParts): Member {
     agreement,
     kept,
     memory,
-    new DiskWatch(base),
+    disk,
     ...(backup === null ? [] : [backup]),
   ];
   const clocked = {

@@ -1,3 +1,4 @@
+import type { MemoryBudget } from '../../../base/memory/index.js';
 import { hex } from '../../../base/util/hex.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { Raft } from '../../raft/index.js';
@@ -6,6 +7,7 @@ export interface DiskWatchParts {
   readonly raft: Raft;
   readonly log: Logger;
   readonly backend: { readonly full: boolean };
+  readonly memory: Pick<MemoryBudget, 'pools'>;
   readonly config: { readonly electionMs: number; readonly heartbeatMs: number };
 }
 
@@ -18,8 +20,8 @@ const RETRY_TIMEOUTS = 3;
 const ELECTION_MS_MIN = 1000;
 
 /**
- * Hands leadership over if this member's disk hangs and another's does not. Heartbeats need no disk, so nobody would be elected;
- * but such a leader applies nothing, and so answers no client and renews no lease.
+ * Tells a slow disk from one that hangs. A member with a slow disk applies what a quorum has synced. If its disk hangs and
+ * another's does not, it stops doing so, and a leader hands leadership over: heartbeats need no disk, so nobody would be elected.
  *
  * Waits are counted in ticks and not time: after a pause of the process, a tick comes before the news of the disk.
  */
@@ -38,19 +40,31 @@ export class DiskWatch {
     this.#electionTicks = Math.max(parts.config.electionMs, ELECTION_MS_MIN) / parts.config.heartbeatMs;
   }
 
+  get logHangs(): boolean {
+    return this.#logTicks >= LOG_TIMEOUTS * this.#electionTicks;
+  }
+
   tick(): void {
-    const { raft, backend, log, config } = this.#parts;
+    const { raft, backend, memory } = this.#parts;
     const logWaits = raft.stableIndex === this.#stable && raft.stableIndex < raft.lastIndex;
     const storeWaits = raft.appliedIndex === this.#applied && backend.full;
     this.#stable = raft.stableIndex;
     this.#applied = raft.appliedIndex;
     // Where all disks are slow, no other member is ahead for long.
     const ahead = logWaits || storeWaits ? this.#votersAfter(logWaits ? this.#stable : this.#applied) : [];
-    this.#logTicks = logWaits && ahead.length > 0 ? this.#logTicks + 1 : 0;
+    const isBehind = ahead.length > 0 || raft.commitIndex > this.#stable;
+    this.#logTicks = logWaits && isBehind ? this.#logTicks + 1 : 0;
     this.#storeTicks = storeWaits && ahead.length > 0 ? this.#storeTicks + 1 : 0;
+    // These bytes count as pending writes, and must leave room for the admission of new ones.
+    raft.applyAhead(this.logHangs ? 0 : memory.pools.buffer / 2);
+    this.#maybeHandOver(ahead);
+  }
+
+  #maybeHandOver(ahead: readonly bigint[]): void {
+    const { raft, log, config } = this.#parts;
     if (!raft.isLeader) this.#attempts = 0;
-    if (this.#restTicks-- > 0) return;
-    const logHangs = this.#logTicks >= LOG_TIMEOUTS * this.#electionTicks;
+    if (this.#restTicks-- > 0 || ahead.length === 0) return;
+    const { logHangs } = this;
     if (!logHangs && this.#storeTicks < STORE_TIMEOUTS * this.#electionTicks) return;
     const target = ahead[this.#attempts++ % ahead.length] as bigint;
     this.#restTicks = RETRY_TIMEOUTS * this.#electionTicks;

@@ -23,7 +23,7 @@ export interface PeerInboxParts {
   readonly backup: { answer(from: bigint, body: unknown, reply: PeerAnswer): void } | null;
   readonly ticker: { heartbeat(): void; appended(): void; hurry(): void };
   readonly wake: () => void;
-  /** Bytes of entries in memory above which a member that is behind in applying takes no more. */
+  /** Bytes of entries in memory above which a member that is behind in syncing or applying takes no more. */
   readonly backlogBytes: () => number;
 }
 
@@ -63,7 +63,7 @@ export class PeerInbox implements PeerHandlers {
   #hasNoRoomFor({ kind, entries }: Message): boolean {
     const { raft, backlogBytes } = this.#parts;
     if (kind !== MessageKind.App || entries.length === 0) return false;
-    return raft.logBytes > backlogBytes() && raft.appliedIndex < raft.commitIndex;
+    return raft.logBytes > backlogBytes() && raft.appliedStableIndex < raft.commitIndex;
   }
 
   /**

@@ -29,6 +29,7 @@ export interface PumpParts {
   readonly hub: PeerHub;
   /** Nothing is applied while the backend is full. */
   readonly backend: { readonly full: boolean };
+  readonly disk: { readonly logHangs: boolean };
   readonly waker: Waker;
   readonly spareGapMs: number;
   readonly proposals: Proposals;
@@ -278,7 +279,8 @@ export class Pump {
 
   #apply(): void {
     if (this.#halfApplied !== null || (this.#toApply.length > 0 && !this.#parts.backend.full)) this.#applyTimed();
-    this.#reads.applied(this.#raft.appliedIndex);
+    // The probes are reads, and must fail once a write is stuck on the disk.
+    this.#reads.applied(this.#parts.disk.logHangs ? this.#raft.appliedStableIndex : this.#raft.appliedIndex);
   }
 
   /** Applies entries for about APPLY_MS, so that messages, ticks and disk events are not delayed. */

@@ -110,8 +110,8 @@ export class TrimmedLog implements OlderLog {
     if (raft.logBytes <= Math.max(wanted, this.#left + wanted / 4)) return;
     const forced = raft.compactableTo((pools.caches / 2) * scale);
     this.#trim(Math.max(forced, Math.min(raft.compactableTo((3 * wanted) / 4), this.#replicated())));
-    // Entries that are not applied yet are trimmed as soon as they are, even if no further ones come.
-    this.#left = raft.appliedIndex < raft.commitIndex && forced === raft.appliedIndex ? 0 : raft.logBytes;
+    // Entries that are not applied and synced yet are trimmed as soon as they are, even if no further ones come.
+    this.#left = forced === raft.appliedStableIndex && forced < raft.commitIndex ? 0 : raft.logBytes;
   }
 
   /** Last index that every connected follower has; Infinity unless this member leads. */

@@ -1,5 +1,4 @@
-import { assert } from '../../../base/util/assert.js';
-import type { Env, KvBatch, KvStore, TimerHandle, Timers } from '../../../base/util/env.js';
+import type { Env, IoCallback, KvBatch, KvStore, TimerHandle, Timers } from '../../../base/util/env.js';
 import { diskTimes } from '../../../base/util/histogram.js';
 import type { Logger } from '../../../base/util/log.js';
 import { BatchFill } from './batch-fill.js';
@@ -37,6 +36,7 @@ export interface FlusherOwner {
   /** Whether an apply is open. Its rows must not be flushed without its end. */
   isApplying(): boolean;
   state(): AppliedState;
+  beforeFlush(index: number, proceed: IoCallback): void;
   onFlushed(index: number, term: number): void;
   /** Called after each flush: the overlay has become smaller. */
   onRoom(): void;
@@ -217,9 +217,6 @@ export class Flusher {
     this.#dirty = false;
     this.#clearTimers();
     const { counters: state, confState } = this.#owner.state();
-    const { mayFlush } = this.#options;
-    assert(mayFlush === undefined || mayFlush(state.index), () => `index ${state.index} is not in the WAL yet`);
-
     this.#logBytes += this.#overlay.activeBytes;
     const layer = this.#overlay.freeze();
     this.#inFlightWaiters = this.#nextWaiters;
@@ -235,8 +232,11 @@ export class Flusher {
       setMeta(layer, 'consistent_index', be64(counters.index));
       setMeta(layer, 'term', be64(counters.term));
     }
-    const batch = startFlush(this.#store);
-    this.#fill.fill(batch, layer.lists(), () => this.#write(batch, counters, confState));
+    this.#owner.beforeFlush(counters.index, (err) => {
+      if (err !== null) return this.#timers.defer(() => this.#done(err, counters, confState));
+      const batch = startFlush(this.#store);
+      this.#fill.fill(batch, layer.lists(), () => this.#write(batch, counters, confState));
+    });
   }
 
   #write(batch: KvBatch, counters: Counters, confState: Buffer | undefined): void {

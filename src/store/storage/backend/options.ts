@@ -17,8 +17,6 @@ export interface BackendOptions extends ValueOptions {
   readonly numbersMax: number;
   /** Expected owner of the folder, if known. */
   readonly owner: Owner | undefined;
-  /** Whether the WAL has this applied index durably. Asserted at each flush. */
-  readonly mayFlush: ((index: number) => boolean) | undefined;
   /** Verifies each size passed to `put` and `del` against the stored row. For tests and the simulator. */
   readonly paranoid: boolean;
 }
@@ -34,7 +32,6 @@ export function backendOptions(options: Partial<BackendOptions> = {}): BackendOp
     largeRowBytes: options.largeRowBytes ?? 2 << 10,
     valueFileBytes: options.valueFileBytes ?? 64 << 20,
     owner: options.owner,
-    mayFlush: options.mayFlush,
     paranoid: options.paranoid ?? false,
   };
 }

@@ -1,5 +1,5 @@
 import { assert, assertSafe } from '../../../base/util/assert.js';
-import type { Disk, Env, KvSnapshot, KvStore, Timers } from '../../../base/util/env.js';
+import type { Disk, Env, IoCallback, KvSnapshot, KvStore, Timers } from '../../../base/util/env.js';
 import type { Histogram } from '../../../base/util/histogram.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { Backend, BackendCursor, BackendPin, BackendView, ScanOptions } from './backend.js';
@@ -47,6 +47,8 @@ export class StoredBackend implements Backend {
   onFlushed: ((index: number, term: number) => void) | null = null;
   onError: ((err: BackendError) => void) | null = null;
   onDrain: (() => void) | null = null;
+  /** A flush writes nothing before `proceed` is called, which says that the WAL has the entries up to its index. */
+  beforeFlush = (_index: number, proceed: IoCallback): void => proceed(null);
   readonly #timers: Timers;
   readonly #disk: Disk;
   readonly #env: Env;
@@ -104,6 +106,7 @@ export class StoredBackend implements Backend {
     this.#flusher = new Flusher(env, loaded, this.#overlay, options, {
       isApplying: () => this.#openWrites > 0,
       state: () => this.#appliedState(),
+      beforeFlush: (index, proceed) => this.beforeFlush(index, proceed),
       onFlushed: (index, term) => this.onFlushed?.(index, term),
       onRoom: () => this.#noteRoom(),
       onError: (err) => this.onError?.(err),

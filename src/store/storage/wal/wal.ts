@@ -313,6 +313,16 @@ export class Wal {
     this.#finish(sync, cb, promised, entries.length);
   }
 
+  /** Calls back after all saves so far have called back, which may be at once. It works during and after a close too. */
+  afterSaves(cb: IoCallback): void {
+    if (this.#pending.length === 0) return cb(this.#failed);
+    const last = this.#pending.pop();
+    this.#expect((err) => {
+      last?.(err);
+      cb(err);
+    });
+  }
+
   /**
    * Keeps a hard state whose commit index alone is new for the next write, or for `saveDeferred`. It promises nothing,
    * so it needs no write of its own.

@@ -253,17 +253,6 @@ describe('the backend', () => {
     expect(flushed).toEqual(['4 {"voters":[1]}', '5 {"voters":[1,2]}']);
   });
 
-  test('never flushes an index that is not durable in the WAL', () => {
-    const world = new SimWorld(3);
-    let durable = 1;
-    const backend = open(world, { mayFlush: (index) => index <= durable });
-    put(backend, 'a');
-    flush(world, backend);
-    put(backend, 'b');
-    expect(() => flush(world, backend)).toThrow(/not in the WAL/);
-    durable = 2;
-  });
-
   test('detects wrong sizes from the caller if it is paranoid', () => {
     const world = new SimWorld(3);
     const backend = open(world, { paranoid: true });

@@ -149,11 +149,21 @@ describe('a flush', () => {
     expect([rig.calls, rig.timers.size]).toEqual([['write', 'write'], 0]);
   });
 
-  test('needs its index in the write-ahead log', () => {
-    const { backend, flushRow } = setUp({ mayFlush: (index) => index < 2 });
-    flushRow();
+  test.each([
+    ['begins when the write-ahead log has its index', null, 1],
+    ['never begins if the write-ahead log fails', new Error('EIO'), 0],
+  ])('%s', (_, outcome, writes) => {
+    const { rig, backend } = setUp();
+    const waiting: ((err: Error | null) => void)[] = [];
+    backend.beforeFlush = (_index, proceed) => void waiting.push(proceed);
     apply(backend, {});
-    expect(() => backend.flush()).toThrow('index 2 is not in the WAL yet');
+    const failed: boolean[] = [];
+    backend.flush((err) => failed.push(err !== null));
+    rig.pass();
+    expect([rig.calls, failed]).toEqual([[], []]);
+    waiting[0]!(outcome);
+    rig.pass();
+    expect([rig.calls.length, backend.flushedIndex, failed]).toEqual([writes, writes, [outcome !== null]]);
   });
 
   test('has its time on the disk counted in seconds', () => {
