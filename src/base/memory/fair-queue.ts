@@ -12,9 +12,12 @@ export class FairQueue<T extends { readonly client: unknown }> {
     this.#clients.set(item.client, items.add(item));
   }
 
-  delete(item: T): void {
+  /** @returns whether the item was queued */
+  delete(item: T): boolean {
     const items = this.#clients.get(item.client);
-    if (items?.delete(item) && items.size === 0) this.#clients.delete(item.client);
+    if (!items?.delete(item)) return false;
+    if (items.size === 0) this.#clients.delete(item.client);
+    return true;
   }
 
   peek(): T | undefined {

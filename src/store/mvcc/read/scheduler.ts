@@ -30,6 +30,8 @@ export class ReadScheduler implements ReadOwner {
   readonly #wake: () => void;
   readonly #reads = new Set<LargeRead>();
   readonly #ready = new FairQueue<LargeRead>();
+  #newest: LargeRead | null = null;
+  #turns = 0;
   #fetches = 0;
   /** Bytes of the small reads since the last step. After their turn their connections count them. */
   #smallBytes = 0;
@@ -62,6 +64,7 @@ export class ReadScheduler implements ReadOwner {
 
   add(read: LargeRead): void {
     this.#reads.add(read);
+    this.#newest = read;
     read.begin();
   }
 
@@ -134,6 +137,7 @@ export class ReadScheduler implements ReadOwner {
   ended(read: LargeRead): void {
     this.#reads.delete(read);
     this.#ready.delete(read);
+    if (read === this.#newest) this.#newest = null;
     // A compaction may have waited for its plan.
     if (!read.isPlanned) this.#wake();
   }
@@ -143,8 +147,14 @@ export class ReadScheduler implements ReadOwner {
     this.#smallBytes = this.#smallFetchedBytes;
     this.#largeTries = 0;
     if (this.#fetches >= FETCHES_MAX) return false;
-    this.#ready.take()?.step();
+    this.#takeNext()?.step();
     return !this.#ready.isEmpty;
+  }
+
+  /** Every second turn is last in, first out, so that a backlog of long reads does not multiply the time of a new one. */
+  #takeNext(): LargeRead | undefined {
+    const newest = this.#turns++ % 2 === 0 ? this.#newest : null;
+    return newest !== null && this.#ready.delete(newest) ? newest : this.#ready.take();
   }
 
   /** Ends the waiting reads whose callers have left. */

@@ -203,6 +203,18 @@ describe('beside clients that have stopped reading', () => {
   });
 });
 
+test('a new list does not wait behind a backlog of older ones, which go on meanwhile', () => {
+  const subject = filled();
+  const older = Array.from({ length: 30 }, (_, i) => ask(subject, { limit: 1000 }, { remote: `older-${i}` }));
+  let served = 0;
+  for (; answered(older) < older.length && served < 100; served++) {
+    const newer = ask(subject, { limit: 1000 }, { remote: 'newer' });
+    while (newer.outcome === null) subject.loop.run(1);
+  }
+  expect(served).toBeGreaterThan(10);
+  expect(served).toBeLessThan(100);
+});
+
 describe('the many reads of one connection', () => {
   test('leave memory for the list of another', () => {
     const subject = filled({ readMemoryBytes: 600_000, spill: SPILL });
