@@ -11,6 +11,7 @@ import { RangePlan } from './plan.js';
 import type { Reading, ReadingResult, Revisions } from './reading.js';
 import { planBranch } from './reading.js';
 import type { Work } from './row-source.js';
+import { memoryOfState } from './states.js';
 
 /** A read of more than this part of the cache, or a page of such a list, adds nothing to it. It would evict the rows that are read often. */
 const CACHE_PART = 1 / 8;
@@ -58,7 +59,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     if (typeof plans === 'string') return plans;
     for (const plan of plans) {
       while (!plan.isComplete) {
-        yield* this.#walk(plan);
+        if (!(yield* this.#maybeWalk(plan, plans))) return null;
         if (sumOf(plans, certainBytesOf) > MESSAGE_BYTES_MAX) return 'too-large';
         if (this.#memoryOf(plans) > limits.oneReadBytesMax) return 'no-memory';
         if (plans.at(-1)!.isComplete) break;
@@ -73,9 +74,9 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   }
 
   /** A sort holds its memory for long, so it counts as bulk. */
-  #maybeReserveFor(plans: readonly RangePlan[]): boolean {
+  #maybeReserveFor(plans: readonly RangePlan[], sliceBytes = 0): boolean {
     const isBulk = plans.some(({ needsSort }) => needsSort);
-    return this.maybeReserve(this.#memoryOf(plans), { isComplete: plans.at(-1)!.isComplete, isBulk });
+    return this.maybeReserve(this.#memoryOf(plans) + sliceBytes, { isComplete: plans.at(-1)!.isComplete, isBulk });
   }
 
   /** A caller that does not stream gets all rows at once, so they count with the plans. */
@@ -84,12 +85,16 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return sumOf(plans, ({ memoryBytes }) => memoryBytes) + rowBytes;
   }
 
-  *#walk(plan: RangePlan): Work<void> {
+  /** Adds the next slice to one of the plans. @returns false if there is no memory to hold the slice while its rows are fetched */
+  *#maybeWalk(plan: RangePlan, plans: readonly RangePlan[]): Work<boolean> {
     const states = plan.nextSlice();
     plan.reportTo(this.caller.work);
-    yield* this.source.fetchEach(plan.lacking(states), (row, state) => state.learnFrom(row));
+    const lacking = plan.lacking(states);
+    if (lacking.length > 0 && !this.#maybeReserveFor(plans, sumOf(states, memoryOfState))) return false;
+    yield* this.source.fetchEach(lacking, (row, state) => state.learnFrom(row));
     plan.add(states);
     yield* plan.trim(this.source);
+    return true;
   }
 
   *#holds(compare: Compare): Work<boolean> {

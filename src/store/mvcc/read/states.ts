@@ -38,6 +38,13 @@ export class KeyState implements KeyValue, StoredRow {
   }
 }
 
+/** Memory of a KeyState without the characters of its key. */
+const STATE_BYTES = 128;
+
+export function memoryOfState({ key }: KeyState): number {
+  return STATE_BYTES + key.length;
+}
+
 /** Collects the states that a walk over the index finds. */
 export class FoundStates implements HitList {
   readonly states: KeyState[] = [];

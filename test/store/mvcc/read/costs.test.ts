@@ -203,6 +203,17 @@ describe('beside clients that have stopped reading', () => {
   });
 });
 
+test('lists of keys that must read their old rows are planned a few at a time while memory is short', () => {
+  const subject = filled({ readMemoryBytes: 100_000 });
+  subject.write(...Array.from({ length: 100 }, (_, i) => opPut(`k${10_000 + i}`))).toDisk();
+  const old = { keysOnly: true, revision: 2, rangeEnd: 'k10100' };
+  const many = Array.from({ length: 60 }, (_, i) => ask(subject, old, streamed(`client-${i}`)));
+  while (answered(many) < 2) subject.loop.run(1);
+  expect(subject.disk.rowsFetched).toBeLessThan(1000);
+  readAll(subject, many);
+  expect(many.map(({ outcome }) => (outcome as RangeResult).kvs.length)).toEqual(new Array(60).fill(100));
+});
+
 test('a new list does not wait behind a backlog of older ones, which go on meanwhile', () => {
   const subject = filled();
   const older = Array.from({ length: 30 }, (_, i) => ask(subject, { limit: 1000 }, { remote: `older-${i}` }));
