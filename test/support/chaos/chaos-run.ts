@@ -70,7 +70,7 @@ export async function runChaos(cluster: Cluster, options: ChaosOptions): Promise
   writeFileSync(join(cluster.dir, 'log.jsonl'), log.map((entry) => JSON.stringify(entry)).join('\n'));
   keep(cluster, workload.records, nemesis.journal, seed);
   const began = performance.now();
-  const report = checkHistory({ records: workload.records, log, restarts: nemesis.restarts });
+  const report = checkHistory({ records: workload.records, log });
   violations.push(...report.violations);
   for (const watch of watchers.records) violations.push(...checkWatch(upTo(watch, revision), log));
   const counts = workload.counts();

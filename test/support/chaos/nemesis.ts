@@ -1,6 +1,5 @@
 import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
-import { now } from './workload.js';
 
 /** Kinds of faults, injected in turn. */
 export type Fault = 'kill leader' | 'kill two' | 'kill follower' | 'kill all' | 'pause leader';
@@ -9,8 +8,6 @@ export type Fault = 'kill leader' | 'kill two' | 'kill follower' | 'kill all' | 
 export class Nemesis {
   /** Injected faults with their times, for debugging a failed run. */
   readonly journal: string[] = [];
-  /** When each member was killed: a member that comes back may know less than it did. */
-  readonly restarts = new Map<string, number[]>();
   kills = 0;
   readonly #cluster: Cluster;
   readonly #began = Date.now();
@@ -53,7 +50,6 @@ export class Nemesis {
   async #killAndRestart(names: string[]): Promise<void> {
     this.#note(`kill -9 ${names.join(' ')}`);
     await Promise.all(names.map((name) => this.#cluster.kill9(name)));
-    for (const name of names) this.restarts.set(name, [...(this.restarts.get(name) ?? []), now()]);
     this.kills += names.length;
     await sleep(600);
     this.#note(`restart ${names.join(' ')}`);

@@ -181,7 +181,7 @@ class ClusterRun {
           this.#report.cycles++;
           if (isLossy) this.#report.lossyCycles++;
         }
-        checked = await epoch.finish(nemesis.restarts);
+        checked = await epoch.finish();
         nemesis.mustRun();
         mustHaveCleanLogs(cluster);
       } catch (err) {
@@ -189,7 +189,6 @@ class ClusterRun {
         throw err;
       }
       done += count;
-      nemesis.forget();
       end = checked.end;
       this.#note(checked, isLossy, nemesis);
     }

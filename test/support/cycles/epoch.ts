@@ -7,7 +7,6 @@ import {
   checkSameLogs,
   checkWatch,
   emptyModel,
-  isLinearizable,
 } from '../../../src/sim/checkers/index.js';
 import type { Served } from '../chaos/served.js';
 import { upTo } from '../chaos/up-to.js';
@@ -73,11 +72,8 @@ export class Epoch {
     this.#keep([], []);
   }
 
-  /**
-   * Lets the clients finish and holds what they saw against what every member has. All members are up.
-   * @param restarts when each member was killed
-   */
-  async finish(restarts: ReadonlyMap<string, readonly number[]>): Promise<EpochReport> {
+  /** Lets the clients finish and holds what they saw against what every member has. All members are up. */
+  async finish(): Promise<EpochReport> {
     const cluster = this.#cluster;
     await this.#workload.stop();
     // Last reads, through every member, as part of the history.
@@ -103,8 +99,8 @@ export class Epoch {
     await this.#watchers.finish(revision);
 
     const own = this.#workload.records;
-    const records = [...this.#began.open, ...own].filter((record) => !this.#forgotten(record, restarts));
-    const report = checkHistory({ records, log, initial: state, restarts });
+    const records = [...this.#began.open, ...own];
+    const report = checkHistory({ records, log, initial: state });
     violations.push(...report.violations);
     for (const watch of this.#watchers.records) {
       violations.push(...checkWatch(upTo(watch, revision), log, state.revision, state.kvs));
@@ -152,13 +148,6 @@ export class Epoch {
       hashes.set(name, hash.value.hash);
     }
     return { revision, hashes };
-  }
-
-  /** A member that came back may answer serializable reads from a time before this history. */
-  #forgotten(record: OpRecord, restarts: ReadonlyMap<string, readonly number[]>): boolean {
-    if (record.outcome !== 'ok' || !record.response || isLinearizable(record.op)) return false;
-    if (record.response.revision >= this.#began.state.revision) return false;
-    return (restarts.get(record.member) ?? []).some((time) => time < record.return);
   }
 
   #keep(log: readonly LogRevision[], violations: readonly Violation[]): void {

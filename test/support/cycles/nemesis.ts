@@ -1,5 +1,4 @@
 import type { Rng } from '../../../src/base/util/rng.js';
-import { now } from '../chaos/workload.js';
 import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import type { CyclePlan, NetFault, TargetRole } from './plan.js';
@@ -8,8 +7,6 @@ import type { CyclePlan, NetFault, TargetRole } from './plan.js';
 export class CycleNemesis {
   /** Injected faults with their times, for debugging a failed run. */
   readonly journal: string[] = [];
-  /** When each member was killed, since the last `forget`. */
-  restarts = new Map<string, number[]>();
   kills = 0;
   pauses = 0;
   netFaults = 0;
@@ -22,10 +19,6 @@ export class CycleNemesis {
     this.#cluster = cluster;
     this.#rng = rng;
     this.#lastLeader = cluster.names[0]!;
-  }
-
-  forget(): void {
-    this.restarts = new Map();
   }
 
   async cycle(plan: CyclePlan): Promise<void> {
@@ -63,7 +56,6 @@ export class CycleNemesis {
   async kill(names: readonly string[]): Promise<void> {
     this.mustRun();
     await Promise.all(names.map((name) => this.#cluster.kill9(name)));
-    for (const name of names) this.restarts.set(name, [...(this.restarts.get(name) ?? []), now()]);
     this.kills += names.length;
     this.note(`kill -9 ${names.join(' ')}`);
   }

@@ -52,7 +52,7 @@ export async function importUnderLoad(revisionsBetween: number): Promise<void> {
       await epoch.abandon();
       throw new Error(`${err.message}; logs are in ${cluster.dir}`, { cause: err });
     });
-    const { violations, acknowledged } = await epoch.finish(new Map());
+    const { violations, acknowledged } = await epoch.finish();
     expect(violations.slice(0, 5), `data, logs and history are in ${cluster.dir}`).toEqual([]);
     expect(acknowledged).toBeGreaterThan(3 * revisionsBetween);
     expect(await cluster.ctl('lease', 'keep-alive', '--once', Number(LEASE).toString(16))).toContain('TTL(3600)');

@@ -69,7 +69,7 @@ export async function runMove(options: MoveOptions): Promise<MoveStep[]> {
       try {
         const unequal = await replaceAll(cluster, kind, `${i}${kind[0]}`);
         const seconds = Math.round((performance.now() - began) / 1000);
-        const { end, acknowledged, errors, violations } = await epoch.finish(new Map());
+        const { end, acknowledged, errors, violations } = await epoch.finish();
         const all = [...unequal, ...violations.map(({ rule, message }) => `${rule}: ${message}`)];
         checked = { end, step: { to: kind, seconds, acknowledged, errors, violations: all } };
       } catch (err) {
