@@ -70,7 +70,7 @@ describe('a unary call', () => {
     expect(fatal).toEqual([]);
   });
 
-  test('to a learner is served only for serializable ranges and Status', () => {
+  test('to a learner is served if it is a serializable range or Status, and refused if it needs the quorum', () => {
     const { router } = fakeRouter(reader({ isLearner: true, status: () => ({ errors: [] }) as never }));
     const refused = { code: 9, message: 'etcdserver: rpc not supported for learner' };
     expect(callUnary(router, KV.Range.path, new FakeUnary(rangeOf({}))).status).toEqual(refused);

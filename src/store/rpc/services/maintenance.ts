@@ -22,7 +22,7 @@ export const maintenanceRoutes: Route[] = [
   unary(Maintenance.Status, 'user', status, true),
   unary(Maintenance.Defragment, 'root', defragment),
   unary(Maintenance.Hash, 'root', hash),
-  unary(Maintenance.HashKV, 'root', hashKv),
+  unary(Maintenance.HashKV, 'root', hashKv, true),
   downgradeRoute,
   unary(Maintenance.MoveLeader, 'root', moveLeader),
   stream(Maintenance.Snapshot, 'root', (member, call) => new SnapshotCall(member, call), true),
