@@ -12,12 +12,12 @@ function pages({ commands = [] }: Command, words: string[] = []): string[] {
   ];
 }
 
-/** Leaves out the prose, which is each program's own: description, examples, and what a flag is for. `--in-parts` is Keel's own. */
+/** Leaves out the prose, which is each program's own: description, examples, and what a flag is for. `--in-parts` and `--compare` are Keel's own. */
 function outline(help: string): string {
   return withoutOwnCommands(help)
     .slice(help.indexOf('Usage:'))
     .replace(/etcdctl(?!-)/g, 'keelctl')
-    .replace(/^ +--in-parts .*\n/m, '')
+    .replace(/^ +--(in-parts|compare) .*\n/m, '')
     .replace(/Examples:\n( {2}.*\n)+\n/, '')
     .replace(/^( +(?:-\w, )?--\S+(?: \w+)?) {2,}.*?( \(default .*\))?$/gm, '$1$2');
 }

@@ -8,6 +8,7 @@ import { Exit, Fail } from '../fail.js';
 import { flag } from '../flags.js';
 import type { EndpointHash, EndpointStatus, Health } from '../printers/endpoints.js';
 import { HASH_KV, HEALTH, STATUS } from '../printers/endpoints.js';
+import { compareEndpoints } from './compare-endpoints.js';
 import { ALARM_NAMES } from './maintenance.js';
 import { call } from './rpc.js';
 
@@ -16,11 +17,15 @@ const { Cluster, KV, Maintenance } = wire;
 /** @returns the endpoints of --endpoints, or of all members with --cluster. @throws Fail */
 export async function endpointsOf(context: Context): Promise<string[]> {
   if (!context.flags.bool('cluster')) return context.endpoints;
+  return (await membersOf(context)).flatMap((m) => m.clientUrls);
+}
+
+async function membersOf(context: Context): Promise<readonly wire.Member[]> {
   const list = await call(context, Cluster.MemberList, { linearizable: true }, 'read').catch((err: unknown) => {
     if (err instanceof Fail) throw err;
     throw new Fail(Exit.ERROR, `failed to fetch endpoints from etcd cluster member list: ${errorText(err)}`);
   });
-  return list.members.flatMap((m) => m.clientUrls);
+  return list.members;
 }
 
 async function runHealth(context: Context): Promise<void> {
@@ -70,6 +75,9 @@ async function runStatus(context: Context): Promise<void> {
 }
 
 async function runHashKv(context: Context): Promise<void> {
+  if (context.flags.bool('compare')) {
+    return compareEndpoints(context, context.flags.bool('cluster') ? await membersOf(context) : null);
+  }
   const found: EndpointHash[] = [];
   let failure: string | null = null;
   for (const endpoint of await endpointsOf(context)) {
@@ -131,7 +139,10 @@ The items in the lists are endpoint, ID, version, storage version, db size, db s
       name: 'hashkv',
       use: 'hashkv',
       short: 'Prints the KV history hash for each endpoint in --endpoints',
-      flags: [flag('rev', 'int', '0', 'maximum revision to hash (default: latest revision)')],
+      flags: [
+        flag('compare', 'bool', 'false', 'hash at a revision that all endpoints have, and fail if the hashes differ'),
+        flag('rev', 'int', '0', 'maximum revision to hash (default: latest revision)'),
+      ],
       run: runHashKv,
     },
   ],
