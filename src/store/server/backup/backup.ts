@@ -10,23 +10,23 @@ import { BACKUP_PULSE_MS, recipientsOf } from '../config.js';
 import { refusal, ServerError } from '../errors.js';
 import type { BackupMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
-import { isAges } from './ages.js';
-import { Clocks } from './clocks.js';
-import type { ReadBarrier } from './commit-floor.js';
-import { CommitFloor } from './commit-floor.js';
-import { isProgress } from './coverage.js';
-import type { Decision } from './decide.js';
-import { decide } from './decide.js';
-import { Encryption } from './encryption.js';
-import type { Facts, Waiting } from './facts.js';
 import { isHistory } from './history.js';
-import type { BackupFile } from './layout.js';
+import type { BackupFile } from './layout/layout.js';
 import { Ownership } from './ownership.js';
 import type { Status } from './peers.js';
 import { keysIn, Peers } from './peers.js';
-import { Report } from './report.js';
-import { Tail } from './tail.js';
-import { Writer } from './writer.js';
+import { isAges } from './plan/ages.js';
+import { isProgress } from './plan/coverage.js';
+import type { Decision } from './plan/decide.js';
+import { decide } from './plan/decide.js';
+import { Encryption } from './plan/encryption.js';
+import type { Facts, Waiting } from './plan/facts.js';
+import { Clocks } from './write/clocks.js';
+import type { ReadBarrier } from './write/commit-floor.js';
+import { CommitFloor } from './write/commit-floor.js';
+import { Report } from './write/report.js';
+import { Tail } from './write/tail.js';
+import { Writer } from './write/writer.js';
 
 export interface BackupParts
   extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {

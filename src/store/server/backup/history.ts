@@ -2,7 +2,7 @@ import { crc32c } from '../../../base/util/crc32c.js';
 import type { Disk, Env, FileIdentity, IoCallback } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
 import { memberFolder } from '../data-dir/paths.js';
-import type { Age } from './ages.js';
+import type { Age } from './plan/ages.js';
 
 /** Identity of one line of writes, which has a folder of its own in the destination (DESIGN.md, "Histories"). */
 export interface History {

@@ -1,7 +1,7 @@
 export { runTask, type Task } from '../../../base/util/task.js';
-export { Catalog, type Range, rangeText, readCatalogs } from './catalog.js';
-export { rebuild, type Target } from './export.js';
-export type { Archive } from './file-bytes.js';
-export type { HistoryMark } from './layout.js';
-export { Replica } from './replica.js';
-export { verifyHistory } from './verify.js';
+export type { Archive } from './layout/file-bytes.js';
+export type { HistoryMark } from './layout/layout.js';
+export { Catalog, type Range, rangeText, readCatalogs } from './read/catalog.js';
+export { rebuild, type Target } from './read/export.js';
+export { Replica } from './read/replica.js';
+export { verifyHistory } from './read/verify.js';

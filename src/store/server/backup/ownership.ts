@@ -5,12 +5,12 @@ import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { Task } from '../../../base/util/task.js';
 import { runTask, wait } from '../../../base/util/task.js';
 import type { MemberConfig } from '../config.js';
-import { Ages } from './ages.js';
 import type { History } from './history.js';
 import { newHistory, readHistory, readState, supersedes, writeHistory, writeState } from './history.js';
-import { isInUse } from './pulse.js';
-import { ReadAccess } from './read-access.js';
-import type { Writer } from './writer.js';
+import { Ages } from './plan/ages.js';
+import { isInUse } from './write/pulse.js';
+import { ReadAccess } from './write/read-access.js';
+import type { Writer } from './write/writer.js';
 
 /**
  * What a member knows of its cluster's right to a history.

@@ -1,10 +1,10 @@
 import type { Clock, Timers } from '../../../base/util/env.js';
 import type { MemberParts } from '../replication/parts.js';
-import type { Age } from './ages.js';
-import type { Clocks } from './clocks.js';
-import type { Progress } from './coverage.js';
-import type { Encryption, NewestFile, PeerKeys } from './encryption.js';
 import type { History } from './history.js';
+import type { Age } from './plan/ages.js';
+import type { Progress } from './plan/coverage.js';
+import type { Encryption, NewestFile, PeerKeys } from './plan/encryption.js';
+import type { Clocks } from './write/clocks.js';
 
 /** What members tell each other in the peer request `backup`, and in its answer. Earlier releases lack optional fields. */
 export interface Status {

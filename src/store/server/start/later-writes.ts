@@ -7,9 +7,9 @@ import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { Task } from '../../../base/util/task.js';
 import { runTask, wait } from '../../../base/util/task.js';
 import type { Entry } from '../../raft/index.js';
-import type { BackupFile } from '../backup/layout.js';
-import { linkOf, linksDiffer } from '../backup/layout.js';
-import { LogListing, listHistories, listSnapshots } from '../backup/listing.js';
+import type { BackupFile } from '../backup/layout/layout.js';
+import { linkOf, linksDiffer } from '../backup/layout/layout.js';
+import { LogListing, listHistories, listSnapshots } from '../backup/layout/listing.js';
 
 /** What the member had before it was forced. */
 export interface Survivor {

@@ -15,9 +15,9 @@ import {
   makePutRequest,
 } from '../../../../src/base/wire/index.js';
 import { encodeRevision } from '../../../../src/store/mvcc/revision.js';
-import type { BackupFile, HistoryMark } from '../../../../src/store/server/backup/layout.js';
-import { linkOf } from '../../../../src/store/server/backup/layout.js';
-import type { LogRecord } from '../../../../src/store/server/backup/log-file.js';
+import type { BackupFile, HistoryMark } from '../../../../src/store/server/backup/layout/layout.js';
+import { linkOf } from '../../../../src/store/server/backup/layout/layout.js';
+import type { LogRecord } from '../../../../src/store/server/backup/layout/log-file.js';
 import { Bucket } from '../../../../src/store/storage/backend/index.js';
 import { EMPTY_BYTES, rowBytes, rowCrc } from '../../../../src/store/storage/backend/row.js';
 import { ChunkType, ChunkWriter, encodeHeader, encodeTotals } from '../../../../src/store/storage/snapshot/format.js';

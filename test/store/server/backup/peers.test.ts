@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { Clocks } from '../../../../src/store/server/backup/clocks.js';
-import { Encryption } from '../../../../src/store/server/backup/encryption.js';
 import { Peers } from '../../../../src/store/server/backup/peers.js';
+import { Encryption } from '../../../../src/store/server/backup/plan/encryption.js';
+import { Clocks } from '../../../../src/store/server/backup/write/clocks.js';
 import { WALL } from './machine.js';
 import { Member } from './member.js';
 

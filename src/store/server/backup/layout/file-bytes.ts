@@ -1,0 +1,125 @@
+import { crc32c } from '../../../../base/util/crc32c.js';
+import type { ObjectStore } from '../../../../base/util/object-store.js';
+import type { ByteSource, Packer } from '../../../../base/util/packer.js';
+import type { Task } from '../../../../base/util/task.js';
+import { begin, runTask, wait } from '../../../../base/util/task.js';
+import type { BackupFile } from './layout.js';
+import { DamagedFile, wrongSize } from './layout.js';
+
+/** A destination, with the means to read its files. */
+export interface Archive {
+  readonly store: ObjectStore;
+  readonly packer: Packer;
+  /** Secret keys in the age format. A running member has none. */
+  readonly identities: readonly string[];
+  /** Default: those of keelutl. */
+  readonly flagNames?: FlagNames;
+}
+
+/** The flags that errors name as the way out. */
+export interface FlagNames {
+  readonly identity: string;
+  /** What chooses a state. */
+  readonly target: string;
+  /** What chooses a state when the times of the writes are not known exactly. */
+  readonly exactTarget: string;
+}
+
+export function flagNamesOf({ flagNames }: Archive): FlagNames {
+  return flagNames ?? { identity: '--identity', target: '--revision or --time', exactTarget: '--revision' };
+}
+
+/** Returns the next bytes of a file, or null at its end. */
+export type Pieces = () => Task<Buffer | null>;
+
+const READ_BYTES = 2 << 20;
+/** Codes of errors that concern one file. Any other error concerns the whole destination. */
+const UNREADABLE = new Set([
+  'EACCES',
+  'EPERM',
+  'EIO',
+  'EISDIR',
+  'EBADMSG',
+  'EUCLEAN',
+  'ERR_S3_DENIED',
+  'ERR_S3_OBJECT',
+]);
+
+export function sourceOf(pieces: Pieces): ByteSource {
+  return (done) => void runTask<Buffer | null>(pieces(), done);
+}
+
+export function piecesOf(source: ByteSource): Pieces {
+  return () => wait<Buffer | null>(source);
+}
+
+export function* gather(pieces: Pieces): Task<Buffer> {
+  const all: Buffer[] = [];
+  for (let piece = yield* pieces(); piece !== null; piece = yield* pieces()) all.push(piece);
+  return all.length === 1 ? (all[0] as Buffer) : Buffer.concat(all);
+}
+
+/**
+ * Begins to read a file as it is stored, and stays one piece ahead. The pieces throw DamagedFile, at the latest in place of the end.
+ * @param onRead gets the size of each piece
+ */
+export function storedBytes(store: ObjectStore, file: BackupFile, onRead?: (bytes: number) => void): Pieces {
+  let offset = 0;
+  let crc = 0;
+  const flaw = wrongSize(file);
+  const readAhead = (): Task<Buffer> | null =>
+    flaw !== null || offset === file.size
+      ? null
+      : begin((done) => store.read(file.name, offset, Math.min(READ_BYTES, file.size - offset), done));
+  let reading = readAhead();
+  return function* () {
+    if (flaw !== null) throw flaw;
+    if (reading === null) return null;
+    const piece = yield* unlessUnreadable(file, reading);
+    if (piece.length === 0) throw new DamagedFile(file, 'is cut short');
+    offset += piece.length;
+    reading = readAhead();
+    if (file.sum !== null) crc = crc32c(piece, crc) >>> 0;
+    if (reading === null && crc !== (file.sum?.crc ?? crc)) throw new DamagedFile(file, 'fails its checksum');
+    onRead?.(piece.length);
+    return piece;
+  };
+}
+
+function* unlessUnreadable(file: BackupFile, reading: Task<Buffer>): Task<Buffer> {
+  try {
+    return yield* reading;
+  } catch (err) {
+    const { code = '', message } = err as Error & { code?: string };
+    if (code === 'ENOENT') throw new DamagedFile(file, 'is gone');
+    throw UNREADABLE.has(code) ? new DamagedFile(file, `cannot be read (${message})`, err) : err;
+  }
+}
+
+/** Reads a file for its sum alone. @throws DamagedFile */
+export function* checkSum(stored: Pieces): Task<void> {
+  while ((yield* stored()) !== null);
+}
+
+/**
+ * Decrypts and decompresses the stored bytes of a file. The pieces throw DamagedFile.
+ * @throws Error if the file is encrypted, and there is no identity
+ */
+export function plainBytes(archive: Archive, file: BackupFile, stored: Pieces): Pieces {
+  const { packer, identities } = archive;
+  const flag = flagNamesOf(archive).identity;
+  if (file.layout === 1) return stored;
+  if (file.isEncrypted && identities.length === 0) {
+    throw new Error(`the backup is encrypted; give the file with its secret key as ${flag} FILE`);
+  }
+  const unpacked = piecesOf(packer.unpack(sourceOf(stored), file.isEncrypted ? identities : []));
+  return function* () {
+    try {
+      return yield* unpacked();
+    } catch (err) {
+      const { code, message } = err as Error & { code?: string };
+      if (code === 'ERR_NO_IDENTITY') throw new DamagedFile(file, `is encrypted to a key that ${flag} does not have`);
+      throw code === 'ERR_UNPACK' ? new DamagedFile(file, `is damaged (${message})`) : err;
+    }
+  };
+}

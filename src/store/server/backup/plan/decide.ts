@@ -1,0 +1,121 @@
+import type { BackupFile } from '../layout/layout.js';
+import type { SafeMark } from './coverage.js';
+import { hasGap, restorableOf } from './coverage.js';
+import type { Facts, FolderFacts, HistoryFacts, SnapshotFacts, Waiting } from './facts.js';
+
+/** The next step in looking after the files. One runs at a time, beside the upload of the log and the pulse. */
+export type Action =
+  | { readonly kind: 'wait' }
+  | { readonly kind: 'inspect' }
+  | { readonly kind: 'snapshot' }
+  | { readonly kind: 'read-back'; readonly snapshot: BackupFile }
+  | { readonly kind: 'delete-before'; readonly snapshot: BackupFile }
+  | { readonly kind: 'sweep-pulses' };
+
+export interface Decision {
+  /** The newest state that can be restored. */
+  readonly restorable: SafeMark | null;
+  readonly waiting: Waiting | null;
+  /** Whether anybody has been able to check the files lately. */
+  readonly isVouched: boolean;
+  /** 0 only if the newest write can be restored, and that was checked lately. */
+  readonly lagMs: number;
+  readonly uploadsLog: boolean;
+  readonly writesPulse: boolean;
+  readonly action: Action;
+}
+
+export const HOUR_MS = 3_600_000;
+export const DAY_MS = 24 * HOUR_MS;
+/** Time after which a cluster that could read its files counts as one that never will again. */
+const READS_EXPECTED_MS = 7 * DAY_MS;
+/** Number of pulses after which a backup that nobody has vouched for counts as behind. */
+const VOUCHED_PULSES = 3;
+const WAIT: Action = { kind: 'wait' };
+
+export function inspectEveryMs(retentionMs: number): number {
+  return Math.min(30_000, retentionMs / 4);
+}
+
+/** Turns the facts into the lag and the next action. DESIGN.md has the rules as a table. */
+export function decide(facts: Facts): Decision {
+  const { now, duty, wantsSnapshot, vouchedAt, history } = facts;
+  const restorable = history?.coverage ? restorableOf(history.coverage) : null;
+  const waiting = oldestWaiting(facts, restorable?.index ?? -1);
+  const isVouched = now - vouchedAt <= VOUCHED_PULSES * facts.pulseMs;
+  const behindSince = Math.min(waiting?.since ?? now, isVouched ? now : vouchedAt);
+  const lagMs = waiting === null && isVouched ? 0 : Math.max(1, now - behindSince);
+  // Before it has a coverage, the folder may still turn out to be another cluster's.
+  const mayWrite = history !== null && history.coverage !== null;
+  const mustReadClock = duty === 'upload' && history?.knowsClock === false;
+  const isWorking = duty !== 'none' || wantsSnapshot;
+  return {
+    restorable,
+    waiting,
+    isVouched,
+    lagMs,
+    uploadsLog: mayWrite && duty !== 'none' && history.knowsKeys && history.knowsClock,
+    writesPulse: mayWrite && (duty === 'all' || mustReadClock),
+    action: history !== null && isWorking ? nextAction(facts, history) : WAIT,
+  };
+}
+
+function oldestWaiting({ now, appliedIndex, oldestUnsentAt, waiting }: Facts, restorableIndex: number): Waiting | null {
+  if (restorableIndex >= appliedIndex) return null;
+  if (waiting !== null && restorableIndex <= waiting.after) return { after: restorableIndex, since: waiting.since };
+  return { after: restorableIndex, since: oldestUnsentAt ?? waiting?.since ?? now };
+}
+
+function nextAction(facts: Facts, history: HistoryFacts): Action {
+  const { now, duty, wantsSnapshot } = facts;
+  const { coverage, folder, restUntil } = history;
+  const inspection: Action = wantsSnapshot || now >= restUntil.inspection ? { kind: 'inspect' } : WAIT;
+  if (coverage === null) return inspection;
+  if (folder === null) return duty === 'all' || wantsSnapshot || !history.knowsKeys ? inspection : WAIT;
+  // Without the keys this snapshot fails, which tells the caller why.
+  if (wantsSnapshot) return { kind: 'snapshot' };
+  if (duty !== 'all') return WAIT;
+
+  const maySnapshot = history.knowsKeys && now >= restUntil.snapshot;
+  const needsSnapshot = hasGap(coverage);
+  // After a failure retention goes first, since the destination may be full.
+  if (maySnapshot && needsSnapshot && !history.hasFailedSnapshot) return { kind: 'snapshot' };
+  const retention = now >= restUntil.retention ? retentionStep(facts, history, folder) : null;
+  if (retention !== null) return retention;
+  if (maySnapshot && (needsSnapshot || isSnapshotDue(facts, history, folder))) return { kind: 'snapshot' };
+  if (now - folder.endedAt >= inspectEveryMs(facts.retentionMs)) return inspection;
+  return history.hasOldPulses && now >= restUntil.sweep ? { kind: 'sweep-pulses' } : WAIT;
+}
+
+function isSnapshotDue({ appliedIndex }: Facts, history: HistoryFacts, folder: FolderFacts): boolean {
+  const newestIndex = folder.snapshots.at(-1)?.file.index ?? -1;
+  return history.isLogLong || (newestIndex < appliedIndex && newestIndex <= history.renewUpTo);
+}
+
+/**
+ * Looks for the newest snapshot that is older than the retention time and is known to replace the files before it. So the last good
+ * snapshot stays for ever, however long the cluster is idle or its uploads fail.
+ */
+function retentionStep(facts: Facts, history: HistoryFacts, folder: FolderFacts): Action | null {
+  const expiredUpTo = Math.min(history.expiredUpTo, facts.appliedIndex);
+  const expired = folder.snapshots.filter(({ file }) => history.prunedTo < file.index && file.index <= expiredUpTo);
+  for (const snapshot of expired.reverse()) {
+    const { file, verdict } = snapshot;
+    if (!isVerdictFresh(facts, snapshot, folder)) return { kind: 'read-back', snapshot: file };
+    const isChecked = verdict === 'intact' || (verdict === 'unchecked' && mayNeverRead(facts, history));
+    if (isChecked) return { kind: 'delete-before', snapshot: file };
+  }
+  return null;
+}
+
+/** A read that was denied is tried again after each inspection. Any other, which may be of gigabytes, holds for longer. */
+function isVerdictFresh({ now, retentionMs }: Facts, snapshot: SnapshotFacts, folder: FolderFacts): boolean {
+  if (snapshot.triedAt >= folder.listedAt) return true;
+  return snapshot.verdict !== 'unchecked' && now - snapshot.triedAt < Math.min(DAY_MS, retentionMs / 4);
+}
+
+/** Whether reads are denied by design, and not by a fault that will pass. Only then does the right size count as a check. */
+function mayNeverRead({ now, retentionMs }: Facts, { readAt, deniedSince }: HistoryFacts): boolean {
+  if (deniedSince === null) return false;
+  return now - deniedSince >= Math.min(HOUR_MS, retentionMs) && now - readAt >= READS_EXPECTED_MS;
+}

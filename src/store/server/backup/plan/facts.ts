@@ -1,0 +1,82 @@
+import type { BackupFile } from '../layout/layout.js';
+import type { Coverage } from './coverage.js';
+
+/* What decide.ts decides on. All times are monotonic, in ms. */
+
+/**
+ * - `intact`: the file was read back, and has its checksum.
+ * - `damaged`: it has not, or it cannot be read although this member may read.
+ * - `unchecked`: it has the right size, and was not read yet, or the destination has denied the read.
+ */
+export type Verdict = 'intact' | 'damaged' | 'unchecked';
+
+export interface SnapshotFacts {
+  readonly file: BackupFile;
+  readonly verdict: Verdict;
+  /** Time of the last attempt to read it; -Infinity if there was none. */
+  readonly triedAt: number;
+}
+
+/** The result of an inspection. */
+export interface FolderFacts {
+  readonly listedAt: number;
+  readonly endedAt: number;
+  /** In the order of the log. */
+  readonly snapshots: readonly SnapshotFacts[];
+}
+
+/** Kinds of work. After each, the next work of its kind may have to wait. */
+export type Work = 'inspection' | 'snapshot' | 'retention' | 'sweep';
+
+/** The facts of a history that the cluster owns. */
+export interface HistoryFacts {
+  /** Null until the destination or the leader has told where the log ends. */
+  readonly coverage: Coverage | null;
+  /** Null before the first inspection, and whenever the last one may no longer hold. */
+  readonly folder: FolderFacts | null;
+  /** Whether this member knows to which keys it must encrypt, or knows that no member encrypts. */
+  readonly knowsKeys: boolean;
+  /** Whether it has read the destination's clock, without which it cannot name a file. */
+  readonly knowsClock: boolean;
+  /** Last time at which any member has read a file of the history; -Infinity if none ever has. */
+  readonly readAt: number;
+  /** Time since which all reads of this member were denied; null if the last one was not. */
+  readonly deniedSince: number | null;
+  /** Whether the log since the newest snapshot would take longer to apply than a snapshot to write. */
+  readonly isLogLong: boolean;
+  /** Snapshots up to this index are older than the interval between two snapshots. */
+  readonly renewUpTo: number;
+  /** Snapshots up to this index are older than the retention time. */
+  readonly expiredUpTo: number;
+  /** Index of the snapshot before which this member has deleted all files; -1 if there is none. */
+  readonly prunedTo: number;
+  readonly hasOldPulses: boolean;
+  readonly hasFailedSnapshot: boolean;
+  readonly restUntil: Readonly<Record<Work, number>>;
+}
+
+/** The oldest write that cannot be restored. */
+export interface Waiting {
+  /** The index that could be restored when this write was found; -1 for none. */
+  readonly after: number;
+  readonly since: number;
+}
+
+export interface Facts {
+  readonly now: number;
+  readonly retentionMs: number;
+  readonly pulseMs: number;
+  /** What the member's role asks of it: nothing, to upload the log, or also to look after the files. */
+  readonly duty: 'none' | 'upload' | 'all';
+  /** Whether `keelctl backup now` waits for a snapshot. */
+  readonly wantsSnapshot: boolean;
+  readonly appliedIndex: number;
+  /** Time of the apply of the oldest entry that waits in the tail; null if none does. */
+  readonly oldestUnsentAt: number | null;
+  /** That of the last decision. Writes that were uploaded and then lost are no longer in the tail. */
+  readonly waiting: Waiting | null;
+  /** Last time at which this member or the leader could write to the destination and inspect it. */
+  readonly vouchedAt: number;
+  /** Null while it is not known to which history the cluster may write. */
+  readonly history: HistoryFacts | null;
+}

@@ -1,0 +1,137 @@
+import type { Env, IoCallback } from '../../../../base/util/env.js';
+import { nullLogger } from '../../../../base/util/log.js';
+import type { Task } from '../../../../base/util/task.js';
+import { wait } from '../../../../base/util/task.js';
+import { ConfChange } from '../../../../base/wire/index.js';
+import { makeTokens } from '../../../auth/index.js';
+import type { MvccStore } from '../../../mvcc/index.js';
+import type { Entry } from '../../../raft/index.js';
+import type { StoredBackend } from '../../../storage/backend/index.js';
+import { openBackend } from '../../../storage/backend/index.js';
+import { SnapshotImport } from '../../../storage/snapshot/index.js';
+import { RequestIds } from '../../ids.js';
+import { Applier } from '../../state/applier.js';
+import { confStateJson, memberChange } from '../../state/conf-changes.js';
+import type { ReplicatedState } from '../../state/load.js';
+import { openState, reloadState } from '../../state/load.js';
+import { Quota } from '../../state/quota.js';
+import { SlowApplies } from '../../state/slow-applies.js';
+import type { Pieces } from '../layout/file-bytes.js';
+import type { BackupFile } from '../layout/layout.js';
+import { readSnapshot } from '../layout/snapshot-file.js';
+
+const CACHE_BYTES = 8 << 20;
+/** Bytes of entries that are applied before the flushes get a turn. */
+const TURN_BYTES = 128 << 10;
+
+/** A member's state without raft, peers or clients, in a folder of its own. It applies entries with the member's applier. */
+export class Replica {
+  readonly backend: StoredBackend;
+  readonly mvcc: MvccStore;
+  readonly #env: Env;
+  readonly #state: ReplicatedState;
+  #applier: Applier | null = null;
+  #turnBytes = 0;
+  #failure: Error | null = null;
+  /** Callback of a wait that a failed flush would never end. */
+  #waiter: IoCallback | null = null;
+
+  private constructor(env: Env, state: ReplicatedState) {
+    const { backend, mvcc } = state;
+    this.#env = env;
+    this.backend = backend;
+    this.mvcc = mvcc;
+    this.#state = state;
+    backend.onError = (err) => {
+      this.#failure ??= err;
+      this.#wake();
+    };
+    backend.onDrain = () => this.#wake();
+  }
+
+  /** Creates an empty one in `dir`. */
+  static *create(env: Env, dir: string): Task<Replica> {
+    const backend = yield* wait<StoredBackend>((done) => openBackend(env, dir, { overlayBytesMax: 8 << 20 }, done));
+    const keys = { valueCacheBytes: CACHE_BYTES, eventLogRevisions: 0 };
+    return new Replica(env, yield* openState(env.clock, backend, { leases: {}, keys }));
+  }
+
+  /** Takes the state of a snapshot. @throws DamagedFile, after which another snapshot may be loaded */
+  *load(file: BackupFile, plain: Pieces): Task<void> {
+    const { backend, mvcc } = this;
+    const preload = mvcc.preload();
+    const incoming = new SnapshotImport(this.#env, backend, preload, { isBulk: true });
+    try {
+      yield* readSnapshot(file, plain, (chunk) => wait((done) => incoming.write(chunk, done)));
+      yield* wait((done) => incoming.end((err) => done(err)));
+    } catch (err) {
+      yield* wait((done) => incoming.abort(() => done(null)));
+      throw err;
+    }
+    mvcc.suspend();
+    yield* wait((done) => incoming.install(done));
+    yield* reloadState(this.#env.clock, this.#state, preload);
+    this.#applier = this.#makeApplier();
+  }
+
+  #makeApplier(): Applier {
+    const { backend, membership, alarms, auth } = this.#state;
+    const tokens = makeTokens('simple', 1, this.#env);
+    auth.tokens = tokens;
+    const changeMembers = (entry: Entry): void => {
+      const change = memberChange(ConfChange.decode(entry.data));
+      if (membership.check(change, change.maxLearners ?? Number.POSITIVE_INFINITY) !== null) return;
+      membership.apply(change);
+      const ids = (areLearners: boolean) =>
+        membership.all().flatMap(({ id, isLearner }) => (isLearner === areLearners ? [id] : []));
+      backend.setConfState(Buffer.from(confStateJson({ voters: ids(false), learners: ids(true) })));
+    };
+    return new Applier(
+      { ...this.#state, tokens },
+      {
+        log: nullLogger,
+        ids: new RequestIds(0n, 0),
+        proposals: { applied: () => undefined },
+        quota: new Quota(Number.POSITIVE_INFINITY, { memberId: 0n, size: 0, proposeAlarm: () => {} }, alarms),
+        confChanges: { apply: changeMembers },
+        divergence: { applied: () => {} },
+        slowApplies: new SlowApplies(this.#env.clock, nullLogger, Number.POSITIVE_INFINITY),
+        agreement: { check: () => {} },
+      },
+    );
+  }
+
+  /** Applies entries, and finishes a compaction among them. */
+  *apply(entries: readonly Entry[]): Task<void> {
+    const applier = this.#applier as Applier;
+    if (!applier.apply(entries)) while (!applier.resume());
+    for (const entry of entries) this.#turnBytes += entry.dataBytes + 100;
+    if (this.#turnBytes >= TURN_BYTES) yield* this.#rest();
+    yield* this.compact();
+  }
+
+  /** Deletes the rows that a compaction has made unreachable. */
+  *compact(): Task<void> {
+    while (this.mvcc.step()) yield* this.#rest();
+  }
+
+  *#rest(): Task<void> {
+    this.#turnBytes = 0;
+    yield* wait((done) => {
+      this.#waiter = done;
+      if (!this.backend.full || this.#failure !== null) this.#env.timers.defer(() => this.#wake());
+    });
+  }
+
+  #wake(): void {
+    const waiter = this.#waiter;
+    this.#waiter = null;
+    waiter?.(this.#failure);
+  }
+
+  *close(): Task<void> {
+    this.mvcc.close();
+    // The folder is thrown away, so a failure to flush it does not matter.
+    yield* wait((done) => this.backend.close(() => done(null)));
+  }
+}

@@ -1,0 +1,60 @@
+import type { Task } from '../../../../base/util/task.js';
+import type { Archive, Pieces } from '../layout/file-bytes.js';
+import { checkSum, gather, plainBytes, storedBytes } from '../layout/file-bytes.js';
+import type { BackupFile } from '../layout/layout.js';
+import { continues, DamagedFile } from '../layout/layout.js';
+import { LogListing } from '../layout/listing.js';
+import { decodeLogFile } from '../layout/log-file.js';
+import { checkSnapshot } from '../layout/snapshot-file.js';
+import { Catalog } from './catalog.js';
+import { LogReader } from './log-reader.js';
+
+export interface Verdict {
+  /** Has the damaged files among its problems. */
+  readonly checked: Catalog;
+  /** Encrypted files of which only the sum was checked, since there was no key. */
+  readonly unopenedFiles: number;
+}
+
+/** Reads every file of a history. @param onRead gets the number of further bytes that are done */
+export function* verifyHistory(archive: Archive, listed: Catalog, onRead: (bytes: number) => void): Task<Verdict> {
+  const { store, identities } = archive;
+  const checked = new Catalog(listed.history);
+  let unopenedFiles = 0;
+  /** The last intact file of the log. */
+  let end: BackupFile | null = null;
+
+  function* checkLog(file: BackupFile, plain: Pieces): Task<void> {
+    const bytes = yield* gather(plain);
+    for (const before of listed.snapshots) if (continues(file, before.index)) decodeLogFile(file, bytes, before);
+    decodeLogFile(file, bytes, end !== null && continues(file, end.index) ? end : null);
+    end = file;
+  }
+
+  function* check(file: BackupFile, stored: Pieces): Task<void> {
+    try {
+      if (file.isEncrypted && identities.length === 0) {
+        unopenedFiles++;
+        if (file.sum === null) throw new DamagedFile(file, 'has lost its .sum file, so only --identity can check it');
+        yield* checkSum(stored);
+      } else yield* (file.first === 0 ? checkSnapshot : checkLog)(file, plainBytes(archive, file, stored));
+      checked.add(file);
+    } catch (err) {
+      if (!(err instanceof DamagedFile)) throw err;
+      checked.add(file, err.message);
+    }
+  }
+
+  const snapshots = listed.snapshots.toReversed();
+  const logs = new LogReader(store, new LogListing(store, listed.history));
+  for (;;) {
+    const open = yield* logs.next();
+    while (snapshots.length > 0 && (open === null || (snapshots.at(-1) as BackupFile).index < open.file.index)) {
+      const snapshot = snapshots.pop() as BackupFile;
+      yield* check(snapshot, storedBytes(store, snapshot, onRead));
+    }
+    if (open === null) return { checked, unopenedFiles };
+    yield* check(open.file, open.stored);
+    onRead(open.file.size);
+  }
+}

@@ -1,0 +1,31 @@
+import { assert } from '../../../../base/util/assert.js';
+import type { Coverage } from '../plan/coverage.js';
+import type { Tail } from './tail.js';
+
+/** Holds the coverage of a history, which uploads, inspections and the leader all add to, and drops the uploaded entries from the tail. */
+export class Ledger {
+  /** Bytes of log since the newest snapshot. Those of this member count before their compression. */
+  logBytes = 0;
+  readonly #tail: Tail;
+  #coverage: Coverage | null = null;
+
+  constructor(tail: Tail) {
+    this.#tail = tail;
+  }
+
+  /** Null until the destination or the leader has told where the log ends. */
+  get coverage(): Coverage | null {
+    return this.#coverage;
+  }
+
+  get known(): Coverage {
+    assert(this.#coverage !== null, 'backup: the end of the uploaded log is not known yet');
+    return this.#coverage;
+  }
+
+  set(coverage: Coverage): void {
+    assert(coverage.shipped >= (this.#coverage?.shipped ?? 0), 'backup: the uploaded log has become shorter');
+    this.#coverage = coverage;
+    this.#tail.keepAfter(coverage.shipped);
+  }
+}

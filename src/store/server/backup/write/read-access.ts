@@ -1,0 +1,35 @@
+import type { Clock } from '../../../../base/util/env.js';
+
+/** Remembers whether the files of a history could be read, which tells a passing denial from credentials that may only write. */
+export class ReadAccess {
+  /** Last monotonic time at which any member has read a file; -Infinity if none ever has. */
+  readAt = Number.NEGATIVE_INFINITY;
+  /** Time since which all reads of this member were denied; null if the last one was not. */
+  deniedSince: number | null = null;
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  allowed(): void {
+    this.readAt = this.#clock.now();
+    this.deniedSince = null;
+  }
+
+  denied(): void {
+    this.deniedSince ??= this.#clock.now();
+  }
+
+  /** Time since the last read, for peers and for the next start; null if there was none. */
+  get readAgeMs(): number | null {
+    return Number.isFinite(this.readAt) ? Math.ceil(this.#clock.now() - this.readAt) : null;
+  }
+
+  /** Takes the `readAgeMs` of a peer or of an earlier process. */
+  note(readAgeMs: unknown): void {
+    if (typeof readAgeMs === 'number' && readAgeMs >= 0) {
+      this.readAt = Math.max(this.readAt, this.#clock.now() - readAgeMs);
+    }
+  }
+}

@@ -1,0 +1,52 @@
+import type { ObjectStore } from '../../../../base/util/object-store.js';
+import type { Task } from '../../../../base/util/task.js';
+import { begin } from '../../../../base/util/task.js';
+import type { BackupFile } from '../layout/layout.js';
+import { folderOf, indexText, LAYOUTS } from '../layout/layout.js';
+import { Listing } from '../layout/listing.js';
+
+const DELETES_AT_ONCE = 8;
+
+/**
+ * Deletes what no restore from the snapshot `base` or a later one needs.
+ * @returns the number of deleted files
+ */
+export function* deleteBefore(store: ObjectStore, history: string, base: BackupFile): Task<number> {
+  let deleted = 0;
+  // Snapshots go first. If this is interrupted, log without a snapshot is left, and no range with a hole.
+  for (const layout of LAYOUTS)
+    deleted += yield* deleteBelow(store, folderOf(history, 'snapshots', layout), base.index);
+  for (const layout of LAYOUTS) deleted += yield* deleteBelow(store, folderOf(history, 'log', layout), base.index + 1);
+  return deleted;
+}
+
+/** Deletes the files of a folder whose names begin with a lower index than `end`. */
+function deleteBelow(store: ObjectStore, folder: string, end: number): Task<number> {
+  return deleteListed(store, new Listing(store, folder), {
+    isOld: (name) => /^\d{16}-[^/]+$/.test(name.slice(folder.length)),
+    endName: folder + indexText(end),
+  });
+}
+
+/**
+ * Deletes the objects of a listing that are old, as far as their names sort before `endName`.
+ * @returns their number
+ */
+export function* deleteListed(
+  store: ObjectStore,
+  listing: Listing,
+  { isOld, endName }: { isOld: (name: string) => boolean; endName?: string },
+): Task<number> {
+  const calls: Task<void>[] = [];
+  let deleted = 0;
+  for (let file = yield* listing.next(); file !== null; file = yield* listing.next()) {
+    const { name } = file;
+    if (endName !== undefined && name >= endName) break;
+    if (!isOld(name)) continue;
+    if (calls.length === DELETES_AT_ONCE) yield* calls.shift() as Task<void>;
+    calls.push(begin((done) => store.delete(name, done)));
+    deleted++;
+  }
+  for (const call of calls) yield* call;
+  return deleted;
+}

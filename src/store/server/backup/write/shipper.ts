@@ -1,0 +1,102 @@
+import { assert } from '../../../../base/util/assert.js';
+import { crc32c } from '../../../../base/util/crc32c.js';
+import type { Env } from '../../../../base/util/env.js';
+import type { ObjectStore } from '../../../../base/util/object-store.js';
+import type { Task } from '../../../../base/util/task.js';
+import { runTask, wait } from '../../../../base/util/task.js';
+import { gather, piecesOf } from '../layout/file-bytes.js';
+import type { HistoryMark } from '../layout/layout.js';
+import { logName } from '../layout/layout.js';
+import { firstObject } from '../layout/listing.js';
+import { logFileBytes, writeLogFile } from '../layout/log-file.js';
+import type { Coverage } from '../plan/coverage.js';
+import type { Clocks } from './clocks.js';
+import type { Tail, TailPiece } from './tail.js';
+
+export interface ShipperParts {
+  readonly env: Env;
+  readonly clocks: Clocks;
+  readonly store: ObjectStore;
+  readonly tail: Tail;
+  /** Size from which a file is written without a wait. */
+  readonly fileBytes: number;
+}
+
+/** A file of the log that is in the destination. */
+export interface Shipped {
+  readonly end: HistoryMark;
+  /** Its size before compression. */
+  readonly bytes: number;
+  readonly isEncrypted: boolean;
+}
+
+/** Least time from one small file to the next. With the time to replace a lost leader, it makes the five seconds. */
+const FILE_EVERY_MS = 2000;
+const RETRY_MS = 500;
+
+/** Uploads the tail to the folder of one history, a file at a time. */
+export class Shipper {
+  /** Monotonic time at which the upload in flight began; null if there is none. */
+  busySince: number | null = null;
+  /** Error of the last upload. */
+  failure: Error | null = null;
+  readonly #parts: ShipperParts;
+  readonly #history: string;
+  /** Memory of the file in flight, which files of a like size use again. */
+  #memory = Buffer.alloc(0);
+  /** Name of the last file that this member has tried to write. */
+  #triedName = '';
+  #dueAt = 0;
+  #cancel: (() => void) | null = null;
+
+  constructor(parts: ShipperParts, history: string) {
+    this.#parts = parts;
+    this.#history = history;
+  }
+
+  get isDue(): boolean {
+    const { env, tail, fileBytes } = this.#parts;
+    return env.clock.now() >= this.#dueAt || (tail.bytes >= fileBytes && this.failure === null);
+  }
+
+  /** Uploads the oldest pieces of the tail, which must continue the coverage. */
+  ship(coverage: Coverage, keys: readonly string[], done: (err: Error | null, file: Shipped | null) => void): void {
+    const { env, tail, fileBytes } = this.#parts;
+    const start = env.clock.now();
+    this.busySince = start;
+    this.#cancel = runTask(this.#upload(tail.take(2 * fileBytes), coverage, keys), (err, file) => {
+      const retryMs = this.failure === null ? RETRY_MS : FILE_EVERY_MS;
+      this.busySince = null;
+      this.#dueAt = err === null ? start + FILE_EVERY_MS : env.clock.now() + retryMs;
+      this.failure = err;
+      done(err, file);
+    });
+  }
+
+  *#upload(pieces: readonly TailPiece[], { shipped, isResumed }: Coverage, keys: readonly string[]): Task<Shipped> {
+    const { env, clocks, store } = this.#parts;
+    const { first, linkBefore } = pieces[0] as TailPiece;
+    const end = clocks.mark(pieces.at(-1) as TailPiece);
+    assert(
+      first <= shipped + 1 && shipped < end.index,
+      () => `backup: entries ${first} to ${end.index} after ${shipped}`,
+    );
+    const length = logFileBytes(pieces);
+    if (this.#memory.length < length || this.#memory.length > 8 * length)
+      this.#memory = Buffer.allocUnsafeSlow(Math.ceil(1.25 * length));
+    const plain = [writeLogFile(this.#memory.subarray(0, length), linkBefore, pieces, (piece) => clocks.bounds(piece))];
+    const bytes = yield* gather(piecesOf(env.packer.pack((done) => done(null, plain.pop() ?? null), keys)));
+    const isEncrypted = keys.length > 0;
+    const sum = { size: bytes.length, crc: crc32c(bytes) >>> 0 };
+    const name = logName(this.#history, { ...end, first, isResumed, isEncrypted }, sum);
+    // A write that failed may have taken effect, and a bucket that forbids overwrites would then refuse this name for ever.
+    const isStored = name === this.#triedName && (yield* firstObject(store, name))?.name === name;
+    this.#triedName = name;
+    if (!isStored) yield* wait((done) => store.put(name, bytes, done));
+    return { end, bytes: length, isEncrypted };
+  }
+
+  close(): void {
+    this.#cancel?.();
+  }
+}

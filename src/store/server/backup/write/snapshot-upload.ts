@@ -1,0 +1,86 @@
+import { crc32c } from '../../../../base/util/crc32c.js';
+import type { Env } from '../../../../base/util/env.js';
+import type { ObjectStore } from '../../../../base/util/object-store.js';
+import type { Task } from '../../../../base/util/task.js';
+import { wait } from '../../../../base/util/task.js';
+import type { BackendPin, StoredBackend } from '../../../storage/backend/index.js';
+import type { SnapshotExport } from '../../../storage/snapshot/index.js';
+import { exportSnapshot } from '../../../storage/snapshot/index.js';
+import { piecesOf, sourceOf } from '../layout/file-bytes.js';
+import { snapshotName, sumName } from '../layout/layout.js';
+import { snapshotBytes } from '../layout/snapshot-file.js';
+import type { Clocks } from './clocks.js';
+import type { Pulse } from './pulse.js';
+import type { Moment, Tail } from './tail.js';
+
+export interface SnapshotParts {
+  readonly env: Env;
+  readonly store: ObjectStore;
+  readonly backend: StoredBackend;
+  readonly tail: Tail;
+  readonly clocks: Clocks;
+  readonly pulse: Pulse;
+}
+
+/** Writes a snapshot of the store as it is now. @returns the name of its file */
+export function* writeSnapshot(parts: SnapshotParts, history: string, keys: readonly string[]): Task<string> {
+  const { env, backend, tail, clocks, pulse } = parts;
+  const { pin, moment } = yield* pinStore(backend, tail);
+  const source = exportSnapshot(pin, env.timers);
+  try {
+    // The store is pinned first, so that the backup of a new cluster begins before its first write.
+    if (!clocks.knowsDestination) yield* pulse.beat();
+    const name = snapshotName(history, clocks.mark(moment), env.crypto.randomBytes(4).toString('hex'), keys.length > 0);
+    yield* uploadSnapshot({ ...parts, recipients: keys }, source, name);
+    return name;
+  } finally {
+    source.close();
+  }
+}
+
+/** Pins the store. Entries are applied while it is flushed, so the pin's moment is known only afterwards. */
+export function* pinStore(backend: StoredBackend, tail: Tail): Task<{ pin: BackendPin; moment: Moment }> {
+  const moments = [tail.last];
+  let isWanted = true;
+  tail.onApplied = (moment) => moments.push(moment);
+  try {
+    yield* wait((done) => backend.flush(done));
+    const pin = yield* wait<BackendPin>((done) =>
+      backend.pin((err, made) => (isWanted ? done(err, made) : made?.close())),
+    );
+    const moment = moments.find(({ index }) => index === pin.index);
+    if (moment !== undefined) return { pin, moment };
+    pin.close();
+    throw new Error('a snapshot from the leader has replaced the store');
+  } finally {
+    isWanted = false;
+    tail.onApplied = null;
+  }
+}
+
+/** Writes a snapshot file and its sum. */
+export function* uploadSnapshot(
+  { env, store, recipients }: { env: Env; store: ObjectStore; recipients: readonly string[] },
+  source: SnapshotExport,
+  name: string,
+): Task<void> {
+  const packed = piecesOf(env.packer.pack(sourceOf(snapshotBytes(source)), recipients));
+  const upload = store.upload(name);
+  const sum = { size: 0, crc: 0 };
+  let isFinished = false;
+  try {
+    for (;;) {
+      const piece = yield* packed();
+      if (piece === null) break;
+      sum.size += piece.length;
+      sum.crc = crc32c(piece, sum.crc) >>> 0;
+      yield* wait((done) => upload.write(piece, done));
+    }
+    // The sum goes first, so that no member sees the snapshot without it.
+    yield* wait((done) => store.put(sumName(name, sum), Buffer.alloc(0), done));
+    yield* wait((done) => upload.finish(done));
+    isFinished = true;
+  } finally {
+    if (!isFinished) upload.abort();
+  }
+}
