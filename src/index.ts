@@ -8,8 +8,8 @@
  *
  * The client for TypeScript is `keel/client`.
  */
-export { JsonLogger, type JsonLoggerOptions } from './base/env/json-logger.js';
-export type { Rotation } from './base/env/rotating-file.js';
+export { JsonLogger, type JsonLoggerOptions } from './base/env/logs/json-logger.js';
+export type { Rotation } from './base/env/logs/rotating-file.js';
 export { TlsError, tlsVersions } from './base/env/tls/index.js';
 export { type LogFields, type Logger, type LogLevel, nullLogger } from './base/util/log.js';
 export { ListenError } from './store/embed/listen-url.js';

@@ -71,14 +71,14 @@ const SEEN_ONLY_BY: Readonly<Record<string, readonly string[]>> = {
 
 /** Packages, and the folders that may import them. */
 const PACKAGES: Record<string, readonly string[]> = {
-  '@aws-sdk/client-s3': ['base/env/s3'],
-  '@smithy/core': ['base/env/s3'],
+  '@aws-sdk/client-s3': ['base/env/backup/s3'],
+  '@smithy/core': ['base/env/backup/s3'],
   '@grpc/grpc-js': ['store/rpc', 'client'],
   '@grpc/proto-loader': ['store/embed'],
   'age-encryption': ['base/env'],
-  'agent-base': ['base/env/s3'],
-  'http-proxy-agent': ['base/env/s3'],
-  'https-proxy-agent': ['base/env/s3'],
+  'agent-base': ['base/env/backup/s3'],
+  'http-proxy-agent': ['base/env/backup/s3'],
+  'https-proxy-agent': ['base/env/backup/s3'],
   bcryptjs: ['base/env', 'cli'],
   '@preact/signals': ['ui'],
   'classic-level': ['base/env', 'base/leveldb'],

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { KvStore } from '../../src/base/util/env.js';
 import type { SimLevelOptions } from '../../src/sim/store.js';
-import { b, storeSuite } from '../base/env/store-suite.js';
+import { b, storeSuite } from '../base/env/backup/store-suite.js';
 import { SimWorld } from '../store/storage/support/sim-world.js';
 import { defaultSeed } from '../support/slow.js';
 

@@ -17,7 +17,7 @@ const SLOWEST = [
   'fuzz/seeded',
   'sim/helpers',
   'interop/snapshot',
-  'base/env/s3',
+  'base/env/backup/s3',
   'store/server/start/import/crash',
 ];
 

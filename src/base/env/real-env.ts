@@ -6,17 +6,17 @@ import type { ObjectStore, ObjectStoreOptions } from '../util/object-store.js';
 import type { Packer } from '../util/packer.js';
 import { Rng } from '../util/rng.js';
 import { setLongTimeout } from '../util/timeout.js';
-import { BcryptThread } from './bcrypt.js';
-import { FolderStore } from './folder-store.js';
+import { BcryptThread } from './auth/bcrypt.js';
+import { makeTokenSigner } from './auth/token-signer.js';
+import { FolderStore } from './backup/folder-store.js';
+import { realPacker } from './backup/real-packer.js';
+import { openS3 } from './backup/s3/index.js';
+import type { LevelOptions } from './disk/level-store.js';
+import { LevelStores } from './disk/level-store.js';
+import { RealDisk } from './disk/real-disk.js';
 import { InlinePolicy } from './inline-policy.js';
-import { JsonLogger } from './json-logger.js';
-import type { LevelOptions } from './level-store.js';
-import { LevelStores } from './level-store.js';
-import { RealDisk } from './real-disk.js';
+import { JsonLogger } from './logs/json-logger.js';
 import { RealNet } from './real-net.js';
-import { realPacker } from './real-packer.js';
-import { openS3 } from './s3/index.js';
-import { makeTokenSigner } from './token-signer.js';
 
 export interface RealEnvOptions {
   /** Default: JSON lines to stderr. */

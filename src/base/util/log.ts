@@ -1,5 +1,5 @@
 /**
- * Severity of a log line. A real member logs JSON lines (src/base/env/json-logger.ts), the simulator keeps them in a list, and
+ * Severity of a log line. A real member logs JSON lines (src/base/env/logs/json-logger.ts), the simulator keeps them in a list, and
  * most tests drop them.
  */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { JsonLogger } from '../../base/env/json-logger.js';
+import type { JsonLogger } from '../../base/env/logs/json-logger.js';
 import { makeFolderDurably } from '../../base/util/durable-file.js';
 import type { MemberConfig, RunningMember } from '../../index.js';
 import { startMember } from '../../index.js';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { JsonLogger } from '../../base/env/json-logger.js';
+import { JsonLogger } from '../../base/env/logs/json-logger.js';
 import type { LogLevel } from '../../base/util/log.js';
 import { readPem, readText } from '../../base/util/text-file.js';
 import { SERVES, SUPERVISED } from '../../cluster/member-process.js';

@@ -1,9 +1,9 @@
-import { journal } from '../../base/env/journal.js';
-import { JsonLogger, toStream } from '../../base/env/json-logger.js';
-import type { Rotation } from '../../base/env/rotating-file.js';
+import { JsonLogger, toStream } from '../../base/env/logs/json-logger.js';
+import type { Rotation } from '../../base/env/logs/rotating-file.js';
 import type { LogLevel } from '../../base/util/log.js';
 import { LOG_LEVELS } from '../../base/util/log.js';
 import { FlagError } from './flag-set.js';
+import { journal } from './journal.js';
 
 /** Settings of the log flags. */
 export interface LogConfig {

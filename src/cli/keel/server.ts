@@ -1,7 +1,5 @@
-import { collectBuffers } from '../../base/env/buffer-gc.js';
-import { growHeapFreely, keepYoungGenerationSmall } from '../../base/env/heap.js';
-import { JsonLogger } from '../../base/env/json-logger.js';
-import { usedBytes } from '../../base/env/process-memory.js';
+import { JsonLogger } from '../../base/env/logs/json-logger.js';
+import { usedBytes } from '../../base/env/system/process-memory.js';
 import { poolsOf } from '../../base/memory/index.js';
 import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
@@ -18,6 +16,8 @@ import type { ServerConfig } from './server-config.js';
 import { ConfigError, serverConfig } from './server-config.js';
 import { SHORT_USAGE, serverFlags, serverUsage } from './server-flags.js';
 import { notifySystemd } from './systemd.js';
+import { collectBuffers } from './v8/buffer-gc.js';
+import { growHeapFreely, keepYoungGenerationSmall } from './v8/heap-flags.js';
 
 /** `keel server`, and plain `keel --name …`. Sets the process's exit status; returns when the member has stopped. */
 export async function serverCommand(args: readonly string[]): Promise<void> {
@@ -193,7 +193,7 @@ async function serve(member: RunningMember, log: Logger): Promise<'stopped' | 'r
  * @throws GofailError for a wrong setting
  */
 async function startFailpoints(log: Logger): Promise<void> {
-  const { Gofail } = await import('../../base/env/gofail.js');
+  const { Gofail } = await import('./gofail/gofail.js');
   const gofail = await Gofail.start(process.env);
   log.warn('failpoints are on: for tests only', { 'gofail-http': gofail?.address ?? '' });
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
+import { findBadIdentity } from '../../base/env/backup/real-packer.js';
 import type { RealEnv } from '../../base/env/real-env.js';
-import { findBadIdentity } from '../../base/env/real-packer.js';
 import { flawOfBackupUrl } from '../../base/util/backup-url.js';
 import { isoTime } from '../../base/util/iso-time.js';
 import { identitiesIn } from '../../base/util/packer.js';

@@ -1,5 +1,5 @@
-import { findBadRecipient } from '../../base/env/real-packer.js';
-import { loadSdk } from '../../base/env/s3/client.js';
+import { findBadRecipient } from '../../base/env/backup/real-packer.js';
+import { loadSdk } from '../../base/env/backup/s3/client.js';
 import type { Logger } from '../../base/util/log.js';
 import { recipientsOf } from '../server/config.js';
 import type { MemberConfig } from '../server/index.js';

@@ -1,4 +1,4 @@
-import { memoryLimit } from '../../base/env/process-memory.js';
+import { memoryLimit } from '../../base/env/system/process-memory.js';
 import { MEMORY_BUDGET_MIN } from '../../base/memory/index.js';
 import { ConfigError } from '../server/index.js';
 

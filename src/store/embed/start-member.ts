@@ -1,8 +1,8 @@
-import { AuditFile } from '../../base/env/audit-file.js';
-import { memoryLimit, usedBytes } from '../../base/env/process-memory.js';
+import { AuditFile } from '../../base/env/logs/audit-file.js';
+import type { Rotation } from '../../base/env/logs/rotating-file.js';
 import { RealEnv } from '../../base/env/real-env.js';
-import type { Rotation } from '../../base/env/rotating-file.js';
-import { readSendQueues } from '../../base/env/tcp-queues.js';
+import { memoryLimit, usedBytes } from '../../base/env/system/process-memory.js';
+import { readSendQueues } from '../../base/env/system/tcp-queues.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
 import { cutOffOf } from '../../base/h2/index.js';
 import { poolsOf } from '../../base/memory/index.js';

@@ -1,4 +1,4 @@
-import type { Rotation } from '../../base/env/rotating-file.js';
+import type { Rotation } from '../../base/env/logs/rotating-file.js';
 import type { Logger } from '../../base/util/log.js';
 import * as server from '../server/config.js';
 import type { TlsOptions } from './listeners.js';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { JsonLogger } from '../../../src/base/env/json-logger.js';
+import { JsonLogger } from '../../../src/base/env/logs/json-logger.js';
 import { CertificateExpiries } from '../../../src/base/env/tls/index.js';
 import { Authority } from '../../support/certificates.js';
 

@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { LevelStores } from '../../../src/base/env/level-store.js';
+import { LevelStores } from '../../../src/base/env/disk/level-store.js';
 import { unsnappy } from '../../../src/base/leveldb/snappy.js';
 import { verifyTables } from '../../../src/base/leveldb/tables.js';
 import type { KvStore } from '../../../src/base/util/env.js';

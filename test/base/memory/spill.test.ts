@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { RealDisk } from '../../../src/base/env/real-disk.js';
+import { RealDisk } from '../../../src/base/env/disk/real-disk.js';
 import { SpillFolder } from '../../../src/base/memory/index.js';
 import { until } from '../../support/until.js';
 

@@ -3,7 +3,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { RealDisk } from '../../../src/base/env/real-disk.js';
+import { RealDisk } from '../../../src/base/env/disk/real-disk.js';
 import { beginRestore } from '../../../src/index.js';
 import { ctl, useMembers } from '../../store/embed/members.js';
 import { runKeelutl } from '../../support/utl.js';

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { JsonLogger } from '../../../src/base/env/json-logger.js';
+import { JsonLogger } from '../../../src/base/env/logs/json-logger.js';
 import { KeelClient } from '../../../src/client/index.js';
 import { Authority } from '../../support/certificates.js';
 import { freePorts } from '../../support/ports.js';

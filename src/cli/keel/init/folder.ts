@@ -1,7 +1,7 @@
 /** The folder of `keel init`. A run first collects all its changes, so that a mistake is found before anything is written. */
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, posix, resolve } from 'node:path';
-import { lockFile } from '../../../base/env/file-lock.js';
+import { lockFile } from '../../../base/env/disk/file-lock.js';
 import { makeFolderDurably, renameDurably, writeDurably } from '../../../base/util/durable-file.js';
 import { readText } from '../../../base/util/text-file.js';
 import { InitError } from './init-error.js';

@@ -1,6 +1,6 @@
 /** Decides what one run of `keel init` changes in its folder. It writes nothing. */
 import { randomBytes } from 'node:crypto';
-import { makeIdentity, recipientOf } from '../../../base/env/real-packer.js';
+import { makeIdentity, recipientOf } from '../../../base/env/backup/real-packer.js';
 import { Certificates } from './certificates.js';
 import type { Backup, Cluster, Member } from './cluster.js';
 import { endpoints, named, parseCluster, withMachines } from './cluster.js';

@@ -8,7 +8,7 @@ import { createSecureContext } from 'node:tls';
 import { Decrypter, Encrypter } from 'age-encryption';
 import { compareSync } from 'bcryptjs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { lockFile } from '../../../../src/base/env/file-lock.js';
+import { lockFile } from '../../../../src/base/env/disk/file-lock.js';
 import { readConfigFile } from '../../../../src/cli/keel/config-file.js';
 import { init } from '../../../../src/cli/keel/init/command.js';
 import { serverConfig } from '../../../../src/cli/keel/server-config.js';

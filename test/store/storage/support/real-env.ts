@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LevelStores } from '../../../../src/base/env/level-store.js';
-import { RealDisk } from '../../../../src/base/env/real-disk.js';
+import { LevelStores } from '../../../../src/base/env/disk/level-store.js';
+import { RealDisk } from '../../../../src/base/env/disk/real-disk.js';
 import type { Env } from '../../../../src/base/util/env.js';
 import { nullLogger } from '../../../../src/base/util/log.js';
 import { Rng } from '../../../../src/base/util/rng.js';

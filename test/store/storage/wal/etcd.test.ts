@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RealDisk } from '../../../../src/base/env/real-disk.js';
+import { RealDisk } from '../../../../src/base/env/disk/real-disk.js';
 import { Entry, encodeInternalRequest, InternalKind, PutRequest } from '../../../../src/base/wire/index.js';
 import type { WalOptions } from '../../../../src/store/storage/wal/index.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RealDisk } from '../../../../src/base/env/real-disk.js';
+import { RealDisk } from '../../../../src/base/env/disk/real-disk.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
 import { compile } from '../../../support/compile.js';
 import { entry } from './harness.js';
@@ -19,7 +19,7 @@ import { entry } from './harness.js';
  */
 const WRITER = `
 import { writeSync } from 'node:fs';
-import { RealDisk } from './base/env/real-disk.js';
+import { RealDisk } from './base/env/disk/real-disk.js';
 import { Wal } from './store/storage/wal/index.js';
 import { Entry } from './base/wire/index.js';
 
@@ -60,7 +60,7 @@ let dir = '';
 const children = new Set<ChildProcess>();
 
 beforeAll(() => {
-  compiled = compile(['base/env/real-disk.ts', 'store/storage/wal/index.ts', 'base/wire/index.ts']);
+  compiled = compile(['base/env/disk/real-disk.ts', 'store/storage/wal/index.ts', 'base/wire/index.ts']);
   writeFileSync(join(compiled.dir, 'writer.mjs'), WRITER);
   dir = mkdtempSync(join(tmpdir(), 'keel-kill-'));
 });

@@ -1,0 +1,153 @@
+import { randomBytes } from 'node:crypto';
+import { Worker } from 'node:worker_threads';
+import type { IoCallback } from '../../util/env.js';
+import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/object-store.js';
+import { threadProgram } from '../thread-program.js';
+import type { FolderAnswer, FolderCall } from './folder-worker.js';
+import { folderWorker } from './folder-worker.js';
+
+type Answered = (err: Error | null, value: FolderAnswer['value']) => void;
+
+const NOTHING = Buffer.alloc(0);
+const ALL: ListPage = { after: '', limit: Number.POSITIVE_INFINITY };
+
+/**
+ * Objects as files in a folder, readable by their owner alone. The folder may be on a network disk that hangs, so all calls run
+ * in a thread of their own, and none in Node's pool, which LevelDB needs.
+ */
+export class FolderStore implements ObjectStore {
+  readonly #root: string;
+  readonly #limitMs: number;
+  #worker: Worker | null = null;
+  /** Callbacks of the calls that the thread has not answered, oldest first. */
+  #waiting: Answered[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  /** The oldest call has passed the time limit. Until it returns, new calls fail at once and hold no memory. */
+  #hangs = false;
+  /** Memory of finished writes, for the next ones. It is shared: once a buffer is transferred, V8 checks all others at each access. */
+  readonly #spare: SharedArrayBuffer[] = [];
+
+  /** @param limitMs time without an answer after which all calls fail */
+  constructor(root: string, limitMs = 60_000) {
+    this.#root = root;
+    this.#limitMs = limitMs;
+  }
+
+  put(name: string, bytes: Buffer, done: IoCallback): void {
+    const part = randomBytes(8).toString('hex');
+    this.#write(name, part, bytes, true, (err) => {
+      if (err !== null) this.#send({ op: 'abort', part }, () => {});
+      done(err);
+    });
+  }
+
+  upload(name: string): ObjectUpload {
+    const part = randomBytes(8).toString('hex');
+    const worker = (this.#worker ??= this.#start());
+    const write = (bytes: Buffer, isLast: boolean, done: IoCallback): void => {
+      if (this.#worker === worker) this.#write(name, part, bytes, isLast, done);
+      else setImmediate(done, new Error(`the thread that wrote ${name} has ended`));
+    };
+    return {
+      write: (bytes, done) => write(bytes, false, done),
+      finish: (done) => write(NOTHING, true, done),
+      abort: () => this.#send({ op: 'abort', part }, () => {}),
+    };
+  }
+
+  read(name: string, offset: number, length: number, done: (err: Error | null, bytes: Buffer) => void): void {
+    this.#call({ op: 'read', name, offset, length }, (err, value) => {
+      done(err, value instanceof Uint8Array ? Buffer.from(value.buffer, value.byteOffset, value.length) : NOTHING);
+    });
+  }
+
+  list(prefix: string, done: (err: Error | null, objects: StoredObject[]) => void, page = ALL): void {
+    this.#call({ op: 'list', prefix, page }, (err, value) => done(err, Array.isArray(value) ? value : []));
+  }
+
+  delete(name: string, done: IoCallback): void {
+    this.#call({ op: 'delete', name }, (err) => done(err));
+  }
+
+  /** The thread removes unfinished objects, and ends. */
+  close(): void {
+    clearTimeout(this.#timer);
+    this.#waiting = [];
+    this.#worker?.removeAllListeners('message').postMessage(null);
+    this.#worker?.unref();
+    this.#worker = null;
+  }
+
+  #write(name: string, part: string, source: Buffer, isLast: boolean, done: IoCallback): void {
+    if (this.#hangs) return void setImmediate(done, this.#timedOut());
+    const spare = this.#spare.findIndex(({ byteLength }) => byteLength >= source.length);
+    // A size that is a power of two fits many later writes. If none fits, one that is too small is dropped.
+    const [unused] = this.#spare.splice(Math.max(spare, 0), 1);
+    const memory = spare < 0 ? new SharedArrayBuffer(2 ** Math.ceil(Math.log2(source.length + 1))) : unused!;
+    const bytes = new Uint8Array(memory, 0, source.length);
+    bytes.set(source);
+    this.#call({ op: 'write', name, part, bytes, isLast }, (err) => {
+      // After a timeout the thread may still read it.
+      if (!this.#hangs) this.#spare.push(memory);
+      done(err);
+    });
+  }
+
+  #call(call: FolderCall, done: Answered): void {
+    if (this.#hangs) setImmediate(done, this.#timedOut(), null);
+    else this.#send(call, done);
+  }
+
+  #send(call: FolderCall, done: Answered): void {
+    if (call.op === 'abort' && this.#worker === null) return;
+    this.#worker ??= this.#start();
+    this.#worker.postMessage(call);
+    if (this.#waiting.push(done) === 1) this.#watch();
+  }
+
+  /** Restarts the time limit. Its timer keeps the process alive while calls wait. */
+  #watch(): void {
+    clearTimeout(this.#timer);
+    if (this.#waiting.length === 0) return;
+    this.#timer = setTimeout(() => {
+      const waiting = this.#waiting;
+      this.#hangs = true;
+      this.#waiting = waiting.map(() => () => {});
+      for (const done of waiting) done(this.#timedOut(), null);
+    }, this.#limitMs);
+  }
+
+  #timedOut(): Error {
+    return Object.assign(new Error(`${this.#root} has not answered for ${this.#limitMs / 1000} s`), {
+      code: 'ETIMEDOUT',
+    });
+  }
+
+  #start(): Worker {
+    const worker = new Worker(threadProgram(folderWorker), {
+      eval: true,
+      workerData: { root: this.#root, canSyncFolders: process.platform !== 'win32' },
+      execArgv: [],
+      env: {},
+      resourceLimits: { maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
+    });
+    worker.on('message', (answer: FolderAnswer) => {
+      const done = this.#waiting.shift();
+      this.#hangs = false;
+      this.#watch();
+      done?.(answer.error && Object.assign(new Error(answer.error.message), { code: answer.error.code }), answer.value);
+    });
+    // The next call starts a new thread.
+    worker.on('error', (err: Error) => {
+      if (this.#worker !== worker) return;
+      const waiting = this.#waiting;
+      this.#worker = null;
+      this.#waiting = [];
+      this.#hangs = false;
+      this.#watch();
+      for (const done of waiting) done(err, null);
+    });
+    worker.unref();
+    return worker;
+  }
+}

@@ -1,0 +1,226 @@
+/** The requests to S3. The SDK signs each one, and retries it with backoff after a lost connection, a 5xx or SlowDown. */
+import { createHash } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { CompletedPart, S3Client, ServerSideEncryption } from '@aws-sdk/client-s3';
+import type { ObjectStoreOptions, StoredObject } from '../../../util/object-store.js';
+import type { Sdk } from './client.js';
+
+/** The SDK retries a download only until its headers have come. */
+const DOWNLOAD_ATTEMPTS = 8;
+/** The wait before the second attempt. It doubles each time, to some 13 s in all. */
+const DOWNLOAD_BACKOFF_MS = 100;
+
+/** Time for which a patient caller waits after SlowDown, and after other failures that may pass. */
+const PATIENCE_MS = { busy: 600_000, failing: 30_000 };
+const WAIT_MS_MAX = 10_000;
+/** Least time between two looks at the credentials' source, which may be a program or a server. */
+const REFRESH_MS = 1000;
+
+export interface S3Error extends Error {
+  readonly code?: string;
+  readonly $metadata?: { readonly httpStatusCode?: number };
+}
+
+/** An upload in parts that has begun. */
+export interface Multipart {
+  readonly key: string;
+  readonly id: string;
+  readonly parts: CompletedPart[];
+}
+
+/** Not named Bucket: the compiler would rename the requests' field of that name along with the class. */
+export class S3Bucket {
+  readonly #sdk: Sdk;
+  readonly #client: S3Client;
+  readonly #name: string;
+  readonly #closed = new AbortController();
+  readonly #untilClosed = { abortSignal: this.#closed.signal };
+  readonly #options: ObjectStoreOptions;
+  #hasAnswered = false;
+  /** False once the server has refused a write with If-None-Match, and has taken it without. */
+  #takesConditions = true;
+  #refreshed = { at: Number.NEGATIVE_INFINITY, done: Promise.resolve() };
+
+  constructor(name: string, sdk: Sdk, client: S3Client, options: ObjectStoreOptions) {
+    this.#options = options;
+    this.#name = name;
+    this.#sdk = sdk;
+    this.#client = client;
+    setMaxListeners(0, this.#closed.signal);
+  }
+
+  async put(key: string, bytes: Buffer): Promise<void> {
+    const object = { ...this.#toCreate(key), ...bodyOf(bytes) };
+    await this.#create((client, condition) =>
+      client.send(new this.#sdk.PutObjectCommand({ ...object, ...condition }), this.#untilClosed),
+    );
+  }
+
+  async begin(key: string): Promise<Multipart> {
+    const object = this.#toCreate(key);
+    const answer = await this.#send((client) =>
+      client.send(new this.#sdk.CreateMultipartUploadCommand(object), this.#untilClosed),
+    );
+    if (answer.UploadId === undefined) throw new Error('the server gave the upload no id');
+    return { key, id: answer.UploadId, parts: [] };
+  }
+
+  async addPart(upload: Multipart, bytes: Buffer): Promise<void> {
+    const PartNumber = upload.parts.length + 1;
+    const part = { ...this.#at(upload.key), UploadId: upload.id, PartNumber, ...bodyOf(bytes) };
+    const { ETag } = await this.#send((client) =>
+      client.send(new this.#sdk.UploadPartCommand(part), this.#untilClosed),
+    );
+    upload.parts.push({ PartNumber, ETag });
+  }
+
+  async complete({ key, id, parts }: Multipart): Promise<void> {
+    const whole = { ...this.#at(key), UploadId: id, MultipartUpload: { Parts: parts } };
+    await this.#create((client, condition) =>
+      client.send(new this.#sdk.CompleteMultipartUploadCommand({ ...whole, ...condition }), this.#untilClosed),
+    );
+  }
+
+  /** Sends a request that makes an object, on the condition that its name is free. A bucket's policy may demand that condition. */
+  async #create(request: (client: S3Client, condition: { IfNoneMatch?: string }) => Promise<unknown>): Promise<void> {
+    if (this.#takesConditions) {
+      try {
+        await this.#send((client) => request(client, { IfNoneMatch: '*' }));
+        return;
+      } catch (error) {
+        const status = (error as S3Error).$metadata?.httpStatusCode;
+        // The object exists, as when the SDK has repeated a request whose answer was lost.
+        if (status === 412) return;
+        const mayLackConditions = status === 400 || status === 501;
+        if (!mayLackConditions) throw error;
+      }
+    }
+    await this.#send((client) => request(client, {}));
+    this.#takesConditions = false;
+  }
+
+  async abort({ key, id }: Multipart): Promise<void> {
+    const upload = { ...this.#at(key), UploadId: id };
+    await this.#send((client) => client.send(new this.#sdk.AbortMultipartUploadCommand(upload), this.#untilClosed));
+  }
+
+  async read(key: string, offset: number, length: number): Promise<Buffer> {
+    // A range has at least one byte.
+    const range = { ...this.#at(key), Range: `bytes=${offset}-${offset + Math.max(length, 1) - 1}` };
+    for (let attempt = 1; ; attempt++) {
+      const answer = await this.#send((client) =>
+        client.send(new this.#sdk.GetObjectCommand(range), this.#untilClosed),
+      ).catch((error) => {
+        if (error.$metadata?.httpStatusCode !== 416) throw error;
+      });
+      // The offset is at or behind the end of the object.
+      if (answer?.Body === undefined) return Buffer.alloc(0);
+      try {
+        const bytes = await answer.Body.transformToByteArray();
+        // HTTP lets a server answer a range with the whole object.
+        const start = answer.ContentRange === undefined ? offset : 0;
+        return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).subarray(start, start + length);
+      } catch (error) {
+        if (attempt === DOWNLOAD_ATTEMPTS) throw error;
+        await sleep(DOWNLOAD_BACKOFF_MS * 2 ** (attempt - 1), undefined, { signal: this.#closed.signal });
+      }
+    }
+  }
+
+  async list(prefix: string, after: string, limit: number): Promise<StoredObject[]> {
+    const objects: StoredObject[] = [];
+    let start: { StartAfter?: string; ContinuationToken?: string } = after === '' ? {} : { StartAfter: after };
+    while (objects.length < limit) {
+      const request = { Bucket: this.#name, Prefix: prefix, MaxKeys: Math.min(1000, limit - objects.length), ...start };
+      const page = await this.#send((client) =>
+        client.send(new this.#sdk.ListObjectsV2Command(request), this.#untilClosed),
+      );
+      for (const { Key = '', Size = 0, LastModified } of page.Contents ?? []) {
+        // Web consoles make an empty object for each folder.
+        if (!Key.endsWith('/')) objects.push({ name: Key, size: Size, modifiedAt: LastModified?.getTime() ?? 0 });
+      }
+      if (!page.NextContinuationToken) break;
+      start = { ContinuationToken: page.NextContinuationToken };
+    }
+    return objects.slice(0, limit);
+  }
+
+  async delete(key: string): Promise<void> {
+    const command = () => new this.#sdk.DeleteObjectCommand(this.#at(key));
+    await this.#send((client) => client.send(command(), this.#untilClosed)).catch((error) => {
+      // Amazon's S3 answers 204 for a missing object, but Google's answers 404.
+      if (error.name !== 'NoSuchKey') throw error;
+    });
+  }
+
+  /** Repeats a request that the SDK has given up: with new credentials after a refusal, and for a patient caller after a wait. */
+  async #send<T>(request: (client: S3Client) => Promise<T>): Promise<T> {
+    const { onWait } = this.#options;
+    const start = performance.now();
+    for (let waitMs = 500; ; waitMs = Math.min(2 * waitMs, WAIT_MS_MAX)) {
+      const used = await this.#client.config.credentials();
+      try {
+        const answer = await request(this.#client);
+        this.#hasAnswered = true;
+        return answer;
+      } catch (error) {
+        const status = (error as S3Error).$metadata?.httpStatusCode;
+        const isRefused = status === 400 || status === 401 || status === 403;
+        if (isRefused && waitMs === 500 && (await this.#replaces(used))) continue;
+        // A server that has never answered is more likely misspelt than away.
+        const mayPass = status === undefined ? this.#hasAnswered && !this.#closed.signal.aborted : status >= 500;
+        const patienceMs = status === 503 || status === 429 ? PATIENCE_MS.busy : mayPass ? PATIENCE_MS.failing : 0;
+        if (onWait === undefined || performance.now() - start >= patienceMs) throw error;
+        onWait(status === undefined ? 'S3 does not answer' : `S3 answers ${status} ${(error as Error).name}`);
+        await sleep(waitMs * (0.5 + Math.random()), undefined, { signal: this.#closed.signal });
+      }
+    }
+  }
+
+  /** Reads the credentials again, which the SDK does by itself only for those that expire. @returns whether they have changed */
+  async #replaces(used: { secretAccessKey: string; sessionToken?: string }): Promise<boolean> {
+    const { credentials } = this.#client.config;
+    if (performance.now() - this.#refreshed.at >= REFRESH_MS) {
+      // If their source fails, the refusal is still the better message.
+      const done = credentials({ forceRefresh: true }).then(
+        () => {},
+        () => {},
+      );
+      this.#refreshed = { at: performance.now(), done };
+    }
+    await this.#refreshed.done;
+    const { secretAccessKey, sessionToken } = await credentials().catch(() => used);
+    return secretAccessKey !== used.secretAccessKey || sessionToken !== used.sessionToken;
+  }
+
+  /** Takes the credentials out of a message. */
+  async withoutSecrets(message: string): Promise<string> {
+    const identity = await this.#client.config.credentials().catch(() => undefined);
+    const secrets = [identity?.sessionToken, identity?.secretAccessKey, identity?.accessKeyId];
+    return secrets.reduce<string>((text, secret) => (secret ? text.replaceAll(secret, '[hidden]') : text), message);
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#client.destroy();
+  }
+
+  #at(key: string) {
+    return { Bucket: this.#name, Key: key };
+  }
+
+  #toCreate(key: string) {
+    const { sse, sseKmsKeyId } = this.#options;
+    return {
+      ...this.#at(key),
+      ...(sse ? { ServerSideEncryption: sse as ServerSideEncryption } : {}),
+      ...(sseKmsKeyId ? { SSEKMSKeyId: sseKmsKeyId } : {}),
+    };
+  }
+}
+
+/** With the MD5 a server refuses a damaged upload. A bucket with Object Lock demands it. */
+function bodyOf(bytes: Buffer) {
+  return { Body: bytes, ContentMD5: createHash('md5').update(bytes).digest('base64') };
+}

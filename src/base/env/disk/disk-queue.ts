@@ -1,0 +1,324 @@
+import fs from 'node:fs';
+import { Worker } from 'node:worker_threads';
+import type { SyncCallback } from '../../util/env.js';
+import { fileNames } from '../../util/file-names.js';
+import { RingBuffer } from '../../util/ring-buffer.js';
+import type { InlinePolicy } from '../inline-policy.js';
+import { threadProgram } from '../thread-program.js';
+import type { DiskReport, DiskRunner, DiskShared } from './disk-runner.js';
+import {
+  diskRunner,
+  FAILED,
+  HEAD,
+  OP_FAIL,
+  OP_STOP,
+  OP_WRITE,
+  SLOT_COUNT,
+  SLOT_WIDTH,
+  TAIL,
+  WANT,
+} from './disk-runner.js';
+import { diskWorker } from './disk-worker.js';
+
+/** Bytes of the shared data ring. */
+const DATA_BYTES = 1 << 20;
+/** Longer writes are split into pieces of this size, so that the worker writes one while the next is copied. */
+const PIECE_BYTES = 256 << 10;
+/** Most bytes that the main thread writes or syncs by itself, once the worker runs. */
+const INLINE_BYTES = 32 << 10;
+
+/** An operation that waits for room in the rings. */
+interface Waiting {
+  readonly op: number;
+  readonly file: number;
+  readonly a: number;
+  readonly b: number;
+  readonly bytes: Buffer | null;
+}
+
+/**
+ * Passes operations from the main thread to a disk's worker through shared memory, and calls back in the order of the
+ * calls. With an InlinePolicy, the main thread runs small batches itself while the worker has none, and the worker starts
+ * only when it is needed.
+ *
+ * Shared memory costs a copy, a few stores and a futex call for each operation, and less CPU than messages: for a write
+ * and fdatasync of 400 bytes (Node 20, two cores) 65 us against 72 to 75. The latency is 0.102 ms, against 0.051 ms in
+ * the main thread.
+ */
+export class DiskQueue {
+  #worker: Worker | null = null;
+  #workerIsOnline = false;
+  readonly #policy: InlinePolicy | null;
+  /** Runner of the main thread. */
+  readonly #runner: DiskRunner;
+  /** Whether #runInline is scheduled, or is calling back. */
+  #inlineIsDue = false;
+  #inlineCallsBack = false;
+  readonly #shared: DiskShared;
+  readonly #data = Buffer.from(new SharedArrayBuffer(DATA_BYTES));
+  /** Operations put into the ring, as an int32. `#handOver` copies it to `control[TAIL]`. */
+  #tail = 0;
+  /** Total bytes put into the data ring, including gaps at its end. */
+  #dataTail = 0;
+  /** #dataTail after the operation of each slot. */
+  readonly #dataEnds = new Float64Array(SLOT_COUNT);
+  readonly #waiting = new RingBuffer<Waiting>();
+  readonly #callbacks = new RingBuffer<SyncCallback>();
+  /** Number of #callbacks up to the last one that the worker has to report. */
+  #handedOver = 0;
+  /** Error that ended the worker. All operations fail with it. */
+  #dead: Error | null = null;
+  #onStopped: (() => void) | null = null;
+
+  constructor(options: { lossy: boolean; policy: InlinePolicy | null }) {
+    this.#shared = {
+      control: new Int32Array(new SharedArrayBuffer(64)),
+      slots: new Float64Array(new SharedArrayBuffer(SLOT_COUNT * SLOT_WIDTH * 8)),
+      data: new Uint8Array(this.#data.buffer),
+      lossy: options.lossy,
+    };
+    // The writes that a lossy disk holds back are in one thread's memory.
+    this.#policy = options.lossy ? null : options.policy;
+    this.#runner = diskRunner(fs, fileNames(fs), this.#shared);
+  }
+
+  /**
+   * Queues an operation. Call publish() afterwards if there is a callback. Do not change the bytes before the next callback
+   * of this file.
+   */
+  push(op: number, file: number, a: number, b: number, bytes: Buffer | null, cb: SyncCallback | null): void {
+    if (cb !== null) this.#callbacks.push(cb);
+    if (this.#waiting.length > 0 || !this.#put(op, file, a, b, bytes)) this.#waiting.push({ op, file, a, b, bytes });
+  }
+
+  /** Queues an operation with an argument that is no number. */
+  pushJson(op: number, file: number, value: unknown): void {
+    this.push(op, file, 0, 0, Buffer.from(JSON.stringify(value)), null);
+  }
+
+  /** Queues a write of adjacent chunks, as one operation if they fit into one piece. */
+  write(file: number, offset: number, chunks: readonly Buffer[]): void {
+    let total = 0;
+    for (const chunk of chunks) total += chunk.length;
+    if (total === 0) return;
+    if (chunks.length > 1 && total <= PIECE_BYTES && this.#waiting.length === 0) {
+      const at = this.#reserve(total);
+      if (at >= 0) {
+        let p = at;
+        for (const chunk of chunks) {
+          this.#copy(chunk, p);
+          p += chunk.length;
+        }
+        this.#fill(OP_WRITE, file, offset, 0, at, total);
+        return;
+      }
+    }
+    let to = offset;
+    for (const chunk of chunks) {
+      for (let from = 0; from < chunk.length; from += PIECE_BYTES) {
+        const piece = chunk.length <= PIECE_BYTES ? chunk : chunk.subarray(from, from + PIECE_BYTES);
+        this.push(OP_WRITE, file, to, 0, piece, null);
+        to += piece.length;
+      }
+    }
+  }
+
+  /**
+   * Starts the queued operations. Without a callback they can wait for the next publish().
+   * @param bytes unsynced bytes of the file, if the last operation is a sync
+   * @param requests requests that wait for that sync
+   */
+  publish(bytes = 0, requests = 0): void {
+    if (requests > 0) this.#policy?.queued(requests);
+    if (!this.#mayRunInline(bytes)) return this.#handOver();
+    if (bytes > INLINE_BYTES || !this.#policy!.loadIsLight) {
+      if (this.#workerIsOnline) return this.#handOver();
+      // The worker takes some 40 ms to start, far longer than this write.
+      this.#worker ??= this.#start();
+    }
+    if (this.#inlineIsDue) return;
+    this.#inlineIsDue = true;
+    // The caller sends its messages and answers first. A chain of callbacks must let the event loop turn.
+    if (this.#inlineCallsBack) setImmediate(this.#runInline);
+    else process.nextTick(this.#runInline);
+  }
+
+  /** Ends the worker after all queued operations. */
+  stop(cb: () => void): void {
+    const wasNeverUsed = this.#worker === null && this.#tail === 0;
+    if (this.#dead !== null || wasNeverUsed) {
+      queueMicrotask(cb);
+      return;
+    }
+    this.#onStopped = cb;
+    this.push(OP_STOP, 0, 0, 0, null, null);
+    this.#handOver();
+  }
+
+  /** Whether the worker has finished and reported everything, and the rest is quickly done. */
+  #mayRunInline(unsynced = 0): boolean {
+    const isBusy = this.#handedOver > 0 || this.#waiting.length > 0;
+    if (this.#policy === null || isBusy || this.#dead !== null) return false;
+    const { control } = this.#shared;
+    const head = Atomics.load(control, HEAD);
+    // Only the worker knows which files have failed.
+    if (head !== control[TAIL] || Atomics.load(control, FAILED) === 1) return false;
+    // In a full ring, #dataStart of the first operation is overwritten.
+    if (((this.#tail - head) | 0) === SLOT_COUNT) return false;
+    const bytes = Math.max(unsynced, this.#dataTail - this.#dataStart(head));
+    return bytes <= (this.#workerIsOnline ? INLINE_BYTES : PIECE_BYTES) && this.#policy.diskIsFast;
+  }
+
+  readonly #runInline = (): void => {
+    this.#inlineIsDue = false;
+    // A later publish() may have handed everything over, and a later write may be large.
+    if (this.#handedOver === this.#callbacks.length) return;
+    if (!this.#mayRunInline()) return this.#handOver();
+    const head = this.#shared.control[TAIL]!;
+    for (let at = head; at !== this.#tail; at = (at + 1) | 0) this.#runner.run(at);
+    const reports = this.#runner.finish();
+    // The worker never sees these operations, so their places are used again.
+    this.#tail = head;
+    this.#dataTail = this.#dataStart(head);
+    for (const [file, failure] of this.#runner.failures) this.pushJson(OP_FAIL, file, failure);
+    this.#inlineCallsBack = true;
+    for (const report of reports) this.#complete(report);
+    this.#inlineCallsBack = false;
+  };
+
+  #handOver(): void {
+    this.#worker ??= this.#start();
+    // A pending callback keeps the process alive.
+    this.#worker.ref();
+    this.#handedOver = this.#callbacks.length;
+    if (this.#dead !== null) setImmediate(() => this.#failAll());
+    this.#wakeWorker();
+    if (this.#waiting.length > 0) this.#drain();
+  }
+
+  #wakeWorker(): void {
+    const { control } = this.#shared;
+    if (control[TAIL] === this.#tail) return;
+    Atomics.store(control, TAIL, this.#tail);
+    Atomics.notify(control, TAIL);
+  }
+
+  #start(): Worker {
+    const worker = new Worker(threadProgram(diskWorker, diskRunner, fileNames), {
+      eval: true,
+      workerData: this.#shared,
+      execArgv: [],
+      env: {},
+      trackUnmanagedFds: false,
+      resourceLimits: { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64, stackSizeMb: 1 },
+    });
+    worker.on('online', () => {
+      this.#workerIsOnline = true;
+    });
+    worker.on('message', (report: DiskReport | DiskReport[]) => this.#onReport(report));
+    worker.on('error', (err: Error) => this.#onDeath(err));
+    worker.on('exit', () => {
+      if (this.#onStopped === null) this.#onDeath(new Error('ended unexpectedly'));
+      else this.#onStopped();
+    });
+    // After the listener for messages, which would undo it.
+    worker.unref();
+    return worker;
+  }
+
+  #put(op: number, file: number, a: number, b: number, bytes: Buffer | null): boolean {
+    const length = bytes === null ? 0 : bytes.length;
+    const at = this.#reserve(length);
+    if (at < 0) return false;
+    if (bytes !== null) this.#copy(bytes, at);
+    this.#fill(op, file, a, b, at, length);
+    return true;
+  }
+
+  /** Copies into the data ring. `set` and `copy` move bytes into shared memory one by one, ten times as slowly. */
+  #copy(bytes: Buffer, at: number): void {
+    if (bytes.length > 0) this.#data.fill(bytes, at, at + bytes.length);
+  }
+
+  /** Reserves `length` contiguous bytes. @returns their position in the data ring; -1 if a ring is full */
+  #reserve(length: number): number {
+    const head = Atomics.load(this.#shared.control, HEAD);
+    const queued = (this.#tail - head) | 0;
+    if (queued >= SLOT_COUNT) return -1;
+    // Data of completed operations is free again.
+    const freed = queued === 0 ? this.#dataTail : this.#dataStart(head);
+    let start = this.#dataTail;
+    const room = DATA_BYTES - (start % DATA_BYTES);
+    if (room < length) start += room;
+    if (start + length - freed > DATA_BYTES) return -1;
+    this.#dataTail = start + length;
+    return start % DATA_BYTES;
+  }
+
+  /** #dataTail before the operation with this number. */
+  #dataStart(at: number): number {
+    return this.#dataEnds[((at - 1) >>> 0) % SLOT_COUNT]!;
+  }
+
+  #fill(op: number, file: number, a: number, b: number, at: number, length: number): void {
+    const index = (this.#tail >>> 0) % SLOT_COUNT;
+    const slots = this.#shared.slots;
+    const s = index * SLOT_WIDTH;
+    slots[s] = op;
+    slots[s + 1] = file;
+    slots[s + 2] = a;
+    slots[s + 3] = b;
+    slots[s + 4] = at;
+    slots[s + 5] = length;
+    this.#dataEnds[index] = this.#dataTail;
+    this.#tail = (this.#tail + 1) | 0;
+  }
+
+  /** Moves waiting operations into the rings while there is room. The worker's next report calls it again. */
+  #drain(): void {
+    const control = this.#shared.control;
+    for (;;) {
+      // Set WANT before reading HEAD: either the worker sees it and reports, or we see the room.
+      Atomics.store(control, WANT, 1);
+      const w = this.#waiting.peek();
+      if (w === undefined || !this.#put(w.op, w.file, w.a, w.b, w.bytes)) break;
+      this.#waiting.shift();
+    }
+    if (this.#waiting.length === 0) Atomics.store(control, WANT, 0);
+    this.#wakeWorker();
+  }
+
+  #onReport(report: DiskReport | DiskReport[]): void {
+    if (this.#waiting.length > 0) this.#handOver();
+    if (Array.isArray(report)) for (const one of report) this.#complete(one);
+    else this.#complete(report);
+    if (this.#handedOver === 0 && this.#waiting.length === 0 && this.#onStopped === null) this.#worker?.unref();
+  }
+
+  #complete(report: DiskReport): void {
+    if (typeof report === 'number' && report < 0) {
+      this.#policy?.synced(-report, this.#inlineCallsBack);
+      this.#callBack(null, -report);
+    } else if (typeof report === 'number') {
+      for (let i = 0; i < report; i++) this.#callBack(null);
+    } else {
+      const err = Object.assign(new Error(report.message), { code: report.code, syscall: report.syscall });
+      this.#callBack(err);
+    }
+  }
+
+  #callBack(err: Error | null, diskMs?: number): void {
+    if (this.#handedOver > 0) this.#handedOver--;
+    this.#callbacks.shift()!(err, diskMs);
+  }
+
+  #onDeath(err: Error): void {
+    if (this.#dead !== null) return;
+    this.#dead = Object.assign(new Error(`disk thread: ${err.message}`), { code: 'EIO', cause: err });
+    this.#failAll();
+  }
+
+  #failAll(): void {
+    for (let cb = this.#callbacks.shift(); cb !== undefined; cb = this.#callbacks.shift()) cb(this.#dead);
+  }
+}

@@ -1,0 +1,197 @@
+import type * as Fs from 'node:fs';
+import type { FileNames } from '../../util/file-names.js';
+
+/**
+ * Memory shared by the main thread and the disk's worker. `slots` is a ring of SLOT_COUNT operations of SLOT_WIDTH numbers,
+ * `data` a ring with their bytes. Main fills a slot and advances TAIL; the worker runs it and advances HEAD.
+ *
+ *   control[TAIL]     operations published, modulo 2^32   written by main, waited on by the worker
+ *   control[HEAD]     operations run                      written by the worker
+ *   control[WANT]     1: main has more operations, and waits for a report when there is room
+ *   control[FAILED]   1: an operation has failed
+ *
+ *   slot: op | file descriptor | a | b | position in data | bytes of data
+ */
+export interface DiskShared {
+  readonly control: Int32Array;
+  readonly slots: Float64Array;
+  readonly data: Uint8Array;
+  /** Keep writes in memory until the sync, so that killing the process simulates a power cut. */
+  readonly lossy: boolean;
+}
+
+/**
+ * Number of operations with a callback that succeeded (0: there is room again), or the failure of one. A negative number
+ * stands for one sync that succeeded, and is minus the ms of its fdatasync: numbers cross threads faster than objects.
+ */
+export type DiskReport = number | DiskFailure;
+export interface DiskFailure {
+  readonly message: string;
+  readonly code: string;
+  readonly syscall: string;
+}
+
+export const TAIL = 0;
+export const HEAD = 1;
+export const WANT = 2;
+export const FAILED = 3;
+export const SLOT_COUNT = 512;
+export const SLOT_WIDTH = 6;
+
+/** data = JSON of the DiskFailure that the file has met in the other thread */
+export const OP_FAIL = 1;
+/** a = offset in the file */
+export const OP_WRITE = 2;
+/** a = length */
+export const OP_TRUNCATE = 3;
+/** Has a callback. a = file of the note, or -1; b = the note's offset in it */
+export const OP_SYNC = 4;
+/** Has a callback. */
+export const OP_FLUSHED = 5;
+/** data = JSON of [from, to] */
+export const OP_RENAME = 6;
+/** data = JSON of the directory */
+export const OP_SYNC_DIR = 7;
+/** Has a callback, in which main closes the descriptor. */
+export const OP_CLOSE = 8;
+/** a = the other file */
+export const OP_AFTER = 9;
+export const OP_STOP = 10;
+
+export interface DiskRunner {
+  /** First error of each open file that has one. */
+  readonly failures: ReadonlyMap<number, DiskFailure>;
+  /** Runs the operation with this number. @returns false for OP_STOP */
+  run(at: number): boolean;
+  /** Ends a batch: does the sync that still waits. @returns the batch's reports */
+  finish(): DiskReport[];
+}
+
+/**
+ * Runs operations of the ring by synchronous calls, in either thread. Syncs wait while the next operation is for the same
+ * file, so that one fdatasync serves several.
+ *
+ * The worker gets this function as source text: it may use nothing from outside but types.
+ */
+export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, data, lossy }: DiskShared): DiskRunner {
+  const slotCount = slots.length / 6;
+  const failures = new Map<number, DiskFailure>();
+  /** Changes of each file that a lossy disk keeps until its sync. */
+  const held = new Map<number, (() => void)[]>();
+  let reports: DiskReport[] = [];
+  /** Syncs of `waitingFile` that wait for the next fdatasync. */
+  let waitingSyncs = 0;
+  let waitingFile = -1;
+  let noteFile = -1;
+  let noteOffset = 0;
+  /** Copy of the last note, whose place in the ring is free before the sync. */
+  let note = new Uint8Array(0);
+
+  const report = (fd: number, syncMs = 0): void => {
+    const failure = failures.get(fd);
+    const last = reports.at(-1);
+    if (failure !== undefined) reports.push(failure);
+    else if (syncMs > 0) reports.push(-syncMs);
+    else if (typeof last === 'number' && last > 0) reports[reports.length - 1] = last + 1;
+    else reports.push(1);
+  };
+  /** Runs `body` unless the file has failed; keeps its first error. */
+  const guarded = (fd: number, body: () => void): void => {
+    if (failures.has(fd)) return;
+    try {
+      body();
+    } catch (err) {
+      const { message, code = 'EIO', syscall = '' } = err as Partial<DiskFailure>;
+      failures.set(fd, { message: String(message), code, syscall });
+      Atomics.store(control, 3, 1);
+    }
+  };
+  const change = (fd: number, body: () => void): void => {
+    if (!lossy) guarded(fd, body);
+    else if (held.has(fd)) held.get(fd)!.push(body);
+    else held.set(fd, [body]);
+  };
+  const release = (fd: number): void => {
+    for (const body of held.get(fd) ?? []) guarded(fd, body);
+    held.delete(fd);
+  };
+  const write = (fd: number, offset: number, source: Uint8Array, from: number, length: number): void => {
+    const bytes = lossy ? source.slice(from, from + length) : source;
+    const start = lossy ? 0 : from;
+    change(fd, () => {
+      for (let at = 0; at < length; ) at += fs.writeSync(fd, bytes, start + at, length - at, offset + at);
+    });
+  };
+  const settle = (): void => {
+    if (waitingSyncs === 0) return;
+    if (lossy) release(waitingFile);
+    const began = performance.now();
+    guarded(waitingFile, () => fs.fdatasyncSync(waitingFile));
+    const syncMs = Math.max(performance.now() - began, Number.MIN_VALUE);
+    if (noteFile >= 0 && !failures.has(waitingFile)) write(noteFile, noteOffset, note, 0, note.length);
+    noteFile = -1;
+    for (let i = 0; i < waitingSyncs; i++) report(waitingFile, i === 0 ? syncMs : 0);
+    waitingSyncs = 0;
+  };
+  const json = (start: number, length: number): unknown =>
+    JSON.parse(new TextDecoder().decode(data.slice(start, start + length)));
+
+  const run = (at: number): boolean => {
+    const slot = ((at >>> 0) % slotCount) * 6;
+    const op = slots[slot]!;
+    const fd = slots[slot + 1]!;
+    const a = slots[slot + 2]!;
+    const start = slots[slot + 4]!;
+    const length = slots[slot + 5]!;
+    // Only writes, truncations and syncs of the same file can share its fdatasync.
+    if (fd !== waitingFile || op < 2 || op > 4) settle();
+    switch (op) {
+      case 1:
+        failures.set(fd, json(start, length) as DiskFailure);
+        return true;
+      case 2:
+        write(fd, a, data, start, length);
+        return true;
+      case 3:
+        change(fd, () => fs.ftruncateSync(fd, a));
+        return true;
+      case 4:
+        waitingFile = fd;
+        waitingSyncs++;
+        if (a >= 0) {
+          noteFile = a;
+          noteOffset = slots[slot + 3]!;
+          if (note.length !== length) note = new Uint8Array(length);
+          note.set(data.subarray(start, start + length));
+        }
+        return true;
+      case 5:
+        report(fd);
+        return true;
+      case 6:
+        guarded(fd, () => names.rename(...(json(start, length) as [string, string])));
+        return true;
+      case 7:
+        guarded(fd, () => names.syncFolder(json(start, length) as string));
+        return true;
+      case 8:
+        // A closed file keeps its writes, also on a lossy disk, as after a normal exit.
+        release(fd);
+        report(fd);
+        failures.delete(fd);
+        return true;
+      case 9:
+        if (failures.has(a) && !failures.has(fd)) failures.set(fd, failures.get(a)!);
+        return true;
+      default:
+        return false;
+    }
+  };
+  const finish = (): DiskReport[] => {
+    settle();
+    const all = reports;
+    reports = [];
+    return all;
+  };
+  return { failures, run, finish };
+}

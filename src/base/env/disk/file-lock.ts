@@ -1,0 +1,79 @@
+/**
+ * Locks that belong to an open file, as etcd's do. The usual lock of fcntl belongs to the process, which loses it when it closes the
+ * file anywhere, for example after copying it.
+ */
+import { spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { createRequire } from 'node:module';
+import type { LockMode, Unlock } from '../../util/env.js';
+
+interface Addon {
+  tryLock(fd: number, options: { shared: boolean }): boolean;
+}
+
+let loaded: Addon | null | undefined;
+
+/**
+ * package.json pins the package, because the binary of 1.6.0 crashes Node 20 when it is loaded.
+ * @returns null on a system for which the package has no binary, such as Alpine Linux
+ */
+function addon(): Addon | null {
+  try {
+    // A bundle in CommonJS has no import.meta.url.
+    if (loaded === undefined) loaded = createRequire(import.meta.url ?? __filename)('fs-native-extensions') as Addon;
+  } catch {
+    loaded = null;
+  }
+  return loaded;
+}
+
+/** Implements `Disk.lock`. */
+export function lockFile(path: string, mode: LockMode): Unlock | null {
+  const shared = mode === 'shared';
+  let fd = -1;
+  const unlock = (): void => {
+    if (fd >= 0) fs.closeSync(fd);
+    fd = -1;
+  };
+  try {
+    fd = fs.openSync(path, shared ? 'r' : fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
+    const isTaken = addon()?.tryLock(fd, { shared }) ?? flock(fd, path, mode);
+    // A file that its last holder has deleted keeps nobody out.
+    if (isTaken && fs.fstatSync(fd).nlink > 0) return unlock;
+  } catch (err) {
+    const { code } = err as NodeJS.ErrnoException;
+    unlock();
+    if (code === 'ENOENT' && shared) return unlock;
+    // Windows reports the lock of another process as EBUSY.
+    if (code !== 'EBUSY') throw err;
+  }
+  unlock();
+  return null;
+}
+
+/** Lets the program `flock` lock the open file. The lock stays when that program has ended. */
+function flock(fd: number, path: string, mode: LockMode): boolean {
+  const { status, error } = spawnSync('flock', ['-n', mode === 'shared' ? '-s' : '-x', '3'], {
+    stdio: ['ignore', 'ignore', 'ignore', fd],
+  });
+  if (status === 0 || status === 1) return status === 0;
+  throw new Error(
+    `cannot lock ${path}: the package fs-native-extensions does not load on this system, and the program flock failed (${error?.message ?? status}); install either`,
+  );
+}
+
+/**
+ * Puts a file with a lasting lock in the place of the LOCK of a LevelDB that this process has open. Earlier releases of Keel look at
+ * no other lock. LevelDB keeps its own lock on the old file, which has no name any more, so there is no moment without one.
+ */
+export function secureLevelLock(dir: string): Unlock {
+  // On Windows LevelDB's lock lasts already. The lock of the program flock would not keep another LevelDB out.
+  const unlock = process.platform === 'win32' || addon() === null ? null : lockFile(`${dir}/LOCK.new`, 'exclusive');
+  try {
+    if (unlock !== null) fs.renameSync(`${dir}/LOCK.new`, `${dir}/LOCK`);
+  } catch (err) {
+    unlock?.();
+    throw err;
+  }
+  return unlock ?? (() => {});
+}

@@ -1,0 +1,27 @@
+import * as fs from 'node:fs';
+import type { IoCallback } from '../../util/env.js';
+import { fileNames } from '../../util/file-names.js';
+
+/** A folder that is kept open, so that its syncs need no new descriptor. */
+export class OpenFolder {
+  readonly #fd: number;
+
+  constructor(dir: string) {
+    this.#fd = fileNames(fs).openFolder(dir);
+  }
+
+  sync(cb: IoCallback): void {
+    if (this.#fd < 0) process.nextTick(cb, null);
+    else fs.fsync(this.#fd, cb);
+  }
+
+  close(): void {
+    if (this.#fd >= 0) fs.closeSync(this.#fd);
+  }
+}
+
+export function syncFolderLater(dir: string): Promise<void> {
+  const folder = new OpenFolder(dir);
+  const synced = new Promise<void>((resolve, reject) => folder.sync((err) => (err === null ? resolve() : reject(err))));
+  return synced.finally(() => folder.close());
+}

@@ -1,0 +1,150 @@
+import * as fs from 'node:fs';
+import { hostname, uptime } from 'node:os';
+import { dirname } from 'node:path';
+import type { BulkFile, Disk, DiskFile, FileIdentity, IoCallback, LockMode, Unlock } from '../../util/env.js';
+import { fileNames } from '../../util/file-names.js';
+import type { InlinePolicy } from '../inline-policy.js';
+import { RealBulkFile } from './bulk-file.js';
+import { DiskQueue } from './disk-queue.js';
+import { lockFile } from './file-lock.js';
+import { RealFile } from './real-file.js';
+
+const names = fileNames(fs);
+
+export interface RealDiskOptions {
+  /**
+   * Keeps writes through DiskFile in memory until their sync, so that `kill -9` loses them like a power cut. Does not lose
+   * names, nor writes to closed files. Default: whether KEEL_TEST_LOSSY_DISK is 1.
+   */
+  readonly lossy?: boolean;
+  /** Lets the main thread run small queued operations itself, when this policy agrees. Default: never. */
+  readonly inline?: InlinePolicy | null;
+}
+
+/** The machine's file system. Queued operations of all files share one DiskQueue, whose thread stop() ends. */
+export class RealDisk implements Disk {
+  readonly #queue: DiskQueue;
+  readonly #lossy: boolean;
+  readonly #inline: InlinePolicy | null;
+
+  constructor(options: RealDiskOptions = {}) {
+    this.#lossy = options.lossy ?? process.env.KEEL_TEST_LOSSY_DISK === '1';
+    this.#inline = options.inline ?? null;
+    this.#queue = new DiskQueue({ lossy: this.#lossy, policy: this.#inline });
+  }
+
+  mkdirp(dir: string): void {
+    // Node's recursive mkdir reports ENOENT on a read-only disk, and never ends under /proc.
+    const isThere = (): boolean => fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
+    if (isThere()) return;
+    if (dirname(dir) !== dir) this.mkdirp(dirname(dir));
+    try {
+      fs.mkdirSync(dir, { mode: 0o700 });
+    } catch (err) {
+      // Another process may have created it.
+      if (!isThere()) throw err;
+    }
+  }
+
+  list(dir: string): string[] {
+    try {
+      return fs.readdirSync(dir).sort();
+    } catch (err) {
+      if ((err as NodeJS.ErrnoException).code === 'ENOENT') return [];
+      throw err;
+    }
+  }
+
+  size(path: string): number {
+    const stat = fs.statSync(path, { throwIfNoEntry: false });
+    return stat === undefined ? -1 : stat.size;
+  }
+
+  identify(path: string): FileIdentity {
+    const { ino, birthtimeNs, dev } = fs.statSync(path, { bigint: true });
+    return { inode: String(ino), createdAt: birthtimeNs > 0n ? String(birthtimeNs) : '', mount: `${bootId()} ${dev}` };
+  }
+
+  isDirectory(path: string): boolean {
+    return fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
+  }
+
+  read(path: string, offset: number, length: number): Buffer {
+    const fd = fs.openSync(path, 'r');
+    try {
+      const buf = Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, fs.fstatSync(fd).size - offset)));
+      let at = 0;
+      while (at < buf.length) {
+        const n = fs.readSync(fd, buf, at, buf.length - at, offset + at);
+        if (n === 0) break;
+        at += n;
+      }
+      return buf.subarray(0, at);
+    } finally {
+      fs.closeSync(fd);
+    }
+  }
+
+  rename(from: string, to: string): void {
+    names.rename(from, to);
+  }
+
+  unlink(path: string): void {
+    fs.unlinkSync(path);
+  }
+
+  discard(path: string, cb: IoCallback): void {
+    fs.unlink(path, (err) => cb(err?.code === 'ENOENT' ? null : err));
+  }
+
+  shorten(path: string, length: number, cb: IoCallback): void {
+    fs.truncate(path, length, cb);
+  }
+
+  removeTree(dir: string): void {
+    // Windows keeps a deleted file's name until its last reader has closed it.
+    fs.rmSync(dir, { recursive: true, force: true, maxRetries: process.platform === 'win32' ? 5 : 0 });
+  }
+
+  fsyncDir(dir: string): void {
+    names.syncFolder(dir);
+  }
+
+  open(path: string, options: { create: boolean }): DiskFile {
+    const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
+    return new RealFile(this.#queue, fs.openSync(path, flags, 0o600), path, this.#lossy);
+  }
+
+  openBulk(path: string): BulkFile {
+    return new RealBulkFile(path);
+  }
+
+  free(dir: string): number {
+    let at = dir;
+    while (!fs.existsSync(at) && dirname(at) !== at) at = dirname(at);
+    const stat = fs.statfsSync(at);
+    return stat.bavail * stat.bsize;
+  }
+
+  lock(path: string, mode: LockMode): Unlock | null {
+    return lockFile(path, mode);
+  }
+
+  keepThreadFree(): void {
+    this.#inline?.pause();
+  }
+
+  /** Ends the worker thread after all queued operations. Close all files before. */
+  stop(cb: () => void = () => {}): void {
+    this.#queue.stop(cb);
+  }
+}
+
+/** Returns a text that changes with each boot. Outside of Linux it may also change when the clock is set. */
+function bootId(): string {
+  try {
+    return fs.readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
+  } catch {
+    return `${hostname()} ${Math.round((Date.now() / 1000 - uptime()) / 60)}`;
+  }
+}

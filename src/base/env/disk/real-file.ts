@@ -1,0 +1,164 @@
+import { close, closeSync, fdatasyncSync, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { assert } from '../../util/assert.js';
+import type { DiskFile, IoCallback, SyncCallback, SyncNote } from '../../util/env.js';
+import type { DiskQueue } from './disk-queue.js';
+import { OP_AFTER, OP_CLOSE, OP_FLUSHED, OP_RENAME, OP_SYNC, OP_SYNC_DIR, OP_TRUNCATE } from './disk-runner.js';
+
+/** An operation kept until the sync of a lossy disk. `bytes` is null for a truncation to `offset`. */
+interface Held {
+  readonly offset: number;
+  readonly bytes: Buffer | null;
+}
+
+/** A file of the real disk. */
+export class RealFile implements DiskFile {
+  readonly #queue: DiskQueue;
+  readonly #fd: number;
+  readonly #lossy: boolean;
+  #path: string;
+  #size: number;
+  #closed = false;
+  /** Bytes written since the last sync. */
+  #unsynced = 0;
+  #held: Held[] = [];
+  /** Whether the queue has had an operation of this file. */
+  #wasQueued = false;
+
+  constructor(queue: DiskQueue, fd: number, path: string, lossy: boolean) {
+    this.#queue = queue;
+    this.#fd = fd;
+    this.#path = path;
+    this.#lossy = lossy;
+    this.#size = fstatSync(fd).size;
+  }
+
+  get path(): string {
+    return this.#path;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  write(offset: number, chunks: readonly Buffer[]): void {
+    this.#ready();
+    this.#queue.write(this.#fd, offset, chunks);
+    let end = offset;
+    for (const chunk of chunks) end += chunk.length;
+    this.#unsynced += end - offset;
+    if (end > this.#size && end > offset) this.#size = end;
+  }
+
+  truncate(length: number): void {
+    this.#ready();
+    this.#queue.push(OP_TRUNCATE, this.#fd, length, 0, null, null);
+    this.#size = length;
+  }
+
+  sync(cb: SyncCallback, note?: SyncNote, requests = 1): void {
+    this.#ready();
+    if (note === undefined) {
+      this.#queue.push(OP_SYNC, this.#fd, -1, 0, null, cb);
+    } else {
+      const file = note.file as RealFile;
+      assert(file instanceof RealFile && file.#queue === this.#queue, 'a note goes to a file of the same disk');
+      file.#ready();
+      this.#queue.push(OP_SYNC, this.#fd, file.#fd, note.offset, note.bytes, cb);
+      file.#size = Math.max(file.#size, note.offset + note.bytes.length);
+    }
+    this.#queue.publish(this.#unsynced, requests);
+    this.#unsynced = 0;
+  }
+
+  flushed(cb: IoCallback): void {
+    this.#ready();
+    this.#queue.push(OP_FLUSHED, this.#fd, 0, 0, null, cb);
+    this.#queue.publish();
+  }
+
+  rename(to: string): void {
+    this.#ready();
+    assert(dirname(to) === dirname(this.#path), () => `rename out of the directory: ${this.#path} to ${to}`);
+    // Freeing a large file can take 100 ms. Kept open, a replaced one is freed in libuv's pool and not ahead of the log's writes.
+    const replaced = openIfPossible(to);
+    this.#queue.pushJson(OP_RENAME, this.#fd, [this.#path, to]);
+    if (replaced >= 0) this.flushed(() => close(replaced, () => {}));
+    this.#path = to;
+  }
+
+  syncDir(): void {
+    this.#ready();
+    this.#queue.pushJson(OP_SYNC_DIR, this.#fd, dirname(this.#path));
+  }
+
+  after(other: DiskFile): void {
+    const file = other as RealFile;
+    assert(file instanceof RealFile && file.#queue === this.#queue, 'files of one disk fail together');
+    this.#ready();
+    // The descriptor of a closed file may be another file's by now.
+    if (!file.#closed && file.#wasQueued) this.#queue.push(OP_AFTER, this.#fd, file.#fd, 0, null, null);
+  }
+
+  close(cb?: IoCallback): void {
+    const isDone = cb === undefined && !this.#wasQueued;
+    this.#ready();
+    this.#closed = true;
+    // Closed at once if nothing is pending: Windows neither replaces an open file nor renames its folder.
+    if (isDone) return closeSync(this.#fd);
+    this.#queue.push(OP_CLOSE, this.#fd, 0, 0, null, (err) => {
+      closeSync(this.#fd);
+      cb?.(err);
+    });
+    this.#queue.publish();
+  }
+
+  writeSync(offset: number, chunk: Buffer): void {
+    assert(!this.#closed, () => `${this.#path} is closed`);
+    if (this.#lossy) this.#held.push({ offset, bytes: Buffer.from(chunk) });
+    else this.#writeAll(offset, chunk);
+    this.#size = Math.max(this.#size, offset + chunk.length);
+  }
+
+  truncateSync(length: number): void {
+    assert(!this.#closed, () => `${this.#path} is closed`);
+    if (this.#lossy) this.#held.push({ offset: length, bytes: null });
+    else ftruncateSync(this.#fd, length);
+    this.#size = length;
+  }
+
+  syncSync(): void {
+    assert(!this.#closed, () => `${this.#path} is closed`);
+    this.#release();
+    fdatasyncSync(this.#fd);
+  }
+
+  /** Prepares for a queued operation, which must follow the synchronous ones. */
+  #ready(): void {
+    assert(!this.#closed, () => `${this.#path} is closed`);
+    this.#wasQueued = true;
+    if (this.#held.length > 0) this.#release();
+  }
+
+  #release(): void {
+    for (const op of this.#held) {
+      if (op.bytes === null) ftruncateSync(this.#fd, op.offset);
+      else this.#writeAll(op.offset, op.bytes);
+    }
+    this.#held = [];
+  }
+
+  #writeAll(offset: number, chunk: Buffer): void {
+    for (let at = 0; at < chunk.length; ) at += writeSync(this.#fd, chunk, at, chunk.length - at, offset + at);
+  }
+}
+
+/** @returns a file descriptor, or -1 */
+function openIfPossible(path: string): number {
+  try {
+    // Windows does not replace an open file.
+    return process.platform === 'win32' ? -1 : openSync(path, 'r');
+  } catch {
+    return -1;
+  }
+}
