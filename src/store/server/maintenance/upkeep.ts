@@ -14,6 +14,7 @@ import { CorruptionCheck } from './corruption-check.js';
 import { Divergence } from './divergence.js';
 import { mayRebuild, stopDiverged } from './divergence-repair.js';
 import { answerHashKv } from './hashes.js';
+import { QuotaWarning } from './quota-warning.js';
 
 export interface UpkeepParts
   extends Pick<
@@ -36,6 +37,7 @@ export class Upkeep {
   readonly #parts: UpkeepParts;
   readonly #autoCompactor: AutoCompactor;
   readonly #autoDefrag: AutoDefrag | null;
+  readonly #quotaWarning: QuotaWarning;
   #ending = false;
 
   constructor(parts: UpkeepParts) {
@@ -59,6 +61,7 @@ export class Upkeep {
       },
       alarms,
     );
+    this.#quotaWarning = new QuotaWarning(this.quota, backend, log);
     const proposeAlarm = this.#alarm.bind(this);
     this.#autoDefrag = config.autoDefrag ? new AutoDefrag({ ...parts, quota: this.quota, proposeAlarm }) : null;
     this.corruption = new CorruptionCheck(
@@ -121,6 +124,7 @@ export class Upkeep {
     if (this.#ending) return;
     this.#autoCompactor.tick(now);
     this.#autoDefrag?.tick(now);
+    this.#quotaWarning.tick(now);
     this.corruption.tick(now);
     this.divergence.tick(now);
   }

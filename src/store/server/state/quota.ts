@@ -59,6 +59,11 @@ export class Quota {
     this.#alarms = alarms;
   }
 
+  /** Bytes that count against the quota. */
+  get size(): number {
+    return this.#view.size;
+  }
+
   get hasRoom(): boolean {
     return this.#view.size < ROOM_BELOW * this.limit;
   }
