@@ -97,7 +97,9 @@ async function runLine(line: Line, seat: Seat): Promise<CtlResult> {
     const named = text.replaceAll(folder, '{D}');
     return line.hide === undefined ? named : named.replace(line.hide, 'HIDDEN');
   };
-  return { code: masked.code, out: hide(withoutOwnCommands(masked.out)), err: hide(withoutOwnCommands(masked.err)) };
+  // etcdctl's make-mirror says nothing of keys that only the destination has.
+  const err = masked.err.replace(/^Warning: the destination has .*\n/, '');
+  return { code: masked.code, out: hide(withoutOwnCommands(masked.out)), err: hide(withoutOwnCommands(err)) };
 }
 
 function stored(endpoint: string, { prefix, has }: NonNullable<Line['until']>): Promise<void> {

@@ -34,6 +34,8 @@ export const MAKE_MIRROR: Command = {
   name: 'make-mirror',
   use: 'make-mirror [options] <destination>',
   short: 'Makes a mirror at the destination etcd cluster',
+  long: `Copies all keys, and then follows their changes. After the copy it warns of keys that only the destination has, and deletes none of them.
+With --rev it only follows the changes, and does not look for such keys.`,
   flags: [
     flag('prefix', 'string', '', 'Key-value prefix to mirror'),
     flag('rev', 'int', '0', 'Specify the kv revision to start to mirror'),

@@ -5,6 +5,7 @@ import type { Context } from '../../context.js';
 import { connect, errorText } from '../../context.js';
 import { badArgs, Exit, Fail } from '../../fail.js';
 import { keyOf } from '../kv.js';
+import { ExtraKeys } from './extra-keys.js';
 
 const COUNT_MS = 30_000;
 /** Keys in each read of the initial copy. */
@@ -31,7 +32,7 @@ export async function runMakeMirror(context: Context, args: string[]): Promise<v
   }
 }
 
-async function mirror({ client, flags }: Context, to: KeelClient, counted: { keys: number }): Promise<void> {
+async function mirror({ client, flags, io }: Context, to: KeelClient, counted: { keys: number }): Promise<void> {
   const prefix = keyOf(flags.string('prefix'));
   const replacement = flags.bool('no-dest-prefix') ? '' : keyOf(flags.string('dest-prefix')) || prefix;
   const rename = (key: Buffer): Buffer =>
@@ -40,18 +41,28 @@ async function mirror({ client, flags }: Context, to: KeelClient, counted: { key
   const untimed = { timeoutMs: 0 };
   let revision = Math.max(0, flags.int('rev') - 1);
   if (revision === 0) {
+    const extraKeys = new ExtraKeys(to);
+    let searchStart = bytes(replacement || '\0');
     for (let { key } = range; ; ) {
       const options = { rangeEnd: bytes(range.end), revision, limit: BATCH_KEYS, ...untimed };
       const { kvs, more, header } = await client.get(bytes(key), options);
       // All reads use the revision of the first.
       if (revision === 0) revision = header.revision;
+      if (more) key = `${kvs[kvs.length - 1]!.key.toString('latin1')}\0`;
+      const searchEnd = more ? rename(bytes(key)) : bytes(bytePrefixEnd(replacement));
+      await extraKeys.search(
+        searchStart,
+        searchEnd,
+        kvs.map((kv) => rename(kv.key)),
+      );
+      searchStart = searchEnd;
       for (const kv of kvs) {
         await to.put(rename(kv.key), kv.value, untimed);
         counted.keys++;
       }
       if (!more) break;
-      key = `${kvs[kvs.length - 1]!.key.toString('latin1')}\0`;
     }
+    io.err(extraKeys.warning);
   }
   const opsMax = flags.int('max-txn-ops');
   for await (const { events } of client.watch(bytes(range.key), {
