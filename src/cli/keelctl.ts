@@ -6,6 +6,7 @@ import { processIo } from './ctl/io.js';
 import { runCommandLine } from './ctl/main.js';
 import { rawArguments } from './ctl/raw-text.js';
 import { ROOT } from './ctl/tree.js';
+import { movedCommand, runMovedCommand } from './moved-commands.js';
 import { obeyStopSignalsAsPid1 } from './stop-signals.js';
 
 ignoreUserSignals();
@@ -17,4 +18,6 @@ process.noDeprecation = true;
 // The arguments are read first, because the new name overwrites them.
 const words = rawArguments(process.argv.slice(2));
 showAs('keelctl');
-process.exit(await runCommandLine(ROOT, words, processIo()));
+const io = processIo();
+const moved = movedCommand(words);
+process.exit(await (moved === null ? runCommandLine(ROOT, words, io) : runMovedCommand(moved, words, io)));

@@ -12,13 +12,6 @@ test.each<[string, string, string | undefined, number, string]>([
     'unknown command "lst" for "keelctl member"\n\nDid you mean this?\n\tlist\n',
   ],
   [
-    'what etcdctl 3.5 did to files',
-    'snapshot restore x',
-    undefined,
-    1,
-    'Did you mean this?\n\tkeelutl snapshot restore\n',
-  ],
-  [
     'an endpoint',
     '--endpoints localhost get a',
     undefined,

@@ -84,16 +84,9 @@ function usageProblem(err: unknown, path: Path, io: Io): number {
   return Exit.ERROR;
 }
 
-/** Commands of etcdctl 3.5 that moved to etcdutl. */
-const OFFLINE_TOOL: Readonly<Record<string, string>> = {
-  'snapshot restore': 'keelutl snapshot restore',
-  'snapshot status': 'keelutl snapshot status',
-};
-
 function unknownCommand(path: Path, word: string, io: Io): number {
   const name = pathName(path);
-  const moved = OFFLINE_TOOL[`${leafOf(path).name} ${word}`];
-  const meant = moved === undefined ? suggestions(leafOf(path).commands ?? [], word) : [moved];
+  const meant = suggestions(leafOf(path).commands ?? [], word);
   let text = `unknown command ${JSON.stringify(word)} for "${name}"`;
   if (meant.length > 0) text += `\n\nDid you mean this?\n${meant.map((m) => `\t${m}\n`).join('')}`;
   io.err(`Error: ${text}\nRun '${name} --help' for usage.\n`);
