@@ -3,20 +3,28 @@ import { BlockList, isIP } from 'node:net';
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
-/** @returns the URL of the proxy for a request to `target`, or null if the request goes there directly */
-export function proxyFor(target: URL, env: Variables): string | null {
-  const variable = (name: string): string => env[name] || env[name.toUpperCase()] || '';
+/**
+ * @param warn is told of each variable that would apply, but names another kind of proxy, such as SOCKS
+ * @returns the URL of the HTTP proxy for a request to `target`, or null if the request goes there directly
+ */
+export function proxyFor(target: URL, env: Variables, warn: (text: string) => void): string | null {
+  const spelling = (name: string): string => (env[name] ? name : name.toUpperCase());
   const isSecure = target.protocol === 'https:';
-  const proxy = variable(isSecure ? 'https_proxy' : 'http_proxy') || variable('all_proxy');
-  if (proxy === '') return null;
   const host = withoutBrackets(target.hostname).replace(/\.$/, '');
   const port = target.port || (isSecure ? '443' : '80');
-  const exceptions = variable('no_proxy')
-    .toLowerCase()
-    .split(/[,\s]+/);
+  const exceptions = (env[spelling('no_proxy')] ?? '').toLowerCase().split(/[,\s]+/);
   if (exceptions.some((entry) => covers(entry, host, port))) return null;
-  // A proxy without a scheme speaks plain HTTP.
-  return proxy.includes('://') ? proxy : `http://${proxy}`;
+  for (const name of [isSecure ? 'https_proxy' : 'http_proxy', 'all_proxy'].map(spelling)) {
+    const proxy = env[name]?.trim();
+    if (!proxy) continue;
+    const scheme = /^([a-z][a-z\d+.-]*):\/\//i.exec(proxy)?.[1];
+    // A proxy without a scheme speaks plain HTTP.
+    if (scheme === undefined) return `http://${proxy}`;
+    if (/^https?$/i.test(scheme)) return proxy;
+    // The proxy's URL may hold a password.
+    warn(`${name} is ignored: it names a ${scheme} proxy, and only http:// and https:// are supported`);
+  }
+  return null;
 }
 
 /** An entry is `*`, a network such as `10.0.0.0/8`, an address, or a domain with all its hosts. The last two may have a port. */

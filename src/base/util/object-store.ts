@@ -28,6 +28,8 @@ export interface ObjectStoreOptions {
   readonly sseKmsKeyId?: string | undefined;
   /** If given, calls outlast some minutes in which the destination is busy or away. It is told the reason for each wait. */
   readonly onWait?: (reason: string) => void;
+  /** Is told of a setting that is ignored. The real environment logs it by default. */
+  readonly onWarning?: (text: string) => void;
 }
 
 /** Part of a list. An answer with fewer than `limit` objects is the last one. */

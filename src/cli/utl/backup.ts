@@ -50,7 +50,7 @@ export async function withBackup(
     io.err(`Warning: ${why}; trying again\n`);
   };
   await withEnv(async (env) => {
-    const store = env.openObjects(url, { onWait });
+    const store = env.openObjects(url, { onWait, onWarning: (text) => io.err(`Warning: ${text}\n`) });
     try {
       const catalogs = await finish(readCatalogs(store, chosen));
       if (catalogs.length === 0) {

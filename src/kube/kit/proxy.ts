@@ -19,7 +19,8 @@ const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 export function proxyOf(server: URL, configured: string | undefined): URL | null {
   const isSecure = server.protocol === 'https:';
   const variables = { ...process.env, all_proxy: '', ALL_PROXY: '' };
-  const text = configured ?? (isSecure && !LOOPBACK.test(server.hostname) ? proxyFor(server, variables) : null);
+  const warn = (warning: string): void => process.emitWarning(warning);
+  const text = configured ?? (isSecure && !LOOPBACK.test(server.hostname) ? proxyFor(server, variables, warn) : null);
   if (!text) return null;
   if (isSecure && /^https?:/i.test(text) && URL.canParse(text)) return new URL(text);
   // The proxy's URL may hold a password.

@@ -212,18 +212,51 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     expect(String(await store.read('a', 0, 100))).toBe('whole');
   });
 
-  test.each([400, 501])('a server that answers %d to a conditional write gets plain writes', async (status) => {
+  test.each([400, 404, 405, 501])(
+    'a server that answers %d to a conditional write gets plain writes',
+    async (status) => {
+      const conditions: unknown[] = [];
+      const url = await serve(async (req, res) => {
+        await buffer(req);
+        conditions.push(req.headers['if-none-match']);
+        if (req.headers['if-none-match'] === undefined) res.end();
+        else refuse(res, status, 'NotImplemented');
+      });
+      vi.stubEnv('AWS_ENDPOINT_URL', url);
+      const store = open('plain');
+      for (const name of ['a', 'b']) await store.put(name, Buffer.from('x'));
+      expect(conditions).toEqual(['*', undefined, undefined]);
+    },
+  );
+
+  test.each([
+    [2, ['*', '*', '*', '*']],
+    [Number.POSITIVE_INFINITY, ['*', '*', '*', '*', undefined, undefined]],
+  ])('a conditional write that meets %d conflicts is repeated until it is stored', async (conflicts, expected) => {
     const conditions: unknown[] = [];
     const url = await serve(async (req, res) => {
       await buffer(req);
-      conditions.push(req.headers['if-none-match']);
-      if (req.headers['if-none-match'] === undefined) res.end();
-      else refuse(res, status, 'NotImplemented');
+      const condition = req.headers['if-none-match'];
+      if (conditions.push(condition) <= conflicts && condition) refuse(res, 409, 'ConditionalRequestConflict');
+      else res.end();
     });
     vi.stubEnv('AWS_ENDPOINT_URL', url);
-    const store = open('plain');
+    const store = open('conflict');
     for (const name of ['a', 'b']) await store.put(name, Buffer.from('x'));
-    expect(conditions).toEqual(['*', undefined, undefined]);
+    expect(conditions).toEqual(expected);
+  });
+
+  test('a SOCKS address in ALL_PROXY is ignored with one warning, which has no password', async () => {
+    let proxied = 0;
+    const proxyUrl = await serve((_, res) => res.end(void proxied++));
+    vi.stubEnv('ALL_PROXY', proxyUrl.replace('http://', 'socks5h://user:secret@'));
+    const warnings: string[] = [];
+    const store = open('socks', { onWarning: (text) => warnings.push(text) });
+    for (const name of ['a', 'b']) await store.put(name, Buffer.from('x'));
+    expect([proxied, (await store.list('')).length]).toEqual([0, 2]);
+    expect(warnings).toEqual([
+      'ALL_PROXY is ignored: it names a socks5h proxy, and only http:// and https:// are supported',
+    ]);
   });
 
   test('a request that meets silence is tried again', async () => {

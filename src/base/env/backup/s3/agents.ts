@@ -14,8 +14,14 @@ import { loadOptional } from './optional.js';
 /** The SDK's own defaults. */
 const POOL = { keepAlive: true, maxSockets: 50 };
 
-/** @param caBundle path of the only CAs to trust; empty for those of the system and of Node */
-export async function makeAgents(caBundle: string): Promise<{ httpAgent: HttpAgent; httpsAgent: HttpsAgent }> {
+/**
+ * @param caBundle path of the only CAs to trust; empty for those of the system and of Node
+ * @param warn is told each warning once
+ */
+export async function makeAgents(
+  caBundle: string,
+  warn: (text: string) => void,
+): Promise<{ httpAgent: HttpAgent; httpsAgent: HttpsAgent }> {
   const secureContext = trusting(caBundle);
   const direct = { httpAgent: new HttpAgent(POOL), httpsAgent: new HttpsAgent({ ...POOL, secureContext }) };
   if (!Object.keys(process.env).some((name) => /^(https?|all)_proxy$/i.test(name))) return direct;
@@ -24,13 +30,18 @@ export async function makeAgents(caBundle: string): Promise<{ httpAgent: HttpAge
   const { HttpsProxyAgent } = await loadOptional<typeof HttpsProxy>('https-proxy-agent');
   /** One agent for each proxy, so that a tunnel serves many requests. */
   const tunnels = new Map<string, HttpAgent>();
+  const warned = new Set<string>();
+  const warnOnce = (text: string): void => {
+    if (!warned.has(text)) warn(text);
+    warned.add(text);
+  };
 
   /** Decides for each host, since NO_PROXY may name S3 and not the server that gives out credentials. */
   class ByHost extends Agent {
     override connect(request: Parameters<Base.Agent['connect']>[0], options: Base.AgentConnectOpts): HttpAgent {
       const { secureEndpoint, host = '' } = options;
       const target = new URL(`${secureEndpoint ? 'https' : 'http'}://${request.getHeader('host')}`);
-      const proxy = proxyFor(target, process.env);
+      const proxy = proxyFor(target, process.env, warnOnce);
       if (proxy === null) return secureEndpoint ? direct.httpsAgent : direct.httpAgent;
       // This agent addresses a waiting request to the proxy only while it connects, so each connection serves one request.
       if (!secureEndpoint) return new HttpProxyAgent(proxy, { keepAlive: false, secureContext });

@@ -11,6 +11,10 @@ const DOWNLOAD_ATTEMPTS = 8;
 /** The wait before the second attempt. It doubles each time, to some 13 s in all. */
 const DOWNLOAD_BACKOFF_MS = 100;
 
+/** S3 answers 409 to a conditional write that meets another request for its name, and expects it to be sent again. */
+const CONFLICT_ATTEMPTS = 4;
+const CONFLICT_BACKOFF_MS = 100;
+
 /** Time for which a patient caller waits after SlowDown, and after other failures that may pass. */
 const PATIENCE_MS = { busy: 600_000, failing: 30_000 };
 const WAIT_MS_MAX = 10_000;
@@ -84,7 +88,7 @@ export class S3Bucket {
 
   /** Sends a request that makes an object, on the condition that its name is free. A bucket's policy may demand that condition. */
   async #create(request: (client: S3Client, condition: { IfNoneMatch?: string }) => Promise<unknown>): Promise<void> {
-    if (this.#takesConditions) {
+    for (let attempt = 1; this.#takesConditions; attempt++) {
       try {
         await this.#send((client) => request(client, { IfNoneMatch: '*' }));
         return;
@@ -92,8 +96,9 @@ export class S3Bucket {
         const status = (error as S3Error).$metadata?.httpStatusCode;
         // The object exists, as when the SDK has repeated a request whose answer was lost.
         if (status === 412) return;
-        const mayLackConditions = status === 400 || status === 501;
-        if (!mayLackConditions) throw error;
+        if (!mayLackConditions(status)) throw error;
+        if (status !== 409 || attempt === CONFLICT_ATTEMPTS) break;
+        await sleep(CONFLICT_BACKOFF_MS * 2 ** (attempt - 1), undefined, { signal: this.#closed.signal });
       }
     }
     await this.#send((client) => request(client, {}));
@@ -218,6 +223,14 @@ export class S3Bucket {
       ...(sseKmsKeyId ? { SSEKMSKeyId: sseKmsKeyId } : {}),
     };
   }
+}
+
+/**
+ * Servers refuse If-None-Match in many ways; some releases of MinIO answer 404 NoSuchKey. So every refusal of the request
+ * counts, except those that are about the credentials, a timeout or the rate of requests.
+ */
+function mayLackConditions(status = 0): boolean {
+  return status === 501 || (status >= 400 && status < 500 && ![401, 403, 408, 429].includes(status));
 }
 
 /** With the MD5 a server refuses a damaged upload. A bucket with Object Lock demands it. */

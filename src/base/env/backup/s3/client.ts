@@ -18,7 +18,10 @@ export async function loadSdk(): Promise<{ sdk: Sdk; config: typeof Config }> {
 }
 
 /** @param silenceMs how long a connection may be silent before its request is tried again */
-export async function makeClient(silenceMs: number): Promise<{ sdk: Sdk; client: S3.S3Client }> {
+export async function makeClient(
+  silenceMs: number,
+  warn: (text: string) => void,
+): Promise<{ sdk: Sdk; client: S3.S3Client }> {
   const { sdk, config } = await loadSdk();
   const { loadConfig, NODE_REGION_CONFIG_FILE_OPTIONS, NODE_REGION_CONFIG_OPTIONS } = config;
   /** Reads a setting that the command line has and the SDK lacks. */
@@ -32,7 +35,7 @@ export async function makeClient(silenceMs: number): Promise<{ sdk: Sdk; client:
   // Such a profile uses the keys in the variables to assume its role.
   const assumesRole = (await setting('credential_source')) === 'Environment';
   const credentials = assumesRole ? null : keysInVariables(process.env);
-  const agents = await makeAgents(await setting('ca_bundle', 'AWS_CA_BUNDLE'));
+  const agents = await makeAgents(await setting('ca_bundle', 'AWS_CA_BUNDLE'), warn);
   // On Node 20 the SDK would print a notice of many lines into a log of JSON lines.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
   const region = loadConfig(

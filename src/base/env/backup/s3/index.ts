@@ -51,7 +51,10 @@ class S3Store implements ObjectStore {
   constructor({ bucket, prefix }: { bucket: string; prefix: string }, options: ObjectStoreOptions, silenceMs: number) {
     this.#url = `s3://${bucket}/${prefix}`;
     this.#prefix = prefix;
-    this.#bucket = makeClient(silenceMs).then(({ sdk, client }) => new S3Bucket(bucket, sdk, client, options));
+    const { onWarning = () => {} } = options;
+    this.#bucket = makeClient(silenceMs, onWarning).then(
+      ({ sdk, client }) => new S3Bucket(bucket, sdk, client, options),
+    );
     // Each call reports a failure to load the SDK.
     this.#bucket.catch(() => {});
   }
