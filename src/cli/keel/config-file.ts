@@ -28,7 +28,10 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
  * @throws FlagError
  */
 export async function readConfigFile(flags: readonly Flag[], path: string): Promise<Parsed> {
-  const fields = await load(path);
+  const { parse } = await import('yaml');
+  // YAML 1.1, as in etcd: `yes` and `on` are true.
+  const parseYaml = (text: string): unknown => parse(text, { version: '1.1', merge: true, logLevel: 'error' });
+  const fields = load(path, parseYaml);
   const byName = new Map(flags.map((flag) => [flag.name, flag]));
   const values = defaults(flags);
   const given = new Set<string>();
@@ -39,8 +42,9 @@ export async function readConfigFile(flags: readonly Flag[], path: string): Prom
     if (flag === undefined || value === null || name === 'config-file' || name === 'version') return;
     // Templates write '' for URLs and choices that they leave at the default.
     if (value === '' && (flag.kind === 'urls' || flag.choices !== undefined)) return;
-    if (value === 0 && name === 'self-signed-cert-validity') return;
-    values.set(name, settingOf(flag, place, value));
+    const setting = settingOf(flag, place, value, parseYaml);
+    if (setting === 0 && name === 'self-signed-cert-validity') return;
+    values.set(name, setting);
     given.add(name);
   };
   for (const [written, value] of Object.entries(fields)) {
@@ -83,7 +87,7 @@ function unknownKey(path: string, key: string, names: Iterable<string>): Note {
   return { level: 'warn', msg: 'unknown key in the configuration file; it has no effect', fields };
 }
 
-async function load(path: string): Promise<Record<string, unknown>> {
+function load(path: string, parseYaml: (text: string) => unknown): Record<string, unknown> {
   let text: string;
   try {
     text = readText(path);
@@ -100,11 +104,9 @@ async function load(path: string): Promise<Record<string, unknown>> {
             : code;
     throw new FlagError(`open ${path}: ${why}`);
   }
-  const { parse } = await import('yaml');
   let fields: unknown;
   try {
-    // YAML 1.1, as in etcd: `yes` and `on` are true.
-    fields = parse(text, { version: '1.1', merge: true, logLevel: 'error' });
+    fields = parseYaml(text);
   } catch (err) {
     throw new FlagError(`error converting YAML to JSON: yaml: ${(err as Error).message.split('\n')[0]}`);
   }

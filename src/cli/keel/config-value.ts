@@ -1,4 +1,4 @@
-/** Reads the value of one key of the configuration file. It takes what etcd takes, and also sizes and durations with their units. */
+/** Reads the value of one key of the configuration file. It takes what etcd takes, and also units and needless quotes. */
 import { parseDurationMs } from '../../base/go/duration.js';
 import { parseUrls } from '../../base/go/url.js';
 import { parseByteSize } from '../../base/util/byte-size.js';
@@ -26,11 +26,14 @@ interface Form {
 
 /**
  * @param key as the file has it, with its section
+ * @param parseYaml gives the value that a word has without quotes
  * @throws FlagError
  */
-export function settingOf(flag: Flag, key: string, value: unknown): FlagValue {
+export function settingOf(flag: Flag, key: string, value: unknown, parseYaml: (text: string) => unknown): FlagValue {
   const form = formOf(flag, key);
-  const setting = form.read(value);
+  // Templates often put numbers and booleans in quotes.
+  const mayBeQuoted = isText(value) && /^[+-]?\w[\w.+-]*$/.test(value);
+  const setting = form.read(value) ?? (mayBeQuoted ? form.read(parseYaml(value)) : null);
   if (setting !== null) return setting;
   if (flag.name.endsWith('password')) throw new FlagError(`${key} takes ${form.takes}`);
   throw wrongValue(key, form.takes, value);

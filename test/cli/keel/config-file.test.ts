@@ -128,6 +128,29 @@ discovery-config: { token: '', client: { dial-timeout: 1000, secure: { cert: '' 
     expect(values).not.toEqual((await read('')).values);
   });
 
+  test('takes every number and boolean in quotes as it takes it without them', async () => {
+    const outcome = (text: string) =>
+      read(text).then(
+        ({ values }) => values,
+        () => 'refused',
+      );
+    const oneOfEachKind = new Map(serverFlags.map(({ kind, name }) => [kind, name]));
+    for (const kind of ['string', 'urls'] as const) oneOfEachKind.delete(kind);
+    const names = [...oneOfEachKind.values(), 'heartbeat-interval', 'auth-token-ttl', 'self-signed-cert-validity'];
+    for (const name of names) {
+      for (const word of ['100', '0', '+7', '0x10', '8.589934592e+09', 'true', 'False', 'yes', '-', '1x', 'null_']) {
+        expect(await outcome(`${name}: "${word}"`), `${name}: ${word}`).toEqual(await outcome(`${name}: ${word}`));
+      }
+    }
+    const { values } = await read('snapshot-count: "100"\nquota-backend-bytes: "-1"\npre-vote: "false"\nname: "007"');
+    expect(Object.fromEntries(values)).toMatchObject({
+      'snapshot-count': 100,
+      'quota-backend-bytes': -1,
+      'pre-vote': false,
+      name: '007',
+    });
+  });
+
   test('gets an error that names the key and what it takes, for every key', async () => {
     for (const { name } of serverFlags.filter(({ name }) => name !== 'config-file' && name !== 'version'))
       await expect(read(`${name}: {a: b}`)).rejects.toThrow(new RegExp(`^${name} takes \\S`));
