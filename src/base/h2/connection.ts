@@ -39,8 +39,6 @@ export interface ConnectionHost {
   readonly inflow: Inflow;
   readonly admission: Admission;
   readonly monitor: ClientMonitor;
-  /** Bytes of whole answers and of chunks of answers that are queued on all connections. */
-  readonly allAnswers: { bytes: number };
   /** Calls `turn` at the end of this turn of the event loop. */
   schedule(connection: Connection): void;
   /** Called with the reason when a client is cut off. */
@@ -77,7 +75,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly handlers: Handlers;
   readonly admission: Admission;
   readonly inFlight: SendWindow;
-  readonly allAnswers: { bytes: number };
+  readonly monitor: ClientMonitor;
   readonly peer = new PeerSettings();
   readonly encoder = new HpackEncoder();
   readonly blocks = new ResponseBlocks(this.encoder);
@@ -146,7 +144,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.handlers = host.handlers;
     this.admission = host.admission;
     this.inFlight = new SendWindow(host.monitor, this.remote, () => (socket.reset ? socket.reset() : socket.destroy()));
-    this.allAnswers = host.allAnswers;
+    this.monitor = host.monitor;
     const now = host.clock.now();
     this.#openedAt = now;
     this.#heardAt = now;
@@ -524,7 +522,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     if (this.#lateBeginning(now)) return;
     this.isServed = this.sentBytes > this.#sentAtTick;
     this.#sentAtTick = this.sentBytes;
-    for (const stream of this.streams.values()) if (stream.pendingBytes > 0) this.#host.monitor.track(stream.reader);
+    for (const stream of this.streams.values()) if (stream.pendingBytes > 0) this.monitor.track(stream.reader);
     this.#keepAlive(now);
     if (limits.idleMs > 0 && this.streams.size === 0 && now - this.#idleSince >= limits.idleMs) this.drain();
   }

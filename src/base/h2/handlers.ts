@@ -24,8 +24,6 @@ export interface UnaryCall {
   readonly certificateName: string;
   /** First value of a metadata entry, one character per byte. `name` is in lower case; a `-bin` entry is decoded. */
   metadata(name: string): string | undefined;
-  /** Whether so many answers wait for their clients that the next should be written in parts, or later. */
-  readonly isOverloaded: boolean;
   reply(response: Buffer): void;
   /** Begins to reply with a message of `bytes` bytes. The call must not be over. */
   replyInParts(bytes: number, listener: Pick<StreamListener, 'onDrain' | 'onClose'>): PartedReply;
@@ -55,11 +53,10 @@ export interface StreamCall {
   metadata(name: string): string | undefined;
   /**
    * Set before the first message if the messages are chunks of one answer. The stream is then full after each large chunk, and
-   * its chunks count for `isOverloaded` as the answers to unary calls do.
+   * its chunks count in `ClientMonitor.responseBytes` as the answers to unary calls do.
    */
   isChunkedAnswer: boolean;
   readonly isTruncated: boolean;
-  readonly isOverloaded: boolean;
   /** Requests one message: one `onMessage` or `onHalfClose` follows, never within this call. */
   read(): void;
   /** Always takes the message. Returns false when full: then wait for `onDrain`. */

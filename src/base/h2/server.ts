@@ -44,7 +44,6 @@ export class H2Server implements ConnectionHost {
   readonly handlers: Handlers;
   readonly wheel: DeadlineWheel;
   readonly slab = new Slab();
-  readonly allAnswers = { bytes: 0 };
   readonly inflow: Inflow;
   readonly admission: Admission;
   readonly monitor: ClientMonitor;

@@ -1,4 +1,4 @@
-import type { SendQueue } from '../memory/index.js';
+import type { ClientMonitor, SendQueue } from '../memory/index.js';
 import { ClientReader, TRUNCATED_BYTES } from '../memory/index.js';
 import { RingBuffer } from '../util/ring-buffer.js';
 import type { Timed } from './deadline-wheel.js';
@@ -11,8 +11,6 @@ import type { Socket } from './socket.js';
 
 /** Bytes of a gRPC message head: a flag and the length. */
 export const MESSAGE_HEAD_BYTES = 5;
-/** Part of the server's memory that whole responses may take before handlers are told to respond in chunks. */
-const OVERLOADED_PART = 1 / 8;
 
 /** Connection as its streams see it. */
 export interface StreamOwner {
@@ -32,8 +30,7 @@ export interface StreamOwner {
   answerBytes: number;
   /** Bytes that all streams have sent. */
   readonly sentBytes: number;
-  /** That part and the chunks of answers, over all connections of the server. */
-  readonly allAnswers: { bytes: number };
+  readonly monitor: ClientMonitor;
   /** Bytes that a stream may have queued now before its handler must wait. */
   readonly streamRoom: number;
   /** Received bytes that nobody has requested, over all streams. */
@@ -174,12 +171,7 @@ export abstract class Stream implements Timed, SendQueue {
     if (this.isPaced) return;
     this.connection.pendingBytes += bytes;
     if (this.isUnary) this.connection.answerBytes += bytes;
-    if (this.isUnary || this.isChunkedAnswer) this.connection.allAnswers.bytes += bytes;
-  }
-
-  get isOverloaded(): boolean {
-    const { allAnswers, limits } = this.connection;
-    return allAnswers.bytes > limits.serverBytesMax * OVERLOADED_PART;
+    if (this.isUnary || this.isChunkedAnswer) this.connection.monitor.responseBytes += bytes;
   }
 
   /** Moves on to the next buffer after the current one was sent. */

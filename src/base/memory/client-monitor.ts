@@ -1,6 +1,6 @@
 import type { ClientReader, SendQueue } from './client-reader.js';
 
-/** Multiple of `queuedBytesMax` beyond which the member cannot wait to learn who is stalled. */
+/** Multiple of `queuedBytesMax` at which memory is exhausted. The member cannot wait for a verdict then, which may take minutes. */
 const HARD_LIMIT = 2;
 /** Smallest buffer that counts once if several queues hold it. Looking up smaller ones would take too long. */
 const SHARED_BYTES_MIN = 512;
@@ -18,6 +18,8 @@ export class ClientMonitor {
   readonly limits: ClientLimits;
   /** Totals of all send windows. */
   readonly windows = { count: 0, inFlightBytes: 0 };
+  /** Unsent bytes of whole unary responses and of RangeStream's chunks, over all gRPC connections. */
+  responseBytes = 0;
   onEvicted: (queue: SendQueue) => void = () => {};
   readonly #readers = new Set<ClientReader>();
 
@@ -36,26 +38,17 @@ export class ClientMonitor {
       reader.sample(now);
       if (reader.queue.pendingBytes === 0) this.#readers.delete(reader);
     }
-    const { queuedBytesMax, isUnderPressure } = this.limits;
-    const largestFirst = weigh([...this.#readers], queuedBytesMax);
-    let total = largestFirst.reduce((sum, { bytes }) => sum + bytes, 0);
-    const evict = ({ reader, bytes }: Weighed): void => {
+    const { queuedBytesMax } = this.limits;
+    const all = weigh([...this.#readers], this.limits);
+    let total = sumOf(all);
+    for (const { reader, bytes } of all) {
+      const isWanted = (bytes > 0 && total > queuedBytesMax) || reader.holding?.isWanted === true;
+      const isExhausted = bytes > 0 && total > HARD_LIMIT * queuedBytesMax;
+      if (!isExhausted && !reader.mustYield({ isWanted, pinsRows: reader.holding?.pinsRows === true })) continue;
       total -= bytes;
       this.#readers.delete(reader);
       this.onEvicted(reader.queue);
       reader.queue.evict();
-    };
-    for (const one of largestFirst) {
-      const { holding } = one.reader;
-      const isShort = isUnderPressure || total > queuedBytesMax;
-      const isWanted = (isShort && one.bytes > 0) || holding?.isWanted === true;
-      if (one.reader.mustYield({ isWanted, pinsRows: holding?.pinsRows === true })) evict(one);
-    }
-    // The largest queue does not count here, so that a single response of any size can be sent.
-    const [largest, ...others] = largestFirst.filter(({ reader, bytes }) => bytes > 0 && this.#readers.has(reader));
-    total -= largest?.bytes ?? 0;
-    for (const one of others.sort((a, b) => b.reader.idleMs - a.reader.idleMs)) {
-      if (total > HARD_LIMIT * queuedBytesMax) evict(one);
     }
   }
 }
@@ -65,13 +58,23 @@ interface Weighed {
   bytes: number;
 }
 
-/** Sorts readers by their queued bytes. Each pays only its part of a shared buffer, such as an event for many watchers. */
-function weigh(readers: readonly ClientReader[], bytesMax: number): Weighed[] {
-  const all = readers.map((reader) => ({ reader, bytes: reader.isReserved ? 0 : reader.queue.pendingBytes }));
-  if (all.reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax) discountShared(all.filter(({ bytes }) => bytes > 0));
-  return all.sort((a, b) => b.bytes - a.bytes || b.reader.queue.pendingBytes - a.reader.queue.pendingBytes);
+const sumOf = (all: readonly Weighed[]): number => all.reduce((sum, { bytes }) => sum + bytes, 0);
+
+/** Counts each reader's bytes towards the limit. The reader that has left the most bytes unread for the longest time comes first. */
+function weigh(readers: readonly ClientReader[], { queuedBytesMax, isUnderPressure }: ClientLimits): Weighed[] {
+  const all = readers.map((reader) => {
+    const isExempt = reader.isReserved || (reader.queue.countsOnlyUnderPressure === true && !isUnderPressure);
+    return { reader, bytes: isExempt ? 0 : reader.queue.pendingBytes };
+  });
+  if (sumOf(all) > queuedBytesMax) discountShared(all.filter(({ bytes }) => bytes > 0));
+  // One response may have any size, as long as its client reads it.
+  const [largest] = all.sort((a, b) => b.bytes - a.bytes);
+  if (largest?.reader.isStalled === false && largest.bytes > queuedBytesMax) largest.bytes = 0;
+  const costOf = ({ reader }: Weighed): number => reader.queue.pendingBytes * (reader.idleMs + 1);
+  return all.sort((a, b) => costOf(b) - costOf(a));
 }
 
+/** Makes each reader pay only its part of a shared buffer, such as an event for many watchers. */
 function discountShared(all: readonly Weighed[]): void {
   // Queues may have views of their own on the same memory.
   const queued = new Map<ArrayBufferLike, number>();

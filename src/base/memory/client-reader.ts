@@ -12,6 +12,8 @@ export interface SendQueue {
   readonly remote: string;
   /** Set for the kernel's queue, which can be freed only with its whole connection. */
   readonly isConnection?: boolean;
+  /** Set for the open streams of HTTP/1.1 and of in-process clients, which keep their bytes as long as the process has room. */
+  readonly countsOnlyUnderPressure?: boolean;
   readonly pendingBytes: number;
   /** A counter that changes by the bytes that leave for the client. */
   readonly progressBytes: number;
@@ -47,11 +49,11 @@ export class ClientReader {
   isReserved = false;
   /** Time for which bytes have waited, and the client has taken none. */
   idleMs = 0;
+  isStalled = false;
   #progressBytes = 0;
   #progressAt: number | null = null;
   /** Time at which the slowest client would have read all that was sent. */
   #dueAt = 0;
-  #isStalled = false;
 
   constructor(queue: SendQueue) {
     this.queue = queue;
@@ -59,7 +61,7 @@ export class ClientReader {
 
   /** The one rule for when a reader loses what it holds: once it is stalled if others need that, and else after the timeout. */
   mustYield({ isWanted, pinsRows }: Holding): boolean {
-    return (isWanted && this.#isStalled) || (pinsRows && this.idleMs >= TIMEOUT_MS);
+    return (isWanted && this.isStalled) || (pinsRows && this.idleMs >= TIMEOUT_MS);
   }
 
   /** Called by the monitor while bytes wait, and once more when they have left. */
@@ -74,6 +76,6 @@ export class ClientReader {
     // A wait for the member's own disk, or for the next event, is not the client's fault.
     if (pendingBytes === 0) this.#progressAt = null;
     this.idleMs = now - (this.#progressAt ?? now);
-    this.#isStalled = pendingBytes > 0 && now >= this.#dueAt + GRACE_MS;
+    this.isStalled = pendingBytes > 0 && now >= this.#dueAt + GRACE_MS;
   }
 }

@@ -39,7 +39,7 @@ export class SendWindow implements SendQueue, Holding {
 
   get isWanted(): boolean {
     const { windows, limits } = this.#monitor;
-    return limits.isUnderPressure || windows.inFlightBytes > (3 / 4) * limits.inFlightBytesMax;
+    return windows.inFlightBytes > (3 / 4) * limits.inFlightBytesMax;
   }
 
   get pendingBytes(): number {

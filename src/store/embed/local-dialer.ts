@@ -206,6 +206,7 @@ class LocalStream extends StreamCall implements SendQueue {
   readonly #answers = new RingBuffer<Buffer>(4);
   pendingBytes = 0;
   progressBytes = 0;
+  readonly countsOnlyUnderPressure = true;
   readonly #reader = new ClientReader(this);
   readonly #monitor: ClientMonitor;
   /** The member waits until the client has read more. */

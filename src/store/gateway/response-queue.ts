@@ -21,6 +21,7 @@ export class ResponseQueue implements SendQueue {
   readonly reader = new ClientReader(this);
   readonly remote: string;
   progressBytes = 0;
+  countsOnlyUnderPressure = true;
   readonly #socket: Socket;
   readonly #windows: SocketWindows | null;
   readonly #output: Output;
@@ -62,6 +63,7 @@ export class ResponseQueue implements SendQueue {
 
   /** Calls back when the output has taken everything, which may be at once. */
   end(cb: () => void): void {
+    this.countsOnlyUnderPressure = false;
     this.#onEmpty = cb;
     this.#continue();
   }

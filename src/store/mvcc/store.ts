@@ -71,6 +71,8 @@ export class MvccStore {
   onClose: (() => void) | null = null;
   /** Is told of the work of the apply that runs. The owner sets it for an entry whose client waits at this member. */
   applyWork: CostMeter | undefined;
+  /** Says whether many responses wait for slow clients. Only a tiny response is then given whole. */
+  isOverloaded = (): boolean => false;
   readonly #options: ResolvedOptions;
   readonly #leases: LeaseKeeper | null;
   readonly #txn: WriteTxn;
@@ -109,7 +111,11 @@ export class MvccStore {
     this.#attachments = loaded.attachments;
     this.#newRows = loaded.rows;
     this.#compactor = this.#newCompactor();
-    this.#reads = new ReadScheduler(options, () => this.#wake());
+    this.#reads = new ReadScheduler(
+      options,
+      () => this.#wake(),
+      () => this.isOverloaded(),
+    );
     this.#answerRows = new AnswerRows(this.#reads);
     this.watch = new WatchHub(this.#space, { ...options, wake: () => this.#wake() });
     this.#txn = new WriteTxn(leases, this.watch.recorded);

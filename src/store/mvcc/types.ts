@@ -24,8 +24,6 @@ export interface Caller {
   readonly remote?: string | undefined;
   /** Set by a caller that takes a large response as `LargeRows`, and passes each chunk on before it asks for the next. */
   readonly delivery?: 'streamed' | undefined;
-  /** Set while many responses wait for slow clients. Only a tiny response is then given whole. */
-  readonly isOverloaded?: boolean | undefined;
   /**
    * Set by a caller that wants only the first page of a range in key order: at most so many slices of the index, and as many pieces
    * of their rows. `count` and `more` then speak of these slices, and `next` of what follows them.

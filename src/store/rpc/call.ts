@@ -80,11 +80,6 @@ export abstract class UnaryCall implements CallContext {
     return false;
   }
 
-  /** Whether many answers wait for slow clients. Overridden by a transport that queues them. */
-  get isOverloaded(): boolean {
-    return false;
-  }
-
   /** First value of a metadata entry; `name` in lower case. */
   abstract metadata(name: string): string | undefined;
 
@@ -224,7 +219,7 @@ export abstract class StreamCall implements CallContext {
 
   /**
    * Begins a message whose last field is repeated. `sendPart` must complete it before any other message is sent. A transport
-   * that can send it without a copy overrides this method and the next four.
+   * that can send it without a copy overrides this method and the next two.
    * @param head all other fields
    * @param restBytes bytes of the parts that follow
    */
@@ -247,13 +242,8 @@ export abstract class StreamCall implements CallContext {
     return false;
   }
 
-  /** Declares that the messages are chunks of one answer, which the transport then counts for `isOverloaded`. */
+  /** Declares that the messages are chunks of one response, so that the transport queues one at a time. */
   beginChunks(): void {}
-
-  /** See `UnaryCall.isOverloaded`. */
-  get isOverloaded(): boolean {
-    return false;
-  }
 
   /** Tells whether the client is reading; null if the transport cannot tell. */
   get reader(): ClientReader | null {

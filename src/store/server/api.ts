@@ -186,8 +186,6 @@ export interface CallContext {
   readonly isOver?: boolean | undefined;
   /** Set by a caller that takes a large answer in pieces (mvcc/types.ts). */
   readonly delivery?: 'streamed' | undefined;
-  /** Set while the transport has no room for whole answers (mvcc/types.ts). */
-  readonly isOverloaded?: boolean | undefined;
   /** Set by a caller that reads a range page by page (mvcc/types.ts). */
   readonly pageSize?: number | undefined;
   /** Auth token: metadata `token`, else `authorization` without `Bearer `. */

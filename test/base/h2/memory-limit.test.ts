@@ -85,28 +85,37 @@ test('unread streams above the total bound are reset, the largest first, and the
   expect(client.goaway).toBe(null);
 });
 
-test('above twice the total bound, beside the largest response, the client that has been idle longest loses its call', () => {
+test('above twice the total bound, the client that has been idle longest loses its call before it is known to be stalled', () => {
   const [clients, server] = connect(4, { serverBytesMax: 300_000 });
   for (const [i, client] of clients.entries()) {
-    client.send(big(1, 280_000 + i), windowUpdate(1, 40_000));
+    client.send(big(1, 220_000 + i), windowUpdate(1, 40_000));
     server.time.advance(LOOK_MS);
   }
   expect(resets(clients)).toEqual([true, false, false, false]);
 });
 
+test('a single response may exceed twice the total bound while its client reads', () => {
+  const [clients, server] = connect(1, { serverBytesMax: 300_000 });
+  clients[0]!.send(big(1, 900_000), windowUpdate(1, 40_000));
+  server.time.advance(STALL_MS);
+  expect(resets(clients)).toEqual([false]);
+  server.time.advance(10_000);
+  expect(resets(clients)).toEqual([true]);
+});
+
 test.each([true, false])(
-  'unread messages overload the server only if they are chunks of an answer: %s',
+  'unread messages count as waiting responses only if they are chunks of an answer: %s',
   (isChunked) => {
-    const [clients, server] = connect(2, { serverBytesMax: 800_000 });
+    const [clients, server] = connect(1, {});
     for (const client of clients) client.send(headers(1, request({ ':path': '/t.T/Stream' })));
-    const [unread, other] = server.streams.map(({ call }) => call);
+    const [unread] = server.streams.map(({ call }) => call);
     unread!.isChunkedAnswer = isChunked;
     unread!.send(Buffer.alloc(200_000));
     server.time.settle();
-    expect(other!.isOverloaded).toBe(isChunked);
+    expect(server.server.monitor.responseBytes > 0).toBe(isChunked);
     unread!.reset();
     server.time.settle();
-    expect(other!.isOverloaded).toBe(false);
+    expect(server.server.monitor.responseBytes).toBe(0);
   },
 );
 

@@ -5,6 +5,8 @@ import { check } from '../../support/fc.js';
 
 const LIMITS = { queuedBytesMax: 1e6, inFlightBytesMax: 16e6, isUnderPressure: false };
 
+const LARGE_JSON_STREAM = { pendingBytes: 1.5e6, countsOnlyUnderPressure: true };
+
 interface Scene {
   readonly bytesPerSecond: number;
   /** Bytes that the buffers between the member and the client hold, and the part that must be free before they take more. */
@@ -14,16 +16,23 @@ interface Scene {
   readonly pinsRows?: boolean;
   readonly isReserved?: boolean;
   readonly isUnderPressure?: boolean;
+  readonly countsOnlyUnderPressure?: boolean;
   readonly pendingBytes?: number;
 }
 
 /** Sends an endless response for 20 minutes. @returns the second in which its reader is evicted; null if it stays */
 function evictedAt(scene: Scene): number | null {
   const { bytesPerSecond, bufferBytes, refillPart = 1, pendingBytes = 1 } = scene;
-  const { isWanted = false, pinsRows = false, isUnderPressure = false } = scene;
+  const { isWanted = false, pinsRows = false, isUnderPressure = false, countsOnlyUnderPressure = false } = scene;
   const monitor = new ClientMonitor({ ...LIMITS, isUnderPressure });
   let isEvicted = false;
-  const queue = { remote: '', pendingBytes, progressBytes: bufferBytes, evict: () => (isEvicted = true) };
+  const queue = {
+    remote: '',
+    pendingBytes,
+    countsOnlyUnderPressure,
+    progressBytes: bufferBytes,
+    evict: () => (isEvicted = true),
+  };
   const reader = new ClientReader(queue);
   reader.holding = { isWanted, pinsRows };
   reader.isReserved = scene.isReserved ?? false;
@@ -51,11 +60,13 @@ test('a client that reads 4 KB a second keeps its call while others wait, in wha
 
 test.each<[string, Partial<Scene>, number | null]>([
   ['after 20 seconds if others wait for its memory', { isWanted: true }, 20],
-  ['after 20 seconds if the process is under pressure', { isUnderPressure: true }, 20],
   ['after 20 seconds if the queues are over their limit', { pendingBytes: 1.5e6 }, 20],
   ['after five minutes if it pins rows', { pinsRows: true }, 301],
   ['never if it is in nobody’s way', {}, null],
-  ['never under pressure if its chunk can be read again', { isUnderPressure: true, isReserved: true }, null],
+  ['never for pressure alone, while the queues are within their limit', { isUnderPressure: true }, null],
+  ['never if its chunk can be read again', { isUnderPressure: true, pendingBytes: 1.5e6, isReserved: true }, null],
+  ['never over HTTP/1.1 while the process has room', LARGE_JSON_STREAM, null],
+  ['after 20 seconds over HTTP/1.1 under pressure', { ...LARGE_JSON_STREAM, isUnderPressure: true }, 20],
   ['never while the member has nothing for it', { isWanted: true, pinsRows: true, pendingBytes: 0 }, null],
 ])('a client that takes nothing loses its call %s', (_, scene, second) => {
   expect(evictedAt({ bytesPerSecond: 0, bufferBytes: 64 << 10, ...scene })).toBe(second);
@@ -80,4 +91,12 @@ test('stalled connections leave a reading one a large window, and are reset only
   expect(reading.writtenBytes).toBeGreaterThan(5e6);
   expect(resets).toBeGreaterThan(0);
   expect(resets).toBeLessThan(100);
+});
+
+test('pressure alone resets no stalled connection', () => {
+  const monitor = new ClientMonitor({ ...LIMITS, isUnderPressure: true });
+  let isReset = false;
+  new SendWindow(monitor, '', () => (isReset = true)).wrote(64 << 10);
+  for (let second = 0; second < 600; second++) monitor.check(1000 * second);
+  expect(isReset).toBe(false);
 });

@@ -11,7 +11,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { createWebSocketStream, WebSocket } from 'ws';
 import type { Rpc } from '../../../src/base/wire/index.js';
-import { KV, Maintenance, RangeRequest } from '../../../src/base/wire/index.js';
+import {
+  KV,
+  Maintenance,
+  makeWatchRequest,
+  RangeRequest,
+  Watch,
+  WatchCreateRequest,
+  WatchKind,
+  WatchRequest,
+} from '../../../src/base/wire/index.js';
 import { KeelClient } from '../../../src/client/index.js';
 import type { RunningMember } from '../../../src/index.js';
 import { Authority } from '../../support/certificates.js';
@@ -154,3 +163,50 @@ test.each<[string, Ask]>([...TRANSPORTS, ['a snapshot', () => grpc(Maintenance.S
     await expect(response!.toArray()).rejects.toThrow();
   },
 );
+
+test.each(['JSON', 'in-process'])(
+  'unread %s watches beyond the limit of all queues get their events while the process has room',
+  async (transport) => {
+    const client = new KeelClient({ endpoints: plain, requestTimeoutMs: 60_000 });
+    onTestFinished(() => client.close());
+    const keys = Array.from({ length: 40 }, (_, i) => `${transport}/${i}`);
+    const watches = await Promise.all(keys.map(transport === 'JSON' ? pausedJsonWatch : pausedLocalWatch));
+    for (let i = 0; i < 2; i++) for (const key of keys) await client.put(key, randomBytes(700_000));
+    skipFiveMinutes();
+    for (const readMoreThan of watches) await readMoreThan(1_400_000);
+  },
+);
+
+/** @returns a function that reads on, and fails if the watch ends before so many bytes */
+async function pausedJsonWatch(key: string): Promise<(bytes: number) => Promise<void>> {
+  const request = http.request(`${plain}/v3/watch`, { method: 'POST', agent: false });
+  request.on('error', () => {}).end(JSON.stringify({ create_request: { key: btoa(key) } }));
+  const response: Readable = (await once(request, 'response'))[0];
+  onTestFinished(() => void response.destroy());
+  return async (bytes) => {
+    for await (const chunk of response) if ((bytes -= chunk.length) < 0) return;
+    throw new Error('the watch has ended');
+  };
+}
+
+async function pausedLocalWatch(key: string): Promise<(bytes: number) => Promise<void>> {
+  let receivedBytes = 0;
+  let hasEnded = false;
+  const stream = keel.dialer.dial('local').stream(
+    Watch.Watch.path,
+    { metadata: null, timeoutMs: 0 },
+    {
+      message: ({ length }) => void (receivedBytes += length),
+      end: () => void (hasEnded = true),
+    },
+  );
+  onTestFinished(() => stream.cancel());
+  stream.send(WatchRequest.encode(makeWatchRequest(WatchKind.CREATE, WatchCreateRequest.make({ key }))));
+  await until(() => receivedBytes > 0);
+  stream.pause();
+  return async (bytes) => {
+    stream.resume();
+    await until(() => hasEnded || receivedBytes > bytes);
+    expect(hasEnded).toBe(false);
+  };
+}

@@ -37,7 +37,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
   #answered = false;
   /** Set while a request that is larger than the window arrives. */
   #releaseRequest: (() => void) | null = null;
-  /** Bytes of a large response that is held whole in order to compress it. They count in `allAnswers`. */
+  /** Bytes of a large response that is held whole in order to compress it. They count in the monitor's `responseBytes`. */
   #wholeBytes = 0;
   #listener: PartListener | null = null;
 
@@ -63,11 +63,11 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
   }
 
   replyInParts(bytes: number, listener: PartListener): PartedReply {
-    const { allAnswers, limits } = this.connection;
-    const compresses = this.usesGzip && allAnswers.bytes + bytes <= limits.serverBytesMax * COMPRESSED_PART;
+    const { monitor, limits } = this.connection;
+    const compresses = this.usesGzip && monitor.responseBytes + bytes <= limits.serverBytesMax * COMPRESSED_PART;
     const whole = compresses ? Buffer.allocUnsafe(bytes) : null;
     this.#wholeBytes = whole?.length ?? 0;
-    allAnswers.bytes += this.#wholeBytes;
+    monitor.responseBytes += this.#wholeBytes;
     let written = 0;
     this.#answered = true;
     this.#listener = listener;
@@ -134,7 +134,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.#waiting = false;
     this.#answered = true;
     this.connection.requestBytes -= this.request.length;
-    this.connection.allAnswers.bytes -= this.#wholeBytes;
+    this.connection.monitor.responseBytes -= this.#wholeBytes;
     this.#dropPartial();
     this.#listener?.onClose();
   }

@@ -69,7 +69,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
       }
     }
     const responseBytes = sumOf(plans, ({ bytes }) => bytes);
-    this.#isSmall = this.planMemory === null && this.owner.admitSmall(responseBytes, this.caller);
+    this.#isSmall = this.planMemory === null && this.owner.admitSmall(responseBytes);
     return this.#isSmall || this.#maybeReserveFor(plans) ? plans : null;
   }
 

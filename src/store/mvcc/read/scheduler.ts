@@ -28,6 +28,7 @@ export class ReadScheduler implements ReadOwner {
   readonly plans: Semaphore;
   readonly chunks: Semaphore;
   readonly #wake: () => void;
+  readonly #isOverloaded: () => boolean;
   readonly #reads = new Set<LargeRead>();
   readonly #ready = new FairQueue<LargeRead>();
   #newest: LargeRead | null = null;
@@ -41,11 +42,12 @@ export class ReadScheduler implements ReadOwner {
   #largeTries = 0;
 
   /** @param wake called when there is a slice to do: call `step` soon */
-  constructor(limits: ReadLimits, wake: () => void) {
+  constructor(limits: ReadLimits, wake: () => void, isOverloaded: () => boolean) {
     this.limits = limits;
     this.plans = new Semaphore(() => limits.readMemoryBytes * (1 / 2 - SMALL_PART));
     this.chunks = new Semaphore(() => limits.readMemoryBytes / 2);
     this.#wake = wake;
+    this.#isOverloaded = isOverloaded;
   }
 
   /** Chunks shrink as the reads become many, so that each can hold one. */
@@ -68,11 +70,11 @@ export class ReadScheduler implements ReadOwner {
     read.begin();
   }
 
-  admitSmall(bytes: number, caller?: Caller): boolean {
+  admitSmall(bytes: number): boolean {
     const { readPieceBytes, readMemoryBytes } = this.limits;
     if (bytes <= readPieceBytes * TINY_PART) return true;
     const max = readMemoryBytes * SMALL_PART;
-    if (bytes > readPieceBytes || this.#smallBytes >= max || caller?.isOverloaded === true) return false;
+    if (bytes > readPieceBytes || this.#smallBytes >= max || this.#isOverloaded()) return false;
     this.#smallBytes += bytes;
     if (this.#smallBytes > max / 4) this.#wake();
     return true;
@@ -104,7 +106,7 @@ export class ReadScheduler implements ReadOwner {
       const listsStoredRows = !isPlain(plan.req) && !plan.req.keysOnly;
       if (listsStoredRows) wanted.add(plan.rows.takePiece(ALL, ALL));
     }
-    if (!this.admitSmall(bytes, caller)) return false;
+    if (!this.admitSmall(bytes)) return false;
     for (const plan of plans) plan.reportTo(caller.work);
     wanted.reportTo(caller.work);
     const resultOf = (): ReadingResult => {

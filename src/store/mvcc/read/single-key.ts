@@ -5,7 +5,7 @@ import { assemble } from './select.js';
 
 export interface SmallReads {
   /** Decides whether rows of so many bytes may be answered whole, and counts them if so. */
-  admitSmall(bytes: number, caller?: Caller): boolean;
+  admitSmall(bytes: number): boolean;
 }
 
 /**
@@ -28,7 +28,7 @@ export function readKey(
     return assemble(req, [], 1, currentRev);
   }
   const row = space.rowInMemory(state.main, state.sub);
-  if (row === null || !reads.admitSmall(row.length, caller)) return null;
+  if (row === null || !reads.admitSmall(row.length)) return null;
   space.cache.set(state.main, state.sub, row);
   caller?.work?.add('key-read', 1);
   return assemble(req, [row], 1, currentRev);

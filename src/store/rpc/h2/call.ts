@@ -26,10 +26,6 @@ export class H2Unary extends UnaryCall {
     return this.#call.isOver;
   }
 
-  override get isOverloaded(): boolean {
-    return this.#call.isOverloaded;
-  }
-
   metadata(name: string): string | undefined {
     return this.#call.metadata(name);
   }
@@ -130,10 +126,6 @@ export class H2Stream extends StreamCall implements StreamListener {
 
   override beginChunks(): void {
     this.#call.isChunkedAnswer = true;
-  }
-
-  override get isOverloaded(): boolean {
-    return this.#call.isOverloaded;
   }
 
   override get takesParts(): boolean {

@@ -71,10 +71,6 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     return this.#call.deadline;
   }
 
-  get isOverloaded(): boolean {
-    return this.#call.isOverloaded;
-  }
-
   get token(): string | undefined {
     return this.#call.token;
   }

@@ -75,6 +75,7 @@ export function makeMember(opened: MemberParts): Member {
       mvcc.resize(storeSizesOf(config, pools), scale);
     },
   });
+  mvcc.isOverloaded = () => memory.clients.responseBytes > memory.pools.responses / 4;
   const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx), env.rng.below(0x7fff_ffff));
   const trimmed = new TrimmedLog(base, memory);
   const kept = new KeptLog(base, trimmed);

@@ -34,10 +34,6 @@ export class AuditedCall extends UnaryCall {
     return this.#call.isOver;
   }
 
-  override get isOverloaded(): boolean {
-    return this.#call.isOverloaded;
-  }
-
   override get remote(): string | undefined {
     return this.#call.remote;
   }
