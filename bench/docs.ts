@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/binaries.js';
 import type { RoundReport } from './metrics.js';
 import type { Report } from './report.js';
-import { ceilingRows, KUBERNETES, ORDINARY, summaryRows } from './summary.js';
+import { ceilingRows, summaryRows } from './summary.js';
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);
 
@@ -19,20 +19,15 @@ export function writeDocs(report: Report): void {
 
 /** Writes a line for each run, and replaces the file in one step. */
 export function writeJson(file: string, report: Report): void {
-  const text = JSON.stringify(report, (_, value) => (typeof value === 'number' ? +value.toPrecision(6) : value));
+  const text = JSON.stringify(report, (key, value) => {
+    if (key === 'histograms') return undefined;
+    return typeof value === 'number' ? +value.toPrecision(6) : value;
+  });
   writeFileSync(`${file}.new`, `${text.replace(/\{"(name|perSecond)"/g, '\n$&')}\n`);
   renameSync(`${file}.new`, file);
 }
 
-export const publishedTable = (rounds: readonly RoundReport[]): string => rows(summaryRows(rounds));
-
-const KUBERNETES_NOTE = `
-- **Kubernetes** is \`keel bench --work kubernetes\`, which is also the generator of these rows: 40,000 guarded writes for 5,000 nodes
-  and 20,000 pods, 200 at a time and spread over all members, beside nine watches with previous values, a list and a compaction.`;
-
-const ORDINARY_NOTE = `
-- **40 and 300 writes a second** are \`keel bench --work ordinary\`: the traffic of Kubernetes for 100 nodes and 2,000 pods of 1 to 20 KB,
-  at random moments, with TLS for clients and peers. Syncs are those of the log and the commits of the store, as the members count them.`;
+export const publishedTable = (rounds: readonly RoundReport[]): string => rows(summaryRows(rounds, 'Keel', 'etcd'));
 
 /** These figures come from another command, so they are kept by hand. */
 const DRAWN_COSTS = `## Costs on drawn workloads
@@ -63,32 +58,36 @@ half a second to the first large step of each kind.
 `;
 
 export function markdown({ machine, versions, rounds }: Report): string {
-  const has = (round: string): boolean => rounds.some(({ name }) => name === round);
-  const kubernetes = (has(ORDINARY.slow) ? ORDINARY_NOTE : '') + (has(KUBERNETES) ? KUBERNETES_NOTE : '');
   return `# Benchmarks
 
 Keel beside etcd ${versions.etcd}. \`npm run bench -- --write-docs\` measures both and writes this page.
 
-Three members of each store share one machine with the load generator, and sync their logs to its disk. Only the ratios apply to
-other machines. Each figure is a median of runs in which Keel and etcd alternate, on members that have been warmed up.
+Three members of each store run side by side on one machine with the load generator, and sync their logs to its disk. A load at a fixed
+rate goes to both stores at the same time. At full speed the stores take turns in short slices, and each pays for its own background work.
+[The method](../../bench/README.md#the-method) has the details.
 
 **Compare the figures within a row, not between rows.** Rows are measured at different times, and the machine's speed varies. So puts
-with TLS or with a slower disk can seem to beat plain puts.
+with TLS or with a slower disk can seem to beat plain puts. Only the ratios apply to other machines.
 
 ## Results
 
 ${publishedTable(rounds)}
 
-- **Span** is the lowest and the highest result among the pairs of runs. **Even** means within 15 %.
+- **The interval** is the 95 % confidence interval of the ratio. A row has a **verdict** only if its interval excludes 1. A 99th percentile
+  rests on at least 10,000 calls to each store.
 - **Generator's CPU** is the load generator's share of the CPU time, with Keel and with etcd. These rows saturate the machine, so a
-  large share narrows the ratio. The generator is etcd's own \`benchmark\` tool, except in the rows of h2load and of watch events.${kubernetes}
+  large share narrows the ratio. The generator is etcd's own \`benchmark\` tool, except in the rows of Kubernetes, h2load and watch events.
+- **40 and 300 writes a second** are \`keel bench --work ordinary\`: the traffic of Kubernetes for 100 nodes and 2,000 pods of 1 to 20 KB,
+  at random moments, with TLS for clients and peers. Syncs are those of the log and the commits of the store, as the members count them.
+- **A slow disk** needs 50 ms longer for every sync of one member, while each member gets 20 puts a second. Where only every tenth sync
+  is slow, that sync takes 80 ms longer, and the slow member gets 250 puts a second.
+- **Kubernetes** is \`keel bench --work kubernetes\`: 40,000 guarded writes for 5,000 nodes and 20,000 pods, 200 at a time and spread
+  over all members, beside nine watches with previous values, a list and a compaction.
 - **Light load** is 1,000 puts a second of 3 KB to 20,000 keys, with a list of 5,000 keys every 5 s and a compaction every 10 s.
   Its clients and the single client use the leader. Followers that have clients of their own get each write at once, which costs more.
 - **The container** has one new member, which is told of a limit of 256 MiB. One watcher follows 8,000 keys of 10 KB with their
   previous values, while they are rewritten, listed and compacted. Anonymous memory is what the kernel cannot reclaim.
 - **Under kube-apiserver** the store is one member.
-
-[The method](../../bench/README.md) has the details of the other rows.
 
 ## On larger machines
 
@@ -111,12 +110,12 @@ ${rows(originRows(rounds))}
 /** Says how each group of rounds was measured. Groups that were measured together share a line. With its head. */
 function originRows(rounds: readonly RoundReport[]): string[][] {
   const groups = new Map<string, Set<string>>();
-  for (const { group = '', build, node = '', cpu = '', load = '', runs } of rounds) {
-    const origin = [build.replace('-dirty', ''), node, cpu, Object.values(runs)[0]?.length, load].join('|');
+  for (const { group = '', build, node = '', cpu = '', load = '' } of rounds) {
+    const origin = [build.replace('-dirty', ''), node, cpu, load].join('|');
     groups.set(origin, (groups.get(origin) ?? new Set()).add(group));
   }
   const lines = [...groups].map(([origin, names]) => [[...names].join(', '), ...origin.split('|')]);
-  return [['groups of rounds', 'build', 'Node', 'CPU', 'runs', 'load average at the start'], ...lines];
+  return [['groups of rounds', 'build', 'Node', 'CPU', 'load average at the start'], ...lines];
 }
 
 function rows([head, ...body]: string[][]): string {

@@ -4,7 +4,7 @@ import { delay, driveAtRate, driveClosed, newCall, withConnections } from './loa
 import { PUT, putMessage, RANGE, rangeMessage, TXN, txnPutsMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf, quantiles, toMetrics } from './metrics.js';
-import type { BenchOptions } from './options.js';
+import type { BenchOptions, Group } from './options.js';
 import type { Round, Stage } from './stage.js';
 import type { System } from './system.js';
 import { storeStage } from './system.js';
@@ -17,55 +17,31 @@ const VALUE = Buffer.alloc(256, 'full ');
 /** Rounds on a store of `keys` keys: the fill, then the work on the full store. */
 export function fullStages(options: BenchOptions): Stage<System>[] {
   const count = options.keys.toLocaleString('en');
-  const round = (
-    group: 'fill' | 'full' | 'restart',
-    name: string,
-    run: (system: System) => Promise<Metrics>,
-  ): Round<System> => ({
+  const once = (group: Group, name: string, run: Round<System>['run']): Round<System> => ({
     group,
     name,
+    slices: 1,
     run,
   });
-  const filled =
-    (run: (system: System) => Promise<Metrics>) =>
-    async (system: System): Promise<Metrics> => {
-      await ensureFilled(system, options.keys);
-      return run(system);
-    };
-  const rate = (perSecond: number) => filled((system) => measureRate(system, options, perSecond));
-  const rounds = [
-    round('fill', `fill of ${count} keys`, (system) => fill(system, options.keys)),
-    round('fill', `memory per member after the fill`, filled(residentAfter)),
-    round('full', `put, 2,000 per s, ${count} keys`, rate(2000)),
-    round(
-      'full',
-      `put, 50 x 20, ${count} keys`,
-      filled((system) => measureClosed(system, options, putAnywhere(options))),
-    ),
-    round(
-      'full',
-      `range, 50 x 20, ${count} keys`,
-      filled((system) => measureClosed(system, options, rangeAnywhere(options))),
-    ),
-    round(
-      'full',
-      `longest stall of the loop, ${count} keys, puts and a compaction`,
-      filled((s) => stall(s, options)),
-    ),
-    round(
-      'restart',
-      `restart with ${count} keys to healthy`,
-      filled((system) => restart(system)),
-    ),
-    round('restart', `memory per member after the restart`, filled(residentAfter)),
+  const sliced = (name: string, run: Round<System>['run']): Round<System> => ({ group: 'full', name, warm: run, run });
+  const closed = (next: (n: number) => Request) => (system: System) => measureClosed(system, options, next);
+  const rounds: Round<System>[] = [
+    { ...once('fill', `fill of ${count} keys`, (system) => fill(system, options.keys)), isNeeded: true },
+    { ...once('fill', 'memory per member after the fill', residentAfter), isPaced: true },
+    { ...sliced(`put, 2,000 per s, ${count} keys`, (s) => measureRate(s, options, 2000)), isPaced: true, slices: 10 },
+    sliced(`put, 50 x 20, ${count} keys`, closed(putAnywhere(options))),
+    { ...sliced(`range, 50 x 20, ${count} keys`, closed(rangeAnywhere(options))), isReadOnly: true },
+    once('full', `longest stall of the loop, ${count} keys, puts and a compaction`, (s) => stall(s, options)),
+    { ...once('restart', `restart with ${count} keys to healthy`, restart), slices: 4 },
+    { ...once('restart', 'memory per member after the restart', residentAfter), isPaced: true },
   ];
-  const all = round('full', `CPU for one range of ${count} keys`, (system) => rangeAll(system, options.keys));
-  const prepare = (system: System) => fill(system, options.keys).then(() => delay(2000));
-  return [storeStage(options, rounds), { ...storeStage(options, [all], { prepare, isQuiet: true }), isReused: true }];
+  const all = once('full', `CPU for one range of ${count} keys`, (system) => rangeAll(system, options.keys));
+  const prepare = (system: System) => fill(system, options.keys);
+  return [storeStage(options, rounds), storeStage(options, [{ ...all, slices: 4 }], { prepare, isQuiet: true })];
 }
 
 async function rangeAll(system: System, keys: number): Promise<Metrics> {
-  // A new revision, so that no answer is kept from the last repetition.
+  // A new revision, so that no answer is kept from the last slice.
   await system.call('KV/Put', 'Put', { key: key(0), value: VALUE });
   let bytes = 0;
   const metrics = await withConnections({ host: HOST, port: system.leaderPort, connections: 1 }, ([to], fail) =>
@@ -82,14 +58,7 @@ function key(n: number): Buffer {
   return Buffer.from(`full/${String(n).padStart(10, '0')}`);
 }
 
-const filledSystems = new WeakSet<System>();
-
-async function ensureFilled(system: System, keys: number): Promise<void> {
-  if (!filledSystems.has(system)) await fill(system, keys);
-}
-
 async function fill(system: System, keys: number): Promise<Metrics> {
-  filledSystems.add(system);
   const batches = Math.ceil(keys / PUTS_PER_TXN);
   const latency = new Histogram();
   let issued = 0;
@@ -144,30 +113,28 @@ async function residentAfter(system: System): Promise<Metrics> {
   return amountOf(worst, 'MiB', `resident ${list((m) => m.resident)}, of it mapped files ${list((m) => m.files)}`);
 }
 
-function putAnywhere({ keys }: BenchOptions): (n: number) => Request {
-  return (n) => ({ path: PUT, message: putMessage(key((Math.imul(n, 2654435761) >>> 0) % keys), VALUE) });
+/** Draws a key of the fill. Each slice must get other keys than the last one, which has left its own in the caches. */
+const anyKey = (keys: number): Buffer => key(Math.floor(Math.random() * keys));
+
+function putAnywhere({ keys }: BenchOptions): () => Request {
+  return () => ({ path: PUT, message: putMessage(anyKey(keys), VALUE) });
 }
 
-function rangeAnywhere({ keys }: BenchOptions): (n: number) => Request {
-  return (n) => ({
-    path: RANGE,
-    message: rangeMessage(key((Math.imul(n, 2654435761) >>> 0) % keys), Buffer.alloc(0), false),
-  });
+function rangeAnywhere({ keys }: BenchOptions): () => Request {
+  return () => ({ path: RANGE, message: rangeMessage(anyKey(keys), Buffer.alloc(0), false) });
 }
 
 async function measureRate(system: System, options: BenchOptions, perSecond: number): Promise<Metrics> {
   const target = { host: HOST, port: system.leaderPort, connections: 10, perSecond, next: putAnywhere(options) };
-  await driveAtRate({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
-  const result = await driveAtRate({ ...target, durationMs: options.durationMs });
+  const result = await driveAtRate({ ...target, durationMs: options.sliceMs });
   return toMetrics(result, system.cpu() - cpu, 'own');
 }
 
 async function measureClosed(system: System, options: BenchOptions, next: (n: number) => Request): Promise<Metrics> {
   const target = { host: HOST, port: system.leaderPort, connections: 50, streams: 20, next };
-  await driveClosed({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
-  const result = await driveClosed({ ...target, durationMs: options.durationMs });
+  const result = await driveClosed({ ...target, durationMs: options.sliceMs });
   return toMetrics(result, system.cpu() - cpu, 'own');
 }
 

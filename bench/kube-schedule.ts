@@ -15,6 +15,7 @@ export function scheduleRounds(options: BenchOptions): Round<System>[] {
     {
       group: 'kube-schedule',
       name: `kube: ${n} pods get a node each, of ${NODES}`,
+      slices: 1,
       run: async (system) => {
         const { endpoints } = system.cluster;
         const { placedMs, createdMs, spread } = await scheduleLoad({ endpoints, nodes: NODES, pods, run: false });

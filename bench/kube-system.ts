@@ -4,11 +4,12 @@ import { generateKeyPairSync } from 'node:crypto';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FLUSH_MS } from '../src/cli/bench/method/rest.js';
 import { KEEL_PROGRAM } from '../test/support/binaries.js';
 import { Cluster } from '../test/support/cluster.js';
 import { freePorts } from '../test/support/ports.js';
 import { HttpsLoad } from './load/https.js';
-import type { BenchOptions } from './options.js';
+import type { BenchOptions, Side } from './options.js';
 import { cpuMicros, residentBytes } from './proc.js';
 
 const TOKEN = 'bench-token';
@@ -19,12 +20,15 @@ process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
 
-/** The API server under test, and its store. */
-export type KubeSubject = 'keel kube' | 'keel kube on etcd' | 'kube-apiserver on etcd' | 'kube-apiserver on keel';
+export interface KubeSubject {
+  readonly server: 'keel kube' | 'kube-apiserver';
+  /** Absent for the member that `keel kube` embeds. */
+  readonly store?: Side;
+}
 
 /** An API server as a process of its own, on one member. */
 export class KubeSystem {
-  readonly label: KubeSubject;
+  readonly label: string;
   readonly load: HttpsLoad;
   readonly dir: string;
   version = '';
@@ -33,7 +37,7 @@ export class KubeSystem {
   readonly #child: ChildProcess;
   readonly #store: Cluster | null;
 
-  private constructor(label: KubeSubject, dir: string, child: ChildProcess, store: Cluster | null, port: number) {
+  private constructor(label: string, dir: string, child: ChildProcess, store: Cluster | null, port: number) {
     this.label = label;
     this.dir = dir;
     this.load = new HttpsLoad({ port, token: TOKEN });
@@ -41,11 +45,11 @@ export class KubeSystem {
     this.#store = store;
   }
 
-  static async start(label: KubeSubject, options: BenchOptions): Promise<KubeSystem> {
+  static async start(label: string, { server, store: side }: KubeSubject, options: BenchOptions): Promise<KubeSystem> {
     const { dir: baseDir, kubeApiserver: apiserver = '', nodeArgs } = options;
     const dir = mkdtempSync(join(baseDir ?? tmpdir(), 'keel-bench-kube-'));
-    const kind = label.endsWith(' on etcd') ? 'etcd' : 'keel';
-    const store = label === 'keel kube' ? null : await Cluster.start({ kind, size: 1, baseDir: dir, nodeArgs });
+    const member = side && { kind: side.kind, program: side.program, keelFlags: [...(side.flags ?? [])] };
+    const store = member ? await Cluster.start({ ...member, size: 1, baseDir: dir, nodeArgs }) : null;
     const [port] = (await freePorts(1)) as [number];
     const tokens = join(dir, 'tokens.csv');
     writeFileSync(tokens, `${TOKEN},bench,bench,"system:masters"\n`, { mode: 0o600 });
@@ -60,10 +64,11 @@ export class KubeSystem {
       ...(store === null ? [] : [`--etcd-servers=http://${store.endpoints[0]}`]),
     ];
     const log = openSync(join(dir, 'log'), 'a');
-    const [program, args] = label.startsWith('kube-apiserver ')
-      ? [apiserver, [...flags, ...ownFlags(dir)]]
-      : // A kube-apiserver runs no controllers and no scheduler.
-        [process.execPath, [KEEL_PROGRAM, 'kube', '--controllers=', ...flags, `--data-dir=${join(dir, 'data')}`]];
+    const [program, args] =
+      server === 'kube-apiserver'
+        ? [apiserver, [...flags, ...ownFlags(dir)]]
+        : // A kube-apiserver runs no controllers and no scheduler.
+          [process.execPath, [KEEL_PROGRAM, 'kube', '--controllers=', ...flags, `--data-dir=${join(dir, 'data')}`]];
     const began = performance.now();
     const child = spawn(program, args, { stdio: ['ignore', log, log] });
     closeSync(log);
@@ -96,6 +101,15 @@ export class KubeSystem {
 
   #lastLines(): string {
     return readFileSync(join(this.dir, 'log'), 'utf8').slice(-1000);
+  }
+
+  /** The process that has the store. */
+  get pids(): number[] {
+    return this.#pids().slice(-1);
+  }
+
+  get flushMs(): number {
+    return FLUSH_MS[this.#store?.kind ?? 'keel'];
   }
 
   /** Server and store, microseconds. */

@@ -1,12 +1,14 @@
 /** The Kubernetes API: creates, lists, watches and memory, beside a real kube-apiserver where one is named. */
 import type { IncomingMessage } from 'node:http';
 import { Histogram } from '../src/cli/bench/histogram.js';
+import { arrivals } from '../src/cli/bench/method/slices.js';
 import type { KubeSubject } from './kube-system.js';
 import { KubeSystem } from './kube-system.js';
 import type { Call, Closed } from './load/https.js';
 import type { Metrics } from './metrics.js';
 import { amountOf, quantiles } from './metrics.js';
 import type { BenchOptions } from './options.js';
+import { sidesOf } from './options.js';
 import type { Round, Stage } from './stage.js';
 
 const PODS = 5000;
@@ -14,6 +16,7 @@ const WATCHERS = 200;
 const WRITES_PER_SECOND = 20;
 const APPS = 100;
 const WARM_UP = 500;
+const SLICES = 10;
 const TABLE = 'application/json;as=Table;v=v1;g=meta.k8s.io';
 const PODS_PATH = '/api/v1/namespaces/bench/pods';
 
@@ -21,21 +24,30 @@ type KubeRound = Omit<Round<KubeSystem>, 'group'>;
 
 /** Has the servers whose programs are named. The published table has only the real kube-apiserver. */
 export function kubeStage(options: BenchOptions): Stage<KubeSystem> {
-  const labels: KubeSubject[] = options.isTable ? [] : ['keel kube'];
-  if (options.etcd && !options.isTable) labels.push('keel kube on etcd');
-  if (options.etcd && options.kubeApiserver) labels.push('kube-apiserver on keel', 'kube-apiserver on etcd');
+  const subjects = new Map<string, KubeSubject>();
+  if (!options.isTable) subjects.set('keel kube', { server: 'keel kube' });
+  if (options.etcd && !options.isTable)
+    subjects.set('keel kube on etcd', { server: 'keel kube', store: { label: 'etcd', kind: 'etcd' } });
+  for (const store of options.kubeApiserver ? sidesOf(options) : [])
+    subjects.set(`kube-apiserver on ${store.label}`, { server: 'kube-apiserver', store });
+  let lastStart: Promise<unknown> = Promise.resolve();
   return {
-    labels,
+    labels: [...subjects.keys()],
     rounds: kubeRounds(options).map((round) => ({ ...round, group: 'kube' })),
-    start: (label) => KubeSystem.start(label as KubeSubject, options),
+    // The time of a start is measured, so the systems start one after the other.
+    start(label) {
+      const started = lastStart.then(() => KubeSystem.start(label, subjects.get(label)!, options));
+      lastStart = started.catch(() => {});
+      return started;
+    },
   };
 }
 
-function kubeRounds(options: BenchOptions): KubeRound[] {
-  const { durationMs } = options;
+function kubeRounds({ durationMs, sliceMs }: BenchOptions): KubeRound[] {
   const closed = (name: string, atOnce: number, next: () => Call, http2 = false): KubeRound => ({
     name,
-    run: (system) => measured(system, (load) => load.closed(atOnce, durationMs, next, http2)),
+    isReadOnly: next().method === 'GET',
+    run: (system) => measured(system, (load) => load.closed(atOnce, sliceMs, next, http2)),
   });
   const list = (name: string, query: string, accept?: string): KubeRound =>
     closed(name, 1, () => ({
@@ -50,10 +62,10 @@ function kubeRounds(options: BenchOptions): KubeRound[] {
     body: JSON.stringify({ metadata: { name: `m${process.pid}-${maps++}` }, data: { text: 'x'.repeat(1000) } }),
   });
   return [
-    { name: 'start to ready', run: begin, isNeeded: true },
+    { name: 'start to ready', slices: 1, run: begin, isNeeded: true },
     closed('create a ConfigMap of 1 kB, one after the other', 1, map),
     closed('create a ConfigMap of 1 kB, 50 at once', 50, map),
-    { name: `create ${n(PODS)} Pods, 50 at once`, run: fill, isNeeded: true },
+    { name: `create ${n(PODS)} Pods, 50 at once`, slices: SLICES, run: createPods, isNeeded: true },
     closed('create a ConfigMap of 1 kB, 50 at once, HTTP/2', 50, map, true),
     list(`list ${n(PODS)} Pods, JSON`, ''),
     list(`list ${n(PODS)} Pods, JSON, resourceVersion=0`, '?resourceVersion=0'),
@@ -62,11 +74,14 @@ function kubeRounds(options: BenchOptions): KubeRound[] {
     list('list 500 Pods, a page', '?limit=500'),
     {
       name: `watch, ${WRITES_PER_SECOND} writes/s to ${WATCHERS} watchers`,
-      // The 99th percentile of fewer than 100 writes would be the slowest one.
-      run: (system) => watch(system, 5 * durationMs),
+      isPaced: true,
+      slices: SLICES,
+      run: (system) => watch(system, durationMs / 2),
     },
     {
       name: 'memory of server and store after it',
+      isReadOnly: true,
+      slices: 3,
       run: async (system) => {
         const { server, store } = system.memory();
         const part = store === null ? 'one process' : `of it the store ${Math.round(store / 2 ** 20)}`;
@@ -101,6 +116,7 @@ async function measured(system: KubeSystem, run: (load: KubeSystem['load']) => P
     failed,
     cpuMicros: (system.cpu() - before) / done,
     latency: quantiles(latency),
+    histograms: { latency },
     figures: { storeMicros: (system.storeCpu() - storeBefore) / done },
     bytesPerAnswer: Math.round(bytes / done),
     generator: 'own',
@@ -108,10 +124,14 @@ async function measured(system: KubeSystem, run: (load: KubeSystem['load']) => P
   };
 }
 
-/** Until all are there, however long that takes. */
-function fill(system: KubeSystem): Promise<Metrics> {
-  let i = 0;
-  const next = (): Call | null => (i < PODS ? { method: 'POST', path: PODS_PATH, body: podText(i++) } : null);
+const podCounts = new WeakMap<KubeSystem, number>();
+
+/** Creates one slice of the Pods, however long that takes. */
+function createPods(system: KubeSystem): Promise<Metrics> {
+  let i = podCounts.get(system) ?? 0;
+  const end = i + PODS / SLICES;
+  podCounts.set(system, end);
+  const next = (): Call | null => (i < end ? { method: 'POST', path: PODS_PATH, body: podText(i++) } : null);
   return measured(system, (load) => load.closed(50, Number.POSITIVE_INFINITY, next));
 }
 
@@ -129,6 +149,8 @@ function podText(i: number): string {
   });
 }
 
+let watchedWrites = 0;
+
 /** Measures the time from sending a write to receiving its event, at each watcher. */
 async function watch(system: KubeSystem, durationMs: number): Promise<Metrics> {
   const { load } = system;
@@ -137,8 +159,11 @@ async function watch(system: KubeSystem, durationMs: number): Promise<Metrics> {
   const sent = new Map<string, number>();
   let events = 0;
   const streams: IncomingMessage[] = [];
+  // Without a version, each watch would begin with the objects of the slices before.
+  const { body: list } = await load.call({ method: 'GET', path: `${path}?limit=1` });
+  const query = `watch=true&allowWatchBookmarks=true&resourceVersion=${JSON.parse(`${list}`).metadata.resourceVersion}`;
   for (let i = 0; i < WATCHERS; i++) {
-    const stream = await load.open({ method: 'GET', path: `${path}?watch=true&allowWatchBookmarks=true` });
+    const stream = await load.open({ method: 'GET', path: `${path}?${query}` });
     if (stream.statusCode !== 200) throw new Error(`watch: ${stream.statusCode}`);
     streams.push(stream);
     let rest = '';
@@ -160,10 +185,9 @@ async function watch(system: KubeSystem, durationMs: number): Promise<Metrics> {
   const writes = Math.round((durationMs / 1000) * WRITES_PER_SECOND);
   const open: Promise<unknown>[] = [];
   let failed = 0;
-  for (let i = 0; i < writes; i++) {
-    const due = began + (i * 1000) / WRITES_PER_SECOND;
-    await new Promise((resolve) => setTimeout(resolve, Math.max(0, due - performance.now())));
-    const name = `w-${i}`;
+  for (const ms of arrivals(writes, WRITES_PER_SECOND)) {
+    await new Promise((resolve) => setTimeout(resolve, Math.max(0, began + ms - performance.now())));
+    const name = `w-${watchedWrites++}`;
     sent.set(name, performance.now());
     const body = JSON.stringify({ metadata: { name } });
     open.push(
@@ -186,6 +210,7 @@ async function watch(system: KubeSystem, durationMs: number): Promise<Metrics> {
     failed: failed + missing,
     cpuMicros: cpu / Math.max(1, events),
     latency: quantiles(latency),
+    histograms: { latency },
     generator: 'own',
   };
 }

@@ -1,5 +1,5 @@
 /**
- * `npm run bench`: the same load at our cluster and, where an etcd is named, at one of etcd, in turn. Only ratios
+ * `npm run bench`: the same load at our cluster and, where an etcd is named, at one of etcd beside it. Only ratios
  * within a run mean anything on another machine.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -17,17 +17,19 @@ import { largeStages } from './large.js';
 import { lightStages } from './light.js';
 import { manyRounds } from './many.js';
 import type { RoundReport } from './metrics.js';
+import { medianOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
-import { parseOptions, USAGE } from './options.js';
+import { parseOptions, sidesOf, USAGE } from './options.js';
 import { plot } from './plot.js';
 import { machine } from './proc.js';
 import type { Report } from './report.js';
-import { table, withFigures } from './report.js';
+import { roundText, table, withFigures } from './report.js';
 import { smallStages } from './rounds.js';
+import { slowDiskStages } from './slow-disk.js';
 import type { Stage } from './stage.js';
 import { runStage } from './stage.js';
-import { isPublished } from './summary.js';
-import { OLDER, storeStage } from './system.js';
+import { rowNamesOf, rowsOf } from './summary.js';
+import { storeStage } from './system.js';
 import { toolStages } from './tool.js';
 
 async function main(): Promise<number> {
@@ -59,7 +61,7 @@ async function main(): Promise<number> {
     return hasHops ? 0 : 2;
   }
   const report = await measure(stages, options);
-  console.log(table(report));
+  console.log(table(report, labelsOf(options)));
   if (options.writeDocs) console.log(`\n${publishedTable(readDocs().rounds)}`);
   if (options.svg) writeFileSync(options.svg, plot(report));
   return report.rounds.some(({ runs }) => Object.values(runs).some((all) => all.some((run) => run.failed > 0))) ? 1 : 0;
@@ -69,16 +71,17 @@ async function main(): Promise<number> {
 function findPrograms(options: BenchOptions): string | undefined {
   if (options.writeDocs && Number.parseInt(process.versions.node, 10) < 24)
     return `the published table is measured on Node 24, and this is ${process.version}; --table runs on any`;
-  if (options.older && !existsSync(options.older)) return `--older: ${options.older} is missing; build that copy first`;
+  for (const { program } of options.otherKeels)
+    if (program && !existsSync(program)) return `--older: ${program} is missing; build that copy first`;
+  if (options.isTable) options.kubeApiserver ??= findProgram('kube-apiserver');
   if (options.isTable && !options.hasNoEtcd) {
     options.etcd ??= findProgram('etcd-3.7');
-    options.kubeApiserver ??= findProgram('kube-apiserver');
     if (!options.etcd) return missingProgram('etcd-3.7');
     if (!findProgram('h2load') && !options.isPart) return missingProgram('h2load');
     if (!options.kubeApiserver && !options.isPart) return missingProgram('kube-apiserver');
   }
   if (options.etcd) process.env.KEEL_TEST_ETCD_BIN = options.etcd;
-  else if (!options.older)
+  else if (options.otherKeels.length === 0)
     console.error('bench: no etcd is named (--etcd PATH or KEEL_BENCH_ETCD), so there is nothing to compare with');
   const noTool = missingProgram('benchmark');
   if (noTool && options.isTable) return noTool;
@@ -90,59 +93,77 @@ function findPrograms(options: BenchOptions): string | undefined {
 function firstFigures({ etcd, dir }: BenchOptions): void {
   const flags = [...(etcd ? ['--etcd', etcd] : []), ...(dir ? ['--dir', dir] : [])];
   spawnSync(process.execPath, [KEEL_PROGRAM, 'bench', ...flags], { stdio: 'inherit' });
-  console.error('\nbench: all other rounds follow, which takes some 20 minutes; Ctrl-C ends them, --only picks some');
+  console.error('\nbench: all other rounds follow, which takes about an hour; Ctrl-C ends them, --only picks some');
 }
 
 function chosenStages(options: BenchOptions): Stage[] {
   const all: Stage[] = [
     ...kubernetesStages(options),
+    ...slowDiskStages(options),
     ...(findProgram('benchmark') ? [...lightStages(options), ...toolStages(options), ...largeStages(options)] : []),
     kubeStage(options),
     ...smallStages(options),
     ...fullStages(options),
     storeStage(options, [...manyRounds(options), ...scheduleRounds(options)]),
   ];
-  const isChosen = ({ group, name }: Stage['rounds'][number]): boolean =>
-    options.groups.has(group) && (options.match?.test(name) ?? true) && (!options.isTable || isPublished(name));
+  const isChosen = ({ group, name }: Stage['rounds'][number]): boolean => {
+    const rows = rowNamesOf(name);
+    const matches = [name, ...rows].some((text) => options.match?.test(text) ?? true);
+    return options.groups.has(group) && matches && (!options.isTable || rows.length > 0);
+  };
   return all
     .filter(({ labels, rounds }) => labels.length > 0 && rounds.some(isChosen))
     .map((stage) => ({ ...stage, rounds: stage.rounds.filter((round) => round.isNeeded || isChosen(round)) }));
 }
 
-/** Writes the JSON file after every result, and the published table after every stage, so that Ctrl-C loses little. */
+const labelsOf = (options: BenchOptions): string[] => sidesOf(options).map(({ label }) => label);
+
+/** Writes the JSON file after every round, and the published table after every stage, so that Ctrl-C loses little. */
 async function measure(stages: Stage[], options: BenchOptions): Promise<Report> {
   const git = ['describe', '--always', '--abbrev=8', '--dirty'];
   const build = options.writeDocs ? execFileSync('git', git, { cwd: REPO_ROOT, encoding: 'utf8' }).trim() : '';
   const report: Report = { machine: machine(options.dir ?? tmpdir()), versions: {}, rounds: [] };
   const run = { build, node: process.version, cpu: report.machine.cpu, load: Math.round(loadavg()[0]!) };
-  const total = options.repeat * stages.reduce((sum, { labels, rounds }) => sum + labels.length * rounds.length, 0);
+  const [ours, ...others] = labelsOf(options);
+  const total = options.repeat * stages.reduce((sum, { rounds }) => sum + rounds.length, 0);
   let done = 0;
-  const progress = (): string => `[${++done}/${total}, ${Math.round(process.uptime())} s]`;
   for (const stage of stages) {
     const empty = () => Object.fromEntries(stage.labels.map((label) => [label, []]));
     const rounds = stage.rounds.map(({ name, group }): RoundReport => ({ name, group, ...run, runs: empty() }));
     report.rounds.push(...rounds);
-    await runStage(stage, options.repeat, progress, (name, label, metrics, version) => {
-      const round = rounds.find((other) => other.name === name)!;
-      round.runs[label]!.push(metrics);
-      if (version !== '') report.versions[label] = version;
-      if (options.json) writeJson(options.json, withFigures(report));
-    });
+    for (let i = 0; i < options.repeat; i++) {
+      await runStage(stage, (name, slices, versions) => {
+        const round = rounds.find((other) => other.name === name)!;
+        for (const label of stage.labels) round.runs[label]!.push(...slices[label]!);
+        round.slices = round.runs[stage.labels[0]!]!.length;
+        round.rows = Object.fromEntries(others.map((other) => [other, rowsOf(round, ours!, other)]));
+        Object.assign(report.versions, versions);
+        console.error(
+          `[${++done}/${total}, ${round.slices} slices, ${Math.round(process.uptime())} s]\n${roundText(round)}`,
+        );
+        if (options.json) writeJson(options.json, withFigures(report));
+      });
+    }
     if (options.writeDocs) publish(report);
   }
   return report;
 }
 
-/** Replaces these rounds in the published table. An older Keel is left out of it. */
+/** Replaces these rounds in the published table. It has only this Keel and etcd, and the median in place of their slices. */
 function publish({ machine, versions, rounds }: Report): void {
   const published = readDocs();
-  const current = <T>(byLabel: Record<string, T>) =>
-    Object.fromEntries(Object.entries(byLabel).filter(([label]) => label !== OLDER));
+  const shown = <T>(byLabel: Record<string, T>) =>
+    Object.entries(byLabel).filter(([label]) => /^(kube-apiserver on )?(keel|etcd)$/.test(label));
+  const shortened = (round: RoundReport): RoundReport => ({
+    ...round,
+    runs: Object.fromEntries(shown(round.runs).map(([label, slices]) => [label, [medianOf(slices)]])),
+    rows: Object.fromEntries(shown(round.rows ?? {})),
+  });
   const kept = published.rounds.filter(({ name }) => !rounds.some((round) => round.name === name));
   writeDocs({
     machine,
-    versions: current({ ...published.versions, ...versions }),
-    rounds: [...kept, ...rounds.map((round) => ({ ...round, runs: current(round.runs) }))],
+    versions: Object.fromEntries(shown({ ...published.versions, ...versions })),
+    rounds: [...kept, ...rounds.map(shortened)],
   });
 }
 

@@ -16,6 +16,7 @@ export function manyRounds(options: BenchOptions): Round<System>[] {
   const round = (name: string, run: (system: System) => Promise<Metrics>): Round<System> => ({
     group: 'many',
     name,
+    slices: 1,
     run,
   });
   const n = (count: number) => count.toLocaleString('en');

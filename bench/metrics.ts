@@ -1,6 +1,9 @@
 import type { Histogram } from '../src/cli/bench/histogram.js';
+import type { Background } from '../src/cli/bench/method/slices.js';
+import type { Comparison } from '../src/cli/bench/method/statistics.js';
 import type { DriveResult } from './load/drive.js';
 
+/** What one slice of a round has measured on one system. */
 export interface Metrics {
   /** 0 where `amount` is what was measured. */
   perSecond: number;
@@ -10,6 +13,8 @@ export interface Metrics {
   cpuMicros: number;
   /** Milliseconds; null where the generator does not tell. */
   latency: { p50: number; p99: number; p999: number; max: number } | null;
+  /** For percentiles over all slices; they are left out of JSON files. `others` has the calls at members with a fast disk. */
+  histograms?: { latency?: Histogram; events?: Histogram; others?: Histogram };
   /** A measurement for which less is better: a time or an amount of memory. */
   amount?: { value: number; unit: 'ms' | 'MiB' | 'bytes' };
   /** Bytes of an answer, where the generator tells: equal work has equal answers. */
@@ -46,8 +51,23 @@ export function toMetrics(result: Measured, cpu: number, generator: Metrics['gen
     failed,
     cpuMicros: done > 0 ? cpu / done : 0,
     latency: latency && quantiles(latency),
+    ...(latency && { histograms: { latency } }),
     generator,
   };
+}
+
+/** Charges the operations of a slice with the work that the store has done after them. */
+export function withBackground(slice: Metrics, { ms, cpuMicros, diskBytes }: Background): Metrics {
+  const { operations, perSecond } = slice;
+  if (operations === 0 || slice.cpuMicros === 0) return slice;
+  const cpu = slice.cpuMicros + cpuMicros / operations;
+  const figures = { ...slice.figures };
+  if (figures.diskBytes !== undefined) figures.diskBytes += diskBytes / operations;
+  if (figures.storeMicros) figures.storeMicros += cpuMicros / operations;
+  // The background work is not counted by thread, so the leader's threads are taken to have their usual share of it.
+  if (figures.leaderMicros) figures.leaderMicros *= cpu / slice.cpuMicros;
+  if (figures.mainMicros) figures.mainMicros *= cpu / slice.cpuMicros;
+  return { ...slice, perSecond: operations / (operations / perSecond + ms / 1000), cpuMicros: cpu, figures };
 }
 
 export function quantiles(latency: Histogram): NonNullable<Metrics['latency']> {
@@ -84,27 +104,22 @@ export const FAILED: Metrics = {
   note: 'FAILED',
 };
 
-/** @returns the middle repetition by its result, with the CPU time and each quantile replaced by their own medians */
+/** @returns the middle slice by its result, with the CPU time and each quantile replaced by their own medians */
 export function medianOf(all: Metrics[]): Metrics {
-  const repetitions = all.filter(({ note }) => note !== FAILED.note);
-  if (repetitions.length === 0) return { ...FAILED, failed: all.length };
+  const slices = all.filter(({ note }) => note !== FAILED.note);
+  if (slices.length === 0) return { ...FAILED, failed: all.length };
   const result = (metrics: Metrics) => metrics.amount?.value ?? (metrics.perSecond || metrics.cpuMicros);
-  const { cpuMicros } = middle(repetitions, (metrics) => metrics.cpuMicros);
-  const latencies = repetitions.flatMap(({ latency }) => latency ?? []);
+  const { cpuMicros } = middle(slices, (metrics) => metrics.cpuMicros);
+  const latencies = slices.flatMap(({ latency }) => latency ?? []);
   const of = (name: 'p50' | 'p99' | 'p999' | 'max') => middle(latencies, (latency) => latency[name])[name];
-  const typical = middle(repetitions, result);
+  const typical = middle(slices, result);
   return {
     ...typical,
     cpuMicros,
     latency: typical.latency && { p50: of('p50'), p99: of('p99'), p999: of('p999'), max: of('max') },
-    // A failure in any repetition counts.
+    // A failure in any slice counts.
     failed: all.reduce((sum, { failed }) => sum + failed, 0),
   };
-}
-
-/** @returns 0 for no values */
-export function median(values: number[]): number {
-  return middle(values, (value) => value) ?? 0;
 }
 
 function middle<T>(items: T[], key: (item: T) => number): T {
@@ -121,6 +136,19 @@ export interface RoundReport {
   cpu?: string | undefined;
   /** The machine's load average when the run began. */
   load?: number;
-  /** Every repetition, by system: ours first, the last is what the others are compared with. */
+  /** Every slice, by system: ours first. The published table keeps only their median. */
   runs: Record<string, Metrics[]>;
+  /** The number of slices of each system. */
+  slices?: number;
+  /** The rows of the published table that this round gives, by the system that ours is compared with. */
+  rows?: Record<string, Row[]>;
+}
+
+export interface Row {
+  readonly work: string;
+  readonly unit: string;
+  /** Null if the round has failed. */
+  readonly comparison: Comparison | null;
+  /** The load generator's part of the CPU time with each of the two systems, where the load saturates the machine. */
+  readonly generatorShares?: readonly number[];
 }

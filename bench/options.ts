@@ -11,6 +11,7 @@ export interface Load {
 export const GROUPS = [
   'kubernetes',
   'ordinary',
+  'slow-disk',
   'light',
   'tool',
   'large',
@@ -36,17 +37,28 @@ export const GROUPS = [
 
 export type Group = (typeof GROUPS)[number];
 
+/** One of the stores that are compared. */
+export interface Side {
+  readonly label: string;
+  readonly kind: 'keel' | 'etcd';
+  /** Path of `dist/cli/keel.js` of another build. */
+  readonly program?: string;
+  readonly flags?: readonly string[];
+}
+
 export interface BenchOptions {
   /** Path of a real etcd to compare with. */
   etcd: string | undefined;
   hasNoEtcd: boolean;
-  /** Path of `dist/cli/keel.js` of an earlier release to compare with. */
-  older: string | undefined;
+  /** Other builds of Keel to compare with, and this one with other flags. */
+  otherKeels: Side[];
   /** Path of a real kube-apiserver to compare with; it runs on that etcd. */
   kubeApiserver: string | undefined;
   /** System under test. `etcd` puts a second etcd in Keel's place, which shows how much of a difference is noise. */
   subject: 'keel' | 'etcd';
+  /** The time for which a round loads each system in eight slices. */
   durationMs: number;
+  sliceMs: number;
   /** Duration of each round of the group `latency`. */
   tailMs: number;
   loads: Load[];
@@ -58,7 +70,7 @@ export interface BenchOptions {
   keys: number;
   /** The groups `kubernetes` and `ordinary` run with about a tenth of their sizes. */
   isShort: boolean;
-  /** Kills of a leader a repetition. */
+  /** Kills of each system's leader. */
   kills: number;
   groups: ReadonlySet<Group>;
   match: RegExp | undefined;
@@ -77,28 +89,29 @@ export interface BenchOptions {
 
 export const USAGE = `npm run bench -- [options]
   --etcd PATH         a real etcd to run beside, with the same load in the same run (or KEEL_BENCH_ETCD)
-  --older FOLDER      a built copy of an earlier Keel to run beside, in all groups but kube and hops
-  --no-etcd           leaves etcd out of the table's rounds, to compare with --older in less time
+  --older FOLDER      a built copy of an earlier Keel to run beside; may be given several times
+  --other-flags=LIST  also runs this Keel with these flags, comma-separated
+  --no-etcd           leaves etcd out of the table's rounds, to compare with another Keel in less time
   --kube-apiserver PATH
                       a real kube-apiserver to run beside ours in the group kube, on the etcd that is named
   --only LIST         groups of rounds, comma-separated: ${GROUPS.join(', ')}
-  --match REGEXP      only rounds whose name matches
-  --duration SECONDS  of each measurement, default 4
+  --match REGEXP      only rounds whose name matches, or that of one of their rows in the published table
+  --duration SECONDS  of eight slices, default 4. etcd's benchmark tool gets calls in proportion
   --tail SECONDS      of each round of the group latency, default three times the duration
   --quick             one second each, 100,000 keys, and a tenth of the sizes in the groups kubernetes and ordinary
-  --repeat N          rounds of everything, default 1; the median is shown
+  --repeat N          measures everything on N sets of new clusters, and pools their slices; default 1
   --clients LIST      connections x requests in flight on each, default 50x20,500x1
   --matrix LIST       the same for the matrix, default 1x1,10x1,100x1,1000x1,1x100,50x20,1000x2
   --watchers LIST     of the fan-out, default 1,10,100,1000
   --keys N            of the fill, default 1000000
-  --kills N           of the leader, each repetition, default 3
+  --kills N           of the leader, default 6
   --generator WHICH   auto (h2load where it is on PATH and can do the round) or own
   --subject WHICH     keel, or etcd: etcd against etcd shows the noise
   --node-args LIST    arguments for our members' node, comma-separated
   --dir FOLDER        where the members keep their data, default the system's temporary folder
   --json FILE         where the metrics go as JSON
   --svg FILE          where the plot of the ratios goes
-  --table             only the rounds of the published table, five times, beside the programs of npm run tools
+  --table             only the rounds of the published table, beside the programs of npm run tools
   --write-docs        the same, and writes docs/internals/benchmarks.md and .json; needs Node 24.
                       It replaces the rounds that it has finished and keeps the others
   --page              measures nothing, and writes that page again from its .json`;
@@ -109,7 +122,8 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     args,
     options: {
       etcd: { type: 'string' },
-      older: { type: 'string' },
+      older: { type: 'string', multiple: true, default: [] },
+      'other-flags': { type: 'string' },
       'no-etcd': { type: 'boolean', default: false },
       'kube-apiserver': { type: 'string' },
       only: { type: 'string' },
@@ -140,17 +154,18 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
   const isTable = values.table || values['write-docs'];
   if (values['write-docs'] && values['no-etcd']) throw new Error('--write-docs needs etcd: leave --no-etcd out');
   const { subject, generator, quick } = values;
-  const seconds =
-    values.duration === undefined ? (quick ? 1 : isTable ? 2 : 4) : positive('--duration', values.duration);
+  if (values['write-docs'] && subject !== 'keel') throw new Error('--write-docs measures Keel: leave --subject out');
+  const seconds = values.duration === undefined ? (quick ? 1 : 4) : positive('--duration', values.duration);
   if (subject !== 'keel' && subject !== 'etcd') throw new Error(`--subject ${subject}: keel or etcd is meant`);
   if (generator !== 'auto' && generator !== 'own') throw new Error(`--generator ${generator}: auto or own is meant`);
   return {
     etcd: values['no-etcd'] ? undefined : (values.etcd ?? env.KEEL_BENCH_ETCD),
     hasNoEtcd: values['no-etcd'],
-    older: values.older && resolve(values.older, 'dist/cli/keel.js'),
+    otherKeels: otherKeels(values.older, values['other-flags']),
     kubeApiserver: values['kube-apiserver'],
     subject,
     durationMs: seconds * 1000,
+    sliceMs: (seconds * 1000) / 8,
     // p99 needs a longer round: in two seconds, a single stall of the disk delays more than 1% of the answers.
     tailMs: 1000 * (values.tail === undefined ? 3 * seconds : positive('--tail', values.tail)),
     loads: values.clients.split(',').map((text) => parseLoad('--clients', text)),
@@ -158,10 +173,10 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     watchers: values.watchers.split(',').map((text) => positive('--watchers', text)),
     keys: values.keys === undefined ? (quick ? 100_000 : 1_000_000) : positive('--keys', values.keys),
     isShort: quick && !values['write-docs'],
-    kills: positive('--kills', values.kills ?? (isTable ? '1' : '3')),
+    kills: positive('--kills', values.kills ?? '6'),
     groups: parseGroups(values.only),
     match: values.match === undefined ? undefined : new RegExp(values.match),
-    repeat: positive('--repeat', values.repeat ?? (isTable ? '5' : '1')),
+    repeat: positive('--repeat', values.repeat ?? '1'),
     generator,
     json: values.json,
     svg: values.svg,
@@ -172,6 +187,24 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     nodeArgs: values['node-args']?.split(',') ?? [],
   };
 }
+
+function otherKeels(folders: readonly string[], flags: string | undefined): Side[] {
+  const sides = folders.map(
+    (folder, i): Side => ({
+      label: i === 0 ? 'older keel' : `older keel (${i + 1})`,
+      kind: 'keel',
+      program: resolve(folder, 'dist/cli/keel.js'),
+    }),
+  );
+  return flags === undefined ? sides : [...sides, { label: 'keel with flags', kind: 'keel', flags: flags.split(',') }];
+}
+
+/** @returns the stores to compare: the subject first, and etcd last */
+export const sidesOf = ({ subject, otherKeels, etcd }: BenchOptions): Side[] => [
+  { label: subject === 'keel' ? 'keel' : 'etcd (2)', kind: subject },
+  ...otherKeels,
+  ...(etcd ? [{ label: 'etcd', kind: 'etcd' } as const] : []),
+];
 
 /** Without a list: all. */
 function parseGroups(only: string | undefined): ReadonlySet<Group> {

@@ -6,7 +6,7 @@ import type { System } from './system.js';
 
 /** `etcdctl check perf --load xl`: 1,000 connections, a put at a time on each, for a minute. */
 export function perfRound(): Round<System> {
-  return { group: 'perf', name: 'etcdctl check perf --load xl', run: checkPerf };
+  return { group: 'perf', name: 'etcdctl check perf --load xl', slices: 1, run: checkPerf };
 }
 
 async function checkPerf(system: System): Promise<Metrics> {

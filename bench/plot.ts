@@ -9,7 +9,11 @@ const MAX = 16;
 
 /** Draws the summary on a logarithmic scale: Keel is ahead to the right of the middle, etcd to the left. */
 export function plot({ rounds }: Report): string {
-  const bars = summary(rounds).map(({ cells, lead }) => ({ label: cells[0]!, ahead: lead, text: cells[3]! }));
+  const bars = summary(rounds, 'etcd').flatMap(({ work, unit, comparison }) => {
+    if (!comparison?.interval) return [];
+    const { ratio } = comparison;
+    return { label: work, ahead: unit === '/s' ? ratio : 1 / ratio, text: `${ratio.toFixed(2)}x` };
+  });
   const height = 60 + bars.length * ROW;
   const x = (ahead: number): number => {
     const clamped = Math.min(MAX, Math.max(MIN, ahead));

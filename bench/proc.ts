@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem } from 'node:os';
 import { cpuMicros, statMicros } from '../src/cli/bench/costs.js';
 
@@ -10,13 +10,6 @@ export const childrenMicros = (): number => statMicros(process.pid, 16);
 
 /** @returns CPU time of the load generators so far: this process, and its children that have ended */
 export const generatorMicros = (): number => cpuMicros(process.pid) + childrenMicros();
-
-/** @returns CPU time of one thread, or of all that live; finer than the 10 ms of `cpuMicros` */
-export function threadMicros(pid: number, thread?: number): number {
-  const threads = thread === undefined ? readdirSync(`/proc/${pid}/task`) : [thread];
-  const nanos = threads.map((id) => Number.parseInt(readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'latin1'), 10));
-  return nanos.reduce((sum, each) => sum + each) / 1000;
-}
 
 export const residentBytes = (pid: number): number => processMemory(pid).resident;
 

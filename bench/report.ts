@@ -1,6 +1,10 @@
+import { Histogram } from '../src/cli/bench/histogram.js';
+import type { Figure } from '../src/cli/bench/method/statistics.js';
+import { compare, intervalText } from '../src/cli/bench/method/statistics.js';
+import { CPU, pairsWithResults, resultFigure } from './figures.js';
 import type { Metrics, RoundReport } from './metrics.js';
-import { medianOf } from './metrics.js';
-import { ceilingRows, olderRows, summaryRows } from './summary.js';
+import { medianOf, quantiles } from './metrics.js';
+import { ceilingRows, summaryRows } from './summary.js';
 
 export interface Report {
   machine: Record<string, string>;
@@ -37,54 +41,56 @@ const HEAD = [
   '',
 ];
 
-/** The report as tables for a terminal. */
-export function table(report: Report): string {
-  const tables = [roundRows, ceilingRows, olderRows, summaryRows].map((rows) => rows(report.rounds));
+/** The report as tables for a terminal. @param labels the systems, ours first */
+export function table(report: Report, [ours, ...others]: readonly string[]): string {
+  const { rounds } = report;
+  const tables = [roundRows(rounds), ceilingRows(rounds), ...others.map((other) => summaryRows(rounds, ours!, other))];
   const texts = tables.filter((rows) => rows.length > 1).map((rows, i) => align(rows, i === 0 ? 2 : 1));
   return [headLines(report), ...texts].map((lines) => lines.join('\n')).join('\n\n');
 }
 
-export function headLines({ machine, versions }: Report): string[] {
+function headLines({ machine, versions }: Report): string[] {
   return Object.entries({ ...machine, ...versions }).map(([name, text]) => `${name}: ${text}`);
 }
 
-/** A head, and a line for each round and system, with the ratio to the last system. */
-export function roundRows(rounds: readonly RoundReport[]): string[][] {
-  const rows = [HEAD];
-  for (const { name, runs } of rounds) {
-    const medians = Object.entries(runs).map(([label, all]) => [label, medianOf(all)] as const);
-    const reference = medians.at(-1)?.[1];
-    for (const [i, [label, own]] of medians.entries()) {
-      const compared = reference && own !== reference ? reference : undefined;
-      const { latency } = own;
-      rows.push([
-        i === 0 ? name : '',
-        label,
-        result(own),
-        compared ? ratio(resultOf(own), resultOf(compared)) : '',
-        own.cpuMicros > 0 ? own.cpuMicros.toFixed(own.cpuMicros < 10 ? 1 : 0) : '',
-        compared ? ratio(own.cpuMicros, compared.cpuMicros) : '',
-        ...(latency
-          ? [latency.p50, latency.p99, latency.p999, latency.max].map((ms) => ms.toFixed(2))
-          : ['', '', '', '']),
-        own.failed > 0 ? String(own.failed) : '',
-        remarks(own, reference),
-      ]);
-    }
-  }
-  return rows;
+/** The lines of one round, as they are shown while the others still run. */
+export const roundText = (round: RoundReport): string =>
+  align(roundRows([round]), 2)
+    .slice(1)
+    .join('\n');
+
+/** A head, and a line for each round and system, with the ratio to the last system and its interval. */
+function roundRows(rounds: readonly RoundReport[]): string[][] {
+  const rows = rounds.flatMap(({ name, runs }) => {
+    const reference = Object.values(runs).at(-1)!;
+    return Object.entries(runs).map(([label, own], i) => [i === 0 ? name : '', label, ...cellsOf(own, reference)]);
+  });
+  return [HEAD, ...rows];
 }
 
-export function result(metrics: Metrics): string {
-  const { amount, perSecond } = metrics;
-  if (amount) return `${Math.round(amount.value).toLocaleString('en')} ${amount.unit}`;
-  if (perSecond > 0 && perSecond < 10) return `${perSecond.toFixed(1)} /s`;
-  return perSecond > 0 ? `${Math.round(perSecond).toLocaleString('en')} /s` : '-';
-}
-
-/** The number by which two systems are compared. */
-function resultOf(metrics: Metrics): number {
-  return metrics.amount?.value ?? metrics.perSecond;
+function cellsOf(all: Metrics[], reference: Metrics[]): string[] {
+  const typical = medianOf(all);
+  const slices = all.filter(({ failed }) => failed === 0);
+  const last = [typical.failed > 0 ? String(typical.failed) : '', remarks(typical, medianOf(reference))];
+  if (slices.length === 0) return ['-', '', '', '', '', '', '', '', ...last];
+  const ratio = (figure: Figure<Metrics>): string => {
+    const pairs = all === reference ? [] : pairsWithResults(all, reference);
+    if (pairs.length === 0) return '';
+    const comparison = compare(pairs, figure);
+    return `${comparison.ratio.toFixed(2)}x (${intervalText(comparison)})`;
+  };
+  const figure = resultFigure(typical);
+  const result = figure.of(slices);
+  const cpu = CPU.of(slices);
+  const histograms = slices.flatMap(({ histograms }) => histograms?.latency ?? []);
+  const latency = histograms.length > 0 ? quantiles(Histogram.merged(histograms)) : typical.latency;
+  return [
+    `${result.toLocaleString('en', { maximumFractionDigits: result < 10 ? 1 : 0 })} ${typical.amount?.unit ?? '/s'}`,
+    ratio(figure),
+    ...(cpu > 0 ? [cpu.toFixed(cpu < 10 ? 1 : 0), ratio(CPU)] : ['', '']),
+    ...(['p50', 'p99', 'p999', 'max'] as const).map((name) => latency?.[name].toFixed(2) ?? ''),
+    ...last,
+  ];
 }
 
 /** Caveats for the reader, e.g. that two systems' answers differ, so that their rates cannot be compared. */
@@ -94,10 +100,6 @@ function remarks(own: Metrics, reference: Metrics | undefined): string {
   return [own.generator === 'h2load' ? 'h2load' : '', own.note ?? '', unequal ? `ANSWERS OF ${a} BYTES, NOT ${b}` : '']
     .filter((text) => text !== '')
     .join(', ');
-}
-
-function ratio(own: number, other: number): string {
-  return own > 0 && other > 0 ? `${(own / other).toFixed(2)}x` : '';
 }
 
 function align(rows: string[][], left: number): string[] {

@@ -1,3 +1,4 @@
+import { threadsMicros } from '../src/cli/bench/method/rest.js';
 import { onPath } from '../test/support/binaries.js';
 import type { Request } from './load/drive.js';
 import { delay, driveAtRate, driveClosed } from './load/drive.js';
@@ -17,7 +18,6 @@ import type { Measured, Metrics } from './metrics.js';
 import { amountOf, toMetrics } from './metrics.js';
 import type { BenchOptions, Group, Load } from './options.js';
 import { perfRound } from './perf.js';
-import { threadMicros } from './proc.js';
 import type { Round, Stage } from './stage.js';
 import type { System } from './system.js';
 import { storeStage } from './system.js';
@@ -32,8 +32,11 @@ const WARM_PUTS = 30_000;
 const WARM_MS_MAX = 20_000;
 /** Answers to a closed round's own load before it is measured: with one client, the compiler needs seconds for them. */
 const WARM_ANSWERS = 8000;
-/** An idle cluster is left alone for so many times the duration, and then measured for an eighth of that. */
-const REST_FACTOR = 10;
+const WARM_SLICES_MAX = 10;
+/** An idle cluster is left alone for so many times the duration before it is measured. */
+const REST_FACTOR = 7;
+/** Slices of a round at a fixed rate. */
+const PACED_SLICES = 8;
 
 /** Rounds on a small store, driven by h2load or our own generator. */
 export function smallStages(options: BenchOptions): Stage<System>[] {
@@ -46,62 +49,58 @@ export function smallStages(options: BenchOptions): Stage<System>[] {
     message: rangeMessage(key(0), Buffer.alloc(0), serializable),
   });
   const all: Request = { path: RANGE, message: rangeMessage(Buffer.from('bench/'), Buffer.from('bench0'), false) };
-  const closed = (
-    group: Group,
-    name: string,
-    load: Load,
-    request: Request,
-    at: 'leader' | 'follower',
-    writes = false,
-  ): Round<System> => {
-    const warm = new WeakSet<System>();
-    return {
-      group,
-      name: `${name}, ${at}, ${load.connections} x ${load.streams}`,
-      run: (system) =>
-        measureClosed(system, options, h2load, load, request, at, writes, warm.has(system)).finally(() =>
-          warm.add(system),
-        ),
-    };
-  };
-  const small = (group: Group, name: string, run: (system: System) => Promise<Metrics>): Round<System> => ({
+  const closed = (group: Group, name: string, load: Load, request: Request, at: Closed['at']): Round<System> => ({
+    group,
+    name: `${name}, ${at}, ${load.connections} x ${load.streams}`,
+    ...closedSteps({ load, request, at, h2load, sliceMs: options.sliceMs }),
+  });
+  const small = (group: Group, name: string, run: Round<System>['run']): Round<System> => ({
     group,
     name,
+    warm: run,
     run,
   });
+  const paced = (name: string, request: Request, perSecond: number): Round<System> => ({
+    ...small('latency', name, (system) => measureRate(system, options.tailMs / PACED_SLICES, request, perSecond)),
+    isPaced: true,
+    slices: PACED_SLICES,
+  });
   const list = [
-    ...options.loads.map((load) => closed('put', 'put', load, put, 'leader', true)),
-    closed('put', 'put', main, put, 'follower', true),
+    ...options.loads.map((load) => closed('put', 'put', load, put, 'leader')),
+    closed('put', 'put', main, put, 'follower'),
     closed('range', 'range, linearizable', main, range(false), 'leader'),
     closed('range', 'range, linearizable', main, range(false), 'follower'),
     closed('range', 'range, serializable', main, range(true), 'leader'),
     closed('range', 'range of 1,000 keys', { connections: 10, streams: 2 }, all, 'leader'),
     small('mixed', `mixed, 20 % puts, ${main.connections} x 4`, (system) => measureMixed(system, options, main)),
-    closed('txn', 'txn, compare and put', main, txn, 'leader', true),
+    closed('txn', 'txn, compare and put', main, txn, 'leader'),
     ...options.matrix.flatMap((load) => [
-      closed('matrix', 'matrix: put', load, put, 'leader', true),
+      closed('matrix', 'matrix: put', load, put, 'leader'),
       closed('matrix', 'matrix: range', load, range(false), 'leader'),
     ]),
-    ...[1000, 2000].map((perSecond) =>
-      small('latency', `put, ${perSecond.toLocaleString('en')} per s`, (s) => measureRate(s, options, put, perSecond)),
-    ),
-    small('latency', 'range, linearizable, 2,000 per s', (s) => measureRate(s, options, range(false), 2000)),
+    ...[1000, 2000].map((perSecond) => paced(`put, ${perSecond.toLocaleString('en')} per s`, put, perSecond)),
+    paced('range, linearizable, 2,000 per s', range(false), 2000),
     ...options.watchers.map((watchers) =>
       small('watch', `watch, 1 writer, ${watchers.toLocaleString('en')} watchers of one prefix`, (system) =>
         measureFanOut(system, options, watchers),
       ),
     ),
-    small('lease', `lease keepalive, ${main.connections} x 4`, (system) => measureKeepAlive(system, options, main)),
+    keepAliveRound(options, main),
     perfRound(),
-    small('idle', 'idle', (system) => measureIdle(system, options)),
+    idleRound('idle', options),
   ];
-  const kill = small('failover', 'kill -9 of the leader to the next acknowledged put', (s) =>
-    killLeader(s, options.kills),
-  );
-  const unused = small('idle', 'idle, never used', (system) => measureIdle(system, options, true));
+  const kill: Round<System> = {
+    group: 'failover',
+    name: 'kill -9 of the leader to the next acknowledged put',
+    slices: options.kills,
+    run: killLeader,
+  };
   const setup = { prepare: (system: System) => prepare(system, options) };
-  const stages = [storeStage(options, list, setup), storeStage(options, [kill], setup), storeStage(options, [unused])];
-  return stages.map((stage) => ({ ...stage, isReused: true }));
+  return [
+    storeStage(options, list, setup),
+    storeStage(options, [kill], setup),
+    storeStage(options, [idleRound('idle, never used', options)]),
+  ];
 }
 
 /** Fills the store with what the ranges read, and lets compilers and caches settle. */
@@ -128,43 +127,53 @@ function value(n: number): Buffer {
   return Buffer.alloc(VALUE_BYTES, `value ${n} `);
 }
 
-async function measureClosed(
-  system: System,
-  options: BenchOptions,
-  h2load: string | undefined,
-  load: Load,
-  request: Request,
-  at: 'leader' | 'follower',
-  writes: boolean,
-  isWarm: boolean,
-): Promise<Metrics> {
-  const port = at === 'leader' ? system.leaderPort : system.followerPorts[0]!;
-  const drive = async (durationMs: number): Promise<Measured> => {
-    const target = { host: HOST, port, ...load };
-    if (!h2load) return driveClosed({ ...target, durationMs, next: () => request });
-    const folder = system.cluster.dir;
-    const result = await runH2load({ ...target, program: h2load, folder, seconds: durationMs / 1000, request });
+interface Closed {
+  readonly load: Load;
+  readonly request: Request;
+  readonly at: 'leader' | 'follower';
+  readonly h2load: string | undefined;
+  readonly sliceMs: number;
+}
+
+function closedSteps({ load, request, at, h2load, sliceMs }: Closed): Omit<Round<System>, 'group' | 'name'> {
+  const isReadOnly = request.path === RANGE;
+  const portOf = (system: System): number => (at === 'leader' ? system.leaderPort : system.followerPorts[0]!);
+  /** The rate of each system in its warm-up, from which h2load gets the number of requests for a slice. */
+  const rates = new Map<System, number>();
+  const drive = async (system: System): Promise<Measured> => {
+    const target = { host: HOST, port: portOf(system), ...load };
+    if (!h2load) return driveClosed({ ...target, durationMs: sliceMs, next: () => request });
+    const count = Math.max(
+      4 * load.connections * load.streams,
+      Math.round(((rates.get(system) ?? 0) * sliceMs) / 1000),
+    );
+    const result = await runH2load({ ...target, program: h2load, folder: system.cluster.dir, count, request });
     return { ...result, latency: null };
   };
-  // h2load takes any HTTP answer for a success, so our own generator looks first.
-  const probe = { host: HOST, port, connections: 1, streams: 1, durationMs: 50, next: () => request };
-  const { failed } = await driveClosed(probe);
-  if (failed > 0) throw new Error(`${system.label} refuses ${request.path}`);
-  const warmBy = performance.now() + (isWarm ? 0 : 5 * options.durationMs);
-  let done = 0;
-  do done += (await drive(Math.max(300, options.durationMs / 5))).done;
-  while (done < WARM_ANSWERS && performance.now() < warmBy);
-  const revision = writes ? await system.revision() : 0;
-  const cpu = system.cpu();
-  const share = system.countGenerator();
-  const result = await drive(options.durationMs);
-  const metrics = { ...toMetrics(result, system.cpu() - cpu, h2load ? 'h2load' : 'own'), generatorShare: share() };
-  if (writes) {
-    // The generator does not read the answers, so check that the acknowledged writes happened.
-    const made = (await system.revision()) - revision;
-    if (made < result.done) metrics.failed += result.done - made;
-  }
-  return metrics;
+  return {
+    isReadOnly,
+    async warm(system) {
+      // h2load takes any HTTP answer for a success, so our own generator looks first.
+      const probe = { host: HOST, port: portOf(system), connections: 1, streams: 1, durationMs: 50 };
+      const { failed } = await driveClosed({ ...probe, next: () => request });
+      if (failed > 0) throw new Error(`${system.label} refuses ${request.path}`);
+      for (let i = 0, answers = 0; i < WARM_SLICES_MAX && answers < WARM_ANSWERS; i++) {
+        const { done, elapsedMs } = await drive(system);
+        answers += done;
+        rates.set(system, (1000 * done) / elapsedMs);
+      }
+    },
+    async run(system) {
+      const revision = await system.revision();
+      const cpu = system.cpu();
+      const share = system.countGenerator();
+      const result = await drive(system);
+      const metrics = { ...toMetrics(result, system.cpu() - cpu, h2load ? 'h2load' : 'own'), generatorShare: share() };
+      // The generator does not read the answers, so check that the acknowledged writes happened.
+      if (!isReadOnly) metrics.failed += Math.max(0, result.done - ((await system.revision()) - revision));
+      return metrics;
+    },
+  };
 }
 
 async function measureMixed(system: System, options: BenchOptions, load: Load): Promise<Metrics> {
@@ -182,68 +191,75 @@ async function measureMixed(system: System, options: BenchOptions, load: Load): 
     return (which < 2 ? puts : ranges[which < 8 ? 0 : 1]!)[at % KEYS]!;
   };
   const target = { host: HOST, port: system.leaderPort, connections: load.connections, streams: 4, next };
-  await driveClosed({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
-  const result = await driveClosed({ ...target, durationMs: options.durationMs });
+  const result = await driveClosed({ ...target, durationMs: options.sliceMs });
   return toMetrics(result, system.cpu() - cpu, 'own');
 }
 
-async function measureRate(
-  system: System,
-  options: BenchOptions,
-  request: Request,
-  perSecond: number,
-): Promise<Metrics> {
+async function measureRate(system: System, durationMs: number, request: Request, perSecond: number): Promise<Metrics> {
   const target = { host: HOST, port: system.leaderPort, connections: 10, perSecond, next: () => request };
-  await driveAtRate({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
-  const result = await driveAtRate({ ...target, durationMs: options.tailMs });
+  const result = await driveAtRate({ ...target, durationMs });
   return toMetrics(result, system.cpu() - cpu, 'own');
 }
 
 async function measureFanOut(system: System, options: BenchOptions, watchers: number): Promise<Metrics> {
-  const drive = (durationMs: number) =>
-    driveFanOut({
-      host: HOST,
-      writerPort: system.leaderPort,
-      watcherPorts: [system.leaderPort, ...system.followerPorts],
-      watchers,
-      inFlight: 4,
-      durationMs,
-    });
-  await drive(Math.max(300, options.durationMs / 5));
   const cpu = system.cpu();
   const share = system.countGenerator();
-  const { puts, failed, events, missing, elapsedMs, latency } = await drive(options.durationMs);
+  const { puts, failed, events, missing, elapsedMs, latency } = await driveFanOut({
+    host: HOST,
+    writerPort: system.leaderPort,
+    watcherPorts: [system.leaderPort, ...system.followerPorts],
+    watchers,
+    inFlight: 4,
+    durationMs: options.sliceMs,
+  });
   const metrics = toMetrics({ done: events, failed: failed + missing, elapsedMs, latency }, system.cpu() - cpu, 'own');
   return { ...metrics, generatorShare: share(), note: `${puts} puts, metrics per event` };
 }
 
 /** Renewals by many clients of a lease each, on a stream each, as `lease keep-alive --once` does. */
-async function measureKeepAlive(system: System, options: BenchOptions, load: Load): Promise<Metrics> {
-  const leases = await system.grantLeases(100, 600);
-  const messages = leases.map((id) => ({ path: KEEP_ALIVE, message: keepAliveMessage(id) }));
-  const next = (n: number): Request => messages[n % messages.length]!;
-  const target = { host: HOST, port: system.leaderPort, connections: load.connections, streams: 4, next };
-  await driveClosed({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
-  const cpu = system.cpu();
-  const result = await driveClosed({ ...target, durationMs: options.durationMs });
-  const metrics = toMetrics(result, system.cpu() - cpu, 'own');
-  await system.revokeLeases(leases);
-  return metrics;
+function keepAliveRound({ sliceMs }: BenchOptions, { connections }: Load): Round<System> {
+  const leases = new Map<System, number[]>();
+  const run = async (system: System): Promise<Metrics> => {
+    const messages = leases.get(system)!.map((id) => ({ path: KEEP_ALIVE, message: keepAliveMessage(id) }));
+    const next = (n: number): Request => messages[n % messages.length]!;
+    const target = { host: HOST, port: system.leaderPort, connections, streams: 4, next };
+    const cpu = system.cpu();
+    const result = await driveClosed({ ...target, durationMs: sliceMs });
+    return toMetrics(result, system.cpu() - cpu, 'own');
+  };
+  return {
+    group: 'lease',
+    name: `lease keepalive, ${connections} x 4`,
+    isReadOnly: true,
+    async warm(system) {
+      leases.set(system, await system.grantLeases(100, 600));
+      await run(system);
+    },
+    run,
+    finish: (system) => system.revokeLeases(leases.get(system) ?? []),
+  };
 }
 
-const rested = new WeakSet<System>();
+/** Measures all systems at the same time, once they have done what the rounds before left them to do. */
+function idleRound(name: string, { durationMs, sliceMs }: BenchOptions): Round<System> {
+  const restMs = REST_FACTOR * durationMs;
+  return {
+    group: 'idle',
+    name,
+    isPaced: true,
+    slices: PACED_SLICES,
+    warm: () => delay(restMs),
+    run: (system) => measureIdle(system, 2 * sliceMs, restMs),
+  };
+}
 
-/** Once it has done what the rounds before left it to do. A cluster that is never used rests only once. */
-async function measureIdle(system: System, options: BenchOptions, isUnused = false): Promise<Metrics> {
-  const restMs = REST_FACTOR * options.durationMs;
-  if (!rested.has(system)) await delay(restMs);
-  if (isUnused) rested.add(system);
-  const cpu = () => system.pids.reduce((sum, pid) => sum + threadMicros(pid), 0);
+async function measureIdle(system: System, durationMs: number, restMs: number): Promise<Metrics> {
+  const cpu = () => system.pids.reduce((sum, pid) => sum + threadsMicros(pid), 0);
   const before = cpu();
-  await delay(restMs / 8);
-  const perSecond = (cpu() - before) / (restMs / 8000);
+  await delay(durationMs);
+  const perSecond = (cpu() - before) / (durationMs / 1000);
   const files = Math.round(Math.max(...system.memory().map(({ files }) => files)) / 2 ** 20);
   const memory = system.resident().map((bytes) => Math.round(bytes / 2 ** 20));
   return {

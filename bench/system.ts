@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FLUSH_MS } from '../src/cli/bench/method/rest.js';
 import type { Target } from '../src/cli/bench/options.js';
-import type { StoreKind } from '../test/support/binaries.js';
 import { onPath } from '../test/support/binaries.js';
 import { Authority } from '../test/support/certificates.js';
 import { Cluster } from '../test/support/cluster.js';
@@ -13,7 +13,8 @@ import { newCall, withConnections } from './load/drive.js';
 import { GRANT, grantMessage, keepAliveMessage, REVOKE, TXN, txnPutsMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf } from './metrics.js';
-import type { BenchOptions } from './options.js';
+import type { BenchOptions, Side } from './options.js';
+import { sidesOf } from './options.js';
 import type { ProcessMemory } from './proc.js';
 import { cpuMicros, generatorMicros, processMemory, residentBytes } from './proc.js';
 import type { Round, Stage } from './stage.js';
@@ -28,16 +29,21 @@ interface Probed {
   gc: Record<string, { count: number; totalMs: number; maxMs: number }>;
 }
 
-export const SLOW_SYNC_MS = 5;
+/** So many members, from the first on, need `ms` longer for one sync in `every`. */
+export interface SlowDisk {
+  readonly members: number;
+  readonly ms: number;
+  readonly every: number;
+}
 
 /**
- * Delays every sync. Go makes its system calls itself, so a preloaded library would not reach etcd. strace stops a new
+ * Delays syncs. Go makes its system calls itself, so a preloaded library would not reach etcd. strace stops a new
  * thread at every call until it has made a traced one, so those with which threads of Go and of glibc begin are traced too.
  */
-const SLOW_DISK = [
+const withSlowDisk = ({ ms, every }: SlowDisk): string[] => [
   ...'strace --daemonize --follow-forks --seccomp-bpf -qq --output=/dev/null'.split(' '),
   '--trace=fsync,fdatasync,sigaltstack,set_robust_list',
-  `--inject=fsync,fdatasync:delay_exit=${SLOW_SYNC_MS * 1000}`,
+  `--inject=fsync,fdatasync:delay_exit=${ms * 1000}:when=1+${every}`,
 ];
 
 /**
@@ -51,9 +57,6 @@ const STAND_IN_LIMIT = `
   echo "$0" | tee "$v1/memory.limit_in_bytes" "$v1/memory.soft_limit_in_bytes" "$v2/memory.max" "$v2/memory.high" >/dev/null
   cd "$OLDPWD" && exec "$@"`;
 
-/** Label of the earlier release that `--older` names. */
-export const OLDER = 'older keel';
-
 export interface Setup {
   /** Members. Default 3. */
   readonly size?: number;
@@ -61,22 +64,20 @@ export interface Setup {
   readonly memoryLimit?: number;
   /** Clients and peers use TLS, and both sides show a certificate. */
   readonly hasTls?: boolean;
-  readonly hasSlowDisk?: boolean;
+  readonly slowDisk?: SlowDisk;
   /** Members log errors only, so `Cluster.restart` cannot tell when they are ready. */
   readonly isQuiet?: boolean;
   readonly prepare?: (system: System) => Promise<unknown>;
 }
 
-/** Rounds on three members of the subject, and of etcd where one is named. */
+/** Rounds on three members of each store that is compared. */
 export function storeStage(options: BenchOptions, rounds: Round<System>[], setup: Setup = {}): Stage<System> {
+  const sides = sidesOf(options);
   return {
-    labels: [
-      ...(options.older ? [OLDER] : []),
-      options.subject === 'keel' ? 'keel' : 'etcd (2)',
-      ...(options.etcd ? ['etcd'] : []),
-    ],
+    labels: sides.map(({ label }) => label),
     rounds,
-    start: (label) => System.start(label, label.endsWith('keel') ? 'keel' : 'etcd', options, setup),
+    start: (label) => System.start(sides.find((side) => side.label === label)!, options, setup),
+    prepare: async (system) => setup.prepare?.(system),
   };
 }
 
@@ -99,13 +100,15 @@ export class System {
   }
 
   /** Starts it with the defaults that a user of `keel cluster` gets, time-outs included, but for the quota. */
-  static async start(label: string, kind: StoreKind, options: BenchOptions, setup: Setup): Promise<System> {
-    const { dir, nodeArgs, older } = options;
-    if (setup.hasSlowDisk && !onPath('strace')) throw new Error('no strace: put it on PATH');
+  static async start({ label, kind, program, flags = [] }: Side, options: BenchOptions, setup: Setup): Promise<System> {
+    const { dir, nodeArgs } = options;
+    if (setup.slowDisk && !onPath('strace')) throw new Error('no strace: put it on PATH');
     const ca = setup.hasTls ? Authority.make() : undefined;
     const certificate = ca?.issue('both', { commonName: 'bench', hosts: ['127.0.0.1'] });
     const cluster = await Cluster.create({
       kind,
+      program,
+      keelFlags: [...flags],
       size: setup.size ?? 3,
       heartbeatMs: 100,
       electionMs: 1000,
@@ -118,8 +121,8 @@ export class System {
       ...(dir === undefined ? {} : { baseDir: dir }),
     });
     const peerUrl = new RegExp(`http(?=://[\\d.]+:(${cluster.members.map((m) => m.peerPort).join('|')})\\b)`, 'g');
-    for (const { process: member } of cluster.members) {
-      if (setup.hasSlowDisk) member.spec.wrapper = SLOW_DISK;
+    for (const [i, { process: member }] of cluster.members.entries()) {
+      if (setup.slowDisk && i < setup.slowDisk.members) member.spec.wrapper = withSlowDisk(setup.slowDisk);
       if (setup.memoryLimit)
         member.spec.wrapper = [
           'unshare',
@@ -130,7 +133,6 @@ export class System {
           STAND_IN_LIMIT,
           `${setup.memoryLimit}`,
         ];
-      if (label === OLDER) member.spec.program = older!;
       if (ca && certificate) {
         member.spec.flags = [
           ...member.spec.flags.map((flag) => flag.replace(peerUrl, 'https')),
@@ -143,7 +145,6 @@ export class System {
     const system = new System(label, cluster, setup, ca);
     try {
       await system.settle();
-      await setup.prepare?.(system);
     } catch (err) {
       await system.dispose();
       throw err;
@@ -153,7 +154,7 @@ export class System {
 
   /** Waits until the members agree, and finds the leader. */
   async settle(): Promise<void> {
-    await this.cluster.converged(20_000).catch((err) => {
+    await this.cluster.converged(60_000).catch((err) => {
       throw new Error(`${err.message}\n${this.cluster.members.map((m) => m.process.log().slice(-500)).join('\n')}`);
     });
     const leader = this.cluster.member(await this.cluster.leader());
@@ -162,6 +163,18 @@ export class System {
     this.followerPorts = this.cluster.members.filter((m) => m !== leader).map((m) => m.clientPort);
     const status = await this.cluster.client(leader.name).status(5000);
     if (status.ok) this.version = status.value.version;
+  }
+
+  async moveLeader(name: string): Promise<void> {
+    if (name === this.leaderName) return;
+    const status = await this.cluster.client(name).status(10_000);
+    if (!status.ok) throw new Error(`${name} of ${this.label} does not answer: ${status.error.message}`);
+    await this.call('Maintenance/MoveLeader', 'MoveLeader', { targetID: status.value.memberId });
+    await this.settle();
+  }
+
+  get flushMs(): number {
+    return FLUSH_MS[this.cluster.kind];
   }
 
   /** The members as the works of `keel bench` reach them, the leader first. */
@@ -215,14 +228,6 @@ export class System {
       const own = generatorMicros() - generator;
       return own / (own + this.cpu() - members || 1);
     };
-  }
-
-  /** Waits for at most 3 s until the members are nearly idle, so that their leftover work is in nobody's measurement. */
-  async rest(): Promise<void> {
-    for (let i = 0, before = Number.NEGATIVE_INFINITY; i < 30 && this.cpu() - before > 20_000; i++) {
-      before = this.cpu();
-      await sleep(100);
-    }
   }
 
   /** Measures the CPU time of one piece of work, by default that of all members. */
@@ -299,11 +304,11 @@ export class System {
   }
 
   /** Calls the leader. @param type name of the messages, without Request and Response */
-  async call(method: string, type: string, request: Record<string, unknown>): Promise<void> {
+  async call(method: string, type: string, request: Record<string, unknown>): Promise<Record<string, unknown>> {
     const leader = this.cluster.client(this.leaderName);
     for (const until = Date.now() + 10_000; ; await sleep(200)) {
       const answer = await leader.call(method, `${type}Request`, `${type}Response`, request, 30_000);
-      if (answer.ok) return;
+      if (answer.ok) return answer.value as Record<string, unknown>;
       // etcd takes no new member until its peers have been connected for 5 s.
       if (!answer.error.message.includes('unhealthy cluster') || Date.now() > until)
         throw new Error(`${method}: ${answer.error.message}`);

@@ -12,19 +12,14 @@ const PATIENCE_MS = 20_000;
  * Kills the leader and puts to both members that are left, a put to each every 5 ms, until one is acknowledged that was
  * sent after the kill. The member is started again and caught up before the next.
  */
-export async function killLeader(system: System, kills: number): Promise<Metrics> {
-  const times: number[] = [];
-  for (let i = 0; i < kills; i++) {
-    await system.settle();
-    await delay(1500);
-    times.push(await once(system));
-    await system.cluster.restart(system.leaderName);
-    await system.cluster.converged();
-  }
+export async function killLeader(system: System): Promise<Metrics> {
   await system.settle();
-  const sorted = [...times].sort((a, b) => a - b);
-  const note = `${kills} kills: ${times.map((ms) => Math.round(ms)).join(', ')} ms`;
-  return amountOf(sorted[Math.floor(sorted.length / 2)]!, 'ms', note);
+  const ms = await once(system);
+  await system.cluster.restart(system.leaderName);
+  await system.settle();
+  // The member that has returned must have heard from the leader for a whole election timeout, as the others have.
+  await delay(1000);
+  return amountOf(ms, 'ms', '');
 }
 
 async function once(system: System): Promise<number> {

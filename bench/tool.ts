@@ -1,60 +1,54 @@
 /** Rounds that etcd's own `benchmark` drives: a Go client, as most users have. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { threadMicros } from '../src/cli/bench/method/rest.js';
 import { findProgram } from '../test/support/binaries.js';
 import type { Metrics } from './metrics.js';
 import type { BenchOptions } from './options.js';
-import { cpuMicros, processMemory, resetPeak, threadMicros } from './proc.js';
+import { cpuMicros, processMemory, resetPeak, writtenBytes } from './proc.js';
 import type { Round, Stage } from './stage.js';
 import type { Setup, System } from './system.js';
-import { SLOW_SYNC_MS, storeStage } from './system.js';
+import { storeStage } from './system.js';
 
 export const putsOf = (bytes: number): string =>
   `put --key-size 8 --sequential-keys --key-space-size 100000 --val-size ${bytes}`;
 
-/** The clusters of a stage stay up. Before the first run of a work, each gets one that does not count. */
+/** The rounds whose peak memory is published have a fixed number of slices, since the store grows with each. */
+const MEMORY_SLICES = 12;
+
 export function toolStages(options: BenchOptions): Stage<System>[] {
-  const round = (name: string, work: string, connections: number, clients: number, total: number): Round<System> => {
-    const warm = new WeakSet<System>();
-    const once = async (system: System): Promise<Metrics> => {
-      const revision = await system.revision();
-      const metrics = await runTool(system, work, connections, clients, total);
-      // Every run finds a store of the same size.
-      if ((await system.revision()) > revision) await system.compact();
-      await system.rest();
-      return metrics;
-    };
+  /** @param calls of a slice of 500 ms, in which etcd answers about so many on two cores */
+  const round = (name: string, work: string, connections: number, clients: number, calls: number): Round<System> => {
+    const total = Math.max(clients, Math.round((calls * options.sliceMs) / 500));
     return {
       group: 'tool',
       name: `${name}, ${clients.toLocaleString('en')} ${clients === 1 ? 'client' : 'clients'}`,
-      run: async (system) => {
-        if (!warm.has(system)) await once(system);
-        warm.add(system);
-        return once(system);
-      },
+      warm: (system) => runTool(system, work, connections, clients, 3 * total),
+      run: (system) => runTool(system, work, connections, clients, total),
     };
   };
-  const stage = (rounds: Round<System>[], setup: Setup = {}) => ({
-    ...toolStage(options, rounds, setup),
-    isReused: true,
-  });
+  const stage = (rounds: Round<System>[], setup: Setup = {}) => toolStage(options, rounds, setup);
   return [
     // The peak memory of these two is published, so they share their clusters with no other work.
-    stage([round('puts of 256 B', putsOf(256), 100, 1000, 30_000)]),
-    stage([round('puts of 4 KiB', putsOf(4096), 10, 200, 10_000)]),
+    stage([{ ...round('puts of 256 B', putsOf(256), 100, 1000, 5000), slices: MEMORY_SLICES }]),
+    stage([{ ...round('puts of 4 KiB', putsOf(4096), 10, 200, 1500), slices: MEMORY_SLICES }]),
     stage([
-      round('STM transactions', 'stm --keys 10000 --keys-per-txn 4 --isolation s', 10, 100, 4000),
-      round('lease renewals', 'lease-keepalive', 10, 200, 30_000),
-      round('linearizable reads', 'range foo', 100, 1000, 40_000),
+      { ...round('linearizable reads', 'range foo', 100, 1000, 8000), isReadOnly: true },
+      round('STM transactions', 'stm --keys 10000 --keys-per-txn 4 --isolation s', 10, 100, 600),
+      round('puts of 16 KiB', putsOf(16_384), 10, 100, 800),
+      round('puts of 64 KiB', putsOf(65_536), 4, 32, 256),
+      round('puts of 1 MiB', putsOf(2 ** 20), 2, 8, 24),
+      // This round is the last, since the tool leaves its leases to expire.
+      round('lease renewals', 'lease-keepalive', 10, 200, 6000),
     ]),
-    stage([round('puts of 64 KiB', putsOf(65_536), 4, 32, 1000), round('puts of 1 MiB', putsOf(2 ** 20), 2, 8, 80)]),
-    stage([round('puts of 256 B with TLS', putsOf(256), 100, 1000, 15_000)], { hasTls: true }),
+    // Each slice opens its connections anew, and the handshakes of a hundred would outweigh its puts.
+    stage([round('puts of 256 B with TLS', putsOf(256), 10, 1000, 5000)], { hasTls: true }),
     stage(
       [
-        round(`puts of 256 B, ${SLOW_SYNC_MS} ms a sync`, putsOf(256), 100, 1000, 15_000),
-        round(`puts of 256 B, ${SLOW_SYNC_MS} ms a sync`, putsOf(256), 1, 1, 100),
+        round('puts of 256 B, 5 ms a sync', putsOf(256), 100, 1000, 5000),
+        round('puts of 256 B, 5 ms a sync', putsOf(256), 1, 1, 50),
       ],
-      { hasSlowDisk: true },
+      { slowDisk: { members: 3, ms: 5, every: 1 } },
     ),
   ];
 }
@@ -78,21 +72,20 @@ export async function runTool(
 ): Promise<Metrics> {
   const load = `${work} --precise --conns ${connections} --clients ${clients} --total ${total}`;
   const pid = system.leaderPid;
-  const times = () => [system.cpu(), cpuMicros(pid), threadMicros(pid, pid)];
+  const written = () => system.pids.reduce((sum, member) => sum + writtenBytes(member), 0);
+  const counts = () => [system.cpu(), cpuMicros(pid), threadMicros(pid, pid), written()];
   resetPeak(pid);
-  const before = times();
+  const before = counts();
   const share = system.countGenerator();
   const text = await output(findProgram('benchmark')!, [...system.toolFlags(), ...load.split(' ')]);
-  const [all, leaderMicros, mainMicros] = times().map((now, i) => (now - before[i]!) / total) as [
-    number,
-    number,
-    number,
-  ];
+  const [all = 0, leaderMicros = 0, mainMicros = 0, diskBytes = 0] = counts().map(
+    (now, i) => (now - before[i]!) / total,
+  );
   const figure = (label: string): number => Number(new RegExp(`${label}\\s+([\\d.e+-]+)`).exec(text)?.[1] ?? 0);
   const ms = (label: string): number => 1000 * figure(label);
   const perSecond = figure('Requests/sec:');
   if (perSecond === 0 || text.includes('Error distribution')) throw new Error(`benchmark: ${text.slice(-400)}`);
-  if (system.setup.hasSlowDisk && ms('Fastest:') < SLOW_SYNC_MS)
+  if (ms('Fastest:') < (system.setup.slowDisk?.ms ?? 0))
     throw new Error(`a put took ${ms('Fastest:')} ms, less than a sync`);
   const max = ms('Slowest:');
   return {
@@ -103,7 +96,7 @@ export async function runTool(
     latency: { p50: ms(' 50% in'), p99: ms(' 99% in') || max, p999: ms(' 99.9% in') || max, max },
     generator: 'benchmark',
     generatorShare: share(),
-    figures: { leaderMicros, mainMicros, peakMiB: processMemory(pid).peak / 2 ** 20 },
+    figures: { leaderMicros, mainMicros, diskBytes, peakMiB: processMemory(pid).peak / 2 ** 20 },
   };
 }
 

@@ -1,6 +1,7 @@
 import type { Call } from '../../src/cli/bench/connection.js';
 import { LoadConnection } from '../../src/cli/bench/connection.js';
 import { Histogram } from '../../src/cli/bench/histogram.js';
+import { arrivals } from '../../src/cli/bench/method/slices.js';
 
 export interface Request {
   path: string;
@@ -10,7 +11,7 @@ export interface Request {
 export interface DriveResult {
   done: number;
   failed: number;
-  /** Milliseconds from the first request to the last answer that counts. */
+  /** Milliseconds from the first request to the last answer. */
   elapsedMs: number;
   latency: Histogram;
 }
@@ -38,7 +39,8 @@ export async function driveClosed(
   let failed = 0;
   let done = 0;
   let running = true;
-  const result = await withConnections(options, async (all, fail) => {
+  let answeredAt = 0;
+  const elapsedMs = await withConnections(options, async (all, fail) => {
     const began = performance.now();
     const issue = (connection: LoadConnection, call: Call) => {
       const { path, message } = next(issued++);
@@ -51,7 +53,8 @@ export async function driveClosed(
       connection.onEnd = (call) => {
         done++;
         if (call.failed) failed++;
-        latency.record(performance.now() - call.at);
+        answeredAt = performance.now();
+        latency.record(answeredAt - call.at);
         if (running) issue(connection, call);
       };
       for (let i = 0; i < streams; i++) issue(connection, newCall());
@@ -59,25 +62,22 @@ export async function driveClosed(
     await Promise.race([delay(durationMs), fail]);
     while (done < atLeast) await Promise.race([delay(5), fail]);
     running = false;
-    const elapsedMs = performance.now() - began;
-    const counted = done;
     await drained(all, fail);
-    return { elapsedMs, counted };
+    return answeredAt - began;
   });
-  return { done: result.counted, failed, elapsedMs: result.elapsedMs, latency };
+  return { done, failed, elapsedMs, latency };
 }
 
 /**
- * Open loop: requests are due at a fixed rate whether or not the last one was answered, and their latency counts from
+ * Open loop: requests are due at random moments, whether or not the last one was answered, and their latency counts from
  * when they were due, so that a stall is seen by all that it keeps waiting.
  */
 export async function driveAtRate(options: DriveOptions & { perSecond: number }): Promise<DriveResult> {
   const { durationMs, perSecond, next } = options;
   const latency = new Histogram();
-  let issued = 0;
   let failed = 0;
   let done = 0;
-  const total = Math.floor((durationMs / 1000) * perSecond);
+  const dueMs = arrivals(Math.ceil((durationMs / 1000) * perSecond), perSecond);
   const elapsedMs = await withConnections(options, async (all, fail) => {
     const began = performance.now();
     for (const connection of all) {
@@ -88,15 +88,10 @@ export async function driveAtRate(options: DriveOptions & { perSecond: number })
       };
     }
     const pace = async () => {
-      while (issued < total) {
-        const due = Math.min(total, Math.floor(((performance.now() - began) / 1000) * perSecond) + 1);
-        for (; issued < due; issued++) {
-          const { path, message } = next(issued);
-          const call = newCall();
-          call.at = began + (issued / perSecond) * 1000;
-          all[issued % all.length]!.call(path, message, call);
-        }
-        await delay(1);
+      for (const [n, ms] of dueMs.entries()) {
+        while (performance.now() < began + ms) await delay(Math.max(1, began + ms - performance.now()));
+        const { path, message } = next(n);
+        all[n % all.length]!.call(path, message, { ...newCall(), at: began + ms });
       }
       await drained(all, fail);
     };

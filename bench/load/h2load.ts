@@ -13,7 +13,7 @@ export interface H2loadResult {
   dataBytes: number;
 }
 
-const PATIENCE_MS = 10_000;
+const PATIENCE_MS = 60_000;
 
 /**
  * nghttp2's h2load: one request, repeated. It costs the machine less than any generator in JavaScript, but takes
@@ -26,14 +26,15 @@ export async function runH2load(options: {
   port: number;
   connections: number;
   streams: number;
-  seconds: number;
+  /** With a duration in place of a count, h2load would leave out the requests that are in flight at its end. */
+  count: number;
   request: Request;
 }): Promise<H2loadResult> {
-  const { program, folder, host, port, connections, streams, seconds, request } = options;
+  const { program, folder, host, port, connections, streams, count, request } = options;
   const file = join(folder, 'payload.bin');
   writeFileSync(file, request.message);
   const args = [
-    ...['-D', `${Math.round(seconds * 1000)}ms`, '-c', String(connections), '-m', String(streams), '-d', file],
+    ...['-n', String(count), '-c', String(connections), '-m', String(streams), '-d', file],
     ...['-H', 'content-type: application/grpc', '-H', 'te: trailers', `http://${host}:${port}${request.path}`],
   ];
   const began = performance.now();
@@ -45,8 +46,8 @@ export async function runH2load(options: {
   child.stderr.on('data', (chunk) => {
     output += chunk;
   });
-  // h2load starts measuring when all clients are connected, so one that is left waiting would block it for ever.
-  const timer = setTimeout(() => child.kill('SIGKILL'), seconds * 1000 + PATIENCE_MS);
+  // A client that is left waiting for its connection would block h2load for ever.
+  const timer = setTimeout(() => child.kill('SIGKILL'), PATIENCE_MS);
   const code = await new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('close', resolve);

@@ -1,75 +1,81 @@
 import { expect, test } from 'vitest';
 import { markdown } from '../../bench/docs.js';
 import type { Metrics } from '../../bench/metrics.js';
-import { amountOf, FAILED } from '../../bench/metrics.js';
+import { amountOf, FAILED, toMetrics, withBackground } from '../../bench/metrics.js';
+import { parseOptions, sidesOf } from '../../bench/options.js';
 import { withFigures } from '../../bench/report.js';
-import { olderRows } from '../../bench/summary.js';
+import { rowsOf } from '../../bench/summary.js';
+import { Histogram } from '../../src/cli/bench/histogram.js';
 
-const rate = (perSecond: number): Metrics => ({ ...FAILED, failed: 0, note: '', perSecond });
+const RENEWALS = 'lease renewals, 200 clients';
+const rate = (perSecond: number): Metrics => ({ ...FAILED, failed: 0, note: '', operations: 1000, perSecond });
+const times = (count: number, slice: Metrics): Metrics[] => Array(count).fill(slice);
 
 function page(name: string, keel: Metrics[], etcd: Metrics[]): string {
-  return markdown({ machine: {}, versions: {}, rounds: [{ name, build: 'abc123', runs: { keel, etcd } }] });
+  const round = { name, build: 'abc123', runs: { keel, etcd } };
+  return markdown({ machine: {}, versions: {}, rounds: [{ ...round, rows: { etcd: rowsOf(round, 'keel', 'etcd') } }] });
 }
 
-test('the benchmark page names its build, and shows medians with the span of the pairs of runs', () => {
-  const text = page('lease renewals, 200 clients', [3000, 2000, 1500].map(rate), [1000, 800, 1000].map(rate));
+test('the benchmark page names its build, and shows a ratio with its interval and its verdict', () => {
+  const text = page(RENEWALS, times(4, rate(2000)), times(4, rate(1000)));
   expect(text).toContain('| abc123 |');
-  expect(text).toContain('| lease renewals, 200 clients | 2,000 /s | 1,000 /s | 2.00x | 1.50 to 3.00 | better |');
+  expect(text).toMatch(/clients \| 2,000 \/s \| 1,000 \/s \| 2\.00x \| 1\.\d\d to 2\.\d\d \| better \|/);
+});
+
+test('the benchmark page gives no verdict on a large ratio whose slices disagree', () => {
+  const text = page(RENEWALS, [9000, 500, 9000, 9000].map(rate), times(4, rate(1000)));
+  expect(text).toMatch(/\| 1\.71x \| 0\.\d\d to [\d.]+ \| {2}\|/);
 });
 
 test("the benchmark page shows the generator's share of the CPU only where the load saturates the machine", () => {
-  const runs = (generatorShare: number) => [{ ...rate(10), generatorShare }];
-  expect(page('lease renewals, 200 clients', runs(0.6), runs(0.35))).toContain('| even | 60 and 35 % |');
-  expect(page('puts of 256 B, 1 client', runs(0.6), runs(0.35))).toContain('| even |  |');
+  const runs = (generatorShare: number) => times(3, { ...rate(10), generatorShare });
+  expect(page(RENEWALS, runs(0.6), runs(0.35))).toContain('| 60 and 35 % |');
+  expect(page('puts of 256 B, 1 client', runs(0.6), runs(0.35))).not.toContain('60 and 35');
 });
 
-test('the benchmark page begins with the traffic of Kubernetes once that has been measured', () => {
-  const run = (n: number): Metrics => ({
-    ...rate(1000 / n),
-    cpuMicros: 200 * n,
-    latency: { p50: 1, p99: 30 * n, p999: 99, max: 99 },
-    figures: { eventP99Ms: 40 * n, anonymousMiB: 100 * n },
-  });
-  const round = (name: string) => ({ name, build: '', runs: { keel: [run(1)], etcd: [run(2)] } });
-  const light = round('1,000 puts a second of 3 KB');
-  expect(markdown({ machine: {}, versions: {}, rounds: [light] })).not.toContain('Kubernetes');
-  const text = markdown({ machine: {}, versions: {}, rounds: [light, round('the traffic of Kubernetes')] });
-  const rows = text.split('\n').filter((line) => line.startsWith('| '));
-  expect(rows.slice(1, 6).map((row) => row.slice(2).split(' | ').slice(0, 3))).toEqual([
-    ['Kubernetes: guarded writes, with watches', '1,000 /s', '500 /s'],
-    ['Kubernetes: CPU of three members for a write', '200 µs', '400 µs'],
-    ['Kubernetes: 99th percentile of a write', '30 ms', '60 ms'],
-    ['Kubernetes: 99th percentile of an event', '40 ms', '80 ms'],
-    ['Kubernetes: anonymous memory of the largest member', '100 MiB', '200 MiB'],
-  ]);
-  expect(text).toContain('- **Kubernetes** is `keel bench --work kubernetes`');
-});
-
-test('the comparison with an older Keel marks a loss of more than a tenth', () => {
-  const verdict = (perSecond: number) => {
-    const runs = { 'older keel': [rate(100)], keel: [rate(perSecond)], etcd: [rate(1)] };
-    return olderRows([{ name: 'puts of 256 B, 1 client', build: '', runs }])[1]!.slice(3);
+test('the benchmark page shows a 99th percentile only if it rests on 10,000 calls', () => {
+  const rowWith = (calls: number) => {
+    const latency = new Histogram();
+    for (let i = 0; i < calls; i++) latency.record(8);
+    const slices = times(4, toMetrics({ done: calls, failed: 0, elapsedMs: 1000, latency }, 1e6, 'own'));
+    return /light load: 99th.*/.exec(page('1,000 puts a second of 3 KB', slices, slices))![0];
   };
-  expect(verdict(95)).toEqual(['0.95x', '0.95 to 0.95', '']);
-  expect(verdict(85)).toEqual(['0.85x', '0.85 to 0.85', 'WORSE']);
+  expect(rowWith(2500)).toContain('| 8 ms | 8 ms | 1.00x |');
+  expect(rowWith(2499)).toContain('|  |  |  | too few samples |');
 });
 
 test('the benchmark page shows a loss where less is better', () => {
-  const text = page('CPU to save 300 MB', [amountOf(200, 'ms', '')], [amountOf(100, 'ms', '')]);
-  expect(text).toContain('| CPU to save 300 MB | 200 ms | 100 ms | 2.00x | 2.00 to 2.00 | WORSE |');
+  const text = page('CPU to save 300 MB', times(3, amountOf(200, 'ms', '')), times(3, amountOf(100, 'ms', '')));
+  expect(text).toMatch(/\| CPU to save 300 MB \| 200 ms \| 100 ms \| 2\.00x \| .* \| WORSE \|/);
 });
 
-test('the benchmark page leaves a failed run out of the median, and says so', () => {
-  const name = 'lease renewals, 200 clients';
-  expect(page(name, [FAILED, rate(10)], [rate(5), rate(10)])).toContain(
-    '| 1.00x | 1.00 to 1.00 (1 of 2 runs) | even |',
-  );
-  expect(page(name, [FAILED], [rate(5)])).toContain('| no result |');
+test('the benchmark page leaves out a pair in which a slice has failed', () => {
+  expect(page(RENEWALS, [FAILED, ...times(3, rate(10))], [rate(5), ...times(3, rate(10))])).toContain('| 1.00x |');
+  expect(page(RENEWALS, [FAILED], [rate(5)])).toContain('| no result |');
 });
 
 test("the benchmark page derives the ceiling from the time of the leader's main thread", () => {
   const run = { ...rate(1), figures: { mainMicros: 20, leaderMicros: 30 } };
   expect(page('puts', [run], [run])).toContain('| puts | 20 µs | 50,000 /s | 30 µs | 30 µs |');
+});
+
+test("a slice pays for its store's background work with time, CPU time and bytes", () => {
+  const slice = { ...rate(1000), cpuMicros: 100, figures: { diskBytes: 10 } };
+  expect(withBackground(slice, { ms: 250, cpuMicros: 500_000, diskBytes: 5000 })).toMatchObject({
+    perSecond: 800,
+    cpuMicros: 600,
+    figures: { diskBytes: 15 },
+  });
+});
+
+test('the benchmark compares its subject with other builds, with other flags and with etcd', () => {
+  const sides = (line: string) => sidesOf(parseOptions(line.split(' '), {}) as Parameters<typeof sidesOf>[0]);
+  expect(sides('--subject etcd --etcd etcd').map(({ kind }) => kind)).toEqual(['etcd', 'etcd']);
+  expect(sides('--older a --other-flags=--x=1,--y')).toMatchObject([
+    { label: 'keel' },
+    { label: 'older keel', program: expect.stringMatching(/a.dist.cli.keel\.js$/) },
+    { kind: 'keel', flags: ['--x=1', '--y'] },
+  ]);
 });
 
 test('--json has the median of each system in `figures`, beside its `runs`', () => {

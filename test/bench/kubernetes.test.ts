@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Event, RangeResponse, TxnRequest } from '../../src/base/wire/index.js';
 import * as wire from '../../src/base/wire/index.js';
 import type { TrafficOptions } from '../../src/cli/bench/kubernetes/traffic.js';
-import { bytesOf, measureTraffic } from '../../src/cli/bench/kubernetes/traffic.js';
+import { bytesOf, Traffic } from '../../src/cli/bench/kubernetes/traffic.js';
 import type { KubernetesLoad } from '../../src/cli/bench/options.js';
 import { parseOptions } from '../../src/cli/bench/options.js';
 import type { TestMember } from '../../src/testing/index.js';
@@ -23,12 +23,33 @@ beforeAll(async () => {
 });
 afterAll(() => member.stop());
 
-/** Sends the traffic through one proxy for each tampering. */
-async function run(tamperings: Tampering[], load = SMALL, options: Partial<TrafficOptions> = {}) {
+/** Sends the traffic through one proxy for each tampering. @param onBegin is called after the warm-up */
+async function run(
+  tamperings: Tampering[],
+  load = SMALL,
+  options: Partial<TrafficOptions> = {},
+  { onBegin = () => {}, slices = 1 } = {},
+) {
   const endpoints = await Promise.all(tamperings.map((one) => tamperingProxy(member.endpoints[0]!, one)));
   const compact = (revision: number) => member.client.kv.compact(revision);
   const { signal } = new AbortController();
-  return measureTraffic(load, { target: { endpoints }, prefix: `${runs++}/`, lease, compact, signal, ...options });
+  const traffic = new Traffic(load, {
+    target: { endpoints },
+    prefix: `${runs++}/`,
+    lease,
+    compact,
+    signal,
+    ...options,
+  });
+  try {
+    await traffic.warmUp();
+    onBegin();
+    const results = [];
+    for (let i = 0; i < slices; i++) results.push(await traffic.slice(slices));
+    return results;
+  } finally {
+    await traffic.close();
+  }
 }
 
 /** Replaces each event of a pod. @param change gets the event and its number, which begins at 0 */
@@ -68,9 +89,10 @@ describe('the traffic of Kubernetes', () => {
       }),
     );
     const onBegin = () => expect(sent.flatMap((txns) => txns.splice(0))).toHaveLength(10);
-    const { latency, lag } = await run(recorders, SMALL, { prefix: 'mix/', onBegin });
-    expect([latency.count, lag.count]).toEqual([40, 80]);
-    for (const txns of sent) expect(txns.length).toBeGreaterThan(15);
+    const slices = await run(recorders, SMALL, { prefix: 'mix/' }, { onBegin, slices: 3 });
+    expect(slices.map(({ latency }) => latency.count)).toEqual([13, 13, 14]);
+    expect(slices.map(({ lag }) => lag.count)).toEqual([26, 26, 28]);
+    for (const txns of sent) expect(txns.length).toBeGreaterThan(12);
     const kinds = new Map<string, number>();
     for (const { compare, success, failure } of sent.flat()) {
       const put = success[0]!.request as wire.PutRequest;

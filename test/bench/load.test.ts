@@ -61,7 +61,7 @@ describe("the benchmark's load generator", () => {
     const target = { host: '127.0.0.1', port, connections: 3, durationMs: 400 };
     const result = await driveClosed({ ...target, streams: 5, atLeast: 100, next: (n) => requests[n % 2]! });
     expect(result.failed).toBe(0);
-    expect(result.latency.count).toBeGreaterThanOrEqual(result.done);
+    expect(result.latency.count).toBe(result.done);
     expect(decode('PutRequest', bodies.get(PUT)!.subarray(5))).toMatchObject({ key: Buffer.from('key'), value });
     const range = decode('RangeRequest', bodies.get(RANGE)!.subarray(5));
     expect(range).toMatchObject({ key: Buffer.from('a'), range_end: Buffer.from('b'), serializable: true });
@@ -94,7 +94,7 @@ describe("the benchmark's load generator", () => {
       next: () => request,
     });
     expect(result).toMatchObject({ done: 300, failed: 0 });
-    expect(result.elapsedMs).toBeGreaterThan(580);
+    expect(result.elapsedMs).toBeGreaterThan(500);
   });
 
   it('rejects when the server goes away', async () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { amountOf, FAILED, medianOf } from '../../bench/metrics.js';
 
-describe('the median of benchmark repetitions', () => {
+describe('the median of the slices of a benchmark', () => {
   const idle = (memory: number, cpuMicros: number) => ({ ...amountOf(memory, 'MiB', ''), cpuMicros });
 
   it('is taken separately for memory and CPU time', () => {
@@ -14,7 +14,7 @@ describe('the median of benchmark repetitions', () => {
     expect(medianOf([run(1, 9), run(2, 94), run(3, 5)]).latency).toEqual({ p50: 2, p99: 9, p999: 9, max: 9 });
   });
 
-  it('reports a failed repetition even if it is not the median', () => {
+  it('reports a failed slice even if it is not the median', () => {
     expect(medianOf([idle(64, 12), FAILED, idle(65, 21)]).failed).toBe(1);
   });
 });

@@ -1,6 +1,7 @@
 /** `npm run test:top`: holds the load that `keelctl top` shows against measured CPU time, for the actions of drawn workloads. */
-import { threadMicros } from '../../bench/proc.js';
+
 import { Keel } from '../../src/base/wire/index.js';
+import { threadsMicros } from '../../src/cli/bench/method/rest.js';
 import { KEEL_PROGRAM } from '../support/binaries.js';
 import type { Cluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
@@ -38,7 +39,7 @@ interface Measured {
 const pidsOf = ({ members }: Cluster): number[] => members.flatMap(({ process }) => process.pid ?? []);
 
 function cpuMsOf(cluster: Cluster): number {
-  return pidsOf(cluster).reduce((sum, pid) => sum + threadMicros(pid) / 1000, 0);
+  return pidsOf(cluster).reduce((sum, pid) => sum + threadsMicros(pid) / 1000, 0);
 }
 
 /** Waits for the work that follows an answer, such as a flush or a compaction. */

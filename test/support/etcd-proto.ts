@@ -58,6 +58,8 @@ message HashKVResponse { Hdr header = 1; uint32 hash = 2; int64 compact_revision
 message Member { uint64 ID = 1; string name = 2; repeated string peerURLs = 3; repeated string clientURLs = 4; bool isLearner = 5; }
 message MemberAddRequest { repeated string peerURLs = 1; bool isLearner = 2; }
 message MemberAddResponse { Hdr header = 1; Member member = 2; repeated Member members = 3; }
+message MoveLeaderRequest { uint64 targetID = 1; }
+message MoveLeaderResponse { Hdr header = 1; }
 message MemberRemoveRequest { uint64 ID = 1; }
 message MemberRemoveResponse { Hdr header = 1; repeated Member members = 2; }
 message MemberListRequest { bool linearizable = 1; }

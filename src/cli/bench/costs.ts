@@ -4,8 +4,6 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { text } from 'node:stream/consumers';
 import type { Target } from './options.js';
-import type { Figure } from './work.js';
-import { whole } from './work.js';
 
 /** USER_HZ, which is the same on every Linux that Node runs on. */
 const TICKS_PER_SECOND = 100;
@@ -64,12 +62,4 @@ function getText(url: string, tls: Target['tls']): Promise<string> {
     const get = tls === undefined ? http.get : https.get;
     get(url, { ...tls, agent: false }, (response) => resolve(text(response))).on('error', reject);
   });
-}
-
-export function costFigures({ cpuMicros, diskBytes, syncs }: Costs, writes: number): Figure[] {
-  return [
-    { label: 'CPU a write, µs', value: cpuMicros / writes, text: whole(cpuMicros / writes) },
-    { label: 'to disk a write, bytes', value: diskBytes / writes, text: whole(diskBytes / writes) },
-    { label: 'syncs a write', value: syncs / writes, text: (syncs / writes).toFixed(2) },
-  ];
 }

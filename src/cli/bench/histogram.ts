@@ -15,10 +15,14 @@ export class Histogram {
     if (ms > this.max) this.max = ms;
   }
 
-  clear(): void {
-    this.#counts.fill(0);
-    this.count = 0;
-    this.max = 0;
+  static merged(histograms: readonly Histogram[]): Histogram {
+    const all = new Histogram();
+    for (const one of histograms) {
+      for (let i = 0; i < one.#counts.length; i++) all.#counts[i]! += one.#counts[i]!;
+      all.count += one.count;
+      all.max = Math.max(all.max, one.max);
+    }
+    return all;
   }
 
   /** @param quantile e.g. 0.99 @returns milliseconds, or 0 where nothing was recorded */

@@ -15,7 +15,7 @@ Without --endpoints it starts three members on this machine, and removes them af
 
   --work WORK           puts, kubernetes for the traffic of its API servers, or ordinary. Default puts
   --tls                 clients and peers of the members use TLS, with certificates on both sides
-  --etcd PATH           measure three members of this etcd too, and show both
+  --etcd PATH           run three members of this etcd beside them, and compare the two with confidence intervals
   --dir FOLDER          for the members' data: the disk that is measured. Default: the one for temporary files
 
   --endpoints URL,...   measure a running Keel or etcd instead, below a prefix that is removed afterwards

@@ -1,5 +1,7 @@
 import type { CallOptions, KeelClient } from '../../client/index.js';
+import type { Costs } from './costs.js';
 import type { Histogram } from './histogram.js';
+import type { Figure } from './method/statistics.js';
 import type { Target } from './options.js';
 
 /** Bytes that a write adds to a database beside its value, at most; a database's file may take twice its rows. */
@@ -19,9 +21,24 @@ export interface Work {
   readonly usesFollowers: boolean;
   /** Size of the largest value. */
   readonly valueBytes: number;
+  /** Whether the writes come at a fixed rate. */
+  readonly isPaced: boolean;
+  /** The number of slices into which a comparison of two stores cuts the work. */
+  readonly slices: number;
+  readonly rows: readonly Row[];
   /** @returns the flags that the user should change if so many bytes are too few for a measurement */
   adviceFor(bytesMax: number): string | undefined;
-  measure(site: Site): Promise<Outcome>;
+  open(site: Site): Promise<Run>;
+}
+
+/** A work on one cluster. */
+export interface Run {
+  warmUp(): Promise<void>;
+  /** Does the next part of the work. @param slices the number of such parts in all */
+  slice(slices: number): Promise<Slice>;
+  /** Tells the user what is to be said after the last slice. */
+  report(): void;
+  close(): Promise<void>;
 }
 
 /** The cluster and the prefix that a work gets. */
@@ -39,17 +56,24 @@ export interface Site {
   readonly tell: (line: string) => void;
 }
 
-export interface Outcome {
-  readonly figures: readonly Figure[];
-  /** Part of a core that this process took. */
-  readonly ownCpu: number;
+export interface Timed {
+  /** From sending each write to receiving its answer. */
+  readonly latency: Histogram;
+  readonly elapsedMs: number;
 }
 
-/** One cell of the table of results, with the label of its row. */
-export interface Figure {
+export interface Slice extends Timed {
+  /** From sending a write to receiving its event, if the work has watchers. */
+  readonly lag?: Histogram;
+  /** Known only on Linux, for members that were started for the work. */
+  readonly costs?: Costs | undefined;
+}
+
+/** One row of the table of results. */
+export interface Row {
   readonly label: string;
-  readonly value: number;
-  readonly text: string;
+  readonly figure: Figure<Slice>;
+  readonly text: (value: number) => string;
 }
 
 /** A call was answered with an error, which the load's connections do not read. */
@@ -57,22 +81,9 @@ export class Refused extends Error {}
 
 export const whole = (n: number): string => Math.round(n).toLocaleString('en-US');
 
-export const rateOf = ({ latency, elapsedMs }: { latency: Histogram; elapsedMs: number }): number =>
-  (1000 * latency.count) / elapsedMs;
+export const rateOf = ({ latency, elapsedMs }: Timed): number => (1000 * latency.count) / (elapsedMs || 1);
 
-export const rateFigure = (label: string, value: number): Figure => ({ label, value, text: whole(value) });
-
-export const timeFigure = (label: string, ms: number): Figure => ({
-  label: `${label}, ms`,
-  value: ms,
-  text: ms.toFixed(ms < 10 ? 2 : 1),
-});
-
-export const latencyFigures = (latency: Histogram): Figure[] => [
-  timeFigure('median', latency.quantile(0.5)),
-  timeFigure('99 %', latency.quantile(0.99)),
-  timeFigure('slowest', latency.max),
-];
+export const tell = (line: string): void => void process.stderr.write(`${line}\n`);
 
 /** Options for a call that cleans up. It is made after Ctrl-C too, but does not keep the user waiting then. */
 export const cleaningUp = (signal: AbortSignal): CallOptions =>

@@ -61,6 +61,8 @@ describe('keel bench', { timeout: 120_000 }, () => {
       );
       expect(code, err).toBe(0);
       expect(out).toMatch(/^ +Keel +etcd +ratio\nputs\/s +[1-9][\d,]* +[1-9][\d,]* +\d+\.\d\dx\n/);
+      expect(out).toMatch(/95 % interval of the ratio +verdict\nputs\/s +[\d.]+ to [\d.]+ +(better|worse|none)\n/);
+      expect(out).toMatch(/^99 %, ms +too few samples +none$/m);
       expect(readdirSync(dir)).toEqual([]);
     },
   );

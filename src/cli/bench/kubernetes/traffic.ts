@@ -6,7 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Rng } from '../../../base/util/rng.js';
 import { connect } from '../connect.js';
 import { Histogram } from '../histogram.js';
+import { arrivals } from '../method/slices.js';
 import type { KubernetesLoad, Target } from '../options.js';
+import type { Timed } from '../work.js';
 import { ROW_BYTES } from '../work.js';
 import { ApiServer } from './api-server.js';
 import type { Write } from './ledger.js';
@@ -18,8 +20,8 @@ import { Watcher } from './watcher.js';
 
 const NODE_LEASE_BYTES = 450;
 const EVENT_BYTES = 650;
-/** Pause after the warm-up, in which the members finish its work. */
-const REST_MS = 5000;
+/** A comparison of few writes has fewer slices, since each of them ends with a pause. */
+const SLICES = { min: 4, max: 16, writes: 100 };
 /** kube-apiserver's default for --event-ttl. */
 export const EVENT_TTL_SECONDS = 3600;
 
@@ -35,24 +37,19 @@ export interface TrafficOptions {
   /** Compacts the store. It is called once, if the load has a compaction. */
   readonly compact: (revision: number) => Promise<unknown>;
   readonly signal: AbortSignal;
-  /** Called when the objects exist and the watches are open, right before the first measured write. */
-  readonly onBegin?: () => void | Promise<void>;
-  /** Called about once a second during the measurement. */
-  readonly progress?: (result: TrafficResult) => void;
   /** Longest wait for the next event after all writes have been answered. Default 30 s. */
   readonly lastEventsMs?: number;
 }
 
-export interface TrafficResult {
-  /** From sending a write to receiving its answer. */
-  readonly latency: Histogram;
+/** A slice lasts until every write is answered and every watcher has its last event. */
+export interface TrafficSlice extends Timed {
   /** From sending a write to receiving its event, over all watchers. */
   readonly lag: Histogram;
-  /** From the first measured write until every write is answered and every watcher has its last event. */
-  readonly elapsedMs: number;
-  /** Part of a core that this process took. */
-  readonly ownCpu: number;
 }
+
+/** @returns the number of slices for a comparison of stores */
+export const slicesOf = ({ writes }: KubernetesLoad): number =>
+  Math.min(writes, SLICES.max, Math.max(SLICES.min, Math.floor(writes / SLICES.writes)));
 
 export const largestValueBytes = ({ podBytes }: KubernetesLoad): number => Math.max(podBytes.max, EVENT_BYTES);
 
@@ -63,23 +60,8 @@ export function bytesOf({ nodes, pods, podBytes, writes, warmWrites }: Kubernete
   return nodes * row.leases + pods * row.pods + Math.ceil((warmWrites + writes) / MIX.length) * turnBytes;
 }
 
-/**
- * Creates the node leases and the pods, and then measures the writes. The keys stay in the store.
- * @throws if a call fails, or if an event or the list differs from what was written
- */
-export async function measureTraffic(load: KubernetesLoad, options: TrafficOptions): Promise<TrafficResult> {
-  const traffic = new Traffic(load, options);
-  try {
-    await traffic.fill();
-    await traffic.watch();
-    if (load.warmWrites > 0) await traffic.warmUp();
-    return await traffic.measure();
-  } finally {
-    await traffic.close();
-  }
-}
-
-class Traffic {
+/** Its methods fail if a call fails, or if an event or the list differs from what was written. The keys stay in the store. */
+export class Traffic {
   readonly #load: KubernetesLoad;
   readonly #options: TrafficOptions;
   readonly #ledger: Ledger;
@@ -87,9 +69,12 @@ class Traffic {
   readonly #servers: readonly ApiServer[];
   readonly #resources: Readonly<Record<(typeof MIX)[number], Resource>>;
   readonly #watchers: Watcher[] = [];
-  readonly #latency = new Histogram();
-  readonly #lag = new Histogram();
   readonly #rng = new Rng(1);
+  #latency = new Histogram();
+  #lag = new Histogram();
+  /** The number of slices that have been begun. */
+  #slices = 0;
+  #revisionBeforeList = 0;
   /** The highest revision of an acknowledged write. */
   #revision = 0;
 
@@ -109,8 +94,52 @@ class Traffic {
     );
   }
 
-  /** Creates the objects, which also warms the members up. */
-  async fill(): Promise<void> {
+  /** Creates the node leases and the pods, opens the watches, and sends the writes that are not measured. */
+  async warmUp(): Promise<void> {
+    await this.#fill();
+    await this.#watch();
+    this.#startClients(this.#load.warmWrites, (server, n) => this.#writeNext(server, n));
+    await this.#tasks.until(() => this.#tasks.isIdle, 'the writes');
+    await this.#awaitEvents({ isLast: true });
+  }
+
+  /**
+   * Sends the next part of the measured writes.
+   * @param slices the number of such parts in all
+   * @param progress is called once a second
+   */
+  async slice(slices: number, progress?: (soFar: Timed) => void): Promise<TrafficSlice> {
+    const { writes, rate } = this.#load;
+    const tasks = this.#tasks;
+    const first = Math.floor((writes * this.#slices++) / slices);
+    const count = Math.floor((writes * this.#slices) / slices) - first;
+    const dueMs = Number.isFinite(rate) ? arrivals(count, rate) : null;
+    this.#latency = new Histogram();
+    this.#lag = new Histogram();
+    const began = performance.now();
+    const soFar = (): TrafficSlice => ({
+      latency: this.#latency,
+      lag: this.#lag,
+      elapsedMs: performance.now() - began,
+    });
+    this.#startClients(count, async (server, i) => {
+      if (dueMs !== null) await sleep(Math.max(0, began + dueMs[i]! - performance.now()), null, { ref: false });
+      if (tasks.isStopping) return;
+      this.#startWorkBeside(first + i);
+      return this.#writeNext(server, first + i);
+    });
+    const timer = setInterval(() => tasks.isStopping || progress?.(soFar()), 1000);
+    await tasks.until(() => tasks.isIdle, 'the writes, the list or the compaction').finally(() => clearInterval(timer));
+    await this.#awaitEvents({ isLast: this.#slices === slices });
+    return soFar();
+  }
+
+  async close(): Promise<void> {
+    await this.#tasks.stop();
+    for (const server of this.#servers) server.close();
+  }
+
+  async #fill(): Promise<void> {
     const { nodes, pods } = this.#load;
     this.#startClients(nodes + pods, (server, n) =>
       this.#write(server, n < nodes ? this.#resources.leases : this.#resources.pods, null),
@@ -118,10 +147,11 @@ class Traffic {
     await this.#tasks.until(() => this.#tasks.isIdle, 'the writes');
   }
 
-  async watch(): Promise<void> {
+  async #watch(): Promise<void> {
+    const onEvent = (lagMs: number): void => this.#lag.record(lagMs);
     for (const server of this.#servers) {
       for (const resource of Object.values(this.#resources)) {
-        const watcher = new Watcher(server.endpoint, resource, this.#revision, this.#ledger, this.#lag);
+        const watcher = new Watcher(server.endpoint, resource, this.#revision, this.#ledger, onEvent);
         this.#watchers.push(watcher);
         server.watch(resource, this.#revision + 1, (response) => {
           // A server's notices of progress must not prolong the wait for an event that is lost.
@@ -133,53 +163,14 @@ class Traffic {
     await this.#tasks.until(() => this.#watchers.every(({ isCreated }) => isCreated), 'the watches');
   }
 
-  async warmUp(): Promise<void> {
-    this.#startClients(this.#load.warmWrites, (server, n) => this.#writeNext(server, n));
-    await this.#tasks.until(() => this.#tasks.isIdle, 'the writes');
-    await this.#awaitEvents();
-    await sleep(REST_MS, null, { signal: this.#options.signal });
-    this.#latency.clear();
-    this.#lag.clear();
-  }
-
-  async measure(): Promise<TrafficResult> {
-    const { writes, rate } = this.#load;
-    const tasks = this.#tasks;
-    await this.#options.onBegin?.();
-    const began = performance.now();
-    const cpu = process.cpuUsage();
-    const result = (): TrafficResult => {
-      const elapsedMs = performance.now() - began;
-      const { user, system } = process.cpuUsage(cpu);
-      return { latency: this.#latency, lag: this.#lag, elapsedMs, ownCpu: (user + system) / 1000 / elapsedMs };
-    };
-    let beforeList = 0;
-    let dueAt = began;
-    this.#startClients(writes, async (server, n) => {
-      if (Number.isFinite(rate)) {
-        // Clients that do not know of each other leave gaps with an exponential distribution.
-        dueAt -= (Math.log(1 - this.#rng.u32() / 2 ** 32) * 1000) / rate;
-        await sleep(Math.max(0, dueAt - performance.now()), null, { ref: false });
-        if (tasks.isStopping) return;
-      }
-      if (n === Math.floor(writes / 3)) {
-        beforeList = this.#revision;
-        tasks.start(this.#listPods());
-      }
-      if (n === Math.floor(writes / 2) && this.#load.compacts) tasks.start(this.#compact(beforeList));
-      return this.#writeNext(server, n);
-    });
-    const timer = setInterval(() => tasks.isStopping || this.#options.progress?.(result()), 1000);
-    await tasks.until(() => this.#latency.count === writes, 'the writes').finally(() => clearInterval(timer));
-    await this.#awaitEvents();
-    const measured = result();
-    await tasks.until(() => tasks.isIdle, 'the list or the compaction');
-    return measured;
-  }
-
-  async close(): Promise<void> {
-    await this.#tasks.stop();
-    for (const server of this.#servers) server.close();
+  /** Starts the list or the compaction if it is due at the n-th measured write. */
+  #startWorkBeside(n: number): void {
+    const { writes, compacts } = this.#load;
+    if (n === Math.floor(writes / 3)) {
+      this.#revisionBeforeList = this.#revision;
+      this.#tasks.start(this.#listPods());
+    }
+    if (n === Math.floor(writes / 2) && compacts) this.#tasks.start(this.#compact(this.#revisionBeforeList));
   }
 
   /** Shares `count` writes among the clients. When a client has its answer, it sends its next write to the next endpoint. */
@@ -228,9 +219,11 @@ class Traffic {
     return this.#options.compact(Math.min(beforeList, ...this.#watchers.map(({ revision }) => revision)));
   }
 
-  async #awaitEvents(): Promise<void> {
-    // After a silence, the check below names the event that has not come.
-    await this.#tasks.reach(() => this.#watchers.every((watcher) => watcher.hasEnded()), this.#options.lastEventsMs);
-    for (const watcher of this.#watchers) watcher.checkComplete();
+  /** The check of all events takes long enough to delay the other store's answers, so it waits for the last slice. */
+  async #awaitEvents({ isLast }: { isLast: boolean }): Promise<void> {
+    const haveEnded = () => this.#watchers.every((watcher) => watcher.hasEnded());
+    const isSilent = !(await this.#tasks.reach(haveEnded, this.#options.lastEventsMs));
+    // After a silence, the check names the event that has not come.
+    if (isSilent || isLast) for (const watcher of this.#watchers) watcher.checkComplete();
   }
 }

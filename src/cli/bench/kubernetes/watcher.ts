@@ -1,6 +1,5 @@
 import type { Event, KeyValue, WatchResponse } from '../../../base/wire/index.js';
 import { EventType } from '../../../base/wire/index.js';
-import type { Histogram } from '../histogram.js';
 import type { Ledger, Write } from './ledger.js';
 import { noteRevision } from './ledger.js';
 import type { Resource } from './resource.js';
@@ -13,16 +12,22 @@ export class Watcher {
   readonly #name: string;
   readonly #resource: Resource;
   readonly #ledger: Ledger;
-  readonly #lag: Histogram;
+  readonly #onEvent: (lagMs: number) => void;
   readonly #received = new Set<Write>();
 
-  /** @param lag gets the time from sending each write to receiving its event */
-  constructor(endpoint: string, resource: Resource, revision: number, ledger: Ledger, lag: Histogram) {
+  /** @param onEvent gets the time from sending each write to receiving its event */
+  constructor(
+    endpoint: string,
+    resource: Resource,
+    revision: number,
+    ledger: Ledger,
+    onEvent: (lagMs: number) => void,
+  ) {
     this.#name = `the watch of ${resource.name} at ${endpoint}`;
     this.#resource = resource;
     this.revision = revision;
     this.#ledger = ledger;
-    this.#lag = lag;
+    this.#onEvent = onEvent;
   }
 
   /** @throws if the watch was canceled or an event is wrong */
@@ -35,7 +40,7 @@ export class Watcher {
       const write = this.#check(event);
       this.#received.add(write);
       this.revision = write.revision;
-      this.#lag.record(now - write.sentAt);
+      this.#onEvent(now - write.sentAt);
     }
   }
 

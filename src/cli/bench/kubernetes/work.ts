@@ -1,12 +1,11 @@
 import { KeelError } from '../../../client/index.js';
 import { formatBytes } from '../../ctl/format-bytes.js';
-import type { Costs } from '../costs.js';
-import { costFigures, countCosts } from '../costs.js';
+import { countCosts } from '../costs.js';
 import type { KubernetesLoad } from '../options.js';
-import type { Outcome, Site, Work } from '../work.js';
-import { cleaningUp, latencyFigures, rateFigure, rateOf, timeFigure, whole } from '../work.js';
-import type { TrafficResult } from './traffic.js';
-import { bytesOf, EVENT_TTL_SECONDS, largestValueBytes, measureTraffic } from './traffic.js';
+import { COST_ROWS, LATENCY_ROWS, latencyRow, rateRow } from '../table.js';
+import type { Run, Site, Timed, Work } from '../work.js';
+import { cleaningUp, rateOf, whole } from '../work.js';
+import { bytesOf, EVENT_TTL_SECONDS, largestValueBytes, slicesOf, Traffic } from './traffic.js';
 
 /** `--work kubernetes`: a given number of guarded writes, beside watches, a list and a compaction. */
 export function kubernetesWork(load: KubernetesLoad): Work {
@@ -23,35 +22,45 @@ export function kubernetesWork(load: KubernetesLoad): Work {
     title: compacts ? title : `${title}\n${omission}`,
     usesFollowers: true,
     valueBytes: largestValueBytes(load),
+    isPaced: Number.isFinite(rate),
+    slices: slicesOf(load),
+    rows: [rateRow('writes/s'), ...LATENCY_ROWS, latencyRow('events 99 %', 0.99, ({ lag }) => lag!), ...COST_ROWS],
     adviceFor: (bytesMax) => (bytes > bytesMax ? advice : undefined),
-    measure: (site) => measure(load, site),
+    open: (site) => open(load, site),
   };
 }
 
-async function measure(load: KubernetesLoad, site: Site): Promise<Outcome> {
+async function open(load: KubernetesLoad, site: Site): Promise<Run> {
   const { client, target, token, prefix, pids, signal, tell } = site;
   const { id: lease } = await client.lease.grant(EVENT_TTL_SECONDS, { signal });
   // Events that expired during a long run would look like the deletes of another client.
   const renewals = client.lease.keepAlive(lease);
-  try {
-    tell(`creating the node leases and the pods${load.warmWrites > 0 ? ', and warming up' : ''}.`);
-    const progress = (now: TrafficResult) => tell(`${whole(now.latency.count)} writes, ${whole(rateOf(now))} writes/s`);
-    const compact = (revision: number) => compactStore(revision, site);
-    let costs: (() => Promise<Costs>) | undefined;
-    const onBegin = async (): Promise<void> => {
-      if (pids.length > 0 && process.platform === 'linux') costs = await countCosts(pids, target);
-    };
-    const result = await measureTraffic(load, { target, token, prefix, lease, compact, signal, onBegin, progress });
-    const spent = costs === undefined ? [] : costFigures(await costs(), load.writes);
-    const { latency, lag, ownCpu } = result;
-    tell(`the watchers got all ${whole(lag.count)} events, in order and with the right previous values.`);
-    const events = timeFigure('events 99 %', lag.quantile(0.99));
-    return { figures: [rateFigure('writes/s', rateOf(result)), ...latencyFigures(latency), events, ...spent], ownCpu };
-  } finally {
-    renewals.stop();
-    // A lease that cannot be revoked expires by itself.
-    await client.lease.revoke(lease, cleaningUp(signal)).catch(() => {});
-  }
+  const compact = (revision: number) => compactStore(revision, site);
+  const traffic = new Traffic(load, { target, token, prefix, lease, compact, signal });
+  const hasCosts = pids.length > 0 && process.platform === 'linux';
+  let [writes, events] = [0, 0];
+  const progress = (now: Timed) => tell(`${whole(writes + now.latency.count)} writes, ${whole(rateOf(now))} writes/s`);
+  return {
+    warmUp() {
+      tell(`creating the node leases and the pods${load.warmWrites > 0 ? ', and warming up' : ''}.`);
+      return traffic.warmUp();
+    },
+    async slice(slices) {
+      const costs = hasCosts ? await countCosts(pids, target) : undefined;
+      const slice = await traffic.slice(slices, progress);
+      if (slice.elapsedMs < 1000) progress(slice);
+      writes += slice.latency.count;
+      events += slice.lag.count;
+      return { ...slice, costs: await costs?.() };
+    },
+    report: () => tell(`the watchers got all ${whole(events)} events, in order and with the right previous values.`),
+    async close() {
+      await traffic.close();
+      renewals.stop();
+      // A lease that cannot be revoked expires by itself.
+      await client.lease.revoke(lease, cleaningUp(signal)).catch(() => {});
+    },
+  };
 }
 
 async function compactStore(revision: number, { client, signal, tell }: Site): Promise<void> {

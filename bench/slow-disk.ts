@@ -1,0 +1,70 @@
+/** Rounds in which the disk of one member is slow, while every member has clients. */
+import { Histogram } from '../src/cli/bench/histogram.js';
+import { driveAtRate, driveClosed } from './load/drive.js';
+import { PUT, putMessage } from './load/requests.js';
+import type { Metrics } from './metrics.js';
+import { toMetrics } from './metrics.js';
+import type { BenchOptions } from './options.js';
+import type { Round, Stage } from './stage.js';
+import { SLOW_DISK } from './summary.js';
+import type { SlowDisk, System } from './system.js';
+import { storeStage } from './system.js';
+
+const HOST = '127.0.0.1';
+const VALUE = Buffer.alloc(500, 'slow ');
+const PUTS_PER_SECOND = 20;
+/** The rate at the slow member for the 99th percentile, which needs 10,000 calls. */
+const TAIL_PUTS_PER_SECOND = 250;
+const WARM_PUTS = 6000;
+const SLICES = 10;
+
+const next = (n: number) => ({ path: PUT, message: putMessage(Buffer.from(`slow/${n % 1000}`), VALUE) });
+
+export function slowDiskStages(options: BenchOptions): Stage<System>[] {
+  const { durationMs } = options;
+  const round = (name: string, role: 'leader' | 'follower', perSecond: number, sliceMs: number): Round<System> => ({
+    group: 'slow-disk',
+    name,
+    isPaced: true,
+    slices: SLICES,
+    warm: (system) => system.moveLeader(system.cluster.names[role === 'leader' ? 0 : 1]!),
+    run: (system) => measure(system, role, perSecond, sliceMs),
+  });
+  const stage = (slowDisk: SlowDisk, rounds: Round<System>[]) =>
+    storeStage(options, rounds, { isQuiet: true, slowDisk, prepare });
+  return [
+    stage({ members: 1, ms: 50, every: 1 }, [
+      round(SLOW_DISK.leader, 'leader', PUTS_PER_SECOND, (3 * durationMs) / 8),
+      round(SLOW_DISK.follower, 'follower', PUTS_PER_SECOND, (3 * durationMs) / 8),
+    ]),
+    stage({ members: 1, ms: 80, every: 10 }, [round(SLOW_DISK.tenth, 'leader', TAIL_PUTS_PER_SECOND, durationMs)]),
+  ];
+}
+
+function prepare(system: System): Promise<unknown> {
+  const load = { host: HOST, connections: 2, streams: 50, durationMs: 0, atLeast: WARM_PUTS / 3, next };
+  return Promise.all(system.cluster.members.map(({ clientPort: port }) => driveClosed({ ...load, port })));
+}
+
+/** The metrics are those of the slow member's clients. @param perSecond their rate */
+async function measure(system: System, role: string, perSecond: number, durationMs: number): Promise<Metrics> {
+  const [slow, ...others] = await Promise.all(
+    system.cluster.members.map(({ clientPort: port }, i) =>
+      driveAtRate({
+        host: HOST,
+        port,
+        connections: 1,
+        durationMs,
+        perSecond: i === 0 ? perSecond : PUTS_PER_SECOND,
+        next,
+      }),
+    ),
+  );
+  const slowLeads = (await system.cluster.leader()) === system.cluster.names[0];
+  if (slowLeads !== (role === 'leader')) throw new Error(`the slow member of ${system.label} is no longer a ${role}`);
+  return {
+    ...toMetrics(slow!, 0, 'own'),
+    failed: others.reduce((sum, { failed }) => sum + failed, slow!.failed),
+    histograms: { latency: slow!.latency, others: Histogram.merged(others.map(({ latency }) => latency)) },
+  };
+}
