@@ -19,6 +19,8 @@ export class SendWindow implements SendQueue, Holding {
   readonly isConnection = true;
   readonly remote: string;
   writtenBytes = 0;
+  /** Bytes by which the window grows for each byte that is acknowledged. */
+  growth = 1;
   readonly #monitor: ClientMonitor;
   readonly #reader = new ClientReader(this);
   readonly #reset: () => void;
@@ -54,7 +56,7 @@ export class SendWindow implements SendQueue, Holding {
   get room(): number {
     const capacity = this.#monitor.limits.inFlightBytesMax;
     const used = this.#monitor.windows.inFlightBytes;
-    const earned = Math.min(this.#acknowledged - RECEIVE_BUFFER_BYTES, (capacity - used) / 8);
+    const earned = Math.min((this.#acknowledged - RECEIVE_BUFFER_BYTES) * this.growth, (capacity - used) / 8);
     return Math.floor(Math.max(this.#floor, capacity / 2 - used, earned)) - this.pendingBytes;
   }
 

@@ -9,6 +9,8 @@ const POLL_MS_MIN = 2;
 const POLL_MS_MAX = 1000;
 /** A poll is followed by a pause of so many times its duration, which grows with the sockets of the machine. */
 const PAUSE_FACTOR = 2;
+/** The kernel of a stalled client may acknowledge half a megabyte. Hundreds of such clients must not earn all the room. */
+const GROWTH = 1 / 8;
 
 /** Returns the unacknowledged bytes of the machine's connections of one address family, by their ends. */
 export type ReadSendQueues = (family: string) => Promise<ReadonlyMap<string, number>>;
@@ -19,7 +21,7 @@ interface Polled {
   readonly family: string;
   readonly window: SendWindow;
   readonly blocked: Set<() => void>;
-  /** It doubles while the polls find that the client still has bytes to read. */
+  /** It doubles while the polls find that the client has taken nothing. */
   pollMs: number;
 }
 
@@ -60,6 +62,7 @@ export class SocketWindows {
 
   #open(socket: Socket): Polled {
     const window = new SendWindow(this.monitor, remoteOf(socket), () => resetConnection(socket));
+    window.growth = GROWTH;
     const family = socket.remoteFamily ?? '';
     const polled: Polled = { socket, ends: endsOf(socket), family, window, blocked: new Set(), pollMs: POLL_MS_MIN };
     this.#sockets.set(socket, polled);
@@ -94,8 +97,9 @@ export class SocketWindows {
 
   #acknowledge(polled: Polled, writtenBytes: number, queuedBytes: number): void {
     const { window, socket, blocked } = polled;
+    const { pendingBytes } = window;
     window.acknowledge(writtenBytes - queuedBytes);
-    polled.pollMs = queuedBytes === 0 ? POLL_MS_MIN : Math.min(2 * polled.pollMs, POLL_MS_MAX);
+    polled.pollMs = window.pendingBytes < pendingBytes ? POLL_MS_MIN : Math.min(2 * polled.pollMs, POLL_MS_MAX);
     if (window.pendingBytes === 0) {
       this.#inFlight.delete(polled);
       if (socket.destroyed) window.close();
