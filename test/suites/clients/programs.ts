@@ -27,7 +27,7 @@ const PYTHON_PACKAGES: readonly Command[] = [
   [join('venv', 'bin', 'python'), '-m', 'pip', 'install', '--quiet', '--requirement', 'requirements.txt'],
 ];
 const JARS: Command = ['mvn', '--quiet', '--batch-mode', 'dependency:copy-dependencies', '-DoutputDirectory=lib'];
-const inJava = (folder: string, name: string): Command => [
+export const inJava = (folder: string, name: string): Command => [
   'java',
   '-cp',
   [folder, join(folder, 'lib', '*')].join(':'),
@@ -56,7 +56,7 @@ export const PROGRAMS: readonly ClientProgram[] = [
     name: 'java',
     library: 'jetcd',
     tools: ['java', 'javac', 'mvn'],
-    install: () => [JARS, ['javac', '-cp', join('lib', '*'), 'Load.java']],
+    install: () => [JARS, ['javac', '-cp', join('lib', '*'), 'Load.java', 'Limits.java']],
     run: (folder) => inJava(folder, 'Load'),
   },
   {
