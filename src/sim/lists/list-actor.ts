@@ -144,6 +144,7 @@ export class ListActor {
     const { now } = this.#cluster.engine;
     for (const queue of this.#files.values())
       queue.push({ list, dueAt: now + 1000 * this.#rng.below(this.#delayMsMax + 1) });
+    this.#checks.beforeChange(list);
     this.#fleet.run(list);
     this.#check();
   }

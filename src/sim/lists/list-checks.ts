@@ -61,6 +61,11 @@ export class ListChecks {
     return this.#oracle.members.flatMap(({ id, isLearner }) => (isLearner ? [] : (this.#machines.get(id) ?? [])));
   }
 
+  /** A list that stops all serving voters at once looks to them like an empty one, even if it starts another voter. */
+  beforeChange(list: List): void {
+    if (!this.voters().some(({ name, ready, gone }) => ready && !gone && list.has(name))) this.mayLoseQuorum = true;
+  }
+
   /** @param files the lists that are in the machines' files now */
   poll(files: readonly List[], isSettled: boolean): void {
     const { engine, nodes } = this.#cluster;
