@@ -43,6 +43,13 @@ test('the programs of docs/store/embedding.md compile without the lib esnext.dis
   expect(await Promise.all(printed)).toEqual(texts('text'));
 });
 
+test("the README's program prints what it has written, also at a second run", async () => {
+  const cwd = project('keel');
+  const program = blocksOf('README.md').find(({ language }) => language === 'js')!;
+  writeFileSync(join(cwd, 'hello.mjs'), program.text);
+  for (let i = 0; i < 2; i++) expect(await run(cwd, process.execPath, 'hello.mjs')).toBe('hello');
+});
+
 /** Uses the disk's thread, the passwords' thread, the metrics and a port. */
 const APP = `
   import { get } from 'node:http';
