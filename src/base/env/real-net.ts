@@ -235,7 +235,9 @@ class TcpConn implements Conn {
       this.#err = err as Error as IoError;
       // For a name with several addresses, each has its own error.
       if (err instanceof AggregateError) err.message = err.errors.map((one: Error) => one.message).join('; ');
-      if (!isOpen && opened === 'secureConnect') this.#err.message = tlsErrorText(this.#err);
+      // With TLS 1.3, the alert for a refused certificate arrives after the handshake has ended here.
+      const isOfTls = !isOpen || this.#err.code?.startsWith('ERR_SSL_');
+      if (isOfTls && opened === 'secureConnect') this.#err.message = tlsErrorText(this.#err);
       this.#over();
     });
     // Peers do not half-close. Node emits 'close' some turns later, and writes until then would be lost silently.
