@@ -100,6 +100,11 @@ export interface MemberConfig {
   readonly bcryptCost: number;
   /** File with root's password or its bcrypt hash. A cluster that is founded with it starts with authentication on; default '': none */
   readonly initialRootPasswordFile?: string;
+  /**
+   * @internal The member of `keel try`, which must not affect its cluster. It proposes nothing but its name, gives its peers no
+   * hash, and hands leadership over at once; default false
+   */
+  readonly trial?: boolean;
   /** Applies that take longer are logged, ms; default 100 */
   readonly warningApplyMs: number;
   readonly tuning: MemberTuning;
@@ -263,6 +268,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     authTokenTtlMs: 300_000,
     bcryptCost: 10,
     initialRootPasswordFile: '',
+    trial: false,
     warningApplyMs: 100,
     tuning: defaultTuning,
   };
@@ -335,7 +341,7 @@ export function recipientsOf({ backupEncryptTo }: MemberConfig): string[] {
 
 /** Effective quota in bytes; Infinity if there is none. */
 export function quotaBytes(config: MemberConfig): number {
-  if (config.quotaBackendBytes < 0) return Number.POSITIVE_INFINITY;
+  if (config.quotaBackendBytes < 0 || config.trial) return Number.POSITIVE_INFINITY;
   return config.quotaBackendBytes === 0 ? defaultQuotaBytes : config.quotaBackendBytes;
 }
 

@@ -5,6 +5,7 @@ import { InternalKind } from '../../../base/wire/index.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import type { Refused } from '../api.js';
+import type { MemberConfig } from '../config.js';
 import { noteDiffering } from '../data-dir/damage.js';
 import type { ServerError } from '../errors.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
@@ -14,7 +15,7 @@ import type { Membership } from '../state/membership.js';
 
 export interface AgreementParts extends DisputedState {
   readonly env: Env;
-  readonly config: { readonly dataDir: string; readonly maxLearners: number; readonly electionMs: number };
+  readonly config: Pick<MemberConfig, 'dataDir' | 'maxLearners' | 'electionMs' | 'trial'>;
   readonly raft: Raft;
   readonly hub: PeerHub;
   readonly membership: Membership;
@@ -51,6 +52,8 @@ const SECOND_LEARNER: Dispute = { what: 'a second learner, allowed by --max-lear
  * entry never depends on the peers; only whether this member goes on does.
  */
 export class Agreement {
+  /** The kinds of disputed entries that the member of a trial has met. It serves no client, so it goes on. */
+  readonly met = new Set<Dispute>();
   readonly #parts: AgreementParts;
   readonly #doubts = new Map<Dispute, DisputedEntry>();
   #judged: LearnerVerdict[] = [];
@@ -80,7 +83,9 @@ export class Agreement {
    */
   check(request: InternalRequest, index: number): void {
     const dispute = disputeOf(this.#parts, request, true)?.dispute;
-    if (dispute !== undefined) this.#doubt(dispute, index, request.id);
+    if (dispute === undefined) return;
+    if (this.#parts.config.trial) this.met.add(dispute);
+    else this.#doubt(dispute, index, request.id);
   }
 
   /**

@@ -133,6 +133,13 @@ export class Upkeep {
   answer(from: bigint, kind: string, body: unknown, reply: PeerAnswer): boolean {
     const settle = (err: ServerError | null, value: unknown): void =>
       err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
+    if (this.#parts.config.trial && HASH_REQUESTS.includes(kind)) {
+      reply(
+        { code: 'ERR_UNKNOWN_REQUEST', message: 'the member of keel try gives no hash, so that it raises no alarm' },
+        null,
+      );
+      return true;
+    }
     return this.divergence.answer(from, kind, body, settle) || this.corruption.answer(kind, body, settle);
   }
 
@@ -167,5 +174,7 @@ export class Upkeep {
     stopDiverged(this.#parts, index, sound);
   }
 }
+
+const HASH_REQUESTS: readonly string[] = ['hash-kv', 'state-hashes'];
 
 const IGNORE: Completion<unknown> = { ok: () => {}, fail: () => {} };

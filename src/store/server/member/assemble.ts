@@ -11,6 +11,7 @@ import { depart } from '../reconcile/departure.js';
 import { Inspector } from '../reconcile/inspector.js';
 import { Reconciler } from '../reconcile/reconciler.js';
 import { DiskWatch } from '../replication/disk-watch.js';
+import { handOver } from '../replication/hand-over.js';
 import { Leadership } from '../replication/leadership.js';
 import { LogCompactor } from '../replication/log-compactor.js';
 import type { MemberParts } from '../replication/parts.js';
@@ -31,6 +32,7 @@ import { WithheldVote } from '../replication/withheld-vote.js';
 import { AuthCalls } from '../requests/auth-calls.js';
 import { AuthGate } from '../requests/auth-gate.js';
 import { ClusterTraffic } from '../requests/cluster-traffic.js';
+import { longestConnected } from '../requests/connectivity.js';
 import { Deadlines } from '../requests/deadlines.js';
 import { LeaderCalls } from '../requests/leader-calls.js';
 import { LeaseKeeper } from '../requests/lease-keeper.js';
@@ -191,14 +193,16 @@ export function makeMember(opened: MemberParts): Member {
   const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
   const withheld = new WithheldVote(opened, log);
   const stalls = new Stalls({ ...base, publisher });
-  const requests = [proposer, reads, leases, tokens, gate, initialAuth];
+  const requests = [proposer, reads, tokens, gate, initialAuth];
+  // A promoted member of a trial must be able to win an election, since its log may be the longest. It never acts as the leader.
+  const stepDown = { tick: () => handOver(opened, longestConnected(raft, opened.hub), electionMs, () => {}) };
+  const leading = config.trial ? [stepDown] : [leases, upkeep, versions];
   const state = [
     mvcc.watch,
     mvcc,
-    upkeep,
+    ...leading,
     withheld,
     ...(config.autoPromote || config.autoRejoin ? [reconciler] : []),
-    versions,
     stalls,
     agreement,
     kept,
@@ -244,7 +248,7 @@ export function makeMember(opened: MemberParts): Member {
   };
   const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, versions, quota };
   const member: Member = new Member(
-    { ...opened, applier, installer, leadership },
+    { ...opened, applier, installer, leadership, agreement },
     { ...services, lifecycle, counting, traffic },
   );
   return member;

@@ -33,6 +33,7 @@ import type { MemberConfig } from '../config.js';
 import { requestTimeoutMs } from '../config.js';
 import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
+import type { Agreement } from '../maintenance/agreement.js';
 import { openClientSnapshot } from '../maintenance/client-snapshot.js';
 import { answerHash, answerHashKv } from '../maintenance/hashes.js';
 import { memberStatus } from '../maintenance/status.js';
@@ -81,11 +82,12 @@ export interface MemberServices {
   readonly counting: CounterSources;
 }
 
-/** Parts that the simulator watches. Read only. */
+/** Parts that the simulator and `keel try` watch. Read only. */
 export interface MemberInside extends MemberParts {
   readonly applier: Applier;
   readonly installer: SnapshotInstaller;
   readonly leadership: Leadership;
+  readonly agreement: Agreement;
 }
 
 /** Running member: the API for rpc, gateway and the embedding program (api.ts). Runs on one thread, driven by the pump. */

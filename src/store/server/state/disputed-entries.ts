@@ -43,6 +43,15 @@ const UNCHECKED_IN_ALARM: Dispute = { what: 'a request without permission during
 const EMPTY_RANGE: Dispute = { what: 'the grant of a permission for an empty range', agreedSince: ['3.5.8'] };
 const UNKNOWN_ACTION: Dispute = { what: 'an alarm request with an unknown action', agreedSince: [] };
 
+/** The disputes that an update of etcd settles. */
+export const DISPUTES: readonly Dispute[] = [
+  UNCHECKED_PUT,
+  UNCHECKED_READ,
+  NESTED_PUT,
+  UNCHECKED_IN_ALARM,
+  EMPTY_RANGE,
+];
+
 export interface DisputedState extends CheckedState {
   readonly alarms: Alarms;
   readonly mvcc: { readonly compactRev: number; readonly currentRev: number };

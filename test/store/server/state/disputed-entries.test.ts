@@ -104,6 +104,18 @@ describe.each(Object.entries(DISPUTED))('%s that an older etcd applies', (_, row
     expect(beside.failure?.message).toContain(`is etcd ${differing}`);
     expect([safe, cluster.lead].map((node) => node.member?.revision)).toEqual([1, 1]);
   });
+
+  test('does not stop the member of a trial, which notes it', () => {
+    const cluster = withUsers(isFull);
+    const trial = cluster.follower;
+    trial.crash('process');
+    trial.configure({ trial: true });
+    trial.start();
+    cluster.run(2000);
+    leaderIsEtcd(cluster, trial, differing);
+    append(cluster, user, kind, body);
+    expect(trial.member?.inside.agreement.met.size).toBe(1);
+  });
 });
 
 test('entries that every etcd refuses stop no member', () => {
