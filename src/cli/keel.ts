@@ -16,6 +16,7 @@ Usage:
 
   keel server [flags]    start a member; also plain "keel --name ..." with etcd's own flags
   keel init DIR ...      write a cluster for production, with TLS, users and a backup: DIR NAME=HOST...
+  keel try [flags]       try Keel on the data of a running etcd, as a learner that leaves again
   keel cluster COMMAND   the local cluster of cluster.config.json
   keel kube [flags]      a Kubernetes API for kubectl, on a member of its own or on any etcd v3
   keel bench [flags]     measure writes: of three members that it starts, beside an etcd, or of a running cluster
@@ -25,7 +26,7 @@ Usage:
   keel completion SHELL  print the completion script for bash, zsh, fish or powershell
   keel version           print the version
 
-Use "keel server --help", "keel init --help", "keel cluster --help" and "keel kube --help" for more.
+Use "keel server --help", "keel init --help", "keel try --help", "keel cluster --help" and "keel kube --help" for more.
 `;
 
 let words = process.argv.slice(2);
@@ -43,6 +44,9 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
 } else if (command === 'init') {
   const { initCommand } = await import('./keel/init/command.js');
   await initCommand(rest);
+} else if (command === 'try') {
+  const { tryCommand } = await import('./keel/try/command.js');
+  await tryCommand(rest);
 } else if (command === 'cluster') {
   const { clusterCommand } = await import('./keel/cluster.js');
   await clusterCommand(rest);
@@ -90,6 +94,7 @@ async function unknown(word: string): Promise<string> {
     : didYouMean(word, [
         'server',
         'init',
+        'try',
         'cluster',
         'kube',
         'bench',

@@ -21,6 +21,7 @@ export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ['docs/store/operations.md', []],
   ['docs/store/members.md', []],
   ['docs/store/migrating.md', ['etcd', 'etcdctl']],
+  ['docs/store/other-moves.md', ['etcd', 'etcdctl']],
   ['docs/deploy/import.md', ['etcd', 'etcdctl', 'etcdutl']],
   ['docs/store/troubleshooting.md', []],
   ['docs/store/runbook.md', []],

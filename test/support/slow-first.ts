@@ -13,6 +13,8 @@ const SLOWEST = [
   'interop/mixed',
   'interop/workloads',
   'cli/parity',
+  'cli/keel/try/faults',
+  'cli/keel/try/trial',
   'deploy/chart/api-server',
   'fuzz/seeded',
   'sim/helpers',

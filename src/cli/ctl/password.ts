@@ -9,9 +9,15 @@ const readers = new WeakMap<Io, AsyncIterator<string>>();
 export async function askPassword(io: Io, prompt: string): Promise<string> {
   if (prompt !== '') io.out(prompt);
   if (io.hidden !== undefined) return io.hidden();
+  const line = await readLine(io);
+  if (prompt !== '') io.out('\n');
+  return line;
+}
+
+/** @returns the next line of standard input, or an empty text at its end */
+export async function readLine(io: Io): Promise<string> {
   let lines = readers.get(io);
   if (lines === undefined) readers.set(io, (lines = io.lines()));
   const { value, done } = await lines.next();
-  if (prompt !== '') io.out('\n');
   return done === true ? '' : (value as string).replace(/\r?\n$/, '');
 }

@@ -15,11 +15,13 @@ import { currentFlags } from './server-flags.js';
 export async function completionCommand(words: readonly string[], usage: string): Promise<void> {
   const cluster = words[1] === 'cluster' ? (await import('./cluster.js')).USAGE : '';
   const init = words[1] === 'init' ? (await import('./init/command.js')).USAGE : '';
+  const tryFlags = words[1] === 'try' ? (await import('./try/command.js')).TRY_FLAGS : [];
   const details: Readonly<Record<string, Partial<Command>>> = {
     server: { flags: specsOf(currentFlags) },
     kube: { flags: specsOf(kubeFlags) },
     cluster: { commands: commandsIn(cluster, 'keel cluster'), persistent: flagsIn(cluster) },
     init: { flags: flagsIn(init) },
+    try: { flags: tryFlags },
     ui: { flags: [flag('port', 'string', '', 'Port of the page.')] },
     completion: completionOf('keel'),
   };

@@ -1,11 +1,8 @@
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
-import { usedBytes } from '../../base/env/system/process-memory.js';
-import { poolsOf } from '../../base/memory/index.js';
 import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import type { RunningMember } from '../../index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
-import { memoryBudgetOf } from '../../store/embed/memory-budget.js';
 import { outliveReaders } from '../closed-pipes.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import { overriddenByFile, readConfigFile } from './config-file.js';
@@ -16,8 +13,7 @@ import type { ServerConfig } from './server-config.js';
 import { ConfigError, serverConfig } from './server-config.js';
 import { SHORT_USAGE, serverFlags, serverUsage } from './server-flags.js';
 import { notifySystemd } from './systemd.js';
-import { collectBuffers } from './v8/buffer-gc.js';
-import { growHeapFreely, keepYoungGenerationSmall } from './v8/heap-flags.js';
+import { sizeHeapFor } from './v8/size-heap.js';
 
 /** `keel server`, and plain `keel --name …`. Sets the process's exit status; returns when the member has stopped. */
 export async function serverCommand(args: readonly string[]): Promise<void> {
@@ -129,18 +125,11 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   if (process.pid === 1) for (const signal of STOP_SIGNALS) process.on(signal, endBySignal);
   try {
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
-    const budget = memoryBudgetOf(config.member.memoryBudget);
-    let memory = { budget, scale: 1, pools: poolsOf({ ...config.member, memoryBudget: budget }) };
-    // The larger young generation saves about 5 % of the CPU time under Kubernetes.
-    keepYoungGenerationSmall(memory.pools.garbage >= 32 << 20 ? 16 << 20 : 8 << 20);
-    growHeapFreely(() => 2 * memory.pools.garbage * memory.scale);
-    collectBuffers(() => ({ garbageBytes: memory.pools.garbage, budget: memory.budget }));
+    const followBudgetOf = sizeHeapFor(config.member);
     // With --members-file a removed member starts again, and joins once it is listed.
     do {
       const member = await startMember({ ...config.options, config: config.member, logger });
-      // This program is the member alone, so even a budget from the flag is that of the whole process.
-      member.member.memory.measure = usedBytes;
-      memory = member.member.memory;
+      followBudgetOf(member);
       if ((await serve(member, log)) === 'stopped') return;
     } while (config.member.membersFile);
   } catch (err) {

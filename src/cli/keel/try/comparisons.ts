@@ -1,0 +1,85 @@
+import type { RunningMember } from '../../../index.js';
+import type { HashSource } from '../../ctl/common-hash.js';
+import { compareHashes, isMissingRevision } from '../../ctl/common-hash.js';
+import type { Etcd } from './etcd.js';
+import type { Comparison } from './events.js';
+import { pause } from './pause.js';
+import { messageOf } from './trial-error.js';
+
+/** The pause is at least this many times as long as etcd has hashed, which limits the hashes to 2 % of a member's time. */
+const PAUSE_FACTOR = 50;
+const HASH_TIMEOUT_MS = 600_000;
+
+/** Keeps comparing the learner's hash with etcd's. */
+export class Comparisons {
+  readonly counts = { equal: 0, different: 0, incomparable: 0 };
+  firstDifference: Comparison | null = null;
+  /** Set if the learner cannot read its own data. */
+  failure: Error | null = null;
+  readonly #etcd: Etcd;
+  readonly #member: RunningMember['member'];
+  /** Time that etcd has spent on the current comparison. */
+  #hashingMs = 0;
+
+  constructor(etcd: Etcd, member: RunningMember['member']) {
+    this.#etcd = etcd;
+    this.#member = member;
+  }
+
+  /** Compares at once, after each pause, and a last time after `stop`. */
+  async run(intervalMs: number, stop: AbortSignal, onResult: (result: Comparison) => void): Promise<void> {
+    for (;;) {
+      const isLast = stop.aborted;
+      this.#hashingMs = 0;
+      const result = await this.#compare();
+      this.counts[result.verdict]++;
+      if (result.verdict === 'different') this.firstDifference ??= result;
+      onResult(result);
+      if (isLast) return;
+      await pause(Math.max(intervalMs, PAUSE_FACTOR * this.#hashingMs), stop);
+    }
+  }
+
+  async #compare(): Promise<Comparison> {
+    try {
+      const endpoint = await this.#etcd.referenceEndpoint();
+      const sources = [this.#learnerSource(), this.#etcdSource(endpoint)];
+      const { verdict, revision, hashes } = await compareHashes(sources, { attempts: 3 });
+      const [keel, etcd] = hashes.map(({ hash }) => hash?.hash ?? 0) as [number, number];
+      if (verdict === 'incomparable') return { verdict, reason: 'a compaction came in between' };
+      return { verdict, revision, endpoint, hashes: { keel, etcd } };
+    } catch (err) {
+      return { verdict: 'incomparable', reason: messageOf(err) };
+    }
+  }
+
+  #learnerSource(): HashSource {
+    return {
+      name: 'keel',
+      revision: async () => this.#member.revision,
+      hashKv: (revision) =>
+        new Promise((ok, reject) => {
+          const fail = (err: Error): void => {
+            if (!isMissingRevision(err)) this.failure ??= err;
+            reject(err);
+          };
+          this.#member.hashKv(revision, { ok, fail });
+        }),
+    };
+  }
+
+  #etcdSource(endpoint: string): HashSource {
+    return {
+      name: endpoint,
+      revision: async () => (await this.#etcd.status(endpoint)).header.revision,
+      hashKv: async (revision) => {
+        const began = performance.now();
+        try {
+          return await this.#etcd.client.maintenance.hashKv(endpoint, { revision, timeoutMs: HASH_TIMEOUT_MS });
+        } finally {
+          this.#hashingMs += performance.now() - began;
+        }
+      },
+    };
+  }
+}

@@ -1,0 +1,53 @@
+import { formatDurationMs } from '../../../base/go/duration.js';
+import { hex } from '../../../base/util/hex.js';
+import { formatBytes } from '../../ctl/format-bytes.js';
+import type { Plan } from './events.js';
+import type { Facts } from './inspect.js';
+import { LEARNER_NAME, needsOf } from './inspect.js';
+
+export interface PlanOptions {
+  readonly dataDir: string;
+  readonly advertisePeerUrls: readonly string[];
+  /** Infinite without --for. */
+  readonly durationMs: number;
+  readonly compareIntervalMs: number;
+}
+
+export function versionsOf({ statuses }: Facts): string[] {
+  return [...new Set(statuses.map(({ version }) => version))];
+}
+
+/** Says what the trial would do, and what that costs the cluster. */
+export function planOf(facts: Facts, { dataDir, advertisePeerUrls, durationMs, compareIntervalMs }: PlanOptions): Plan {
+  const { members, keys, dbSize } = facts;
+  const { diskBytes, memoryBytes } = needsOf(facts);
+  const until = Number.isFinite(durationMs) ? `for ${formatDurationMs(durationMs)}` : 'until Ctrl-C';
+  const ifKilled =
+    members.length === 1
+      ? 'Beside one member it is then half the quorum, and the cluster stops whenever this process does.'
+      : 'It then counts for the quorum.';
+  return {
+    clusterId: hex(facts.clusterId),
+    versions: versionsOf(facts),
+    members: members.length,
+    keys,
+    dbSize,
+    actions: [
+      `Add the learner ${LEARNER_NAME} at ${advertisePeerUrls}. It has no vote, and serves no client.`,
+      `Copy all data, secrets included, into ${dataDir}.`,
+      `Use up to about ${formatBytes(diskBytes)} of disk space, and ${formatBytes(memoryBytes)} of memory or more if there is plenty.`,
+      `Compare its hash with etcd's ${until}, with pauses of at least ${formatDurationMs(compareIntervalMs)}.`,
+      'Remove the learner, and delete the copy.',
+    ],
+    costs: [
+      `The leader sends its log or its database of ${formatBytes(dbSize)} once, and then every write.`,
+      'For each comparison one member reads its whole database, which delays its writes. The pauses are 50 times as long or more.',
+      "The learner takes the cluster's room for a learner, which by default is one.",
+      "If etcd's corruption check is on, it logs that the learner gives it no hash.",
+    ],
+    warnings: [
+      `Some systems promote every learner that they see. ${ifKilled}`,
+      'A promoted learner ends the trial, and votes until its removal is confirmed. If it is killed, run this command again at once.',
+    ],
+  };
+}

@@ -1,0 +1,8 @@
+/** A reason why the trial cannot begin or go on. Its message is for the user, and names the way out. */
+export class TrialError extends Error {
+  override readonly name = 'TrialError';
+}
+
+export function messageOf(err: unknown): string {
+  return err instanceof Error ? err.message : String(err);
+}

@@ -1,0 +1,148 @@
+/** `keel try` on real etcd members with TLS and users, under writes and compactions. */
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Cluster } from '../../../support/cluster.js';
+import { needs } from '../../../support/tiers.js';
+import { AGREED, busyCluster, startTrial } from '../../../support/trial/fixture.js';
+import { LONG_TIMEOUTS } from '../../../support/trial/secure-etcd.js';
+import { until } from '../../../support/until.js';
+
+describe('keel try', needs('etcd', 'etcd-3.6', 'etcd-3.7'), () => {
+  // With a short log the learner gets a snapshot. etcd 3.5 always keeps 5,000 entries, so there it replays the log.
+  const SHORT_LOG = ['--snapshot-count=5', '--snapshot-catchup-entries=2'];
+
+  test.for([
+    ['etcd', []],
+    ['etcd-3.6', SHORT_LOG],
+    ['etcd-3.7', SHORT_LOG],
+  ] as const)('agrees with %s through a change of leader, and leaves no trace', async ([release, flags]) => {
+    const { cluster, trial, moveLeader, expectNoTrace } = await busyCluster(release, 3, flags);
+    const running = trial();
+    await running.printed(AGREED);
+    expect((await cluster.members()).filter(({ isLearner }) => isLearner)).toMatchObject([{ name: 'keel-try' }]);
+    await moveLeader();
+    await running.printed(AGREED, running.stdout.split(AGREED).length + 2);
+    const wasAskedForHash = () => cluster.processes.some((member) => member.log().includes('keel try gives no hash'));
+    await until(wasAskedForHash);
+
+    expect(await running.stop('SIGINT'), running.output).toBe(0);
+    await expectNoTrace();
+    const figures = { memoryBytes: expect.any(Number), cpuSeconds: expect.any(Number), diskBytes: expect.any(Number) };
+    expect(running.report).toMatchObject({
+      verdict: 'equal',
+      comparisons: { different: 0 },
+      status: { lagEntries: expect.any(Number), keel: figures, etcd: figures },
+      memoryBudget: 256 << 20,
+    });
+    expect(running.report?.differences.some((text) => text.includes('a Keel member stops at'))).toBe(
+      release !== 'etcd-3.7',
+    );
+  });
+
+  test('changes nothing without a confirmation, and prints its report as text after one', async () => {
+    const { cluster, expectNoTrace } = await busyCluster('etcd-3.7', 1);
+    for (const answer of ['', 'no\n']) {
+      const declined = startTrial(cluster.trialFlags, answer);
+      expect(await declined.exited).toBe(2);
+      expect(declined.stdout).toContain('Beside one member it is then half the quorum');
+      expect(declined.stderr).toContain('answer y, or give --yes');
+    }
+    expect(cluster.processes[0]?.log()).not.toContain('"added-peer-is-learner":true');
+
+    const confirmed = startTrial([...cluster.trialFlags, '--for=1s'], 'y\n');
+    expect(await confirmed.exited, confirmed.output).toBe(0);
+    expect(confirmed.stdout).toMatch(
+      /All hashes agreed.*less work than a voter.*--memory-budget=256MiB.*--import-etcd-data/s,
+    );
+    await expectNoTrace();
+  });
+
+  test('deletes only its own files, and ends when somebody removes the learner', async () => {
+    const { cluster, trial, learnerId } = await busyCluster('etcd-3.7', 1);
+    mkdirSync(join(cluster.trialDir, 'member'), { recursive: true });
+    const running = trial();
+    await running.printed(AGREED);
+    const second = trial();
+    expect(await second.exited).toBe(2);
+    expect(second.stderr).toContain('another trial is running');
+
+    await cluster.change(['remove', await learnerId()]);
+    expect(await running.exited, running.output).toBe(0);
+    expect(running.stdout).toContain('Somebody has removed the learner');
+    expect(readdirSync(cluster.trialDir)).toEqual(['member']);
+  });
+
+  test('reports a learner whose files were changed, and raises no alarm', async () => {
+    const { cluster, trial, expectNoTrace } = await busyCluster('etcd-3.7', 1);
+    await cluster.etcdctl(['put', 'large', 'original'.repeat(1000)]);
+    const running = trial();
+    const file = await until(() => {
+      const names = running.stdout.includes(AGREED)
+        ? readdirSync(cluster.trialDir, { recursive: true, encoding: 'utf8' })
+        : [];
+      const values = names.filter((name) => name.endsWith('.val')).map((name) => join(cluster.trialDir, name));
+      return values.find((path) => readFileSync(path).includes('original'));
+    });
+    const start = readFileSync(file).subarray(0, readFileSync(file).indexOf('original'));
+    writeFileSync(file, Buffer.concat([start, Buffer.from('tampered')]), { flag: 'r+' });
+
+    expect(await running.exited, running.output).toBe(2);
+    expect(running.report).toMatchObject({
+      verdict: 'unknown',
+      summary: expect.stringContaining('has failed'),
+      steps: [],
+    });
+    await expectNoTrace();
+  });
+
+  test('reports a learner that has got other data than etcd, and raises no alarm', async () => {
+    const cluster = await Cluster.create({
+      kind: 'etcd',
+      etcd: 'etcd-3.7',
+      size: 1,
+      flags: ['--corrupt-check-time=200ms'],
+    });
+    onTestFinished(() => cluster.dispose());
+    const { process: etcd, peerPort, endpoint } = cluster.member('m1');
+    const peerUrl = `http://127.0.0.1:${await tamperingProxy(peerPort)}`;
+    etcd.spec.flags.push('--initial-advertise-peer-urls', peerUrl, '--initial-cluster', `m1=${peerUrl}`);
+    await cluster.restart('m1');
+    const put = { kind: 'put', key: 'a', value: 'original original', lease: '0', prev: false } as const;
+    expect(await cluster.client('m1').run(put, 30_000)).toMatchObject({ ok: true });
+
+    const flags = [
+      '--endpoints',
+      endpoint,
+      '--listen-peer-urls=http://127.0.0.1:0',
+      '--data-dir',
+      join(cluster.dir, 'trial'),
+    ];
+    const running = startTrial([...flags, ...LONG_TIMEOUTS, '--yes', '-w', 'json']);
+    await running.printed('"verdict":"different"');
+    const checks = (): number => etcd.log().split('finished peer corruption check').length;
+    const before = checks();
+    await until(() => checks() > before + 1);
+
+    expect(await running.stop('SIGTERM'), running.output).toBe(1);
+    expect(running.report).toMatchObject({ verdict: 'different', steps: [] });
+    expect(await cluster.client('m1').status(30_000)).toMatchObject({ value: { errors: [] } });
+  });
+});
+
+/** Forwards connections to a port, and changes a word in what comes back. @returns its own port */
+async function tamperingProxy(port: number): Promise<number> {
+  const server = createServer((client) => {
+    const upstream = connect(port, '127.0.0.1');
+    client.pipe(upstream);
+    upstream.on('data', (chunk) => client.write(chunk.toString('latin1').replaceAll('original', 'tampered'), 'latin1'));
+    upstream.on('error', () => {}).on('close', () => client.end());
+    client.on('error', () => {}).on('close', () => upstream.destroy());
+  });
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return (server.address() as AddressInfo).port;
+}
