@@ -87,16 +87,18 @@ export class TrialDirectory {
     return bavail * bsize;
   }
 
-  usedBytes(): number {
-    return bytesBelow(this.dataPath);
+  /** Measures the learner's files without its WAL, whose segments are allocated in advance, as etcd's are. */
+  databaseBytes(): number {
+    return bytesBelow(this.dataPath, join(this.dataPath, 'member', 'wal'));
   }
 }
 
-function bytesBelow(path: string): number {
+function bytesBelow(path: string, except: string): number {
+  if (path === except) return 0;
   try {
     const stats = fs.lstatSync(path);
     if (!stats.isDirectory()) return stats.size;
-    return fs.readdirSync(path).reduce((sum, name) => sum + bytesBelow(join(path, name)), 0);
+    return fs.readdirSync(path).reduce((sum, name) => sum + bytesBelow(join(path, name), except), 0);
   } catch {
     // The member deletes files all the time.
     return 0;

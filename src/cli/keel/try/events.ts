@@ -23,7 +23,7 @@ export interface Usage {
   readonly memoryBytes: number | null;
   /** Since the learner has caught up. */
   readonly cpuSeconds: number | null;
-  /** The learner's whole data directory, and etcd's database file without its WAL. */
+  /** The database, without the WAL. */
   readonly diskBytes: number | null;
 }
 

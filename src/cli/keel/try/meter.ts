@@ -37,7 +37,7 @@ export class Meter {
       keel: {
         memoryBytes: process.memoryUsage.rss(),
         cpuSeconds: (user + system) / 1e6,
-        diskBytes: this.#directory.usedBytes(),
+        diskBytes: this.#directory.databaseBytes(),
       },
       etcd: {
         endpoint,

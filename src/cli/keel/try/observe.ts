@@ -32,14 +32,13 @@ export async function catchUp(parts: ObserveParts, { raftIndex, dbSize, dbSizeIn
     () => (isReady = true),
     () => {},
   );
-  const emptyBytes = directory.usedBytes();
   let last = { position: '', at: 0 };
   while (!isReady) {
     const ending = endingOf(parts);
     if (ending !== null) throw new TrialError(`the learner has not caught up. ${ending}`);
     const { appliedIndex } = running.member.metrics();
-    const copiedBytes = Math.max(0, directory.usedBytes() - emptyBytes);
-    if (appliedIndex > 0) output.progress.show('Applying the log', appliedIndex, raftIndex);
+    const copiedBytes = directory.databaseBytes();
+    if (appliedIndex > 0) output.progress.show('Applying the log', appliedIndex, Math.max(appliedIndex, raftIndex));
     else output.progress.show('Receiving and converting the database', copiedBytes, dbSize + dbSizeInUse, formatBytes);
     const position = `${appliedIndex} ${copiedBytes}`;
     if (position !== last.position) last = { position, at: performance.now() };

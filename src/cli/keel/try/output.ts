@@ -74,7 +74,7 @@ export function comparisonText(result: Comparison): string {
 }
 
 function reportText({ summary, status, note, memoryBudget, differences, steps }: Report): string {
-  const titles = ['resident memory', `CPU time in ${formatDurationMs(1000 * status.seconds)}`, 'disk space'];
+  const titles = ['resident memory', `CPU time in ${formatDurationMs(1000 * status.seconds)}`, 'database on disk'];
   const [keel, etcd] = [figuresOf(status.keel), figuresOf(status.etcd)];
   const row = (title = '', left = '', right = ''): string => `  ${title.padEnd(24)}${left.padEnd(12)}${right}`;
   return paragraphs(

@@ -21,11 +21,12 @@ export function versionsOf({ statuses }: Facts): string[] {
 export function planOf(facts: Facts, { dataDir, advertisePeerUrls, durationMs, compareIntervalMs }: PlanOptions): Plan {
   const { members, keys, dbSize } = facts;
   const { diskBytes, memoryBytes } = needsOf(facts);
+  const needs = `${formatBytes(diskBytes)} of disk space and ${formatBytes(memoryBytes)} of memory`;
   const until = Number.isFinite(durationMs) ? `for ${formatDurationMs(durationMs)}` : 'until Ctrl-C';
   const ifKilled =
     members.length === 1
-      ? 'Beside one member it is then half the quorum, and the cluster stops whenever this process does.'
-      : 'It then counts for the quorum.';
+      ? 'Beside one member the learner is then half the quorum, and the cluster stops whenever this process does.'
+      : 'The learner then counts for the quorum.';
   return {
     clusterId: hex(facts.clusterId),
     versions: versionsOf(facts),
@@ -34,8 +35,7 @@ export function planOf(facts: Facts, { dataDir, advertisePeerUrls, durationMs, c
     dbSize,
     actions: [
       `Add the learner ${LEARNER_NAME} at ${advertisePeerUrls}. It has no vote, and serves no client.`,
-      `Copy all data, secrets included, into ${dataDir}.`,
-      `Use up to about ${formatBytes(diskBytes)} of disk space, and ${formatBytes(memoryBytes)} of memory or more if there is plenty.`,
+      `Copy all data, secrets included, into ${dataDir}. That needs about ${needs}.`,
       `Compare its hash with etcd's ${until}, with pauses of at least ${formatDurationMs(compareIntervalMs)}.`,
       'Remove the learner, and delete the copy.',
     ],

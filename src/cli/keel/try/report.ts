@@ -20,7 +20,7 @@ export interface Findings {
 
 const NOTE =
   'A learner does less work than a voter with clients: it serves no reads, watches or logins, and sends the log to nobody.\n' +
-  "etcd's memory includes the mapped pages of its database, and its disk space leaves out its WAL.";
+  "Keel's figures include Node and this program's client. etcd's memory includes the mapped pages of its database.";
 
 export function reportOf(facts: Facts, findings: Findings): Report {
   const { counts, status } = findings;

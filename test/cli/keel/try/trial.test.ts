@@ -48,7 +48,7 @@ describe('keel try', needs('etcd', 'etcd-3.6', 'etcd-3.7'), () => {
     for (const answer of ['', 'no\n']) {
       const declined = startTrial(cluster.trialFlags, answer);
       expect(await declined.exited).toBe(2);
-      expect(declined.stdout).toContain('Beside one member it is then half the quorum');
+      expect(declined.stdout).toContain('Beside one member the learner is then half the quorum');
       expect(declined.stderr).toContain('answer y, or give --yes');
     }
     expect(cluster.processes[0]?.log()).not.toContain('"added-peer-is-learner":true');
