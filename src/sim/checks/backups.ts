@@ -18,7 +18,7 @@ import type { Oracle } from './oracle.js';
 const RULE = 'I23 backup';
 /** Time within which the backup must have every write once all is healed. */
 const CATCH_UP_MS = 90_000;
-const PULSE_MS = 3000;
+const HEARTBEAT_MS = 3000;
 const WEEK_MS = 604_800_000;
 
 /** Draws limits under which a short run has gaps, further snapshots and deletions. */
@@ -28,7 +28,7 @@ export function drawBackupSettings(rng: Rng) {
     tuning: {
       backupTailBytes: rng.pick([20_000, 200_000, 32 << 20]),
       backupLogBytes: rng.pick([10_000, 256 << 20]),
-      backupPulseMs: PULSE_MS,
+      backupPulseMs: HEARTBEAT_MS,
     },
   };
 }
@@ -53,8 +53,8 @@ export class Backups {
   readonly #files = new Map<string, Stored>();
   /** For each error that a wall clock has had, the machines that had it. */
   readonly #wrongClocks = new Map<number, Set<string>>();
-  /** Pulses that arrived after the death of their process. Two of them look like a running cluster. */
-  #latePulses = 0;
+  /** Heartbeats that arrived after the death of their process. Two of them look like a running cluster. */
+  #lateHeartbeats = 0;
   /** For each history, the highest index of a deleted file. */
   readonly #deletedUpTo = new Map<string, number>();
   /** Files that a former leader has stored after retention had passed them. The log behind them is rightly missing. */
@@ -144,7 +144,8 @@ export class Backups {
     const file = storedOf(name);
     if (caller.machine === COPY_MACHINE) {
       if (this.#filesOf(historyOf(name)).length > 0) this.#oracle.report(RULE, `a copy of the cluster ${what}`);
-    } else if (file === null) this.#latePulses += Number(isStored && name.includes('/pulses/') && !caller.isAlive());
+    } else if (file === null)
+      this.#lateHeartbeats += Number(isStored && name.includes('/pulses/') && !caller.isAlive());
     else if (isStored) this.#stored(file);
     else this.#deleted(file, caller);
   }
@@ -205,7 +206,7 @@ export class Backups {
   #behind(index: number): string | null {
     const nodes = this.#cluster.nodes.filter((node) => node.ready && !node.leaving);
     const hasLeft = nodes.some((node) => (readHistory(node.disk, node.config.dataDir)?.epoch ?? 1) > 1);
-    if (hasLeft && this.#latePulses < 2) return 'the cluster has taken itself for a copy';
+    if (hasLeft && this.#lateHeartbeats < 2) return 'the cluster has taken itself for a copy';
     if (this.#history === undefined) return 'the leader has no history';
     const end = restorable(this.#intactFilesOf(this.#history)).at(-1) ?? 0;
     if (end < index) return `the backup ends at entry ${end}, and the log at ${index}`;
@@ -220,7 +221,7 @@ export class Backups {
       this.#cluster.objects.troubles.set(name, { kind: 'fails', percent: 100 });
   }
 
-  /** A clone of the disks is told from a reboot by the original's pulse. A copy of the files is known even without that. */
+  /** A clone of the disks is told from a reboot by the original's heartbeat. A copy of the files is known even without that. */
   #checkCopy(failed: () => boolean): void {
     const cluster = this.#cluster;
     const kind = this.#rng.pick(['files', 'disks'] as const);
@@ -229,7 +230,7 @@ export class Backups {
     this.#note(`a copy of the members' ${kind} starts`);
     if (kind === 'files') this.#cutOffMembers();
     const copies = startCopy(cluster, this.#rng.split('copy'), kind);
-    cluster.run(5 * PULSE_MS, failed);
+    cluster.run(5 * HEARTBEAT_MS, failed);
     for (const copy of copies) copy.crash('process');
     cluster.objects.troubles.clear();
   }

@@ -32,8 +32,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     settings: TROUBLED,
     edits: edit(
       'write/writer',
-      'afterSkip(this.#ledger.known, lastMissing)',
-      '{ ...this.#ledger.known, shipped: lastMissing }',
+      'afterSkip(this.#watermark.known, lastMissing)',
+      '{ ...this.#watermark.known, shipped: lastMissing }',
     ),
   },
   {
@@ -110,24 +110,24 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'backup-clone-ignores-pulse',
     breaks: 'a clone of the disks writes to the history of the running original',
     settings: ALONE,
-    edits: edit('write/pulse', '++changes === 2) return true;', '++changes === 2) return false;'),
+    edits: edit('write/heartbeat', '++changes === 2) return true;', '++changes === 2) return false;'),
   },
   {
     name: 'backup-foreign-without-read-index',
     breaks: 'a member that is behind takes the files of its own cluster for those of a copy',
     // A leader is cut off while it lists the files, and its successor uploads more.
     settings: { ...TROUBLED, faultKinds: ['isolate'], faultEveryMs: 1500, opsPerSecond: 10, leaseHolders: 0 },
-    edits: edit('write/upkeep', 'if (files.some(({ index }) => index > backend.appliedIndex))', 'if (false)'),
+    edits: edit('write/maintenance', 'if (files.some(({ index }) => index > backend.appliedIndex))', 'if (false)'),
   },
   {
     name: 'backup-overwrites-its-pulse',
     breaks:
-      'the pulse is one object that is written again and again, so the backup stops where overwrites are forbidden',
+      'the heartbeat is one object that is written again and again, so the backup stops where overwrites are forbidden',
     settings: ALONE,
     edits: edit(
-      'write/pulse',
-      "pulseName(this.#history, countdown, env.crypto.randomBytes(4).toString('hex'))",
-      'singlePulseName(this.#history)',
+      'write/heartbeat',
+      "heartbeatName(this.#history, countdown, env.crypto.randomBytes(4).toString('hex'))",
+      'singleHeartbeatName(this.#history)',
     ),
   },
   {

@@ -169,7 +169,7 @@ export interface MemberTuning {
   readonly backupPulseMs?: number;
 }
 
-export const BACKUP_PULSE_MS = 10_000;
+export const BACKUP_HEARTBEAT_MS = 10_000;
 
 export const defaultTuning: MemberTuning = {
   walSegmentBytes: 64_000_000,
@@ -201,7 +201,7 @@ export const defaultTuning: MemberTuning = {
   checkpointIntervalMs: 120_000,
   backupTailBytes: 32 << 20,
   backupLogBytes: 256 << 20,
-  backupPulseMs: BACKUP_PULSE_MS,
+  backupPulseMs: BACKUP_HEARTBEAT_MS,
 };
 
 const GiB = 2 ** 30;

@@ -6,7 +6,7 @@ import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { PeerAnswer } from '../../peer/index.js';
 import type { Entry } from '../../raft/index.js';
 import type { BackupSnapshot, Completion } from '../api.js';
-import { BACKUP_PULSE_MS, recipientsOf } from '../config.js';
+import { BACKUP_HEARTBEAT_MS, recipientsOf } from '../config.js';
 import { refusal, ServerError } from '../errors.js';
 import type { BackupMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
@@ -26,42 +26,28 @@ import type { ReadBarrier } from './write/commit-floor.js';
 import { CommitFloor } from './write/commit-floor.js';
 import { Report } from './write/report.js';
 import { Tail } from './write/tail.js';
-import { Writer } from './write/writer.js';
+import { BackupWriter } from './write/writer.js';
 
 export interface BackupParts
   extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {
   readonly reads: ReadBarrier;
 }
 
-/**
- * What a member does for the backup.
- * - `following`: nothing, since the leader's uploads work or no entry waits.
- * - `standing-in`: uploads the log. That is a follower without good news from the leader, or a leader that is still catching up.
- * - `in-charge`: also decides on the history, checks the files, writes snapshots and deletes. That is the leader, or a follower that has
- *   stood in for a while.
- * - `stopping`: uploads its last entries.
- */
-type Role = 'following' | 'standing-in' | 'in-charge' | 'stopping';
+/** A member that is `stopping` only uploads its last entries. */
+type Role = Facts['role'] | 'stopping';
 
 const NEXT_ROLES: Readonly<Record<Role, readonly Role[]>> = {
-  following: ['standing-in', 'stopping'],
-  'standing-in': ['following', 'in-charge', 'stopping'],
-  'in-charge': ['following', 'standing-in', 'stopping'],
+  standby: ['uploader', 'stopping'],
+  uploader: ['standby', 'primary', 'stopping'],
+  primary: ['standby', 'uploader', 'stopping'],
   stopping: [],
-};
-
-const DUTIES: Readonly<Record<Role, Facts['duty']>> = {
-  following: 'none',
-  'standing-in': 'upload',
-  'in-charge': 'all',
-  stopping: 'none',
 };
 
 /** Interval at which a follower asks the leader while entries wait. */
 const ASK_MS = 400;
-/** Time without good news from the leader after which a follower stands in, and the time after which it then takes charge. */
-const STAND_IN_MS = 1500;
-const TAKE_CHARGE_MS = 10_000;
+/** A follower that sees no progress from the leader becomes an uploader after the first time, and a primary after the second. */
+const START_UPLOADING_MS = 1500;
+const BECOME_PRIMARY_MS = 10_000;
 /** Longest delay of a member's stop for its last entries. */
 const STOP_MS = 1000;
 
@@ -79,11 +65,11 @@ export class Backup {
   readonly #encryption: Encryption;
   readonly #report: Report;
   readonly #fileBytes: number;
-  readonly #pulseMs: number;
-  #role: Role = 'following';
-  /** Start of the time that leads to the next role. Good news restart it for a follower, and a failure for one that stands in. */
+  readonly #heartbeatMs: number;
+  #role: Role = 'standby';
+  /** When the wait for the next role began. The leader's progress restarts it for a standby, and a failure for an uploader. */
   #roleSince: number;
-  #vouchedAt: number;
+  #verifiedAt: number;
   #waiting: Waiting | null;
   #wasLeader = false;
   #isTickDeferred = false;
@@ -105,7 +91,7 @@ export class Backup {
     const clocks = new Clocks(env.clock);
     const encryption = new Encryption(raft, recipientsOf(config));
     const report = new Report({ env, log, config, clocks, encryption });
-    const pulseMs = config.tuning.backupPulseMs ?? BACKUP_PULSE_MS;
+    const heartbeatMs = config.tuning.backupPulseMs ?? BACKUP_HEARTBEAT_MS;
     this.#parts = parts;
     this.#env = env;
     this.#log = log;
@@ -113,9 +99,9 @@ export class Backup {
     this.#tail = tail;
     this.#clocks = clocks;
     this.#fileBytes = tailBytes / 8;
-    this.#pulseMs = pulseMs;
+    this.#heartbeatMs = heartbeatMs;
     this.#roleSince = env.clock.now();
-    this.#vouchedAt = env.clock.now();
+    this.#verifiedAt = env.clock.now();
     this.#waiting = { after: -1, since: env.clock.now() };
     this.#floor = new CommitFloor(env, raft, reads);
     this.#encryption = encryption;
@@ -123,19 +109,19 @@ export class Backup {
     const heard = (from: bigint, status: Status): void => this.#heard(from, status);
     this.#peers = new Peers({ ...parts, clocks, encryption, heard, status: () => this.#status() });
     const onDone = (err: Error | null, foreign: string | null = null): void => this.#callEnded(err, foreign);
-    const common = { ...parts, log, store, tail, clocks, pulseMs, onDone };
+    const common = { ...parts, log, store, tail, clocks, heartbeatMs, onDone };
     const writing = {
       ...common,
       fileBytes: this.#fileBytes,
       encryption,
       report,
-      onVouched: () => this.#vouch(),
+      onVerified: () => this.#markVerified(),
       onSnapshot: (file: BackupFile) => this.#snapshotWritten(file),
     };
     this.#ownership = new Ownership({
       ...common,
       askAll: (done) => this.#peers.askAll(done),
-      makeWriter: ({ history, ...known }, options) => new Writer({ ...writing, ...known }, history.name, options),
+      makeWriter: ({ history, ...known }, options) => new BackupWriter({ ...writing, ...known }, history.name, options),
     });
   }
 
@@ -161,7 +147,7 @@ export class Backup {
     const isBehind = this.#decide().lagMs > 0;
     this.#chooseRole(now, { isBehind });
     this.#askPeers({ isBehind });
-    this.#ownership.tick(now, this.#role === 'in-charge');
+    this.#ownership.tick(now, this.#role === 'primary');
     const { writer, failure } = this.#ownership;
     const facts = this.#facts();
     const decision = this.#decide(facts);
@@ -173,13 +159,13 @@ export class Backup {
     return {
       now: this.#env.clock.now(),
       retentionMs: this.#parts.config.backupRetentionMs,
-      pulseMs: this.#pulseMs,
-      duty: DUTIES[this.#role],
+      heartbeatMs: this.#heartbeatMs,
+      role: this.#role === 'stopping' ? 'standby' : this.#role,
       wantsSnapshot: this.#requests.length > 0,
       appliedIndex: this.#tail.last.index,
       oldestUnsentAt: this.#tail.oldest?.appliedAt ?? null,
       waiting: this.#waiting,
-      vouchedAt: this.#vouchedAt,
+      verifiedAt: this.#verifiedAt,
       history: this.#ownership.writer?.facts() ?? null,
     };
   }
@@ -190,15 +176,15 @@ export class Backup {
     return decision;
   }
 
-  #vouch(): void {
-    this.#vouchedAt = this.#env.clock.now();
+  #markVerified(): void {
+    this.#verifiedAt = this.#env.clock.now();
   }
 
   #askPeers({ isBehind }: { isBehind: boolean }): void {
-    const isFollowing = this.#role === 'following';
-    if (!isFollowing && this.#encryption.keys === null) this.#peers.askAllEvery(ASK_MS);
-    else if (this.#parts.raft.isLeader) this.#peers.askAllEvery(this.#pulseMs);
-    else if (isFollowing && !isBehind) this.#peers.askLeader(this.#pulseMs);
+    const isStandby = this.#role === 'standby';
+    if (!isStandby && this.#encryption.keys === null) this.#peers.askAllEvery(ASK_MS);
+    else if (this.#parts.raft.isLeader) this.#peers.askAllEvery(this.#heartbeatMs);
+    else if (isStandby && !isBehind) this.#peers.askLeader(this.#heartbeatMs);
     else this.#peers.askLeader(this.#tail.bytes >= 2 * this.#fileBytes ? ASK_MS / 8 : ASK_MS);
   }
 
@@ -206,16 +192,16 @@ export class Backup {
     const { raft, backend } = this.#parts;
     // A member that is cut off, or still behind, must not decide on the history or on what is old.
     const isCurrent = raft.leader !== 0n && backend.appliedTerm === raft.term;
-    if (this.#wasLeader && !raft.isLeader) this.#become('following');
+    if (this.#wasLeader && !raft.isLeader) this.#become('standby');
     this.#wasLeader = raft.isLeader;
-    if (this.#role === 'following') {
-      const isLeaderLate = isBehind && now - this.#roleSince > STAND_IN_MS;
-      if (raft.isLeader || isLeaderLate) this.#become('standing-in');
+    if (this.#role === 'standby') {
+      const isLeaderLate = isBehind && now - this.#roleSince > START_UPLOADING_MS;
+      if (raft.isLeader || isLeaderLate) this.#become('uploader');
       else if (!isBehind) this.#roleSince = now;
     }
-    if (this.#role === 'following') return;
-    if (!isCurrent) this.#become('standing-in');
-    else if (raft.isLeader || now - this.#roleSince > TAKE_CHARGE_MS) this.#become('in-charge');
+    if (this.#role === 'standby') return;
+    if (!isCurrent) this.#become('uploader');
+    else if (raft.isLeader || now - this.#roleSince > BECOME_PRIMARY_MS) this.#become('primary');
   }
 
   /** Also restarts the time in the role, if the member has the role already. */
@@ -224,7 +210,7 @@ export class Backup {
       role === this.#role || NEXT_ROLES[this.#role].includes(role),
       () => `backup: ${this.#role} cannot become ${role}`,
     );
-    if (role !== this.#role) this.#ownership.writer?.upkeep.forget();
+    if (role !== this.#role) this.#ownership.writer?.maintenance.forget();
     this.#role = role;
     this.#roleSince = this.#env.clock.now();
   }
@@ -243,11 +229,11 @@ export class Backup {
     this.#report.failed(err);
     this.#failRequests(new ServerError('ERR_INTERNAL', `the backup cannot be written: ${err.message}`));
     // When the destination is back, the leader has the first try.
-    if (!this.#parts.raft.isLeader && this.#role !== 'following') this.#become('standing-in');
+    if (!this.#parts.raft.isLeader && this.#role !== 'standby') this.#become('uploader');
   }
 
   metrics(): BackupMetrics {
-    const uncheckedFiles = this.#role === 'following' ? 0 : (this.#ownership.writer?.upkeep.uncheckedFiles ?? 0);
+    const uncheckedFiles = this.#role === 'standby' ? 0 : (this.#ownership.writer?.maintenance.uncheckedFiles ?? 0);
     return this.#report.metrics(this.#decide(), uncheckedFiles);
   }
 
@@ -306,7 +292,7 @@ export class Backup {
     return {
       history: claim.state === 'none' ? null : claim.history,
       url: this.#parts.config.backupUrl,
-      progress: this.#decide().isVouched ? (writer?.goodProgress ?? null) : null,
+      progress: this.#decide().isVerified ? (writer?.goodProgress ?? null) : null,
       wall: this.#env.clock.wall(),
       doubt: claim.state !== 'doubted' ? 'none' : failure === null ? 'checking' : 'failing',
       ages: claim.state === 'none' ? [] : claim.ages.list(),
@@ -333,8 +319,8 @@ export class Backup {
     if (!isOurLeader) return;
     if (isProgress(progress)) {
       writer?.told(progress);
-      this.#vouch();
+      this.#markVerified();
     }
-    if (isProgress(progress) || doubt === 'checking') this.#become('following');
+    if (isProgress(progress) || doubt === 'checking') this.#become('standby');
   }
 }

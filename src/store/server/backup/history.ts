@@ -4,7 +4,7 @@ import { hex } from '../../../base/util/hex.js';
 import { memberFolder } from '../data-dir/paths.js';
 import type { Age } from './plan/ages.js';
 
-/** Identity of one line of writes, which has a folder of its own in the destination (DESIGN.md, "Histories"). */
+/** Identity of one lineage of writes, which has a folder of its own in the destination (DESIGN.md, "Histories"). */
 export interface History {
   /** Unix time of its beginning, cluster id and random digits: `1798304400-cdf818194e3a8c32-5be0c1d7`. */
   readonly name: string;

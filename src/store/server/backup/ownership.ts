@@ -8,9 +8,9 @@ import type { MemberConfig } from '../config.js';
 import type { History } from './history.js';
 import { newHistory, readHistory, readState, supersedes, writeHistory, writeState } from './history.js';
 import { Ages } from './plan/ages.js';
-import { isInUse } from './write/pulse.js';
+import { isInUse } from './write/heartbeat.js';
 import { ReadAccess } from './write/read-access.js';
-import type { Writer } from './write/writer.js';
+import type { BackupWriter } from './write/writer.js';
 
 /**
  * What a member knows of its cluster's right to a history.
@@ -25,7 +25,7 @@ import type { Writer } from './write/writer.js';
 export type Claim =
   | { readonly state: 'none' }
   | ({ readonly state: 'doubted' } & KnownHistory)
-  | ({ readonly state: 'owned'; readonly writer: Writer } & KnownHistory);
+  | ({ readonly state: 'owned'; readonly writer: BackupWriter } & KnownHistory);
 
 /** A history, with what the members tell each other about its files and keep over a restart. */
 export interface KnownHistory {
@@ -40,10 +40,10 @@ export interface OwnershipParts {
   readonly config: MemberConfig;
   readonly clusterId: bigint;
   readonly store: ObjectStore;
-  readonly pulseMs: number;
+  readonly heartbeatMs: number;
   /** Exchanges the status with all peers, which calls `heard`. */
   readonly askAll: (done: () => void) => void;
-  readonly makeWriter: (known: KnownHistory, options: { isNew: boolean }) => Writer;
+  readonly makeWriter: (known: KnownHistory, options: { isNew: boolean }) => BackupWriter;
   /** Called when an attempt to settle the claim has ended. */
   readonly onDone: (err: Error | null) => void;
 }
@@ -89,15 +89,15 @@ export class Ownership {
     return this.#claim;
   }
 
-  get writer(): Writer | null {
+  get writer(): BackupWriter | null {
     return this.#claim.state === 'owned' ? this.#claim.writer : null;
   }
 
-  /** @param isInCharge only such a member settles a claim: one that is cut off would take its own cluster for another */
-  tick(now: number, isInCharge: boolean): void {
+  /** @param isPrimary only a primary settles a claim: a member that is cut off would mistake its own cluster for a copy */
+  tick(now: number, isPrimary: boolean): void {
     if (this.#claim.state === 'owned') {
       if (this.#isSaveDue(now, this.#claim)) this.save();
-    } else if (!isInCharge) this.stopSettling();
+    } else if (!isPrimary) this.stopSettling();
     else if (this.#cancel === null && now >= this.#retryAt) {
       this.#cancel = runTask(this.#mayKeep(), (err, mayKeep) => this.#settled(err, mayKeep === true));
     }
@@ -112,14 +112,14 @@ export class Ownership {
 
   /** Finds out whether the cluster may go on with the history that this member knows. A peer's answer may end this at any step. */
   *#mayKeep(): Task<boolean> {
-    const { env, log, store, pulseMs, askAll } = this.#parts;
+    const { env, log, store, heartbeatMs, askAll } = this.#parts;
     const claim = this.#claim;
     yield* wait((done) => askAll(() => done(null)));
     if (claim.state === 'none') return false;
     const { name } = claim.history;
     if (this.failure === null)
       log.info('checking that no other cluster writes to the history in the backup', { history: name });
-    if (!(yield* isInUse(env, store, name, pulseMs))) return true;
+    if (!(yield* isInUse(env, store, name, heartbeatMs))) return true;
     yield* wait((done) => askAll(() => done(null)));
     log.warn('another cluster writes to the history in the backup, so this one is a copy; a new history begins', {
       history: name,

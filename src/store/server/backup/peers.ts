@@ -39,7 +39,7 @@ export interface PeersParts extends Pick<MemberParts, 'raft' | 'hub'> {
   readonly heard: (from: bigint, status: Status) => void;
 }
 
-const ANSWER_MS = 1000;
+const REQUEST_TIMEOUT_MS = 1000;
 
 /** Sends the request `backup`, and reads the peers' clocks from the answers. */
 export class Peers {
@@ -80,7 +80,7 @@ export class Peers {
     const { env, raft, hub, clocks, encryption, status, heard } = this.#parts;
     const start = env.clock.now();
     this.#askedAt = start;
-    hub.request(id, 'backup', status(), ANSWER_MS, (err, body) => {
+    hub.request(id, 'backup', status(), REQUEST_TIMEOUT_MS, (err, body) => {
       // That is the answer of an etcd, a Keel before 0.3.0 and a member without --backup-url.
       if (err?.code === 'ERR_UNKNOWN_REQUEST') encryption.heard(id, []);
       if (err === null && typeof body === 'object' && body !== null) {

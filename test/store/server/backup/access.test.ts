@@ -27,7 +27,7 @@ function writeFor(world: World, ms: number): number {
   return revision;
 }
 
-function pulsesOf(world: World): string[] {
+function heartbeatsOf(world: World): string[] {
   return world.names('').filter((name) => name.includes('/pulse'));
 }
 
@@ -66,13 +66,13 @@ describe('a bucket that forbids overwrites and deletions', () => {
   });
 });
 
-describe('old pulses', () => {
-  test('are deleted every ten minutes, with the single pulse of Keel 0.4.0', () => {
+describe('old heartbeats', () => {
+  test('are deleted every ten minutes, with the single heartbeat of Keel 0.4.0', () => {
     const world = single().start();
     writeFor(world, 10_000);
     world.store(`v2/${world.catalogs()[0]!.history}/pulse`, Buffer.alloc(0));
     world.cluster.run(21 * MINUTE);
-    expect(pulsesOf(world).length).toBeLessThan(16);
+    expect(heartbeatsOf(world).length).toBeLessThan(16);
     expect(world.names('/pulse')).toEqual([]);
   });
 
@@ -83,8 +83,8 @@ describe('old pulses', () => {
     const foreign = `v2/${world.catalogs()[0]!.history}/pulses/notes`;
     world.store(foreign, Buffer.alloc(0));
     world.start().cluster.run(21 * MINUTE);
-    expect(pulsesOf(world).length).toBeLessThan(16);
-    expect(pulsesOf(world)).toContain(foreign);
+    expect(heartbeatsOf(world).length).toBeLessThan(16);
+    expect(heartbeatsOf(world)).toContain(foreign);
   });
 
   test('that are locked for some time are deleted when they are older than the retention time', () => {
@@ -94,17 +94,17 @@ describe('old pulses', () => {
     objects.onChange = (name) => storedAt.set(name, world.wall);
     objects.isLocked = (name) => world.wall - (storedAt.get(name) ?? 0) < 4 * MINUTE;
     world.cluster.run(22 * MINUTE);
-    expect(pulsesOf(world).length).toBeLessThan(45);
+    expect(heartbeatsOf(world).length).toBeLessThan(45);
   });
 
   test('of a running Keel 0.4.0 show a clone of its disks that it is a copy', () => {
     const world = single().start();
     writeFor(world, 10_000);
     world.leader.crash('none');
-    const pulse = `v2/${world.catalogs()[0]!.history}/pulse`;
+    const heartbeat = `v2/${world.catalogs()[0]!.history}/pulse`;
     world.start();
     for (let i = 0; i < 4; i++) {
-      world.store(pulse, Buffer.alloc(0));
+      world.store(heartbeat, Buffer.alloc(0));
       world.cluster.run(10_000);
     }
     expect(world.catalogs()).toHaveLength(2);

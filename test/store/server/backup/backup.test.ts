@@ -77,7 +77,7 @@ describe('a single member', () => {
 
   test.each([
     ['a crash', 'process', 5000],
-    ['a power cut, once the pulse has stayed away,', 'none', 35_000],
+    ['a power cut, once the heartbeats have stopped,', 'none', 35_000],
   ] as const)('goes on after %s without a gap or a new snapshot', (_, mode, limitMs) => {
     const world = new World({ size: 1 }).start();
     world.cluster.run(3000);
@@ -270,10 +270,10 @@ describe('retention', () => {
     const before = { ...world.cluster.objects.calls };
     world.cluster.run(2 * MINUTE);
     const { calls } = world.cluster.objects;
-    // A pulse is a put and a list. Each of the eight rounds has two lists.
-    const pulses = calls.put - before.put;
-    expect(pulses).toBeLessThanOrEqual(12);
-    expect(calls.list - before.list).toBeLessThanOrEqual(pulses + 16);
+    // A heartbeat is a put and a list. Each of the eight rounds has two lists.
+    const heartbeats = calls.put - before.put;
+    expect(heartbeats).toBeLessThanOrEqual(12);
+    expect(calls.list - before.list).toBeLessThanOrEqual(heartbeats + 16);
     expect({ ...calls, list: 0, put: 0 }).toEqual({ ...before, list: 0, put: 0 });
     expect(world.catalogs()).toMatchObject([{ snapshots: [{ revision: 2 }], logFiles: 0 }]);
     expect(world.keys({ time: world.wall - 1000 })).toEqual(['a']);

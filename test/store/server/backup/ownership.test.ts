@@ -6,7 +6,7 @@ import { errorWith } from './machine.js';
 import { Member, URL } from './member.js';
 
 const OURS = { name: HISTORY, epoch: 3 };
-const PULSE = `v2/${HISTORY}/pulse`;
+const HEARTBEAT = `v2/${HISTORY}/pulse`;
 
 /** Starts a process on the member's disk. */
 function start(member = new Member()) {
@@ -15,7 +15,7 @@ function start(member = new Member()) {
   const ends: (Error | null)[] = [];
   const asked = { count: 0 };
   const ownership = new Ownership({
-    ...{ env, log: env.log, config, store, clusterId: 0xc1n, pulseMs: 1000 },
+    ...{ env, log: env.log, config, store, clusterId: 0xc1n, heartbeatMs: 1000 },
     askAll: (done) => env.timers.set(10, done) && asked.count++,
     makeWriter: ({ history }, { isNew }) => {
       const writer = { history: history.name, isNew, isClosed: false };
@@ -24,9 +24,9 @@ function start(member = new Member()) {
     },
     onDone: (err) => ends.push(err),
   });
-  const tickAfter = (ms = 0, isInCharge = true) => {
+  const tickAfter = (ms = 0, isPrimary = true) => {
     member.pass(ms);
-    ownership.tick(env.clock.now(), isInCharge);
+    ownership.tick(env.clock.now(), isPrimary);
     member.pass();
   };
   return { member, ownership, writers, ends, asked, tickAfter };
@@ -42,12 +42,12 @@ function restart(after: 'exit' | 'reboot' | 'copy') {
   member.disk.crash(after === 'exit' ? 'process' : 'none');
   if (after === 'copy') member.disk.identify = () => ({ inode: 'other', createdAt: '', mount: '1' });
   member.lines.length = 0;
-  member.objects.set(PULSE);
+  member.objects.set(HEARTBEAT);
   return start(member);
 }
 
 describe('a member without a history', () => {
-  test('waits until it is in charge, asks its peers, begins a history, and tells them', () => {
+  test('waits until it is the primary, asks its peers, begins a history, and tells them', () => {
     const { member, ownership, writers, ends, asked, tickAfter } = start();
     tickAfter(0, false);
     ownership.save();
@@ -81,7 +81,7 @@ describe('a member without a history', () => {
     expect(readHistory(member.disk, '/data')).toEqual(OURS);
   });
 
-  test('gives up its attempt when it is no longer in charge', () => {
+  test('gives up its attempt when it is no longer the primary', () => {
     const { member, ownership, tickAfter } = start();
     tickAfter();
     tickAfter(0, false);
@@ -103,7 +103,7 @@ describe('a member that starts again', () => {
     expect([ownership.claim.state, member.logged('warn')]).toEqual(['none', [{ msg, history: HISTORY }]]);
   });
 
-  test('keeps the history after a reboot if the pulse stays quiet', () => {
+  test('keeps the history after a reboot if no heartbeat comes', () => {
     const { member, ownership, writers, ends, tickAfter } = restart('reboot');
     tickAfter();
     member.pass(2500);
@@ -114,28 +114,28 @@ describe('a member that starts again', () => {
     expect(member.logged('info')[0]).toEqual({ msg, history: HISTORY });
   });
 
-  /** Returns a member that has just seen the second pulse of a running cluster, and asks its peers once more. */
-  function seeingPulses() {
+  /** Returns a member that has just seen the second heartbeat of a running cluster, and asks its peers once more. */
+  function seeingHeartbeats() {
     const all = restart('reboot');
     all.tickAfter();
     for (const ms of [100, 300]) {
       all.member.pass(ms);
-      all.member.objects.set(PULSE);
+      all.member.objects.set(HEARTBEAT);
     }
     all.member.pass(110);
     return all;
   }
 
-  test('leaves for a new history with a higher epoch if the pulse goes on', () => {
-    const { member, ownership, writers } = seeingPulses();
+  test('leaves for a new history with a higher epoch if the heartbeat goes on', () => {
+    const { member, ownership, writers } = seeingHeartbeats();
     member.pass(10);
     expect([ownership.claim, writers]).toMatchObject([{ state: 'owned', history: { epoch: 4 } }, [{ isNew: true }]]);
     const msg = expect.stringMatching(/^another cluster writes to the history .* a new history begins$/);
     expect(member.logged('warn')).toEqual([{ msg, history: HISTORY }]);
   });
 
-  test('stays if a peer says at the last moment that the pulse is its own', () => {
-    const { member, ownership, writers } = seeingPulses();
+  test('stays if a peer says at the last moment that the heartbeat is its own', () => {
+    const { member, ownership, writers } = seeingHeartbeats();
     ownership.heard(OURS, true);
     member.pass(10);
     expect([writers, member.logged('warn')]).toEqual([[{ history: HISTORY, isNew: false, isClosed: false }], []]);

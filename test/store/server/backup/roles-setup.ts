@@ -22,7 +22,7 @@ export function start(member: Member) {
       member.pass();
     } while (member.elapsed < end);
   };
-  /** Sends a peer's status, which has good news unless `more` says otherwise. @returns the member's own */
+  /** Sends a peer's status, which reports progress unless `more` says otherwise. @returns the member's own */
   const tell = (from: bigint, more: Partial<Status> = {}) => {
     let status: unknown;
     backup.answer(
@@ -47,9 +47,9 @@ export function start(member: Member) {
     member.pass();
     return ends;
   };
-  const [uploads, pulses] = [() => objects.count(/^put.*log/), () => objects.count(/^put.*pulse/)];
+  const [uploads, heartbeats] = [() => objects.count(/^put.*log/), () => objects.count(/^put.*pulse/)];
   const status = () => tell(3n, { history: null });
-  return { member, objects, backup, run, tell, status, askForSnapshot, stop, uploads, pulses };
+  return { member, objects, backup, run, tell, status, askForSnapshot, stop, uploads, heartbeats };
 }
 
 /** Returns the leader of a new cluster, after its first snapshot. */

@@ -55,13 +55,13 @@ describe('the leader', () => {
   test.each([
     [undefined, 10_000],
     [3000, 3000],
-  ])('with a pulse set to %s ms asks all peers and writes the pulse every %d ms', (backupPulseMs, ms) => {
-    const { member, run, pulses } = leader({ tuning: { backupPulseMs } as never });
-    const before = [pulses(), member.hub.sent.length];
+  ])('with a heartbeat set to %s ms asks all peers and writes the heartbeat every %d ms', (backupPulseMs, ms) => {
+    const { member, run, heartbeats } = leader({ tuning: { backupPulseMs } as never });
+    const before = [heartbeats(), member.hub.sent.length];
     run(ms - 1000, 1000);
-    expect([pulses(), member.hub.sent.length]).toEqual(before);
+    expect([heartbeats(), member.hub.sent.length]).toEqual(before);
     run(1000, 1000);
-    expect([pulses(), member.hub.sent.slice(before[1]).map(({ to }) => to)]).toEqual([before[0]! + 1, [2n, 3n]]);
+    expect([heartbeats(), member.hub.sent.slice(before[1]).map(({ to }) => to)]).toEqual([before[0]! + 1, [2n, 3n]]);
   });
 
   test('decides on no history before it has applied an entry of its term', () => {
@@ -84,16 +84,16 @@ describe('the leader', () => {
     expect([status().history?.epoch, backup.metrics().lagSeconds]).toEqual([2, 0]);
   });
 
-  test('counts a failure, names it when the backup is late, and stays in charge', () => {
-    const { member, objects, run, backup, pulses } = leader();
-    const before = pulses();
+  test('counts a failure, names it when the backup is late, and stays the primary', () => {
+    const { member, objects, run, backup, heartbeats } = leader();
+    const before = heartbeats();
     objects.disturb(/^put.*log/, new Error('full'));
     member.apply();
     run();
     expect(backup.metrics().failures).toBe(1);
     run(10_000, 5000);
     expect(member.logged('warn').at(-1)?.reason).toBe('full');
-    expect(pulses()).toEqual(before + 1);
+    expect(heartbeats()).toEqual(before + 1);
     expect(member.fatals).toEqual([]);
   });
 
@@ -122,7 +122,7 @@ describe('the leader', () => {
 describe('a follower', () => {
   const askedAt = (member: Member) => member.hub.sent.map(({ at }) => at);
 
-  test('asks the leader once a pulse while nothing waits, and makes no request to the destination', () => {
+  test('asks the leader once per heartbeat while nothing waits, and makes no request to the destination', () => {
     const { member, objects, run, backup } = follower();
     run(20_000, 1000);
     expect(askedAt(member)).toEqual([0, 10_000, 20_000]);
@@ -141,8 +141,8 @@ describe('a follower', () => {
     expect(askedAt(member)).toEqual(times);
   });
 
-  test('uploads by itself 1.5 s after the last tick at which nothing waited, and takes charge ten seconds later', () => {
-    const { member, run, uploads, pulses } = follower();
+  test('uploads by itself 1.5 s after the last tick at which nothing waited, and becomes the primary ten seconds later', () => {
+    const { member, run, uploads, heartbeats } = follower();
     run(5000, 5000);
     member.apply();
     run(1500, 500);
@@ -151,12 +151,12 @@ describe('a follower', () => {
     expect(uploads()).toBe(1);
     const asked = member.hub.sent.length;
     run(10_000, 1000);
-    expect([pulses(), member.hub.sent.length - asked]).toEqual([0, 10]);
+    expect([heartbeats(), member.hub.sent.length - asked]).toEqual([0, 10]);
     run(1);
-    expect(pulses()).toBe(1);
+    expect(heartbeats()).toBe(1);
   });
 
-  test('does not stand in after a long pause in which nothing was written', () => {
+  test('does not start uploading after a long pause in which nothing was written', () => {
     const { member, run, uploads } = follower();
     run(5000, 5000);
     member.apply();
@@ -174,8 +174,8 @@ describe('a follower', () => {
     expect(uploads()).toBe(1);
   });
 
-  /** Returns a follower that has just begun to stand in. */
-  function standingIn() {
+  /** Returns a follower that has just become an uploader. */
+  function newUploader() {
     const all = follower();
     all.member.apply();
     all.run(1501, 1501);
@@ -185,23 +185,23 @@ describe('a follower', () => {
   test.each<[string, (member: Member) => unknown]>([
     ['knows no leader', (member) => member.setLeader(0n)],
     ["has not applied an entry of the leader's term", (member) => member.raft.term++],
-  ])('does not take charge while it %s', (_, change) => {
-    const { member, run, pulses } = standingIn();
+  ])('does not become the primary while it %s', (_, change) => {
+    const { member, run, heartbeats } = newUploader();
     change(member);
     run(22_000, 11_000);
-    expect(pulses()).toBe(0);
+    expect(heartbeats()).toBe(0);
   });
 
   test('gives the leader the first try after a failure of the destination', () => {
-    const { member, objects, run, pulses } = standingIn();
+    const { member, objects, run, heartbeats } = newUploader();
     objects.disturb(/^put/, new Error('away'));
     member.apply();
     run(9000, 9000);
     objects.heal();
     run(10_000, 5000);
-    expect(pulses()).toBe(0);
+    expect(heartbeats()).toBe(0);
     run(1);
-    expect(pulses()).toBe(1);
+    expect(heartbeats()).toBe(1);
   });
 
   test.each<[string, bigint, Partial<Status>, number]>([
@@ -212,8 +212,8 @@ describe('a follower', () => {
     ['a leader with another destination', 2n, { url: 'file:///other' }, 2],
     ['a leader with a history that was left', 2n, { history: { name: '1900000000-c1-0000000b', epoch: 0 } }, 2],
     ['another follower', 3n, {}, 2],
-  ])('that stands in goes on uploading only without good news, given %s', (_, from, status, count) => {
-    const { member, run, tell, uploads } = standingIn();
+  ])('that is an uploader continues only while the leader reports no progress, given %s', (_, from, status, count) => {
+    const { member, run, tell, uploads } = newUploader();
     member.pass(2000);
     member.apply();
     tell(from, status);
@@ -221,15 +221,15 @@ describe('a follower', () => {
     expect(uploads()).toBe(count);
   });
 
-  test('follows again even after it has taken charge', () => {
-    const { run, tell, pulses } = standingIn();
+  test('becomes a standby again even after it was the primary', () => {
+    const { run, tell, heartbeats } = newUploader();
     run(10_001, 10_001);
     tell(2n, { progress: progressAt(11) });
     run(20_000, 10_000);
-    expect(pulses()).toBe(1);
+    expect(heartbeats()).toBe(1);
   });
 
-  test('reports a lag when the leader has not vouched for three pulses, and leaves the warning to those who upload', () => {
+  test('reports a lag when the leader has not verified the destination for three heartbeats, and leaves the warning to those who upload', () => {
     const { member, run, tell, backup, status } = follower();
     run(30_000, 30_000);
     run(1);
@@ -241,10 +241,10 @@ describe('a follower', () => {
   });
 
   test('goes on at once when it becomes the leader', () => {
-    const { member, run, uploads, pulses } = follower();
+    const { member, run, uploads, heartbeats } = follower();
     member.apply();
     member.setLeader(1n);
     run();
-    expect([uploads(), pulses()]).toEqual([1, 1]);
+    expect([uploads(), heartbeats()]).toEqual([1, 1]);
   });
 });

@@ -30,7 +30,7 @@ export function flagNamesOf({ flagNames }: Archive): FlagNames {
 }
 
 /** Returns the next bytes of a file, or null at its end. */
-export type Pieces = () => Task<Buffer | null>;
+export type Chunks = () => Task<Buffer | null>;
 
 const READ_BYTES = 2 << 20;
 /** Codes of errors that concern one file. Any other error concerns the whole destination. */
@@ -45,44 +45,45 @@ const UNREADABLE = new Set([
   'ERR_S3_OBJECT',
 ]);
 
-export function sourceOf(pieces: Pieces): ByteSource {
-  return (done) => void runTask<Buffer | null>(pieces(), done);
+export function sourceOf(chunks: Chunks): ByteSource {
+  return (done) => void runTask<Buffer | null>(chunks(), done);
 }
 
-export function piecesOf(source: ByteSource): Pieces {
+export function chunksOf(source: ByteSource): Chunks {
   return () => wait<Buffer | null>(source);
 }
 
-export function* gather(pieces: Pieces): Task<Buffer> {
+export function* gather(chunks: Chunks): Task<Buffer> {
   const all: Buffer[] = [];
-  for (let piece = yield* pieces(); piece !== null; piece = yield* pieces()) all.push(piece);
+  for (let chunk = yield* chunks(); chunk !== null; chunk = yield* chunks()) all.push(chunk);
   return all.length === 1 ? (all[0] as Buffer) : Buffer.concat(all);
 }
 
 /**
- * Begins to read a file as it is stored, and stays one piece ahead. The pieces throw DamagedFile, at the latest in place of the end.
- * @param onRead gets the size of each piece
+ * Begins to read a file as it is stored, and stays one chunk ahead. Reading a chunk throws DamagedFile for a damaged file, at the
+ * latest when the end is reached.
+ * @param onRead gets the size of each chunk
  */
-export function storedBytes(store: ObjectStore, file: BackupFile, onRead?: (bytes: number) => void): Pieces {
+export function storedBytes(store: ObjectStore, file: BackupFile, onRead?: (bytes: number) => void): Chunks {
   let offset = 0;
   let crc = 0;
-  const flaw = wrongSize(file);
+  const error = wrongSize(file);
   const readAhead = (): Task<Buffer> | null =>
-    flaw !== null || offset === file.size
+    error !== null || offset === file.size
       ? null
       : begin((done) => store.read(file.name, offset, Math.min(READ_BYTES, file.size - offset), done));
   let reading = readAhead();
   return function* () {
-    if (flaw !== null) throw flaw;
+    if (error !== null) throw error;
     if (reading === null) return null;
-    const piece = yield* unlessUnreadable(file, reading);
-    if (piece.length === 0) throw new DamagedFile(file, 'is cut short');
-    offset += piece.length;
+    const chunk = yield* unlessUnreadable(file, reading);
+    if (chunk.length === 0) throw new DamagedFile(file, 'is cut short');
+    offset += chunk.length;
     reading = readAhead();
-    if (file.sum !== null) crc = crc32c(piece, crc) >>> 0;
+    if (file.sum !== null) crc = crc32c(chunk, crc) >>> 0;
     if (reading === null && crc !== (file.sum?.crc ?? crc)) throw new DamagedFile(file, 'fails its checksum');
-    onRead?.(piece.length);
-    return piece;
+    onRead?.(chunk.length);
+    return chunk;
   };
 }
 
@@ -97,22 +98,22 @@ function* unlessUnreadable(file: BackupFile, reading: Task<Buffer>): Task<Buffer
 }
 
 /** Reads a file for its sum alone. @throws DamagedFile */
-export function* checkSum(stored: Pieces): Task<void> {
+export function* checkSum(stored: Chunks): Task<void> {
   while ((yield* stored()) !== null);
 }
 
 /**
- * Decrypts and decompresses the stored bytes of a file. The pieces throw DamagedFile.
+ * Decrypts and decompresses the stored bytes of a file. Reading a chunk may throw DamagedFile.
  * @throws Error if the file is encrypted, and there is no identity
  */
-export function plainBytes(archive: Archive, file: BackupFile, stored: Pieces): Pieces {
+export function plainBytes(archive: Archive, file: BackupFile, stored: Chunks): Chunks {
   const { packer, identities } = archive;
   const flag = flagNamesOf(archive).identity;
   if (file.layout === 1) return stored;
   if (file.isEncrypted && identities.length === 0) {
     throw new Error(`the backup is encrypted; give the file with its secret key as ${flag} FILE`);
   }
-  const unpacked = piecesOf(packer.unpack(sourceOf(stored), file.isEncrypted ? identities : []));
+  const unpacked = chunksOf(packer.unpack(sourceOf(stored), file.isEncrypted ? identities : []));
   return function* () {
     try {
       return yield* unpacked();

@@ -91,21 +91,21 @@ export function folderOf(history: string, kind: Kind, layout = LAYOUT_VERSION): 
   return `${historyFolder(history, layout)}${kind}/`;
 }
 
-/** Pulses count down from here, so that the first names of a list are the newest. */
+/** Heartbeats count down from here, so that the first names of a list are the newest. */
 export const COUNTDOWN_START = 999_999_999_999;
 
-export function pulseName(history: string, countdown: number, random: string): string {
+export function heartbeatName(history: string, countdown: number, random: string): string {
   return `${historyFolder(history)}pulses/${String(countdown).padStart(12, '0')}-${random}`;
 }
 
-/** @returns null for an object that `pulseName` has not named */
+/** @returns null for an object that `heartbeatName` has not named */
 export function countdownOf(name: string): number | null {
   const digits = /\/pulses\/(\d{12})-[0-9a-f]{8}$/.exec(name)?.[1];
   return digits === undefined ? null : Number(digits);
 }
 
-/** Keel 0.4.0 has one pulse, which it writes again and again. */
-export function singlePulseName(history: string): string {
+/** Keel 0.4.0 has a single heartbeat object, which it overwrites. */
+export function singleHeartbeatName(history: string): string {
   return `${historyFolder(history)}pulse`;
 }
 

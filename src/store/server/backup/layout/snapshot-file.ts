@@ -3,7 +3,7 @@ import { wait } from '../../../../base/util/task.js';
 import { ChunkReader, ChunkType, decodeHeader } from '../../../storage/snapshot/format.js';
 import type { SnapshotExport } from '../../../storage/snapshot/index.js';
 import { SnapshotError } from '../../../storage/snapshot/index.js';
-import type { Pieces } from './file-bytes.js';
+import type { Chunks } from './file-bytes.js';
 import type { BackupFile } from './layout.js';
 import { DamagedFile } from './layout.js';
 
@@ -17,8 +17,8 @@ import { DamagedFile } from './layout.js';
  */
 const FRAME_BYTES = 8;
 
-/** Returns the bytes of a snapshot file. Each piece is overwritten by the next one. */
-export function snapshotBytes(source: SnapshotExport): Pieces {
+/** Returns the bytes of a snapshot file. Each chunk is overwritten by the next one. */
+export function snapshotBytes(source: SnapshotExport): Chunks {
   let memory = Buffer.alloc(0);
   return function* () {
     const chunk = yield* wait<Buffer | null>((done) => source.next(done));
@@ -39,15 +39,15 @@ export function snapshotBytes(source: SnapshotExport): Pieces {
  */
 export function* readSnapshot(
   file: BackupFile,
-  plain: Pieces,
+  plain: Chunks,
   take: (chunk: Buffer) => Task<void> | undefined,
 ): Task<void> {
   let rest: Buffer = Buffer.alloc(0);
   function* hasMore(): Task<boolean> {
     while (rest.length === 0) {
-      const piece = yield* plain();
-      if (piece === null) return false;
-      rest = piece;
+      const chunk = yield* plain();
+      if (chunk === null) return false;
+      rest = chunk;
     }
     return true;
   }
@@ -83,7 +83,7 @@ export function* readSnapshot(
 }
 
 /** Reads a snapshot for its checksums alone. @throws DamagedFile */
-export function checkSnapshot(file: BackupFile, plain: Pieces): Task<void> {
+export function checkSnapshot(file: BackupFile, plain: Chunks): Task<void> {
   const reader = new ChunkReader();
   return readSnapshot(file, plain, (chunk) => void reader.read(chunk));
 }

@@ -3,25 +3,25 @@ import type { SafeMark } from './coverage.js';
 import { hasGap, restorableOf } from './coverage.js';
 import type { Facts, FolderFacts, HistoryFacts, SnapshotFacts, Waiting } from './facts.js';
 
-/** The next step in looking after the files. One runs at a time, beside the upload of the log and the pulse. */
+/** The next step in maintaining the files. One action runs at a time, in parallel with the log's upload and the heartbeat. */
 export type Action =
   | { readonly kind: 'wait' }
   | { readonly kind: 'inspect' }
   | { readonly kind: 'snapshot' }
   | { readonly kind: 'read-back'; readonly snapshot: BackupFile }
   | { readonly kind: 'delete-before'; readonly snapshot: BackupFile }
-  | { readonly kind: 'sweep-pulses' };
+  | { readonly kind: 'sweep-heartbeats' };
 
 export interface Decision {
   /** The newest state that can be restored. */
   readonly restorable: SafeMark | null;
   readonly waiting: Waiting | null;
   /** Whether anybody has been able to check the files lately. */
-  readonly isVouched: boolean;
+  readonly isVerified: boolean;
   /** 0 only if the newest write can be restored, and that was checked lately. */
   readonly lagMs: number;
   readonly uploadsLog: boolean;
-  readonly writesPulse: boolean;
+  readonly writesHeartbeat: boolean;
   readonly action: Action;
 }
 
@@ -29,8 +29,8 @@ export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
 /** Time after which a cluster that could read its files counts as one that never will again. */
 const READS_EXPECTED_MS = 7 * DAY_MS;
-/** Number of pulses after which a backup that nobody has vouched for counts as behind. */
-const VOUCHED_PULSES = 3;
+/** The backup counts as behind if no member has verified the destination for this many heartbeat intervals. */
+const VERIFIED_HEARTBEATS = 3;
 const WAIT: Action = { kind: 'wait' };
 
 export function inspectEveryMs(retentionMs: number): number {
@@ -39,23 +39,23 @@ export function inspectEveryMs(retentionMs: number): number {
 
 /** Turns the facts into the lag and the next action. DESIGN.md has the rules as a table. */
 export function decide(facts: Facts): Decision {
-  const { now, duty, wantsSnapshot, vouchedAt, history } = facts;
+  const { now, role, wantsSnapshot, verifiedAt, history } = facts;
   const restorable = history?.coverage ? restorableOf(history.coverage) : null;
   const waiting = oldestWaiting(facts, restorable?.index ?? -1);
-  const isVouched = now - vouchedAt <= VOUCHED_PULSES * facts.pulseMs;
-  const behindSince = Math.min(waiting?.since ?? now, isVouched ? now : vouchedAt);
-  const lagMs = waiting === null && isVouched ? 0 : Math.max(1, now - behindSince);
+  const isVerified = now - verifiedAt <= VERIFIED_HEARTBEATS * facts.heartbeatMs;
+  const behindSince = Math.min(waiting?.since ?? now, isVerified ? now : verifiedAt);
+  const lagMs = waiting === null && isVerified ? 0 : Math.max(1, now - behindSince);
   // Before it has a coverage, the folder may still turn out to be another cluster's.
   const mayWrite = history !== null && history.coverage !== null;
-  const mustReadClock = duty === 'upload' && history?.knowsClock === false;
-  const isWorking = duty !== 'none' || wantsSnapshot;
+  const mustReadClock = role === 'uploader' && history?.knowsClock === false;
+  const isWorking = role !== 'standby' || wantsSnapshot;
   return {
     restorable,
     waiting,
-    isVouched,
+    isVerified,
     lagMs,
-    uploadsLog: mayWrite && duty !== 'none' && history.knowsKeys && history.knowsClock,
-    writesPulse: mayWrite && (duty === 'all' || mustReadClock),
+    uploadsLog: mayWrite && role !== 'standby' && history.knowsKeys && history.knowsClock,
+    writesHeartbeat: mayWrite && (role === 'primary' || mustReadClock),
     action: history !== null && isWorking ? nextAction(facts, history) : WAIT,
   };
 }
@@ -67,24 +67,24 @@ function oldestWaiting({ now, appliedIndex, oldestUnsentAt, waiting }: Facts, re
 }
 
 function nextAction(facts: Facts, history: HistoryFacts): Action {
-  const { now, duty, wantsSnapshot } = facts;
-  const { coverage, folder, restUntil } = history;
-  const inspection: Action = wantsSnapshot || now >= restUntil.inspection ? { kind: 'inspect' } : WAIT;
+  const { now, role, wantsSnapshot } = facts;
+  const { coverage, folder, backoffUntil } = history;
+  const inspection: Action = wantsSnapshot || now >= backoffUntil.inspection ? { kind: 'inspect' } : WAIT;
   if (coverage === null) return inspection;
-  if (folder === null) return duty === 'all' || wantsSnapshot || !history.knowsKeys ? inspection : WAIT;
+  if (folder === null) return role === 'primary' || wantsSnapshot || !history.knowsKeys ? inspection : WAIT;
   // Without the keys this snapshot fails, which tells the caller why.
   if (wantsSnapshot) return { kind: 'snapshot' };
-  if (duty !== 'all') return WAIT;
+  if (role !== 'primary') return WAIT;
 
-  const maySnapshot = history.knowsKeys && now >= restUntil.snapshot;
+  const maySnapshot = history.knowsKeys && now >= backoffUntil.snapshot;
   const needsSnapshot = hasGap(coverage);
   // After a failure retention goes first, since the destination may be full.
   if (maySnapshot && needsSnapshot && !history.hasFailedSnapshot) return { kind: 'snapshot' };
-  const retention = now >= restUntil.retention ? retentionStep(facts, history, folder) : null;
+  const retention = now >= backoffUntil.retention ? retentionStep(facts, history, folder) : null;
   if (retention !== null) return retention;
   if (maySnapshot && (needsSnapshot || isSnapshotDue(facts, history, folder))) return { kind: 'snapshot' };
   if (now - folder.endedAt >= inspectEveryMs(facts.retentionMs)) return inspection;
-  return history.hasOldPulses && now >= restUntil.sweep ? { kind: 'sweep-pulses' } : WAIT;
+  return history.hasOldHeartbeats && now >= backoffUntil.sweep ? { kind: 'sweep-heartbeats' } : WAIT;
 }
 
 function isSnapshotDue({ appliedIndex }: Facts, history: HistoryFacts, folder: FolderFacts): boolean {

@@ -25,8 +25,8 @@ export interface FolderFacts {
   readonly snapshots: readonly SnapshotFacts[];
 }
 
-/** Kinds of work. After each, the next work of its kind may have to wait. */
-export type Work = 'inspection' | 'snapshot' | 'retention' | 'sweep';
+/** The kinds of background task. Each kind has its own backoff. */
+export type TaskKind = 'inspection' | 'snapshot' | 'retention' | 'sweep';
 
 /** The facts of a history that the cluster owns. */
 export interface HistoryFacts {
@@ -50,9 +50,9 @@ export interface HistoryFacts {
   readonly expiredUpTo: number;
   /** Index of the snapshot before which this member has deleted all files; -1 if there is none. */
   readonly prunedTo: number;
-  readonly hasOldPulses: boolean;
+  readonly hasOldHeartbeats: boolean;
   readonly hasFailedSnapshot: boolean;
-  readonly restUntil: Readonly<Record<Work, number>>;
+  readonly backoffUntil: Readonly<Record<TaskKind, number>>;
 }
 
 /** The oldest write that cannot be restored. */
@@ -65,9 +65,15 @@ export interface Waiting {
 export interface Facts {
   readonly now: number;
   readonly retentionMs: number;
-  readonly pulseMs: number;
-  /** What the member's role asks of it: nothing, to upload the log, or also to look after the files. */
-  readonly duty: 'none' | 'upload' | 'all';
+  readonly heartbeatMs: number;
+  /**
+   * What this member does for the backup.
+   * - `standby`: It does nothing, because the leader's uploads work or no entry is waiting.
+   * - `uploader`: It uploads the log. It is a follower that sees no progress from the leader, or a leader that is still catching up.
+   * - `primary`: It also chooses the history, checks the files, writes snapshots and deletes old files. It is the leader, or a
+   *   follower that has been an uploader for a while.
+   */
+  readonly role: 'standby' | 'uploader' | 'primary';
   /** Whether `keelctl backup now` waits for a snapshot. */
   readonly wantsSnapshot: boolean;
   readonly appliedIndex: number;
@@ -76,7 +82,7 @@ export interface Facts {
   /** That of the last decision. Writes that were uploaded and then lost are no longer in the tail. */
   readonly waiting: Waiting | null;
   /** Last time at which this member or the leader could write to the destination and inspect it. */
-  readonly vouchedAt: number;
+  readonly verifiedAt: number;
   /** Null while it is not known to which history the cluster may write. */
   readonly history: HistoryFacts | null;
 }

@@ -11,7 +11,7 @@ import { decodeLogFile } from '../layout/log-file.js';
 import type { Catalog } from './catalog.js';
 import { readCatalog, visitFiles } from './catalog.js';
 import type { OpenFile } from './log-reader.js';
-import { LogReader } from './log-reader.js';
+import { BackupLogReader } from './log-reader.js';
 import type { Replica } from './replica.js';
 import { TimeCut } from './time-cut.js';
 
@@ -187,7 +187,7 @@ class LogChain {
   /** The state after the records that were handed out. */
   end: HistoryMark;
   readonly #archive: Archive;
-  readonly #reader: LogReader;
+  readonly #reader: BackupLogReader;
   readonly #passOver: (file: BackupFile, err: unknown) => void;
 
   constructor(
@@ -199,7 +199,7 @@ class LogChain {
     this.start = start.index;
     this.end = start;
     this.#archive = archive;
-    this.#reader = new LogReader(archive.store, new LogListing(archive.store, history, start.index + 1));
+    this.#reader = new BackupLogReader(archive.store, new LogListing(archive.store, history, start.index + 1));
     this.#passOver = passOver;
   }
 

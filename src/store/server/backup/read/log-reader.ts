@@ -1,6 +1,6 @@
 import type { ObjectStore } from '../../../../base/util/object-store.js';
 import type { Task } from '../../../../base/util/task.js';
-import type { Pieces } from '../layout/file-bytes.js';
+import type { Chunks } from '../layout/file-bytes.js';
 import { storedBytes } from '../layout/file-bytes.js';
 import type { BackupFile } from '../layout/layout.js';
 import type { LogListing } from '../layout/listing.js';
@@ -11,11 +11,11 @@ const AHEAD_BYTES = 8 << 20;
 
 export interface OpenFile {
   readonly file: BackupFile;
-  readonly stored: Pieces;
+  readonly stored: Chunks;
 }
 
 /** Opens the files of a listing in order, several ahead of their use. */
-export class LogReader {
+export class BackupLogReader {
   readonly #store: ObjectStore;
   readonly #listing: LogListing;
   readonly #ahead: OpenFile[] = [];

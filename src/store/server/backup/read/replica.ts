@@ -16,7 +16,7 @@ import type { ReplicatedState } from '../../state/load.js';
 import { openState, reloadState } from '../../state/load.js';
 import { Quota } from '../../state/quota.js';
 import { SlowApplies } from '../../state/slow-applies.js';
-import type { Pieces } from '../layout/file-bytes.js';
+import type { Chunks } from '../layout/file-bytes.js';
 import type { BackupFile } from '../layout/layout.js';
 import { readSnapshot } from '../layout/snapshot-file.js';
 
@@ -57,7 +57,7 @@ export class Replica {
   }
 
   /** Takes the state of a snapshot. @throws DamagedFile, after which another snapshot may be loaded */
-  *load(file: BackupFile, plain: Pieces): Task<void> {
+  *load(file: BackupFile, plain: Chunks): Task<void> {
     const { backend, mvcc } = this;
     const preload = mvcc.preload();
     const incoming = new SnapshotImport(this.#env, backend, preload, { isBulk: true });

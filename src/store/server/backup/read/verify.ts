@@ -1,5 +1,5 @@
 import type { Task } from '../../../../base/util/task.js';
-import type { Archive, Pieces } from '../layout/file-bytes.js';
+import type { Archive, Chunks } from '../layout/file-bytes.js';
 import { checkSum, gather, plainBytes, storedBytes } from '../layout/file-bytes.js';
 import type { BackupFile } from '../layout/layout.js';
 import { continues, DamagedFile } from '../layout/layout.js';
@@ -7,7 +7,7 @@ import { LogListing } from '../layout/listing.js';
 import { decodeLogFile } from '../layout/log-file.js';
 import { checkSnapshot } from '../layout/snapshot-file.js';
 import { Catalog } from './catalog.js';
-import { LogReader } from './log-reader.js';
+import { BackupLogReader } from './log-reader.js';
 
 export interface Verdict {
   /** Has the damaged files among its problems. */
@@ -24,14 +24,14 @@ export function* verifyHistory(archive: Archive, listed: Catalog, onRead: (bytes
   /** The last intact file of the log. */
   let end: BackupFile | null = null;
 
-  function* checkLog(file: BackupFile, plain: Pieces): Task<void> {
+  function* checkLog(file: BackupFile, plain: Chunks): Task<void> {
     const bytes = yield* gather(plain);
     for (const before of listed.snapshots) if (continues(file, before.index)) decodeLogFile(file, bytes, before);
     decodeLogFile(file, bytes, end !== null && continues(file, end.index) ? end : null);
     end = file;
   }
 
-  function* check(file: BackupFile, stored: Pieces): Task<void> {
+  function* check(file: BackupFile, stored: Chunks): Task<void> {
     try {
       if (file.isEncrypted && identities.length === 0) {
         unopenedFiles++;
@@ -46,7 +46,7 @@ export function* verifyHistory(archive: Archive, listed: Catalog, onRead: (bytes
   }
 
   const snapshots = listed.snapshots.toReversed();
-  const logs = new LogReader(store, new LogListing(store, listed.history));
+  const logs = new BackupLogReader(store, new LogListing(store, listed.history));
   for (;;) {
     const open = yield* logs.next();
     while (snapshots.length > 0 && (open === null || (snapshots.at(-1) as BackupFile).index < open.file.index)) {

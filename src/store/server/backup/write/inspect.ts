@@ -12,7 +12,7 @@ import type { SnapshotFacts, Verdict } from '../plan/facts.js';
 import type { ReadAccess } from './read-access.js';
 import type { Report } from './report.js';
 
-export interface InspectorParts {
+export interface FolderInspectorParts {
   readonly env: Env;
   readonly store: ObjectStore;
   readonly report: Report;
@@ -44,10 +44,10 @@ const SAMPLE_BYTES = 8 << 20;
 const FILES_PER_INSPECTION = 1000;
 
 /** Reads the folder of one history into facts. It needs no key, since it compares sums. */
-export class Inspector {
+export class FolderInspector {
   /** Number of files that the last inspection could only check by their size. */
   uncheckedFiles = 0;
-  readonly #parts: InspectorParts;
+  readonly #parts: FolderInspectorParts;
   readonly #history: string;
   /** The layouts of which the history has files; null if that is not known. */
   #layouts: readonly number[] | null = null;
@@ -59,7 +59,7 @@ export class Inspector {
   /** The last survey of the log; null if it may no longer hold. */
   #surveyed: { readonly snapshot: string; readonly at: number; readonly files: number } | null = null;
 
-  constructor(parts: InspectorParts, history: string) {
+  constructor(parts: FolderInspectorParts, history: string) {
     this.#parts = parts;
     this.#history = history;
   }

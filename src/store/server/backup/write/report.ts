@@ -80,13 +80,13 @@ export class Report {
   }
 
   /** Logs what the facts of a tick show. A member that only follows leaves most warnings to those that upload. */
-  ticked({ duty, history }: Facts, decision: Decision, failure: Error | null): void {
+  ticked({ role, history }: Facts, decision: Decision, failure: Error | null): void {
     const { log, clocks } = this.#parts;
     const isLate = decision.lagMs >= LATE_MS;
     if (this.#isLate && !isLate) log.info('the backup has caught up');
     this.#isLate &&= isLate;
     this.#warnOfKeys(decision);
-    if (duty === 'none') return;
+    if (role === 'standby') return;
     if (clocks.skewMs > 0) {
       const text = "this member's clock differs from those of its peers and the backup; exports by time may be refused";
       this.#warnEvery(MINUTE_MS, text, { 'skew-seconds': Math.round(clocks.skewMs / 1000) });

@@ -4,14 +4,14 @@ import type { Env } from '../../../../base/util/env.js';
 import type { ObjectStore } from '../../../../base/util/object-store.js';
 import type { Task } from '../../../../base/util/task.js';
 import { runTask, wait } from '../../../../base/util/task.js';
-import { gather, piecesOf } from '../layout/file-bytes.js';
+import { chunksOf, gather } from '../layout/file-bytes.js';
 import type { HistoryMark } from '../layout/layout.js';
 import { logName } from '../layout/layout.js';
 import { firstObject } from '../layout/listing.js';
 import { logFileBytes, writeLogFile } from '../layout/log-file.js';
 import type { Coverage } from '../plan/coverage.js';
 import type { Clocks } from './clocks.js';
-import type { Tail, TailPiece } from './tail.js';
+import type { Tail, TailBatch } from './tail.js';
 
 export interface ShipperParts {
   readonly env: Env;
@@ -59,7 +59,7 @@ export class Shipper {
     return env.clock.now() >= this.#dueAt || (tail.bytes >= fileBytes && this.failure === null);
   }
 
-  /** Uploads the oldest pieces of the tail, which must continue the coverage. */
+  /** Uploads the oldest batches of the tail, which must continue the coverage. */
   ship(coverage: Coverage, keys: readonly string[], done: (err: Error | null, file: Shipped | null) => void): void {
     const { env, tail, fileBytes } = this.#parts;
     const start = env.clock.now();
@@ -73,19 +73,21 @@ export class Shipper {
     });
   }
 
-  *#upload(pieces: readonly TailPiece[], { shipped, isResumed }: Coverage, keys: readonly string[]): Task<Shipped> {
+  *#upload(batches: readonly TailBatch[], { shipped, isResumed }: Coverage, keys: readonly string[]): Task<Shipped> {
     const { env, clocks, store } = this.#parts;
-    const { first, linkBefore } = pieces[0] as TailPiece;
-    const end = clocks.mark(pieces.at(-1) as TailPiece);
+    const { first, linkBefore } = batches[0] as TailBatch;
+    const end = clocks.mark(batches.at(-1) as TailBatch);
     assert(
       first <= shipped + 1 && shipped < end.index,
       () => `backup: entries ${first} to ${end.index} after ${shipped}`,
     );
-    const length = logFileBytes(pieces);
+    const length = logFileBytes(batches);
     if (this.#memory.length < length || this.#memory.length > 8 * length)
       this.#memory = Buffer.allocUnsafeSlow(Math.ceil(1.25 * length));
-    const plain = [writeLogFile(this.#memory.subarray(0, length), linkBefore, pieces, (piece) => clocks.bounds(piece))];
-    const bytes = yield* gather(piecesOf(env.packer.pack((done) => done(null, plain.pop() ?? null), keys)));
+    const plain = [
+      writeLogFile(this.#memory.subarray(0, length), linkBefore, batches, (batch) => clocks.bounds(batch)),
+    ];
+    const bytes = yield* gather(chunksOf(env.packer.pack((done) => done(null, plain.pop() ?? null), keys)));
     const isEncrypted = keys.length > 0;
     const sum = { size: bytes.length, crc: crc32c(bytes) >>> 0 };
     const name = logName(this.#history, { ...end, first, isResumed, isEncrypted }, sum);

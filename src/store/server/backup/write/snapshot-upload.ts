@@ -6,11 +6,11 @@ import { wait } from '../../../../base/util/task.js';
 import type { BackendPin, StoredBackend } from '../../../storage/backend/index.js';
 import type { SnapshotExport } from '../../../storage/snapshot/index.js';
 import { exportSnapshot } from '../../../storage/snapshot/index.js';
-import { piecesOf, sourceOf } from '../layout/file-bytes.js';
+import { chunksOf, sourceOf } from '../layout/file-bytes.js';
 import { snapshotName, sumName } from '../layout/layout.js';
 import { snapshotBytes } from '../layout/snapshot-file.js';
 import type { Clocks } from './clocks.js';
-import type { Pulse } from './pulse.js';
+import type { Heartbeat } from './heartbeat.js';
 import type { Moment, Tail } from './tail.js';
 
 export interface SnapshotParts {
@@ -19,17 +19,17 @@ export interface SnapshotParts {
   readonly backend: StoredBackend;
   readonly tail: Tail;
   readonly clocks: Clocks;
-  readonly pulse: Pulse;
+  readonly heartbeat: Heartbeat;
 }
 
 /** Writes a snapshot of the store as it is now. @returns the name of its file */
 export function* writeSnapshot(parts: SnapshotParts, history: string, keys: readonly string[]): Task<string> {
-  const { env, backend, tail, clocks, pulse } = parts;
+  const { env, backend, tail, clocks, heartbeat } = parts;
   const { pin, moment } = yield* pinStore(backend, tail);
   const source = exportSnapshot(pin, env.timers);
   try {
     // The store is pinned first, so that the backup of a new cluster begins before its first write.
-    if (!clocks.knowsDestination) yield* pulse.beat();
+    if (!clocks.knowsDestination) yield* heartbeat.beat();
     const name = snapshotName(history, clocks.mark(moment), env.crypto.randomBytes(4).toString('hex'), keys.length > 0);
     yield* uploadSnapshot({ ...parts, recipients: keys }, source, name);
     return name;
@@ -64,17 +64,17 @@ export function* uploadSnapshot(
   source: SnapshotExport,
   name: string,
 ): Task<void> {
-  const packed = piecesOf(env.packer.pack(sourceOf(snapshotBytes(source)), recipients));
+  const packed = chunksOf(env.packer.pack(sourceOf(snapshotBytes(source)), recipients));
   const upload = store.upload(name);
   const sum = { size: 0, crc: 0 };
   let isFinished = false;
   try {
     for (;;) {
-      const piece = yield* packed();
-      if (piece === null) break;
-      sum.size += piece.length;
-      sum.crc = crc32c(piece, sum.crc) >>> 0;
-      yield* wait((done) => upload.write(piece, done));
+      const chunk = yield* packed();
+      if (chunk === null) break;
+      sum.size += chunk.length;
+      sum.crc = crc32c(chunk, sum.crc) >>> 0;
+      yield* wait((done) => upload.write(chunk, done));
     }
     // The sum goes first, so that no member sees the snapshot without it.
     yield* wait((done) => store.put(sumName(name, sum), Buffer.alloc(0), done));

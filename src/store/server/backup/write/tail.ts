@@ -19,16 +19,16 @@ export interface Moment {
 }
 
 /** Entries that were applied together, as a record of a log file. Its moment is that of the last entry. */
-export interface TailPiece extends Moment {
+export interface TailBatch extends Moment {
   readonly first: number;
   readonly linkBefore: number;
-  /** Valid until the piece is dropped. */
+  /** Valid until the batch is dropped. */
   readonly body: Buffer;
   readonly page: Page;
 }
 
-/** Memory of a piece besides its record. */
-const PIECE_BYTES = 280;
+/** Memory that a batch needs in addition to its record. */
+const BATCH_OVERHEAD_BYTES = 280;
 
 type Log = Pick<Raft, 'firstIndex' | 'lastIndex' | 'entryAt'>;
 
@@ -46,7 +46,7 @@ export class Tail {
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #bytesMax: number;
-  readonly #pieces = new RingBuffer<TailPiece>();
+  readonly #batches = new RingBuffer<TailBatch>();
   readonly #pages = new Pages();
   readonly #opened: Moment;
   /** Entries that an earlier process has applied, up to `#opened`. Kept until it is known how far the backup reaches. */
@@ -59,7 +59,7 @@ export class Tail {
     this.#bytesMax = bytesMax;
     for (let i = index, bytes = 0; i >= log.firstIndex && bytes < bytesMax; i--) {
       this.#earlier.push(log.entryAt(i));
-      bytes += log.entryAt(i).dataBytes + PIECE_BYTES;
+      bytes += log.entryAt(i).dataBytes + BATCH_OVERHEAD_BYTES;
     }
     this.#earlier.reverse();
     const entry = this.#earlier.at(-1);
@@ -67,8 +67,8 @@ export class Tail {
     this.last = this.#opened;
   }
 
-  get oldest(): TailPiece | undefined {
-    return this.#pieces.peek();
+  get oldest(): TailBatch | undefined {
+    return this.#batches.peek();
   }
 
   /** @param revision of the store after these entries */
@@ -79,20 +79,20 @@ export class Tail {
     const linkBefore = this.last.index === first - 1 ? this.last.link : 0;
     this.last = this.#moment(entry.index, revision, linkOf(entry), notBefore);
     this.onApplied?.(this.last);
-    this.#isFull = this.bytes >= this.#bytesMax || (this.#isFull && this.#pieces.length > 0);
-    if (!this.#isFull) this.#pieces.push(this.#piece(entries, this.last, linkBefore));
+    this.#isFull = this.bytes >= this.#bytesMax || (this.#isFull && this.#batches.length > 0);
+    if (!this.#isFull) this.#batches.push(this.#batch(entries, this.last, linkBefore));
   }
 
   #moment(index: number, revision: number, link: number, notBefore: number): Moment {
     return { index, revision, link, notBefore, appliedAt: this.#clock.now(), wall: this.#clock.wall() };
   }
 
-  #piece(entries: readonly Entry[], moment: Moment, linkBefore: number): TailPiece {
+  #batch(entries: readonly Entry[], moment: Moment, linkBefore: number): TailBatch {
     const { index, revision, link, notBefore, appliedAt, wall } = moment;
     const length = bodyBytes(entries);
     const page = this.#pages.take(length);
     const body = writeBody(page.memory.subarray(page.used - length, page.used), revision, entries);
-    this.bytes += length + PIECE_BYTES;
+    this.bytes += length + BATCH_OVERHEAD_BYTES;
     const first = index - entries.length + 1;
     return { index, revision, link, notBefore, appliedAt, wall, first, linkBefore, body, page };
   }
@@ -100,23 +100,23 @@ export class Tail {
   /** Drops what the backup has. The first call also takes in the entries of an earlier process that it lacks. */
   keepAfter(index: number): void {
     const lacking = this.#earlier.filter((entry) => entry.index > index);
-    if (lacking[0]?.index === index + 1) this.#pieces.unshift(this.#piece(lacking, this.#opened, this.linkAt(index)));
+    if (lacking[0]?.index === index + 1) this.#batches.unshift(this.#batch(lacking, this.#opened, this.linkAt(index)));
     this.#earlier = [];
-    for (let piece = this.oldest; piece !== undefined && piece.index <= index; piece = this.oldest) {
-      this.bytes -= piece.body.length + PIECE_BYTES;
-      this.#pages.release(piece.page);
-      this.#pieces.shift();
+    for (let batch = this.oldest; batch !== undefined && batch.index <= index; batch = this.oldest) {
+      this.bytes -= batch.body.length + BATCH_OVERHEAD_BYTES;
+      this.#pages.release(batch.page);
+      this.#batches.shift();
     }
   }
 
-  /** Returns the oldest pieces, as far as they follow each other, up to about `bytesMax`. */
-  take(bytesMax: number): TailPiece[] {
-    const taken: TailPiece[] = [];
-    for (let bytes = 0; taken.length < this.#pieces.length && bytes < bytesMax; ) {
-      const piece = this.#pieces.at(taken.length);
-      if (taken.length > 0 && piece.first !== (taken.at(-1) as TailPiece).index + 1) break;
-      taken.push(piece);
-      bytes += piece.body.length + PIECE_BYTES;
+  /** Returns the oldest batches, as far as they follow each other, up to about `bytesMax`. */
+  take(bytesMax: number): TailBatch[] {
+    const taken: TailBatch[] = [];
+    for (let bytes = 0; taken.length < this.#batches.length && bytes < bytesMax; ) {
+      const batch = this.#batches.at(taken.length);
+      if (taken.length > 0 && batch.first !== (taken.at(-1) as TailBatch).index + 1) break;
+      taken.push(batch);
+      bytes += batch.body.length + BATCH_OVERHEAD_BYTES;
     }
     return taken;
   }
@@ -131,9 +131,9 @@ export class Tail {
   }
 
   #keptAt(index: number): Entry | undefined {
-    for (let i = 0; i < this.#pieces.length; i++) {
-      const piece = this.#pieces.at(i);
-      if (index <= piece.index) return readBody(piece.body).entries[index - piece.first];
+    for (let i = 0; i < this.#batches.length; i++) {
+      const batch = this.#batches.at(i);
+      if (index <= batch.index) return readBody(batch.body).entries[index - batch.first];
     }
     return undefined;
   }

@@ -4,51 +4,54 @@ import { afterSkip, afterUpload, coverageOf, progressOf } from '../plan/coverage
 import type { Decision } from '../plan/decide.js';
 import { DAY_MS } from '../plan/decide.js';
 import type { HistoryFacts } from '../plan/facts.js';
-import { Ledger } from './ledger.js';
-import { Pulse } from './pulse.js';
+import { Heartbeat } from './heartbeat.js';
+import type { MaintenanceParts } from './maintenance.js';
+import { FolderMaintenance } from './maintenance.js';
 import { Shipper } from './shipper.js';
-import type { UpkeepParts } from './upkeep.js';
-import { Upkeep } from './upkeep.js';
+import { Watermark } from './watermark.js';
 
-export interface WriterParts extends Omit<UpkeepParts, 'ledger' | 'pulse'> {
+export interface WriterParts extends Omit<MaintenanceParts, 'watermark' | 'heartbeat'> {
   readonly fileBytes: number;
-  readonly pulseMs: number;
-  /** Called when this member has written a pulse while its inspections work. */
-  readonly onVouched: () => void;
+  readonly heartbeatMs: number;
+  /** Called when this member has written a heartbeat while its inspections work. */
+  readonly onVerified: () => void;
 }
 
 /** Duration from which an upload counts as hanging. */
 const HANGS_MS = 3000;
-const PULSE_RETRY_MS = 1000;
+const HEARTBEAT_RETRY_MS = 1000;
 
 /**
  * Carries decisions out in the folder of a history. It exists only while this member's cluster is known to own that history. The log,
- * the pulse and the upkeep of the files do not wait for each other.
+ * the heartbeat and the maintenance of the files do not wait for each other.
  */
-export class Writer {
-  readonly upkeep: Upkeep;
+export class BackupWriter {
+  readonly maintenance: FolderMaintenance;
   readonly #parts: WriterParts;
-  readonly #ledger: Ledger;
+  readonly #watermark: Watermark;
   readonly #shipper: Shipper;
-  readonly #pulse: Pulse;
-  #pulseFailure: Error | null = null;
-  /** Time of the next pulse; Infinity while one is being written. */
-  #pulseAt = 0;
-  #cancelPulse: (() => void) | null = null;
+  readonly #heartbeat: Heartbeat;
+  #heartbeatFailure: Error | null = null;
+  /** Time of the next heartbeat; Infinity while one is being written. */
+  #heartbeatAt = 0;
+  #cancelHeartbeat: (() => void) | null = null;
 
   constructor(parts: WriterParts, history: string, { isNew }: { isNew: boolean }) {
     this.#parts = parts;
-    this.#ledger = new Ledger(parts.tail);
+    this.#watermark = new Watermark(parts.tail);
     this.#shipper = new Shipper(parts, history);
-    this.#pulse = new Pulse(parts, history);
-    this.upkeep = new Upkeep({ ...parts, ledger: this.#ledger, pulse: this.#pulse }, history);
-    if (isNew) this.upkeep.assumeEmpty();
+    this.#heartbeat = new Heartbeat(parts, history);
+    this.maintenance = new FolderMaintenance(
+      { ...parts, watermark: this.#watermark, heartbeat: this.#heartbeat },
+      history,
+    );
+    if (isNew) this.maintenance.assumeEmpty();
   }
 
   facts(): HistoryFacts {
     const { config, backend, clocks, encryption, ages, readAccess } = this.#parts;
-    const { coverage, logBytes } = this.#ledger;
-    const { folder, prunedTo, hasFailedSnapshot, restUntil } = this.upkeep;
+    const { coverage, logBytes } = this.#watermark;
+    const { folder, prunedTo, hasFailedSnapshot, backoffUntil } = this.maintenance;
     return {
       coverage,
       folder,
@@ -60,21 +63,21 @@ export class Writer {
       renewUpTo: ages.appliedBefore(Math.min(DAY_MS, config.backupRetentionMs / 2)),
       expiredUpTo: ages.appliedBefore(config.backupRetentionMs),
       prunedTo,
-      hasOldPulses: this.#pulse.hasOld,
+      hasOldHeartbeats: this.#heartbeat.hasOld,
       hasFailedSnapshot,
-      restUntil,
+      backoffUntil,
     };
   }
 
   get failure(): Error | null {
-    return this.#shipper.failure ?? this.upkeep.failure ?? this.#pulseFailure;
+    return this.#shipper.failure ?? this.maintenance.failure ?? this.#heartbeatFailure;
   }
 
   /** The progress, unless this member's uploads fail, hang or wait for keys. */
   get goodProgress(): Progress | null {
     const { env, encryption } = this.#parts;
     const { failure, busySince } = this.#shipper;
-    const { coverage } = this.#ledger;
+    const { coverage } = this.#watermark;
     const hangs = busySince !== null && env.clock.now() - busySince >= HANGS_MS;
     const works = failure === null && !hangs && encryption.keys !== null;
     return works && coverage !== null ? progressOf(coverage) : null;
@@ -82,29 +85,29 @@ export class Writer {
 
   /** Takes the leader's progress, unless this member has come further. */
   told(progress: Progress): void {
-    if (progress.shipped < (this.#ledger.coverage?.shipped ?? 0)) return;
+    if (progress.shipped < (this.#watermark.coverage?.shipped ?? 0)) return;
     this.#shipper.failure = null;
-    this.#ledger.set(coverageOf(progress));
+    this.#watermark.set(coverageOf(progress));
   }
 
-  act({ uploadsLog, writesPulse, action }: Decision): void {
+  act({ uploadsLog, writesHeartbeat, action }: Decision): void {
     if (uploadsLog) this.#ship({ isUrgent: false });
-    if (writesPulse && this.#parts.env.clock.now() >= this.#pulseAt) this.#beat();
-    this.upkeep.begin(action);
+    if (writesHeartbeat && this.#parts.env.clock.now() >= this.#heartbeatAt) this.#beat();
+    this.maintenance.begin(action);
   }
 
   /** Uploads the next file of the log if one is due. */
   #ship({ isUrgent }: { isUrgent: boolean }): void {
     const { tail, encryption, onDone } = this.#parts;
-    const ledger = this.#ledger;
+    const watermark = this.#watermark;
     const { keys } = encryption;
     if (keys === null || this.#shipper.busySince !== null) return;
     this.#skipMissingEntries();
     if (tail.oldest === undefined || !(isUrgent || this.#shipper.isDue)) return;
-    this.#shipper.ship(ledger.known, keys, (err, file) => {
+    this.#shipper.ship(watermark.known, keys, (err, file) => {
       if (file !== null) {
-        ledger.set(afterUpload(ledger.known, file.end));
-        ledger.logBytes += file.bytes;
+        watermark.set(afterUpload(watermark.known, file.end));
+        watermark.logBytes += file.bytes;
         encryption.saw(file.isEncrypted ? 'encrypted' : 'clear');
       }
       onDone(err, null);
@@ -114,7 +117,7 @@ export class Writer {
   /** Gives up the entries that the backup lacks and this member no longer has. */
   #skipMissingEntries(): void {
     const { log, tail } = this.#parts;
-    const { shipped } = this.#ledger.known;
+    const { shipped } = this.#watermark.known;
     // A follower may have been told of entries before it applied them.
     tail.keepAfter(shipped);
     const lastMissing = tail.oldest === undefined ? tail.last.index : tail.oldest.first - 1;
@@ -123,18 +126,18 @@ export class Writer {
       'first-index': shipped + 1,
       'last-index': lastMissing,
     });
-    this.#ledger.set(afterSkip(this.#ledger.known, lastMissing));
+    this.#watermark.set(afterSkip(this.#watermark.known, lastMissing));
   }
 
   #beat(): void {
-    const { env, pulseMs, onDone, onVouched } = this.#parts;
+    const { env, heartbeatMs, onDone, onVerified } = this.#parts;
     const start = env.clock.now();
-    this.#pulseAt = Number.POSITIVE_INFINITY;
-    this.#cancelPulse = runTask(this.#pulse.beat(), (err) => {
-      this.#pulseFailure = err;
-      const vouches = err === null && !this.upkeep.isBlind;
-      this.#pulseAt = vouches ? start + pulseMs : env.clock.now() + PULSE_RETRY_MS;
-      if (vouches) onVouched();
+    this.#heartbeatAt = Number.POSITIVE_INFINITY;
+    this.#cancelHeartbeat = runTask(this.#heartbeat.beat(), (err) => {
+      this.#heartbeatFailure = err;
+      const isVerified = err === null && !this.maintenance.isBlind;
+      this.#heartbeatAt = isVerified ? start + heartbeatMs : env.clock.now() + HEARTBEAT_RETRY_MS;
+      if (isVerified) onVerified();
       onDone(err, null);
     });
   }
@@ -144,7 +147,7 @@ export class Writer {
    * @returns whether an upload is in flight
    */
   flush(index: number): boolean {
-    const isBehind = (this.#ledger.coverage?.shipped ?? index) < index;
+    const isBehind = (this.#watermark.coverage?.shipped ?? index) < index;
     const mayUpload = this.#shipper.failure === null && this.#parts.clocks.knowsDestination;
     if (isBehind && mayUpload) this.#ship({ isUrgent: true });
     return this.#shipper.busySince !== null;
@@ -152,8 +155,8 @@ export class Writer {
 
   /** Ends all but the upload of the log. */
   retire(): void {
-    this.upkeep.close();
-    this.#cancelPulse?.();
+    this.maintenance.close();
+    this.#cancelHeartbeat?.();
   }
 
   close(): void {

@@ -19,7 +19,7 @@ function setUp(options: LogOptions = {}) {
 }
 
 describe('the stored bytes of a file', () => {
-  test('of a large file come whole and in several pieces, each of which is reported', () => {
+  test('of a large file come whole and in several chunks, each of which is reported', () => {
     const { machine, objects, file } = setUp({ stored: Buffer.alloc(5 << 20, 'abc') });
     const sizes: number[] = [];
     const bytes = machine.run(gather(storedBytes(objects, file, (size) => sizes.push(size))));

@@ -2,13 +2,13 @@ import { describe, expect, test } from 'vitest';
 import { Entry } from '../../../../../src/base/wire/index.js';
 import {
   continues,
+  heartbeatName,
   linkOf,
   linksDiffer,
   logName,
   markOf,
   parseFile,
   parseSnapshots,
-  pulseName,
   snapshotName,
   sumName,
   wrongSize,
@@ -29,7 +29,7 @@ test('the names of files are those of the documented layout', () => {
   expect(snapshotName('h', MARK, '0f', false)).toBe(`v2/h/snapshots/${STEM}-0f.snap`);
   expect(snapshotName('h', MARK, '0f', true)).toBe(`v2/h/snapshots/${STEM}-0f.snap.age`);
   expect(sumName(`v2/h/snapshots/${STEM}-0f.snap.age`, sum)).toBe(`v2/h/snapshots/${STEM}-0f-345-000000cd.sum`);
-  expect(pulseName('h', 12, '0f')).toBe('v2/h/pulses/000000000012-0f');
+  expect(heartbeatName('h', 12, '0f')).toBe('v2/h/pulses/000000000012-0f');
 });
 
 describe('a name is parsed', () => {
@@ -88,11 +88,11 @@ describe('the link of an entry', () => {
 });
 
 test('a list shows that a file is damaged if it is empty, or has another size than its sum', () => {
-  const flaw = (size: number, sum: number | null) =>
+  const error = (size: number, sum: number | null) =>
     wrongSize({ ...log(1, 1), name: 'f', size, sum: sum === null ? null : { size: sum, crc: 0 } });
-  expect([flaw(5, 5), flaw(5, null)]).toEqual([null, null]);
-  expect(flaw(4, 5)).toMatchObject({ name: 'DamagedFile', message: 'f has 4 bytes, not 5' });
-  expect(flaw(0, null)?.message).toBe('f is empty');
+  expect([error(5, 5), error(5, null)]).toEqual([null, null]);
+  expect(error(4, 5)).toMatchObject({ name: 'DamagedFile', message: 'f has 4 bytes, not 5' });
+  expect(error(0, null)?.message).toBe('f is empty');
 });
 
 test('a file continues each state whose next entry it has', () => {

@@ -7,7 +7,7 @@ import {
   listHistories,
   listSnapshots,
 } from '../../../../../src/store/server/backup/layout/listing.js';
-import { LogReader } from '../../../../../src/store/server/backup/read/log-reader.js';
+import { BackupLogReader } from '../../../../../src/store/server/backup/read/log-reader.js';
 import { HISTORY, log, namesOf, snapshot, span } from '../files.js';
 import { Machine } from '../machine.js';
 
@@ -103,7 +103,7 @@ describe('the reader of the log', () => {
     function* next() {
       return files.shift() ?? null;
     }
-    const reader = new LogReader(machine.objects, { next } as never);
+    const reader = new BackupLogReader(machine.objects, { next } as never);
     return { machine, reader, reads: () => machine.objects.count(/^read/) };
   }
 

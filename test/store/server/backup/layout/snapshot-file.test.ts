@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { runTask, wait } from '../../../../../src/base/util/task.js';
-import { piecesOf } from '../../../../../src/store/server/backup/layout/file-bytes.js';
+import { chunksOf } from '../../../../../src/store/server/backup/layout/file-bytes.js';
 import {
   checkSnapshot,
   readSnapshot,
@@ -13,7 +13,7 @@ import { framed, snapshot, snapshotChunks } from '../files.js';
 import { Machine } from '../machine.js';
 import { Member } from '../member.js';
 
-const pieces = (...all: Buffer[]) => piecesOf((done) => done(null, all.shift() ?? null));
+const readerOf = (...all: Buffer[]) => chunksOf((done) => done(null, all.shift() ?? null));
 
 function exportOf(chunks: Buffer[], recycled: Buffer[] = []): never {
   const next = (done: (err: null, chunk: Buffer | null) => void) => done(null, chunks.shift() ?? null);
@@ -37,7 +37,7 @@ describe('a snapshot file', () => {
     const machine = new Machine();
     const [bytes, none] = [good(), Buffer.alloc(0)];
     const taken: Buffer[] = [];
-    const plain = pieces(bytes.subarray(0, 3), none, bytes.subarray(3, 20), bytes.subarray(20), none);
+    const plain = readerOf(bytes.subarray(0, 3), none, bytes.subarray(3, 20), bytes.subarray(20), none);
     const take = (chunk: Buffer) => wait((done) => machine.env.timers.defer(() => done(null, void taken.push(chunk))));
     machine.run(readSnapshot(snapshot(5), plain, take));
     expect(taken).toEqual(snapshotChunks(5));
@@ -52,11 +52,11 @@ describe('a snapshot file', () => {
     ['is damaged (snapshot: chunk 1 fails its checksum)', () => framed(snapshotChunks(5).toSpliced(1, 1))],
   ])('is refused if it %s', (why, bytes) => {
     const file = snapshot(5);
-    expect(() => new Machine().run(checkSnapshot(file, pieces(bytes())))).toThrow(`${file.name} ${why}`);
+    expect(() => new Machine().run(checkSnapshot(file, readerOf(bytes())))).toThrow(`${file.name} ${why}`);
   });
 
   test.each([new SnapshotError('ERR_IO', 'no room'), new Error('no room')])('is not blamed for a local %s', (err) => {
-    const reading = readSnapshot(snapshot(5), pieces(good()), () => wait((done) => done(err)));
+    const reading = readSnapshot(snapshot(5), readerOf(good()), () => wait((done) => done(err)));
     expect(() => new Machine().run(reading)).toThrow(/^no room$/);
   });
 });

@@ -56,7 +56,7 @@ function folderWith(...snapshots: SnapshotFacts[]): FolderFacts {
 }
 
 const FOLDER = folderWith({ file: snapshot(20), verdict: 'intact', triedAt: NOW });
-const RESTED = { inspection: 0, snapshot: 0, retention: 0, sweep: 0 };
+const NO_BACKOFF = { inspection: 0, snapshot: 0, retention: 0, sweep: 0 };
 const HISTORY: HistoryFacts = {
   coverage: coverage(20, 20, 30),
   folder: FOLDER,
@@ -68,24 +68,24 @@ const HISTORY: HistoryFacts = {
   renewUpTo: -1,
   expiredUpTo: -1,
   prunedTo: -1,
-  hasOldPulses: false,
+  hasOldHeartbeats: false,
   hasFailedSnapshot: false,
-  restUntil: RESTED,
+  backoffUntil: NO_BACKOFF,
 };
 const FACTS: Facts = {
   now: NOW,
   retentionMs: WEEK,
-  pulseMs: 10_000,
-  duty: 'all',
+  heartbeatMs: 10_000,
+  role: 'primary',
   wantsSnapshot: false,
   appliedIndex: APPLIED,
   oldestUnsentAt: null,
   waiting: null,
-  vouchedAt: NOW,
+  verifiedAt: NOW,
   history: HISTORY,
 };
 const BOTH = [false, true];
-const DUTIES = ['none', 'upload', 'all'] as const;
+const ROLES = ['standby', 'uploader', 'primary'] as const;
 
 type Case = Facts & { history: HistoryFacts };
 
@@ -105,7 +105,7 @@ function expectRule(
 }
 
 const RETENTION = casesOf(
-  { duty: DUTIES, appliedIndex: [15, APPLIED] },
+  { role: ROLES, appliedIndex: [15, APPLIED] },
   {
     folder: snapshotsAt(10).flatMap((older) => snapshotsAt(20).map((newer) => folderWith(older, newer))),
     readAt: [NEVER, NOW - WEEK, NOW - WEEK + 1],
@@ -116,7 +116,7 @@ const RETENTION = casesOf(
 );
 
 const WORK = casesOf(
-  { duty: DUTIES, wantsSnapshot: BOTH },
+  { role: ROLES, wantsSnapshot: BOTH },
   {
     coverage: [...COVERAGES.keys()],
     folder: [null, FOLDER, { ...FOLDER, endedAt: NOW - 30_000 }],
@@ -125,9 +125,9 @@ const WORK = casesOf(
     isLogLong: BOTH,
     renewUpTo: [-1, 20],
     expiredUpTo: [-1, 20],
-    hasOldPulses: BOTH,
+    hasOldHeartbeats: BOTH,
     hasFailedSnapshot: BOTH,
-    restUntil: [RESTED, { inspection: NOW + 1, snapshot: NOW + 1, retention: NOW + 1, sweep: NOW + 1 }],
+    backoffUntil: [NO_BACKOFF, { inspection: NOW + 1, snapshot: NOW + 1, retention: NOW + 1, sweep: NOW + 1 }],
   },
 );
 
@@ -148,7 +148,7 @@ test('nothing is deleted unless a checked snapshot that is older than the retent
     (_, { action }) => action.kind === 'delete-before',
     (facts, { action }) => {
       const base = facts.history.folder?.snapshots.find(({ file }) => 'snapshot' in action && file === action.snapshot);
-      return facts.duty === 'all' && base !== undefined && isExpired(facts, base) && isChecked(facts, base);
+      return facts.role === 'primary' && base !== undefined && isExpired(facts, base) && isChecked(facts, base);
     },
   );
 });
@@ -157,7 +157,7 @@ test('retention goes on while an expired snapshot is checked, or has never been 
   expectRule(
     RETENTION,
     (facts) =>
-      facts.duty === 'all' &&
+      facts.role === 'primary' &&
       facts.history
         .folder!.snapshots.filter((each) => isExpired(facts, each) && each.file.index > facts.history.prunedTo)
         .some((each) => isChecked(facts, each) || each.triedAt === NEVER),
@@ -179,11 +179,11 @@ test('no snapshot is read back twice after one inspection', () => {
 test('nothing is written or deleted before the end of the log is known, or by a member that only follows', () => {
   expectRule(
     WORK,
-    ({ history, duty, wantsSnapshot }) => history.coverage === null || (duty === 'none' && !wantsSnapshot),
-    (_, { uploadsLog, writesPulse, action }) =>
-      !uploadsLog && !writesPulse && ['wait', 'inspect'].includes(action.kind),
+    ({ history, role, wantsSnapshot }) => history.coverage === null || (role === 'standby' && !wantsSnapshot),
+    (_, { uploadsLog, writesHeartbeat, action }) =>
+      !uploadsLog && !writesHeartbeat && ['wait', 'inspect'].includes(action.kind),
   );
-  const idle = { uploadsLog: false, writesPulse: false, action: { kind: 'wait' } };
+  const idle = { uploadsLog: false, writesHeartbeat: false, action: { kind: 'wait' } };
   expect(decide({ ...FACTS, wantsSnapshot: true, history: null })).toMatchObject(idle);
 });
 
@@ -195,11 +195,11 @@ test('no data is uploaded unasked while the keys are unknown', () => {
   );
 });
 
-test("a member that is to upload the log first reads the destination's clock with a pulse", () => {
+test("a member that is to upload the log first reads the destination's clock with a heartbeat", () => {
   expectRule(
     WORK,
-    ({ duty, history }) => duty !== 'none' && history.coverage !== null && !history.knowsClock,
-    (_, { uploadsLog, writesPulse }) => !uploadsLog && writesPulse,
+    ({ role, history }) => role !== 'standby' && history.coverage !== null && !history.knowsClock,
+    (_, { uploadsLog, writesHeartbeat }) => !uploadsLog && writesHeartbeat,
   );
 });
 
@@ -207,9 +207,9 @@ test('a snapshot is written only if one is asked for, or the log has a gap or is
   expectRule(
     WORK,
     ({ wantsSnapshot }, { action }) => action.kind === 'snapshot' && !wantsSnapshot,
-    ({ duty, history }) => {
+    ({ role, history }) => {
       const hasReason = COVERAGES.get(history.coverage)!.hasGap || history.isLogLong || history.renewUpTo === 20;
-      return duty === 'all' && history.folder !== null && history.restUntil === RESTED && hasReason;
+      return role === 'primary' && history.folder !== null && history.backoffUntil === NO_BACKOFF && hasReason;
     },
   );
 });
@@ -217,30 +217,30 @@ test('a snapshot is written only if one is asked for, or the log has a gap or is
 test('a gap gets its snapshot first, and after a failure retention makes room first', () => {
   expectRule(
     WORK,
-    ({ duty, wantsSnapshot, history }) => {
-      const isAble = history.knowsKeys && history.restUntil === RESTED && history.folder !== null;
+    ({ role, wantsSnapshot, history }) => {
+      const isAble = history.knowsKeys && history.backoffUntil === NO_BACKOFF && history.folder !== null;
       const hasGap = history.coverage !== null && COVERAGES.get(history.coverage)!.hasGap;
-      return duty === 'all' && !wantsSnapshot && isAble && hasGap;
+      return role === 'primary' && !wantsSnapshot && isAble && hasGap;
     },
     ({ history }, { action }) =>
       action.kind === (history.hasFailedSnapshot && history.expiredUpTo === 20 ? 'delete-before' : 'snapshot'),
   );
 });
 
-test('the member in charge does not wait while its inspection is missing or 30 seconds old', () => {
+test('the primary does not wait while its inspection is missing or 30 seconds old', () => {
   expectRule(
     WORK,
-    ({ duty, wantsSnapshot, history }) =>
-      duty === 'all' && !wantsSnapshot && history.folder !== FOLDER && history.restUntil === RESTED,
-    (_, { action }) => action.kind !== 'wait' && action.kind !== 'sweep-pulses',
+    ({ role, wantsSnapshot, history }) =>
+      role === 'primary' && !wantsSnapshot && history.folder !== FOLDER && history.backoffUntil === NO_BACKOFF,
+    (_, { action }) => action.kind !== 'wait' && action.kind !== 'sweep-heartbeats',
   );
 });
 
-test('the lag is 0 exactly if the newest write can be restored and the files were checked within three pulses', () => {
+test('the lag is 0 exactly if the newest write can be restored and the files were checked within three heartbeats', () => {
   const cases = casesOf(
     {
-      duty: DUTIES,
-      vouchedAt: [NOW, NOW - 30_000, NOW - 30_001],
+      role: ROLES,
+      verifiedAt: [NOW, NOW - 30_000, NOW - 30_001],
       oldestUnsentAt: [null, NOW, NOW - 500],
       waiting: [null, { after: 19, since: NOW - 900 }, { after: 25, since: NOW - 900 }],
     },
@@ -249,16 +249,16 @@ test('the lag is 0 exactly if the newest write can be restored and the files wer
   expectRule(
     cases,
     () => true,
-    ({ history, vouchedAt }, { restorable, lagMs }) => {
+    ({ history, verifiedAt }, { restorable, lagMs }) => {
       const { reaches } = COVERAGES.get(history.coverage)!;
-      return restorable?.index === reaches && (lagMs === 0) === (reaches === APPLIED && vouchedAt >= NOW - 30_000);
+      return restorable?.index === reaches && (lagMs === 0) === (reaches === APPLIED && verifiedAt >= NOW - 30_000);
     },
   );
 });
 
 test.each<[string, Partial<Facts>, number]>([
   ['the oldest entry that waits for its upload', { oldestUnsentAt: NOW - 500 }, 500],
-  ['the last check, if that is overdue', { oldestUnsentAt: NOW - 500, vouchedAt: NOW - 40_000 }, 40_000],
+  ['the last check, if that is overdue', { oldestUnsentAt: NOW - 500, verifiedAt: NOW - 40_000 }, 40_000],
   ['a write that was lost after its upload', { oldestUnsentAt: NOW, waiting: { after: 25, since: NOW - 900 } }, 900],
   ['the next entry, once more can be restored', { oldestUnsentAt: NOW - 7, waiting: { after: 24, since: 0 } }, 7],
 ])('the lag counts from %s', (_, facts, lagMs) => {

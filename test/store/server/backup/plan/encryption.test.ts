@@ -90,7 +90,7 @@ test.each([
   member.apply();
   run(3000);
   expect(uploads()).toBe(files);
-  // Without good news, the followers upload.
+  // Since the leader reports no progress, the followers upload.
   expect(status().progress !== null).toBe(files > 0);
   expect(String(askForSnapshot()[0]).includes('lacks --backup-encrypt-to')).toBe(files === 0);
 });

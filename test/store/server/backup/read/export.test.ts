@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { wait } from '../../../../../src/base/util/task.js';
 import { decodeInternalRequest, Entry, EntryType, InternalKind } from '../../../../../src/base/wire/index.js';
-import type { Pieces } from '../../../../../src/store/server/backup/layout/file-bytes.js';
+import type { Chunks } from '../../../../../src/store/server/backup/layout/file-bytes.js';
 import type { BackupFile } from '../../../../../src/store/server/backup/layout/layout.js';
 import { checkSnapshot } from '../../../../../src/store/server/backup/layout/snapshot-file.js';
 import { readCatalog } from '../../../../../src/store/server/backup/read/catalog.js';
@@ -23,7 +23,7 @@ function setUp(...files: TestFile[]) {
   const step = (text: string) => wait((done) => done(null, void steps.push(text)));
   const replica = {
     mvcc,
-    *load(file: BackupFile, plain: Pieces) {
+    *load(file: BackupFile, plain: Chunks) {
       yield* checkSnapshot(file, plain);
       mvcc.currentRev = file.revision;
       yield* step(`load ${file.index}`);

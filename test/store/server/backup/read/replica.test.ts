@@ -10,7 +10,7 @@ import {
   makeDeleteRangeRequest,
   makeRangeRequest,
 } from '../../../../../src/base/wire/index.js';
-import { piecesOf } from '../../../../../src/store/server/backup/layout/file-bytes.js';
+import { chunksOf } from '../../../../../src/store/server/backup/layout/file-bytes.js';
 import { Replica } from '../../../../../src/store/server/backup/read/replica.js';
 import { framed, put, request, snapshot, snapshotChunks, span } from '../files.js';
 import { Machine } from '../machine.js';
@@ -23,7 +23,7 @@ function setUp() {
     machine.run(
       replica.load(
         snapshot(index),
-        piecesOf((done) => done(null, bytes.shift() ?? null)),
+        chunksOf((done) => done(null, bytes.shift() ?? null)),
       ),
     );
   load(5, framed(snapshotChunks(5)));

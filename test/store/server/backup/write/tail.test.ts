@@ -5,15 +5,15 @@ import { markAt, put, span } from '../files.js';
 import { START, WALL } from '../machine.js';
 import { Member } from '../member.js';
 
-/** Memory that counts for a piece with one entry of two digits. */
-const pieceBytes = () => bodyBytes([put(11)]) + 280;
+/** Memory that counts for a batch with one entry of two digits. */
+const batchBytes = () => bodyBytes([put(11)]) + 280;
 
 function setUp(bytesMax = 1 << 20, firstIndex = 1) {
   const member = new Member();
   member.raft.firstIndex = firstIndex;
   const tail = new Tail(member.env.clock, member.raft, { index: 10, revision: 110 }, bytesMax);
   member.onApplied = (entries) => tail.add(entries, member.mvcc.currentRev, 7);
-  /** Returns the indexes in each piece that would go into the next file. */
+  /** Returns the indexes in each batch that would go into the next file. */
   const taken = (bytes = Infinity) =>
     tail.take(bytes).map(({ body }) => readBody(body).entries.map(({ index }) => index));
   const applyEach = (...counts: number[]) => {
@@ -30,7 +30,7 @@ test('a tail begins empty, at the state of the store, without a lower bound of i
   expect(setUp(1000, 11).tail.last.link).toBe(0);
 });
 
-test('entries that are applied together become a piece with their moment, and the link of the entry before them', () => {
+test('entries that are applied together become a batch with their moment, and the link of the entry before them', () => {
   const { member, tail, taken } = setUp();
   member.pass(50);
   member.apply(2);
@@ -47,22 +47,22 @@ test('entries that are applied together become a piece with their moment, and th
   expect([taken(), readBody(tail.oldest!.body).revision]).toEqual([[[11, 12]], 112]);
 });
 
-test('a piece is dropped when the backup has its last entry', () => {
+test('a batch is dropped when the backup has its last entry', () => {
   const { tail, taken, applyEach } = setUp();
   applyEach(1, 2, 1);
   tail.keepAfter(12);
   expect(taken()).toEqual([[12, 13], [14]]);
   tail.keepAfter(13);
-  expect([taken(), tail.bytes]).toEqual([[[14]], pieceBytes()]);
+  expect([taken(), tail.bytes]).toEqual([[[14]], batchBytes()]);
 });
 
-test('a file takes pieces until it has reached its size', () => {
+test('a file takes batches until it has reached its size', () => {
   const { taken, applyEach } = setUp();
   applyEach(1, 1, 1);
-  expect([1, pieceBytes(), pieceBytes() + 1].map((bytes) => taken(bytes).length)).toEqual([1, 1, 2]);
+  expect([1, batchBytes(), batchBytes() + 1].map((bytes) => taken(bytes).length)).toEqual([1, 1, 2]);
 });
 
-test('the piece after a snapshot from the leader has no link to the one before it, and begins another file', () => {
+test('the batch after a snapshot from the leader has no link to the one before it, and begins another file', () => {
   const { member, tail, taken, applyEach } = setUp();
   applyEach(1, 1);
   member.skip(1);
@@ -73,7 +73,7 @@ test('the piece after a snapshot from the leader has no link to the one before i
 });
 
 test('a full tail keeps its oldest entries, and takes no others until it is empty', () => {
-  const { member, tail, taken, applyEach } = setUp(2 * pieceBytes());
+  const { member, tail, taken, applyEach } = setUp(2 * batchBytes());
   applyEach(1, 1, 1);
   expect([taken(), tail.last.index]).toEqual([[[11], [12]], 13]);
   tail.keepAfter(11);

@@ -13,20 +13,20 @@ import { afterCheck, afterLoss, hasGap, startingAt } from '../plan/coverage.js';
 import type { Action } from '../plan/decide.js';
 import { HOUR_MS, inspectEveryMs } from '../plan/decide.js';
 import type { Encryption, NewestFile } from '../plan/encryption.js';
-import type { FolderFacts, Work } from '../plan/facts.js';
+import type { FolderFacts, TaskKind } from '../plan/facts.js';
 import type { Clocks } from './clocks.js';
 import type { ReadBarrier } from './commit-floor.js';
-import { Inspector } from './inspect.js';
-import type { Ledger } from './ledger.js';
-import type { Pulse } from './pulse.js';
+import type { Heartbeat } from './heartbeat.js';
+import { FolderInspector } from './inspect.js';
 import type { ReadAccess } from './read-access.js';
 import type { Report } from './report.js';
 import { KEYS_UNKNOWN } from './report.js';
 import { deleteBefore } from './retention.js';
 import { writeSnapshot } from './snapshot-upload.js';
 import type { Tail } from './tail.js';
+import type { Watermark } from './watermark.js';
 
-export interface UpkeepParts {
+export interface MaintenanceParts {
   readonly env: Env;
   readonly log: Logger;
   readonly config: MemberConfig;
@@ -39,8 +39,8 @@ export interface UpkeepParts {
   readonly report: Report;
   readonly ages: Ages;
   readonly readAccess: ReadAccess;
-  readonly ledger: Ledger;
-  readonly pulse: Pulse;
+  readonly watermark: Watermark;
+  readonly heartbeat: Heartbeat;
   /** Called for each snapshot that this member has written and checked. */
   readonly onSnapshot: (snapshot: BackupFile) => void;
   /** Called after each action. @param foreign a file in this history's folder that another cluster has written */
@@ -50,32 +50,32 @@ export interface UpkeepParts {
 /** The pause after a failure doubles from the first to the second. */
 const RETRY_MS = 500;
 const RETRY_MS_MAX = 5000;
-const SNAPSHOT_REST_MS_MAX = 600_000;
+const SNAPSHOT_BACKOFF_MS_MAX = 600_000;
 const SWEEP_EVERY_MS = 600_000;
 
 /** Carries out the actions of decide.ts, one at a time, and notes their results as facts. */
-export class Upkeep {
+export class FolderMaintenance {
   folder: FolderFacts | null = null;
   prunedTo = -1;
-  readonly restUntil: Record<Work, number> = { inspection: 0, snapshot: 0, retention: 0, sweep: 0 };
-  readonly #parts: UpkeepParts;
+  readonly backoffUntil: Record<TaskKind, number> = { inspection: 0, snapshot: 0, retention: 0, sweep: 0 };
+  readonly #parts: MaintenanceParts;
   readonly #history: string;
-  readonly #inspector: Inspector;
+  readonly #inspector: FolderInspector;
   readonly #failures: Record<'inspection' | 'snapshot', { readonly error: Error; readonly retryMs: number } | null> = {
     inspection: null,
     snapshot: null,
   };
-  /** Name of the snapshot from which the ledger counts the bytes of the log. */
+  /** Name of the snapshot from which the watermark counts the bytes of the log. */
   #countedFrom: string | undefined;
   /** Index of the last snapshot that was reported as vanished. */
   #vanishedIndex = -1;
   #isBusy = false;
   #cancel: (() => void) | null = null;
 
-  constructor(parts: UpkeepParts, history: string) {
+  constructor(parts: MaintenanceParts, history: string) {
     this.#parts = parts;
     this.#history = history;
-    this.#inspector = new Inspector(parts, history);
+    this.#inspector = new FolderInspector(parts, history);
   }
 
   get failure(): Error | null {
@@ -97,9 +97,9 @@ export class Upkeep {
 
   /** Spares a history that has just begun its first inspection. */
   assumeEmpty(): void {
-    const { env, tail, ledger, encryption } = this.#parts;
+    const { env, tail, watermark, encryption } = this.#parts;
     this.folder = { listedAt: env.clock.now(), endedAt: env.clock.now(), snapshots: [] };
-    ledger.set(startingAt(tail.last.index, { isResumed: true }));
+    watermark.set(startingAt(tail.last.index, { isResumed: true }));
     encryption.saw('none');
   }
 
@@ -130,21 +130,21 @@ export class Upkeep {
     if (action.kind === 'snapshot') yield* this.#retried('snapshot', this.#snapshot());
     else if (action.kind === 'read-back') yield* this.#forRetention(this.#readBack(action.snapshot));
     else if (action.kind === 'delete-before') yield* this.#forRetention(this.#deleteBefore(action.snapshot));
-    else yield* this.#sweepPulses();
+    else yield* this.#sweepHeartbeats();
     return null;
   }
 
-  /** Runs work that the backup depends on. After a failure, it is tried again soon. */
-  *#retried<T>(work: 'inspection' | 'snapshot', task: Task<T>): Task<T> {
+  /** Runs a task that the backup depends on. After a failure, the task is tried again soon. */
+  *#retried<T>(kind: 'inspection' | 'snapshot', task: Task<T>): Task<T> {
     try {
       const result = yield* task;
-      this.#failures[work] = null;
+      this.#failures[kind] = null;
       return result;
     } catch (error) {
-      const last = this.#failures[work];
+      const last = this.#failures[kind];
       const retryMs = last === null ? RETRY_MS : Math.min(2 * last.retryMs, RETRY_MS_MAX);
-      this.#failures[work] = { error: error as Error, retryMs };
-      this.restUntil[work] = Math.max(this.restUntil[work], this.#parts.env.clock.now() + retryMs);
+      this.#failures[kind] = { error: error as Error, retryMs };
+      this.backoffUntil[kind] = Math.max(this.backoffUntil[kind], this.#parts.env.clock.now() + retryMs);
       this.forget();
       throw error;
     }
@@ -157,18 +157,18 @@ export class Upkeep {
       yield* task;
     } catch (err) {
       if (err instanceof AssertionError) throw err;
-      this.restUntil.retention = env.clock.now() + Math.min(HOUR_MS, config.backupRetentionMs / 4);
+      this.backoffUntil.retention = env.clock.now() + Math.min(HOUR_MS, config.backupRetentionMs / 4);
       log.warn('cannot delete old backup files', { error: (err as Error).message });
     }
   }
 
   /** @returns the name of a foreign file, if it finds one */
   *#inspect(): Task<string | null> {
-    const { env, config, ages, ledger, report } = this.#parts;
+    const { env, config, ages, watermark, report } = this.#parts;
     const inspector = this.#inspector;
     const listedAt = env.clock.now();
     // What the cluster learns from now on may be newer than the lists.
-    const promised = ledger.coverage?.shipped ?? 0;
+    const promised = watermark.coverage?.shipped ?? 0;
     const knownIndex = ages.appliedBefore(0);
     const newest = (yield* inspector.listSnapshots()).at(-1);
     if ((newest?.index ?? -1) < knownIndex && knownIndex > this.#vanishedIndex) {
@@ -191,7 +191,7 @@ export class Upkeep {
    * @returns a foreign file, if it finds one
    */
   *#inspectLog(snapshot: BackupFile | undefined, promised: number): Task<BackupFile | undefined> {
-    const { tail, ledger, encryption, report } = this.#parts;
+    const { tail, watermark, encryption, report } = this.#parts;
     const survey = yield* this.#inspector.surveyLog(snapshot);
     const { end } = survey;
     const latest = snapshot === undefined ? survey.latest : [snapshot, ...survey.latest];
@@ -200,19 +200,19 @@ export class Upkeep {
     if (foreign !== undefined) return foreign;
 
     // The log goes on at once, while the files are still being read.
-    if (ledger.coverage === null) {
-      ledger.set(startingAt(end?.index ?? tail.last.index, { isResumed: end === null || end.first === 0 }));
+    if (watermark.coverage === null) {
+      watermark.set(startingAt(end?.index ?? tail.last.index, { isResumed: end === null || end.first === 0 }));
     }
     // A list shows only the compressed sizes, so what this member has counted since the same snapshot may be more.
-    ledger.logBytes = Math.max(survey.bytes, snapshot?.name === this.#countedFrom ? ledger.logBytes : 0);
+    watermark.logBytes = Math.max(survey.bytes, snapshot?.name === this.#countedFrom ? watermark.logBytes : 0);
     this.#countedFrom = snapshot?.name;
 
     // An unchecked file has the right size. That is enough for the lag, and the metrics show it, but it lets nothing be deleted.
     const reached = (yield* this.#inspector.check(survey)) === 'damaged' ? null : end;
-    if (reached !== null && reached.index >= promised) ledger.set(afterCheck(ledger.known, reached));
+    if (reached !== null && reached.index >= promised) watermark.set(afterCheck(watermark.known, reached));
     else {
-      if (reached !== null && !hasGap(ledger.known)) report.lostLog(reached.revision);
-      ledger.set(afterLoss(ledger.known, reached));
+      if (reached !== null && !hasGap(watermark.known)) report.lostLog(reached.revision);
+      watermark.set(afterLoss(watermark.known, reached));
     }
     return undefined;
   }
@@ -228,17 +228,17 @@ export class Upkeep {
   }
 
   *#snapshot(): Task<void> {
-    const { env, log, ages, ledger, encryption, onSnapshot } = this.#parts;
+    const { env, log, ages, watermark, encryption, onSnapshot } = this.#parts;
     const { keys } = encryption;
     if (keys === null) throw new Error(KEYS_UNKNOWN);
     const start = env.clock.now();
-    const bytesBefore = ledger.logBytes;
+    const bytesBefore = watermark.logBytes;
     let name: string;
     try {
       name = yield* writeSnapshot(this.#parts, this.#history, keys);
     } finally {
       // A destination that cannot keep up, or is full, gets snapshots half of the time at most.
-      this.restUntil.snapshot = env.clock.now() + Math.min(env.clock.now() - start, SNAPSHOT_REST_MS_MAX);
+      this.backoffUntil.snapshot = env.clock.now() + Math.min(env.clock.now() - start, SNAPSHOT_BACKOFF_MS_MAX);
     }
     const written = (yield* this.#inspector.listSnapshots()).find((file) => file.name === name);
     if (written === undefined || (yield* this.#inspector.readSnapshot(written)) === 'damaged') {
@@ -247,8 +247,8 @@ export class Upkeep {
     this.folder = null;
     this.#countedFrom = name;
     this.#vanishedIndex = -1;
-    ledger.logBytes -= bytesBefore;
-    ledger.set(afterCheck(ledger.known, written));
+    watermark.logBytes -= bytesBefore;
+    watermark.set(afterCheck(watermark.known, written));
     ages.note([[written.index, 0]]);
     encryption.saw(storageOf(written));
     log.info('wrote a snapshot to the backup', { file: name, revision: written.revision, bytes: written.size });
@@ -267,15 +267,15 @@ export class Upkeep {
     if (files > 0) log.info('deleted backup files that are older than --backup-retention', { files });
   }
 
-  *#sweepPulses(): Task<void> {
-    const { env, config, log, pulse } = this.#parts;
+  *#sweepHeartbeats(): Task<void> {
+    const { env, config, log, heartbeat } = this.#parts;
     try {
-      yield* pulse.sweep(config.backupRetentionMs);
+      yield* heartbeat.sweep(config.backupRetentionMs);
     } catch (err) {
-      // Pulses are empty. Retention warns if the destination refuses deletions.
-      log.debug('cannot delete old pulses from the backup', { error: (err as Error).message });
+      // Heartbeats are empty. Retention warns if the destination refuses deletions.
+      log.debug('cannot delete old heartbeats from the backup', { error: (err as Error).message });
     }
-    this.restUntil.sweep = env.clock.now() + SWEEP_EVERY_MS;
+    this.backoffUntil.sweep = env.clock.now() + SWEEP_EVERY_MS;
   }
 }
 

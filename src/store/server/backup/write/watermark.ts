@@ -2,8 +2,8 @@ import { assert } from '../../../../base/util/assert.js';
 import type { Coverage } from '../plan/coverage.js';
 import type { Tail } from './tail.js';
 
-/** Holds the coverage of a history, which uploads, inspections and the leader all add to, and drops the uploaded entries from the tail. */
-export class Ledger {
+/** Tracks how far the backup reaches. Uploads, inspections and the leader's reports advance it, and the tail drops the entries below it. */
+export class Watermark {
   /** Bytes of log since the newest snapshot. Those of this member count before their compression. */
   logBytes = 0;
   readonly #tail: Tail;
