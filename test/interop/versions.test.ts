@@ -16,7 +16,7 @@ const TIMEOUT = { timeout: 120_000 };
 const QUICK = ['--strict-reconfig-check=false', '--bcrypt-cost=4'];
 
 function withEachEtcd(): void {
-  test('with users, a Keel that follows an etcd promotes a learner once that is level', TIMEOUT, async () => {
+  test('with users, a Keel that follows an etcd promotes a learner once it has caught up', TIMEOUT, async () => {
     cluster = await MixedCluster.start(['etcd', 'keel'], { flags: QUICK });
     await cluster.lead('m1');
     await cluster.ctl('user', 'add', 'root:secret');

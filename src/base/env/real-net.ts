@@ -14,7 +14,7 @@ const JOINED_BYTES_MAX = 4 << 10;
 /** TCP keepalive as in etcd's listeners, to detect a peer whose machine is gone. */
 const TCP_KEEPALIVE_MS = 30_000;
 
-/** Node gives up one address of a name before it tries the next. Its default of 250 ms is less than a long line needs. */
+/** Node gives up on one address of a name before it tries the next. Its default of 250 ms is too short for a high-latency link. */
 const NEXT_ADDRESS_MS = 2000;
 
 /** Prefix of an address to dial over TLS. */

@@ -76,9 +76,9 @@ export function* logRecords(log: Buffer, mends = false): Generator<LogRecord, vo
     const end = at + HEADER_BYTES + length;
     // The last record may be incomplete. LevelDB ignores it too.
     if (end > log.length) return;
-    const piece = end > at + left ? null : verified(log.subarray(at + 6, end), log.readUInt32LE(at), mends);
-    const type = piece?.bytes[0] ?? 0;
-    if (piece === null || type < 1 || type > 4) {
+    const fragment = end > at + left ? null : verified(log.subarray(at + 6, end), log.readUInt32LE(at), mends);
+    const type = fragment?.bytes[0] ?? 0;
+    if (fragment === null || type < 1 || type > 4) {
       yield { at, data: null, isMended: false };
       record = null;
       at += left;
@@ -86,8 +86,8 @@ export function* logRecords(log: Buffer, mends = false): Generator<LogRecord, vo
     }
     if (type === 1 || type === 2) record = { at, parts: [], isMended: false };
     if (record !== null) {
-      record.parts.push(piece.bytes.subarray(1));
-      record.isMended ||= piece.isMended;
+      record.parts.push(fragment.bytes.subarray(1));
+      record.isMended ||= fragment.isMended;
       if (type === 1 || type === 4)
         yield { at: record.at, data: Buffer.concat(record.parts), isMended: record.isMended };
     }

@@ -15,12 +15,12 @@ const HALVINGS_MAX = 200;
 export async function markTables(db: ClassicLevel<Buffer, Buffer>, gte: Buffer, lt: Buffer): Promise<void> {
   const suffix = randomBytes(16);
   const marks = [lt];
-  const pieces: [gte: Buffer, lt: Buffer, depth: number][] = [[gte, lt, 0]];
-  for (let piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {
-    const [from, to, depth] = piece;
+  const subranges: [gte: Buffer, lt: Buffer, depth: number][] = [[gte, lt, 0]];
+  for (let subrange = subranges.pop(); subrange !== undefined; subrange = subranges.pop()) {
+    const [from, to, depth] = subrange;
     const mid = depth < HALVINGS_MAX ? middleKey(from, to) : null;
     if (mid === null || (await db.approximateSize(from, to)) <= GAP_BYTES) marks.push(from);
-    else pieces.push([mid, to, depth + 1], [from, mid, depth + 1]);
+    else subranges.push([mid, to, depth + 1], [from, mid, depth + 1]);
   }
   const batch = db.batch();
   for (const mark of marks) batch.del(Buffer.concat([mark, suffix]));

@@ -148,7 +148,7 @@ function entries(contents: Buffer, path: string, { at }: Handle): Handle[] {
   return found;
 }
 
-/** Reads the file in large pieces. @param blocks in order and without gaps */
+/** Reads the file in large chunks. @param blocks in order and without gaps */
 async function verifyBlocks(file: FileHandle, path: string, blocks: readonly Handle[]): Promise<void> {
   let window: Buffer = Buffer.alloc(0);
   let start = 0;

@@ -2,7 +2,7 @@
  * Checks the URL of a destination of backups.
  * @returns what is wrong with it, or null. The text never repeats the URL, which may have a password in it
  */
-export function flawOfBackupUrl(text: string): string | null {
+export function backupUrlError(text: string): string | null {
   const [, scheme, host = '', path = ''] = /^([a-z0-9]+):\/\/([^/]*)(.*)$/s.exec(text) ?? [];
   if (scheme !== 'file' && scheme !== 's3') return 'must be file:///DIR or s3://BUCKET/PREFIX';
   if (scheme === 's3' && (/[@:?#]/.test(host) || /[?#]/.test(path))) {

@@ -169,17 +169,17 @@ export function compileBlocks(table: Int32Array): Blocks | null {
     b: (crc: number, at: number, end: number) => number;
   };
   new Int32Array(m.buffer).set(table);
-  const piece = new Uint8Array(m.buffer, INPUT, INPUT_BYTES);
+  const window = new Uint8Array(m.buffer, INPUT, INPUT_BYTES);
   return (crc, buf, start, end) => {
-    if (start === 0 && buf.length <= piece.length && buf.length - end < 2 * BLOCK_BYTES) {
+    if (start === 0 && buf.length <= window.length && buf.length - end < 2 * BLOCK_BYTES) {
       // Copies the whole buffer if only a partial block is left over: a subarray costs as much as the copy.
-      piece.set(buf);
+      window.set(buf);
       return b(crc, INPUT, INPUT + end);
     }
     let c = crc;
-    for (let at = start; at < end; at += piece.length) {
-      const to = Math.min(end, at + piece.length);
-      piece.set(buf.subarray(at, to));
+    for (let at = start; at < end; at += window.length) {
+      const to = Math.min(end, at + window.length);
+      window.set(buf.subarray(at, to));
       c = b(c, INPUT, INPUT + to - at);
     }
     return c;

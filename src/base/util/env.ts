@@ -20,7 +20,7 @@ export interface Env {
   readonly net: Net;
   readonly crypto: SlowCrypto;
   readonly log: Logger;
-  /** Opens a destination of backups, whose URL has passed `flawOfBackupUrl`. The caller closes it. */
+  /** Opens a destination of backups, whose URL has passed `backupUrlError`. The caller closes it. */
   openObjects(url: string, options?: ObjectStoreOptions): ObjectStore;
   readonly packer: Packer;
   /** Stops the member at once, after a failed fsync or assertion. In the real environment the process exits with 1. */

@@ -15,8 +15,8 @@ export function hmacSha256(key: Buffer, text: string): Buffer {
 export class Sha256 {
   readonly #hash = createHash('sha256');
 
-  update(piece: Buffer): void {
-    this.#hash.update(piece);
+  update(chunk: Buffer): void {
+    this.#hash.update(chunk);
   }
 
   /** @returns 32 bytes. No call may follow. */

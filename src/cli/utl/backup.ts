@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { findBadIdentity } from '../../base/env/backup/real-packer.js';
 import type { RealEnv } from '../../base/env/real-env.js';
-import { flawOfBackupUrl } from '../../base/util/backup-url.js';
+import { backupUrlError } from '../../base/util/backup-url.js';
 import { isoTime } from '../../base/util/iso-time.js';
 import { identitiesIn } from '../../base/util/packer.js';
 import type { Archive, Catalog, Range, Task } from '../../store/embed/offline.js';
@@ -38,7 +38,7 @@ export async function withBackup(
   url: string,
   work: (backup: OpenBackup) => Promise<void>,
 ): Promise<void> {
-  const flaw = flawOfBackupUrl(url);
+  const flaw = backupUrlError(url);
   if (flaw !== null) throw badArgs(`the URL of a backup ${flaw}`);
   const chosen = flags.changed('history') ? flags.string('history') : '';
   const keyFiles = new Set(flags.changed('identity') ? flags.strings('identity') : []);

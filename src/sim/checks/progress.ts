@@ -9,7 +9,7 @@ import type { Oracle } from './oracle.js';
 const LOOK_MS = 100;
 /** Changes of the conditions after which the check gives up. */
 const ROUNDS_MAX = 5;
-/** Share of the slowest line that writes may take. Above it no member has to get level. */
+/** Fraction of the slowest link that writes may take. Above it no member has to catch up. */
 const LOAD_MAX = 0.4;
 
 // The check states its own limits. If it took them from the members' code, a mistake there would widen the limits too.
@@ -32,7 +32,7 @@ export type Verdict = 'shown' | 'no quorum' | 'overloaded' | 'unsteady' | 'not c
 
 /**
  * I17: progress while faults last. After the load the faults stay as they are, and only so many end that a quorum can
- * talk and write. Clients go on. Each member that can talk to the others must then get level and do its `REQUIRED_CALLS`.
+ * talk and write. Clients go on. Each member that can talk to the others must then catch up and do its `REQUIRED_CALLS`.
  */
 export class Progress {
   readonly #cluster: SimCluster;

@@ -10,12 +10,12 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: 'store/lease/lessor.js', from: 'this.#primary = false;', to: 'return;' },
       {
-        file: 'store/server/requests/lease-keeper.js',
+        file: 'store/server/requests/lease-expiry.js',
         from: 'if (term === 0 || now < this.#nextCheck',
         to: 'if ((term === 0 && !this.#lessor.isPrimary) || now < this.#nextCheck',
       },
       {
-        file: 'store/server/requests/lease-keeper.js',
+        file: 'store/server/requests/lease-expiry.js',
         from: 'this.#checking = true;',
         to: 'if (this.#lessor.isPrimary) return this.#revokeExpired(); this.#checking = true;',
       },

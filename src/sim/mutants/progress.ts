@@ -100,8 +100,8 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     breaks: 'a leader whose disk hangs lets leases expire that it could not renew',
     edits: [
       NO_HAND_OVER,
-      { file: 'store/server/requests/lease-keeper.js', from: 'this.#lessor.hold(id, this.#clock.now());', to: '' },
-      { file: 'store/server/requests/lease-keeper.js', from: 'stallMs > STALL_TIMEOUTS * extendMs', to: 'false' },
+      { file: 'store/server/requests/lease-expiry.js', from: 'this.#lessor.hold(id, this.#clock.now());', to: '' },
+      { file: 'store/server/requests/lease-expiry.js', from: 'stallMs > STALL_TIMEOUTS * extendMs', to: 'false' },
     ],
     settings: lasting(['disk-hang'], { progress: false, loadMs: 20_000, opsPerSecond: 20, others: { renewers: 2 } }),
   },

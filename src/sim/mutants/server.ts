@@ -41,7 +41,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     breaks: '--auto-defrag does not clear the alarm after a compaction',
     settings: focus([], { others: { maintainers: 1 }, valueBytesMax: 2000, keys: 4 }),
     needs: ({ config, mixedConfig }) => config.autoDefrag === true && config.quotaBackendBytes > 0 && !mixedConfig,
-    edits: [{ file: 'store/server/maintenance/upkeep.js', from: 'this.#autoDefrag?.tick(now);', to: '' }],
+    edits: [{ file: 'store/server/maintenance/background-jobs.js', from: 'this.#autoDefrag?.tick(now);', to: '' }],
   },
   {
     name: 'server-lease-wall-clock',
@@ -50,17 +50,17 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     settings: focus(['wall-jump'], { leaseHolders: 3 }),
     edits: [
       {
-        file: 'store/server/requests/lease-keeper.js',
+        file: 'store/server/requests/lease-expiry.js',
         from: 'this.#clock = parts.clock;',
         to: 'this.#clock = { now: () => parts.clock.wall() };',
       },
       {
-        file: 'store/server/requests/lease-keeper.js',
+        file: 'store/server/requests/lease-expiry.js',
         from: '}, this.#clock.now());',
         to: '}, this.#parts.clock.now());',
       },
       {
-        file: 'store/server/requests/lease-keeper.js',
+        file: 'store/server/requests/lease-expiry.js',
         from: 'now, confirmedAt)',
         to: 'now, confirmedAt + now - this.#parts.clock.now())',
       },

@@ -61,7 +61,7 @@ export const VALUE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${VALUES}/collector.js`,
-        from: 'this.#level.compactRange(NOWHERE_GTE, NOWHERE_LT,',
+        from: 'this.#db.compactRange(NOWHERE_GTE, NOWHERE_LT,',
         to: '((then) => this.#timers.defer(() => then(null)))(',
       },
     ],

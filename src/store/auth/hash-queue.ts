@@ -16,8 +16,8 @@ export interface HashJob {
   refuse(): void;
 }
 
-/** Waiting jobs of one user or of one host. */
-interface Share {
+/** The waiting jobs of one user or of one host: a flow, in the terms of fair queueing. */
+interface Flow {
   jobs: number;
   /** Turn in which it was last served, or in which it began to wait. */
   turn: number;
@@ -32,8 +32,8 @@ interface Share {
  */
 export class HashQueue {
   readonly #waiting: HashJob[] = [];
-  readonly #users = new Map<string, Share>();
-  readonly #hosts = new Map<string, Share>();
+  readonly #users = new Map<string, Flow>();
+  readonly #hosts = new Map<string, Flow>();
   readonly #running = new Set<HashJob>();
   #overflow: HashJob[] = [];
   #isDispatching = false;
@@ -43,8 +43,8 @@ export class HashQueue {
     this.#waiting.push(job);
     this.#count(job, 1);
     if (this.#waiting.length + this.#running.size > JOBS_MAX) {
-      const crowd = (one: HashJob): number => this.#sharesOf(one).reduce((sum, { jobs }) => sum + jobs, 0);
-      this.#evict(this.#waiting.reduce((worst, one) => (crowd(one) >= crowd(worst) ? one : worst)));
+      const backlog = (one: HashJob): number => this.#flowsOf(one).reduce((sum, { jobs }) => sum + jobs, 0);
+      this.#evict(this.#waiting.reduce((worst, one) => (backlog(one) >= backlog(worst) ? one : worst)));
     }
     this.#runNext();
   }
@@ -76,7 +76,7 @@ export class HashQueue {
     while (this.#running.size < RUNNING_MAX && this.#waiting.length > 0) {
       const job = this.#waiting.reduce((first, one) => (this.#isBefore(one, first) ? one : first));
       this.#turn++;
-      for (const share of this.#sharesOf(job)) share.turn = this.#turn;
+      for (const flow of this.#flowsOf(job)) flow.turn = this.#turn;
       this.#running.add(job);
       this.#take(job).run((isWrongPassword = false) => this.#finish(job, isWrongPassword));
     }
@@ -93,13 +93,13 @@ export class HashQueue {
 
   /** Compares the later of each job's two turns. Jobs of one host, or of one user, may tie in that, and the other turn decides. */
   #isBefore(a: HashJob, b: HashJob): boolean {
-    const turnsOf = (job: HashJob): number[] => this.#sharesOf(job).map(({ turn }) => turn);
+    const turnsOf = (job: HashJob): number[] => this.#flowsOf(job).map(({ turn }) => turn);
     const [ofA, ofB] = [turnsOf(a), turnsOf(b)];
     return (Math.max(...ofA) - Math.max(...ofB) || Math.min(...ofA) - Math.min(...ofB)) < 0;
   }
 
-  #sharesOf({ user, host }: HashJob): Share[] {
-    return [this.#users.get(user) as Share, this.#hosts.get(host) as Share];
+  #flowsOf({ user, host }: HashJob): Flow[] {
+    return [this.#users.get(user) as Flow, this.#hosts.get(host) as Flow];
   }
 
   #take(job: HashJob): HashJob {
@@ -109,11 +109,11 @@ export class HashQueue {
   }
 
   #count({ user, host }: HashJob, change: number): void {
-    for (const [shares, name] of [[this.#users, user] as const, [this.#hosts, host] as const]) {
-      const share = shares.get(name) ?? { jobs: 0, turn: this.#turn };
-      share.jobs += change;
-      if (share.jobs === 0) shares.delete(name);
-      else shares.set(name, share);
+    for (const [flows, name] of [[this.#users, user] as const, [this.#hosts, host] as const]) {
+      const flow = flows.get(name) ?? { jobs: 0, turn: this.#turn };
+      flow.jobs += change;
+      if (flow.jobs === 0) flows.delete(name);
+      else flows.set(name, flow);
     }
   }
 }

@@ -3,7 +3,7 @@ import type { PeerIdentity } from './api.js';
 import type { DialEnv } from './dial.js';
 import { Dial } from './dial.js';
 import { packr } from './envelope.js';
-import { FrameReader, FrameType, frameHeader } from './frame.js';
+import { FrameType, frameHeader, PeerFrameReader } from './frame.js';
 import type { Purpose, Refuse, Welcome } from './handshake.js';
 import { decodeRefuse, decodeWelcome, encodeHello } from './handshake.js';
 import { peerError } from './pending-requests.js';
@@ -44,7 +44,7 @@ export interface ChannelOptions {
 /** A connection that we dialed. Sends the hello, then frames. */
 export class Channel {
   readonly #conn: Dial;
-  readonly #reader = new FrameReader();
+  readonly #reader = new PeerFrameReader();
   readonly #handlers: ChannelHandlers;
   readonly #silence: Watchdog;
   readonly #traffic: Traffic;

@@ -17,7 +17,7 @@ const STAGGER_MS = 1000;
 const ATTEMPTS_MAX = 5;
 
 /**
- * A connection to whichever of a member's addresses answers first. A silent attempt is not given up, since the line or the
+ * A connection to whichever of a member's addresses answers first. A silent attempt is not given up, since the network or the
  * resolver may be slow; fresh ones start beside it, since TCP waits ever longer to repeat its first packet and would be late to
  * find a host that is back.
  */
@@ -42,7 +42,7 @@ export class Dial extends PendingConn {
       const message = `no answer from ${this.#addresses.join(', ')} within ${DIAL_MS} ms`;
       return this.#fail(Object.assign(new Error(message), { code: DIAL_TIMEOUT }));
     }
-    // The oldest attempt stays: on a slow line it is the one that gets through.
+    // The oldest attempt stays: on a slow link it is the one that gets through.
     if (this.#attempts.length === ATTEMPTS_MAX) this.#attempts.splice(1, 1)[0]?.destroy();
     const address = this.#addresses[this.#started++ % this.#addresses.length] as string;
     const conn = this.#env.net.dial(address);

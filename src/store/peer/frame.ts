@@ -34,7 +34,7 @@ export const FrameType = {
   ChunkDone: 11,
   Ping: 12,
   Pong: 13,
-  /** Bytes are arriving. On a thin line a ping, or the end of a frame, may be far behind them. */
+  /** Bytes are arriving. On a slow link, a ping, or the end of a frame, may be far behind them. */
   Alive: 14,
   /** A term as f64, then as Forward. The receiver appends them in that term or not at all. Sent only if its Welcome allows. */
   ForwardInTerm: 15,
@@ -54,7 +54,7 @@ export function frameHeader(type: number, payloadBytes: number): Buffer {
 }
 
 /** Splits a byte stream into frames. A payload is a view into the received chunk, or a copy if it came in several. */
-export class FrameReader {
+export class PeerFrameReader {
   /** Length of the longest frame that is accepted. */
   bytesMax = FRAME_BYTES_MAX;
   #chunks: Buffer[] = [];

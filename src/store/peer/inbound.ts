@@ -3,7 +3,7 @@ import type { PeerHandlers, PeerIdentity, SnapshotSink } from './api.js';
 import { decodeForward, decodeForwardInTerm, decodeMessages, decodeRequest, packr } from './envelope.js';
 import type { ForeignClient } from './foreign-client.js';
 import { detectForeignClient, isHttp } from './foreign-client.js';
-import { FRAME_BYTES_MAX, FrameReader, FrameType, frameHeader } from './frame.js';
+import { FRAME_BYTES_MAX, FrameType, frameHeader, PeerFrameReader } from './frame.js';
 import type { Hello, Refuse } from './handshake.js';
 import { checkHello, decodeHello, encodeRefuse, encodeWelcome } from './handshake.js';
 import { SNAPSHOT_STALL_MS } from './snapshot-stream.js';
@@ -40,7 +40,7 @@ export class Inbound {
   readonly #clock: Clock;
   readonly #silence: Watchdog;
   readonly #owner: InboundOwner;
-  readonly #reader = new FrameReader();
+  readonly #reader = new PeerFrameReader();
   /** undefined before the first bytes; null if they may be a member's. */
   #foreign: ForeignClient | null | undefined;
   #hello: Hello | null = null;

@@ -51,8 +51,8 @@ export interface LinkOwner extends LinkEvents {
 const SLOW_DIAL_MS = 3000;
 
 /**
- * Our two connections to one peer. Entries have one of their own, so that on a thin line heartbeats, votes and requests do not
- * wait behind them. The loss of either closes both, and they are dialed again.
+ * Our two connections to one peer. Entries have their own connection, so that heartbeats, votes and requests do not wait behind
+ * them on a slow network. The loss of either closes both, and they are dialed again.
  */
 export class Link implements PeerLink {
   readonly id: bigint;

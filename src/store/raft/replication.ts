@@ -61,7 +61,7 @@ function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): bo
 /** Asks a member where its log is, in case an append or its answer was lost. */
 export function nudge(r: Core, p: Progress): void {
   if (p.state === ProgressState.Probe && p.paused && !lacksLittle(r, p)) {
-    // On a thin line the first probe may still be on its way, and a copy for each heartbeat would fill the line.
+    // On a slow link the first probe may still be on its way, and a copy for each heartbeat would saturate the link.
     sendAppend(r, p, { withEntries: false });
     return;
   }

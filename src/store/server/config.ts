@@ -1,4 +1,4 @@
-import { flawOfBackupUrl } from '../../base/util/backup-url.js';
+import { backupUrlError } from '../../base/util/backup-url.js';
 import { parseZonedTime } from '../../base/util/iso-time.js';
 
 /** Configuration of a member, after flags, environment variables and files are merged. Times in ms, sizes in bytes. */
@@ -298,8 +298,8 @@ export function validate(config: MemberConfig): void {
 }
 
 function validateBackup(config: MemberConfig): void {
-  const flaw = config.backupUrl === '' ? null : flawOfBackupUrl(config.backupUrl);
-  if (flaw !== null) throw new ConfigError(`--backup-url ${flaw}`);
+  const error = config.backupUrl === '' ? null : backupUrlError(config.backupUrl);
+  if (error !== null) throw new ConfigError(`--backup-url ${error}`);
   if (!(config.backupRetentionMs >= 1000)) {
     throw new ConfigError(`--backup-retention must be at least 1s (set to ${config.backupRetentionMs}ms)`);
   }
@@ -319,8 +319,8 @@ function validateRestore(config: MemberConfig): void {
     if (!config.restoreTime && !config.restoreHistory && !config.restoreIdentityFile) return;
     throw new ConfigError('--restore-time, --restore-history and --restore-identity-file need --restore-from');
   }
-  const flaw = flawOfBackupUrl(config.restoreFrom);
-  if (flaw !== null) throw new ConfigError(`--restore-from ${flaw}`);
+  const error = backupUrlError(config.restoreFrom);
+  if (error !== null) throw new ConfigError(`--restore-from ${error}`);
   if (!config.autoRejoin && !config.membersFile)
     throw new ConfigError('--restore-from needs --members-file or --auto-rejoin');
   restoreTargetOf(config);

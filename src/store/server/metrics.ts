@@ -63,7 +63,10 @@ export interface MemberMetrics {
   readonly authRevision: number;
   /** Bytes of the backend that are not flushed yet. */
   readonly overlayBytes: number;
-  /** Bytes of the budget (0: none), of the keys and of their share, and the part of their size that the caches have. */
+  /**
+   * The memory budget (0: none), the memory of the keys and the size of their pool, in bytes; and the caches' size as a fraction
+   * of their full size.
+   */
   readonly memory: Readonly<Record<'budget' | 'keys' | 'keysMax' | 'scale', number>>;
   /** Rows of the backend. */
   readonly rows: number;

@@ -6,7 +6,7 @@ import { Entry } from '../../../src/base/wire/index.js';
 import type { PeerHandlers, PeerIdentity, SnapshotSink } from '../../../src/store/peer/api.js';
 import { NetPeerHub } from '../../../src/store/peer/hub.js';
 import { Message, MessageKind } from '../../../src/store/raft/index.js';
-import { flawOfRequest } from '../../../src/store/server/replication/peer-request-shapes.js';
+import { requestError } from '../../../src/store/server/replication/peer-request-shapes.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { anyOf, bytes, chunksOf, mostly } from './parts.js';
 
@@ -88,7 +88,7 @@ export class PeerRig {
       },
       onForward: () => this.answered(null),
       onRequest: (_from, kind, body, reply) => {
-        if (flawOfRequest(kind, body) === null) this.understood++;
+        if (requestError(kind, body) === null) this.understood++;
         reply({ code: 'ERR_BAD_REQUEST', message: kind }, null);
       },
       onSnapshot: () => sink,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { FRAME_BYTES_MAX, FrameReader, FrameType, frameHeader } from '../../../src/store/peer/frame.js';
+import { FRAME_BYTES_MAX, FrameType, frameHeader, PeerFrameReader } from '../../../src/store/peer/frame.js';
 import { check } from '../../support/fc.js';
 
 function frame(type: number, payload: Buffer): Buffer {
@@ -27,7 +27,7 @@ describe('peer frames', () => {
     check(
       fc.property(frames, fc.array(fc.nat(5000)), (sent, cuts) => {
         const stream = Buffer.concat(sent.map(([type, payload]) => frame(type, Buffer.from(payload))));
-        const reader = new FrameReader();
+        const reader = new PeerFrameReader();
         const got: [number, string][] = [];
         for (const piece of pieces(stream, cuts)) {
           expect(reader.push(piece, (type, payload) => got.push([type, payload.toString('hex')]))).toBeNull();
@@ -43,7 +43,7 @@ describe('peer frames', () => {
       const head = Buffer.alloc(5);
       head.writeUInt32LE(length, 0);
       head[4] = FrameType.Messages;
-      expect(new FrameReader().push(head, () => expect.unreachable())).toMatch(/frame of \d+ bytes/);
+      expect(new PeerFrameReader().push(head, () => expect.unreachable())).toMatch(/frame of \d+ bytes/);
     },
   );
 });

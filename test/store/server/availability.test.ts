@@ -29,7 +29,7 @@ class Cluster extends Serving {
     }
   }
 
-  /** Starts a follower behind a thin line that was away for `count` puts. */
+  /** Starts a follower behind a slow link that was away for `count` puts. */
   laggard(count: number, bytes: number, bytesPerSecond: number): SimNode {
     const node = this.follower;
     node.crash('process');

@@ -19,7 +19,7 @@ export interface Scene {
   readonly newcomer: Member;
   readonly load: Load;
   readonly joinMegabytes: number;
-  /** @returns ms until the member is level; Infinity after the limit */
+  /** @returns ms until the member has caught up; Infinity after the limit */
   level(member: Member, limitMs?: number): Promise<number>;
 }
 

@@ -10,11 +10,11 @@ type Bytes = AsyncGenerator<Uint8Array, void>;
 /** At this quality Brotli takes a third of the CPU time of the fastest gzip. */
 const COMPRESSION = { [constants.BROTLI_PARAM_QUALITY]: 1, [constants.BROTLI_PARAM_LGWIN]: 18 };
 /** The library encrypts in JavaScript, and this many bytes take less than a millisecond of the thread. */
-const PIECE_BYTES = 64 << 10;
+const CHUNK_BYTES = 64 << 10;
 
 export const realPacker: Packer = {
   pack(source, recipients) {
-    const compressed = through(createBrotliCompress({ chunkSize: PIECE_BYTES, params: COMPRESSION }), bytesOf(source));
+    const compressed = through(createBrotliCompress({ chunkSize: CHUNK_BYTES, params: COMPRESSION }), bytesOf(source));
     return sourceOf(recipients.length === 0 ? compressed : encrypt(compressed, recipients), (err) => err);
   },
 
@@ -22,7 +22,7 @@ export const realPacker: Packer = {
     let sourceError: Error | null = null;
     const stored = bytesOf((done) => source((err, bytes) => done((sourceError = err), bytes)));
     const compressed = identities.length === 0 ? stored : decrypt(stored, identities);
-    return sourceOf(through(createBrotliDecompress({ chunkSize: 4 * PIECE_BYTES }), compressed), ({ message }) => {
+    return sourceOf(through(createBrotliDecompress({ chunkSize: 4 * CHUNK_BYTES }), compressed), ({ message }) => {
       const code = message.startsWith('no identity matched') ? 'ERR_NO_IDENTITY' : 'ERR_UNPACK';
       return sourceError ?? Object.assign(new Error(message), { code });
     });
@@ -65,7 +65,7 @@ function throws(work: () => void): boolean {
 async function* encrypt(plain: Bytes, recipients: readonly string[]): Bytes {
   const encrypter = new (await import('age-encryption')).Encrypter();
   for (const recipient of recipients) encrypter.addRecipient(recipient);
-  yield* await encrypter.encrypt(webStream(inPieces(plain)));
+  yield* await encrypter.encrypt(webStream(inChunks(plain)));
 }
 
 async function* decrypt(stored: Bytes, identities: readonly string[]): Bytes {
@@ -75,10 +75,10 @@ async function* decrypt(stored: Bytes, identities: readonly string[]): Bytes {
   yield* await decrypter.decrypt(webStream(stored));
 }
 
-async function* inPieces(source: Bytes): Bytes {
+async function* inChunks(source: Bytes): Bytes {
   for await (const bytes of source) {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      yield bytes.subarray(at, at + PIECE_BYTES);
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+      yield bytes.subarray(at, at + CHUNK_BYTES);
       await nextTurn();
     }
   }

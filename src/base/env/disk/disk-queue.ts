@@ -22,8 +22,8 @@ import { diskWorker } from './disk-worker.js';
 
 /** Bytes of the shared data ring. */
 const DATA_BYTES = 1 << 20;
-/** Longer writes are split into pieces of this size, so that the worker writes one while the next is copied. */
-const PIECE_BYTES = 256 << 10;
+/** Longer writes are split into parts of this size, so that the worker writes one part while the next is copied. */
+const WRITE_BYTES_MAX = 256 << 10;
 /** Most bytes that the main thread writes or syncs by itself, once the worker runs. */
 const INLINE_BYTES = 32 << 10;
 
@@ -96,12 +96,12 @@ export class DiskQueue {
     this.push(op, file, 0, 0, Buffer.from(JSON.stringify(value)), null);
   }
 
-  /** Queues a write of adjacent chunks, as one operation if they fit into one piece. */
+  /** Queues a write of adjacent chunks, as one operation if their total is at most WRITE_BYTES_MAX. */
   write(file: number, offset: number, chunks: readonly Buffer[]): void {
     let total = 0;
     for (const chunk of chunks) total += chunk.length;
     if (total === 0) return;
-    if (chunks.length > 1 && total <= PIECE_BYTES && this.#waiting.length === 0) {
+    if (chunks.length > 1 && total <= WRITE_BYTES_MAX && this.#waiting.length === 0) {
       const at = this.#reserve(total);
       if (at >= 0) {
         let p = at;
@@ -115,10 +115,10 @@ export class DiskQueue {
     }
     let to = offset;
     for (const chunk of chunks) {
-      for (let from = 0; from < chunk.length; from += PIECE_BYTES) {
-        const piece = chunk.length <= PIECE_BYTES ? chunk : chunk.subarray(from, from + PIECE_BYTES);
-        this.push(OP_WRITE, file, to, 0, piece, null);
-        to += piece.length;
+      for (let from = 0; from < chunk.length; from += WRITE_BYTES_MAX) {
+        const part = chunk.length <= WRITE_BYTES_MAX ? chunk : chunk.subarray(from, from + WRITE_BYTES_MAX);
+        this.push(OP_WRITE, file, to, 0, part, null);
+        to += part.length;
       }
     }
   }
@@ -166,7 +166,7 @@ export class DiskQueue {
     // In a full ring, #dataStart of the first operation is overwritten.
     if (((this.#tail - head) | 0) === SLOT_COUNT) return false;
     const bytes = Math.max(unsynced, this.#dataTail - this.#dataStart(head));
-    return bytes <= (this.#workerIsOnline ? INLINE_BYTES : PIECE_BYTES) && this.#policy.diskIsFast;
+    return bytes <= (this.#workerIsOnline ? INLINE_BYTES : WRITE_BYTES_MAX) && this.#policy.diskIsFast;
   }
 
   readonly #runInline = (): void => {

@@ -41,7 +41,7 @@ export interface LevelOptions {
   readonly blockSize: number;
   /** Maximum size of the rows that one `next` of a scan returns. */
   readonly scanBytesMax: number;
-  /** Compaction works in pieces of about this size, as a close waits for the current one. */
+  /** A range is compacted in subranges of about this size, because closing the store waits for the current subrange. */
   readonly compactBytesMax: number;
 }
 
@@ -60,7 +60,7 @@ export const LEVEL_DEFAULTS: LevelOptions = {
  */
 const UNCACHED_ROW_BYTES = 2 << 10;
 
-/** Stops the halving of a range whose single row is larger than a piece. */
+/** Stops the halving of a range whose single row is larger than that size. */
 const HALVINGS_MAX = 60;
 
 type Level = ClassicLevel<Buffer, Buffer>;
@@ -297,16 +297,16 @@ class LevelStore implements KvStore {
     await this.#compact(gte, lt);
   }
 
-  /** Compacts in pieces: a call cannot be interrupted, and some gigabytes take a minute. */
+  /** Compacts one subrange at a time, because a call cannot be interrupted and a few gigabytes take a minute. */
   async #compact(gte: Buffer, lt: Buffer): Promise<void> {
-    const pieces: [gte: Buffer, lt: Buffer, depth: number][] = [[gte, lt, 0]];
-    for (let piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {
+    const subranges: [gte: Buffer, lt: Buffer, depth: number][] = [[gte, lt, 0]];
+    for (let subrange = subranges.pop(); subrange !== undefined; subrange = subranges.pop()) {
       if (this.#closing) throw Object.assign(new Error('the store is closing'), { code: 'ERR_CLOSED' });
-      const [from, to, depth] = piece;
+      const [from, to, depth] = subrange;
       const mid = depth < HALVINGS_MAX ? middleKey(from, to) : null;
       const bytes = mid === null ? 0 : await this.#db.approximateSize(from, to, this.#key);
       if (mid !== null && bytes > this.#options.compactBytesMax)
-        pieces.push([mid, to, depth + 1], [from, mid, depth + 1]);
+        subranges.push([mid, to, depth + 1], [from, mid, depth + 1]);
       else await this.#db.compactRange(from, to, this.#key);
     }
   }

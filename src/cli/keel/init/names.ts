@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net';
 import { canonicalHost, isEveryAddress } from '../../../base/util/addresses.js';
-import { flawOfBackupUrl } from '../../../base/util/backup-url.js';
+import { backupUrlError } from '../../../base/util/backup-url.js';
 import { InitError } from './init-error.js';
 
 export interface Machine {
@@ -77,7 +77,7 @@ export function checkUserName(name: string): void {
 }
 
 export function checkBackupUrl(url: string): void {
-  const flaw = hasControlCharacter(url) ? 'must not have control characters' : flawOfBackupUrl(url);
+  const flaw = hasControlCharacter(url) ? 'must not have control characters' : backupUrlError(url);
   if (flaw !== null) throw new InitError(`--backup-url ${flaw}`);
   let path: string | null;
   try {

@@ -11,7 +11,7 @@ import { HttpReader, httpMessage } from './http.js';
 
 /**
  * A snapshot without progress for so long fails. Progress shows only as room in the socket, whose last megabytes take minutes on a
- * thin line, and the receiver stores the database before it answers. A receiver that is gone is noticed by its link.
+ * slow link, and the receiver stores the database before it answers. A receiver that is gone is noticed by its `EtcdLink`.
  */
 const STALL_MS = 600_000;
 

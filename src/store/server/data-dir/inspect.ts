@@ -31,7 +31,10 @@ export interface Files {
   readonly promise: WalPromise | null;
   /** Where the log should be. Null if the flags and the last start both have it in `member/wal`. */
   readonly walDir: { readonly last: string; readonly isLeftThere: boolean; readonly isInStore: boolean } | null;
-  /** Work that was interrupted: a restore, the renames that end an import, a repair that has set the log aside, or the move of a removed member's data. */
+  /**
+   * The task that was interrupted: a restore, the renames that end an import, a repair that has set the log aside, or the move of
+   * a removed member's data.
+   */
   readonly unfinished: 'restore' | 'import' | 'repair' | 'removal' | null;
   /** Folders in which an earlier import has kept etcd's files. */
   readonly kept: readonly string[];
@@ -76,7 +79,7 @@ export function inspect(disk: Disk, folders: Folders): Files {
     logOwner: readOwner(disk, log),
     promise: Wal.promise(disk, log, paths.markFile(dataDir)),
     walDir: walDirOf(disk, folders),
-    unfinished: unfinishedWork(disk, dataDir),
+    unfinished: unfinishedTask(disk, dataDir),
     kept,
     traces: [...kept, ...names.filter(isTrace).map((name) => `${member}/${name}`)],
     noted: readNotedDamage(disk, folders),
@@ -133,12 +136,12 @@ function walDirOf(disk: Disk, folders: Folders): Files['walDir'] {
   return { last, isLeftThere: resolve(last) !== dir && Wal.exists(disk, last), isInStore };
 }
 
-export function unfinishedWork(disk: Disk, dataDir: string): Files['unfinished'] {
+export function unfinishedTask(disk: Disk, dataDir: string): Files['unfinished'] {
   const has = (dir: string): boolean => disk.isDirectory(dir);
   if (has(paths.restoreFolder(dataDir)) && disk.size(`${paths.storeFolder(dataDir)}/KEEL`) < 0) return 'restore';
-  const work = paths.newMemberFolder(dataDir);
-  const hasBothSnapFolders = has(paths.snapFolder(dataDir)) && has(`${work}/snap`);
-  if (has(work) && has(paths.keptSnapFolder(dataDir)) && !hasBothSnapFolders) return 'import';
+  const workFolder = paths.newMemberFolder(dataDir);
+  const hasBothSnapFolders = has(paths.snapFolder(dataDir)) && has(`${workFolder}/snap`);
+  if (has(workFolder) && has(paths.keptSnapFolder(dataDir)) && !hasBothSnapFolders) return 'import';
   if (readNote(disk, dataDir, 'removed.moving') !== null) return 'removal';
   return readNote(disk, dataDir, 'wal.replacing') === null ? null : 'repair';
 }

@@ -65,10 +65,10 @@ export class CheckpointWriter {
     this.#file.sync((err) => (err === null ? this.#pause() : this.#fail(err.message)));
   }
 
-  #write(piece: Buffer): void {
-    this.#file.write(this.#at + FRAME_BYTES + this.#written, [piece]);
-    this.#crc = crc32c(piece, this.#crc);
-    this.#written += piece.length;
+  #write(chunk: Buffer): void {
+    this.#file.write(this.#at + FRAME_BYTES + this.#written, [chunk]);
+    this.#crc = crc32c(chunk, this.#crc);
+    this.#written += chunk.length;
     if (this.#written < this.#block.length) return;
     this.#file.write(this.#at, [frameHead(this.#written, this.#crc)]);
     this.#at += FRAME_BYTES + this.#written;

@@ -5,7 +5,7 @@ import { bestEffort, damageOf, noteDamage } from '../data-dir/damage.js';
 import { setNote } from '../data-dir/markers.js';
 import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
-import { Upkeep } from '../maintenance/upkeep.js';
+import { BackgroundJobs } from '../maintenance/background-jobs.js';
 import { VersionMonitor } from '../maintenance/version-monitor.js';
 import { depart } from '../reconcile/departure.js';
 import { Inspector } from '../reconcile/inspector.js';
@@ -35,7 +35,7 @@ import { ClusterTraffic } from '../requests/cluster-traffic.js';
 import { longestConnected } from '../requests/connectivity.js';
 import { Deadlines } from '../requests/deadlines.js';
 import { LeaderCalls } from '../requests/leader-calls.js';
-import { LeaseKeeper } from '../requests/lease-keeper.js';
+import { LeaseExpiry } from '../requests/lease-expiry.js';
 import { LeaseLog } from '../requests/lease-log.js';
 import { PeerQuestions } from '../requests/peer-questions.js';
 import { Proposer } from '../requests/proposer.js';
@@ -105,7 +105,7 @@ export function makeMember(opened: MemberParts): Member {
 
   // Leases
   const leaseLog = new LeaseLog({ ...base, ids, proposer });
-  const leases = new LeaseKeeper(
+  const leases = new LeaseExpiry(
     { ...base, reads: indexer, log: leaseLog },
     {
       checkMs: tuning.leaseCheckMs,
@@ -128,13 +128,13 @@ export function makeMember(opened: MemberParts): Member {
   const versions = new VersionMonitor({ ...base, ids, proposer }, config);
   const leadership = new Leadership({ ...base, leases, proposer, calls, reads: indexer });
 
-  // Upkeep, and the start of service
-  const upkeep = new Upkeep({ ...base, proposer, reads, refuseRequests });
+  // Background jobs, and the start of service
+  const jobs = new BackgroundJobs({ ...base, proposer, reads, refuseRequests });
   const initialAuth = new InitialAuth({ ...base, ids });
   raft.useFirstEntries(() => initialAuth.firstEntries());
   const publisher = new Publisher({ ...base, proposer }, () => {
     peers.forgetFound();
-    upkeep.corruption.initial((why) => {
+    jobs.corruption.initial((why) => {
       if (why !== null) env.fatal(new Error(why));
       else initialAuth.beforeServing(() => member.onReady?.());
     });
@@ -148,7 +148,7 @@ export function makeMember(opened: MemberParts): Member {
 
   // Pump
   const slowApplies = new SlowApplies(env.clock, env.log, config.warningApplyMs);
-  const { quota, divergence } = upkeep;
+  const { quota, divergence } = jobs;
   const applier = new Applier(opened, {
     log: env.log,
     ids,
@@ -196,7 +196,7 @@ export function makeMember(opened: MemberParts): Member {
   const requests = [proposer, reads, tokens, gate, initialAuth];
   // A promoted member of a trial must be able to win an election, since its log may be the longest. It never acts as the leader.
   const stepDown = { tick: () => handOver(opened, longestConnected(raft, opened.hub), electionMs, () => {}) };
-  const leading = config.trial ? [stepDown] : [leases, upkeep, versions];
+  const leading = config.trial ? [stepDown] : [leases, jobs, versions];
   const state = [
     mvcc.watch,
     mvcc,
@@ -221,7 +221,7 @@ export function makeMember(opened: MemberParts): Member {
   // Peers
   const questions = new PeerQuestions({ ...opened, leases, changes, inspector, reconciler });
   leadership.ticker = ticker;
-  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions, backup, traffic };
+  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, jobs, questions, backup, traffic };
   opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: () => memory.pools.requests }, timeoutMs);
 
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };

@@ -46,7 +46,7 @@ import type { AuthGate } from '../requests/auth-gate.js';
 import type { Deadlines } from '../requests/deadlines.js';
 import { downgrade } from '../requests/downgrade.js';
 import type { LeaderCalls } from '../requests/leader-calls.js';
-import type { LeaseKeeper } from '../requests/lease-keeper.js';
+import type { LeaseExpiry } from '../requests/lease-expiry.js';
 import { moveLeader } from '../requests/move-leader.js';
 import { checkPeerUrls } from '../requests/peer-urls.js';
 import type { Proposer } from '../requests/proposer.js';
@@ -74,7 +74,7 @@ export interface MemberServices {
   readonly reads: ReadRequests;
   readonly deadlines: Deadlines;
   readonly calls: LeaderCalls;
-  readonly leases: LeaseKeeper;
+  readonly leases: LeaseExpiry;
   readonly changes: Reconfiguration;
   readonly versions: VersionMonitor;
   readonly quota: Quota;

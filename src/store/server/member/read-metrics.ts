@@ -8,7 +8,7 @@ import type { Pump } from '../replication/pump.js';
 import type { ReadIndexer } from '../replication/read-index.js';
 import type { SnapshotTransfer } from '../replication/snapshots/snapshot-transfer.js';
 import type { Ticker } from '../replication/ticker.js';
-import type { LeaseKeeper } from '../requests/lease-keeper.js';
+import type { LeaseExpiry } from '../requests/lease-expiry.js';
 import type { ReadTimes } from '../requests/read-times.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 import type { SlowApplies } from '../state/slow-applies.js';
@@ -22,7 +22,7 @@ export interface CounterSources {
   readonly slowApplies: SlowApplies;
   readonly readTimes: ReadTimes;
   readonly ticker: Ticker;
-  readonly leases: LeaseKeeper;
+  readonly leases: LeaseExpiry;
   readonly changes: Reconfiguration;
   readonly reconciler: Reconciler;
   readonly transfer: SnapshotTransfer;

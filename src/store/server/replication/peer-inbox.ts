@@ -6,7 +6,7 @@ import { WalError } from '../../storage/wal/index.js';
 import { noteDamage } from '../data-dir/damage.js';
 import type { Folders } from '../data-dir/paths.js';
 import { logFolder } from '../data-dir/paths.js';
-import { flawOfRequest } from './peer-request-shapes.js';
+import { requestError } from './peer-request-shapes.js';
 import type { Proposals } from './proposals.js';
 import type { SnapshotTransfer } from './snapshots/snapshot-transfer.js';
 
@@ -17,7 +17,7 @@ export interface PeerInboxParts {
   readonly proposals: Proposals;
   readonly snapshots: Pick<SnapshotTransfer, 'receive' | 'receiveDatabase'>;
   readonly removal: { refused(by: bigint): void };
-  readonly upkeep: { answer(from: bigint, kind: string, body: unknown, reply: PeerAnswer): boolean };
+  readonly jobs: { answer(from: bigint, kind: string, body: unknown, reply: PeerAnswer): boolean };
   readonly questions: { answer(kind: string, body: unknown, reply: PeerAnswer): void };
   readonly traffic: { answer(from: bigint, kind: 'traffic' | 'limit', body: unknown, reply: PeerAnswer): void };
   readonly backup: { answer(from: bigint, body: unknown, reply: PeerAnswer): void } | null;
@@ -87,12 +87,12 @@ export class PeerInbox implements PeerHandlers {
   }
 
   onRequest(from: bigint, kind: string, body: unknown, reply: PeerAnswer): void {
-    const { upkeep, questions, backup, traffic } = this.#parts;
-    const flaw = kind === 'conf-change' && from === 0n ? 'only members change members' : flawOfRequest(kind, body);
-    if (flaw !== null) return reply({ code: 'ERR_BAD_REQUEST', message: flaw }, null);
+    const { jobs, questions, backup, traffic } = this.#parts;
+    const error = kind === 'conf-change' && from === 0n ? 'only members change members' : requestError(kind, body);
+    if (error !== null) return reply({ code: 'ERR_BAD_REQUEST', message: error }, null);
     if (kind === 'traffic' || kind === 'limit') return traffic.answer(from, kind, body, reply);
     if (kind === 'backup' && backup !== null) return backup.answer(from, body, reply);
-    if (!upkeep.answer(from, kind, body, reply)) questions.answer(kind, body, reply);
+    if (!jobs.answer(from, kind, body, reply)) questions.answer(kind, body, reply);
   }
 
   onSnapshot(from: bigint): SnapshotSink | null {

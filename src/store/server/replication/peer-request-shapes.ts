@@ -93,7 +93,7 @@ const SHAPES = new Map<string, Readonly<Record<string, Check>>>([
 ]);
 
 /** Checks a request at the peer port, which anybody who reaches the port can send. @returns what is wrong with it, or null */
-export function flawOfRequest(kind: string, body: unknown): string | null {
+export function requestError(kind: string, body: unknown): string | null {
   if (typeof body !== 'object' || body === null) return `request ${kind}: the body is not an object`;
   for (const [field, isValid] of Object.entries(SHAPES.get(kind) ?? {})) {
     if (!isValid((body as Record<string, unknown>)[field])) return `request ${kind}: invalid ${field}`;

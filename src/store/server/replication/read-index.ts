@@ -29,12 +29,12 @@ interface Round {
   index: number;
 }
 
-/** Longest time that reads wait for the round in flight, ms. On a long line they would wait for it as long as for their own. */
+/** Longest time that reads wait for the round in flight, ms. On a high-latency link, waiting for all of it would double a read's time. */
 const GATHER_MS = 25;
 
 /**
  * Batches linearizable reads into rounds of ReadIndex (Raft thesis 6.4). Reads added while a round is in flight share the next.
- * Each attempt has a new number, and its answer confirms the rounds that had begun by then and no later one. On a long line
+ * Each attempt has a new number, and its answer confirms the rounds that had begun by then and no later one. On a high-latency link
  * every answer comes after further attempts.
  */
 export class ReadIndexer {

@@ -8,7 +8,7 @@ import type { ClusterVersion } from '../state/cluster-version.js';
 import { isDowngrading } from '../state/downgrade.js';
 import { memberToWire } from '../state/member-record.js';
 import type { Membership } from '../state/membership.js';
-import type { LeaseKeeper } from './lease-keeper.js';
+import type { LeaseExpiry } from './lease-expiry.js';
 import type { Reconfiguration } from './reconfiguration.js';
 
 export interface PeerQuestionsParts {
@@ -17,7 +17,7 @@ export interface PeerQuestionsParts {
   readonly backend: Backend;
   readonly clusterVersion: ClusterVersion;
   readonly membership: Membership;
-  readonly leases: LeaseKeeper;
+  readonly leases: LeaseExpiry;
   readonly changes: Reconfiguration;
   readonly config: { readonly autoRejoin?: boolean };
   readonly inspector: { report(): Pick<MembersAnswer, 'rejoin' | 'list'> };

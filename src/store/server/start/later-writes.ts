@@ -31,7 +31,7 @@ interface Comparison {
 }
 
 /** Longest delay of the start. The cluster is down, so a destination that hangs must not keep it down. */
-const PATIENCE_MS = 10_000;
+const LIST_TIMEOUT_MS = 10_000;
 /** Entries before the survivor's applied index at which the listing begins, so that it has a file with the survivor's revision. */
 const LOOK_BACK_ENTRIES = 500;
 const WAY_OUT = 'see "The quorum is lost" in the runbook';
@@ -42,7 +42,7 @@ export function* reportLaterWrites(env: Env, url: string, survivor: Survivor): T
   const store = env.openObjects(url);
   const comparisons: Comparison[] = [];
   try {
-    yield* withinPatience(env, compareHistories(store, survivor, comparisons));
+    yield* withTimeout(env, compareHistories(store, survivor, comparisons));
   } catch (err) {
     if (err instanceof AssertionError) throw err;
     log.warn(`cannot tell whether the backup has writes that this member lacks; ${WAY_OUT}`, {
@@ -65,11 +65,11 @@ export function* reportLaterWrites(env: Env, url: string, survivor: Survivor): T
   }
 }
 
-function withinPatience({ timers }: Env, task: Task<void>): Task<void> {
+function withTimeout({ timers }: Env, task: Task<void>): Task<void> {
   return wait((done) => {
-    const timer = timers.set(PATIENCE_MS, () => {
+    const timer = timers.set(LIST_TIMEOUT_MS, () => {
       cancel();
-      done(new Error(`the backup was not listed within ${PATIENCE_MS / 1000} s`));
+      done(new Error(`the backup was not listed within ${LIST_TIMEOUT_MS / 1000} s`));
     });
     const cancel = runTask(task, (err) => {
       timers.clear(timer);

@@ -15,7 +15,7 @@ import { segmentsAmong, Wal } from '../../storage/wal/index.js';
 import type { InitialMember } from '../config.js';
 import { ConfigError, memberDefaults } from '../config.js';
 import { bestEffort } from '../data-dir/damage.js';
-import { unfinishedWork } from '../data-dir/inspect.js';
+import { unfinishedTask } from '../data-dir/inspect.js';
 import { lockDataDir, makeMemberFolder, noteLogFolder, readMarker, setNote, writeMarker } from '../data-dir/markers.js';
 import * as paths from '../data-dir/paths.js';
 import { stampAnew } from '../data-dir/stamps.js';
@@ -104,7 +104,7 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
   };
   try {
     // Another restore may have finished before this one got the lock.
-    if (unfinishedWork(disk, dataDir) !== 'restore') throw notEmpty(dataDir);
+    if (unfinishedTask(disk, dataDir) !== 'restore') throw notEmpty(dataDir);
     for (const name of disk.list(making)) disk.removeTree(`${making}/${name}`);
     const clusterId = yield* writeStore(env, `${making}/keel`, plan, database);
     yield* writeLog(Wal.create(disk, log, { nodeId: plan.memberId, clusterId }, { markFile: mark }), plan);
@@ -117,7 +117,7 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
     return { ...plan, clusterId };
   } catch (err) {
     // What was written would block the next try. The empty folder stays, so that no member starts here.
-    if (unfinishedWork(disk, dataDir) === 'restore') bestEffort(empty);
+    if (unfinishedTask(disk, dataDir) === 'restore') bestEffort(empty);
     throw err;
   } finally {
     unlock();
@@ -201,7 +201,7 @@ export function mustBeEmpty({ disk }: Pick<Env, 'disk'>, dataDir: string, walDir
   const member = paths.memberFolder(dataDir);
   const log = paths.logFolder({ dataDir });
   // A restore that was interrupted before it wrote its log may simply be repeated.
-  const isRepeated = unfinishedWork(disk, dataDir) === 'restore';
+  const isRepeated = unfinishedTask(disk, dataDir) === 'restore';
   const snap =
     readMarker(disk, dataDir) === 'own' || disk.size(`${paths.snapFolder(dataDir)}/db`) < 0
       ? [paths.snapFolder(dataDir)]

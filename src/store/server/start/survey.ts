@@ -9,7 +9,7 @@ import { rejoinIdsOf } from '../ids.js';
 import { READ_MS } from '../reconcile/members-file.js';
 import { ID_USED } from '../reconcile/reconciler.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
-import { flawOfRequest, isMembersAnswer } from '../replication/peer-request-shapes.js';
+import { isMembersAnswer, requestError } from '../replication/peer-request-shapes.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
 import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './decide-empty.js';
 import type { Flags, Heard, Peer } from './facts.js';
@@ -132,8 +132,8 @@ export class Survey implements WaitingHandlers {
   }
 
   onRequest(kind: string, body: unknown, reply: PeerAnswer): void {
-    const flaw = flawOfRequest(kind, body);
-    if (flaw !== null) return reply({ code: 'ERR_BAD_REQUEST', message: flaw }, null);
+    const error = requestError(kind, body);
+    if (error !== null) return reply({ code: 'ERR_BAD_REQUEST', message: error }, null);
     if (kind === 'give-up-id') return this.#giveUp(body as GiveUp, reply);
     if (kind !== 'members') return reply({ code: 'ERR_STOPPED', message: 'this member has no data yet' }, null);
     const volume = offeredVolume(this.heard());

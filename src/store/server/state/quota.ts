@@ -28,7 +28,7 @@ function branchCost(ops: readonly RequestOp[]): number {
   return cost;
 }
 
-/** Share of the quota below which --auto-defrag clears the alarm. With less room the next writes would raise it again. */
+/** Fraction of the quota below which --auto-defrag clears the alarm. With less room the next writes would raise it again. */
 const ROOM_BELOW = 0.95;
 
 export interface QuotaView {

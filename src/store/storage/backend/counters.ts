@@ -11,7 +11,7 @@ import { rowBytes, rowKey, sealed, unsealed } from './row.js';
  *   keel/f + number, 8 bytes BE         this flush's own row: the index it reached, 8 bytes BE
  *
  * Number rows are kept from `window` to `flush`, without a gap, to detect lost flushes. LevelDB 1.20 can lose the end
- * of one log and keep the next (it closes the old one without an fsync), and it skips damaged pieces of a log in
+ * of one log and keep the next (it closes the old one without an fsync), and it skips damaged blocks of a log in
  * recovery. Then the last counters exist while an earlier flush is missing: its number row is missing too, or a row
  * that it deleted is still there. `window` only moves past flushes that LevelDB has written from its log to a table:
  * tables are fsynced and named in an fsynced MANIFEST, so those flushes can no longer be lost one by one.

@@ -51,15 +51,15 @@ export function openStore(
   cb: (err: Error | null, store: ValueStore | null) => void,
 ): void {
   const { create, replayFrom = Number.POSITIVE_INFINITY } = options;
-  env.stores.open(path, { create, ...rewindToValues(env, path, replayFrom) }, (err, level) => {
-    if (err !== null || level === null) return cb(err, null);
-    readRows(level, CATALOG_ROWS, (scanErr, rows) => {
+  env.stores.open(path, { create, ...rewindToValues(env, path, replayFrom) }, (err, db) => {
+    if (err !== null || db === null) return cb(err, null);
+    readRows(db, CATALOG_ROWS, (scanErr, rows) => {
       let store: ValueStore;
       try {
         if (scanErr !== null) throw scanErr;
-        store = new ValueStore(env, path, level, parseCatalog(rows), options);
+        store = new ValueStore(env, path, db, parseCatalog(rows), options);
       } catch (e) {
-        return level.close(() => cb(e as Error, null));
+        return db.close(() => cb(e as Error, null));
       }
       cb(null, store);
     });

@@ -42,7 +42,7 @@ export function rowCrc(bucket: number, key: Buffer, value: Buffer): number {
 
 /** Continues a running checksum over a row's key and value, of `bytes` together, given its rowCrc. Reads neither. */
 export function continueCrc(running: number, bucket: number, crc: number, bytes: number): number {
-  // The checksum is linear, so the share of the bucket's byte cancels out.
+  // The checksum is linear, so the contribution of the bucket's byte cancels out.
   return combine(running ^ BUCKET_CRCS[bucket]!, crc, bytes);
 }
 

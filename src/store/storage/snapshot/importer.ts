@@ -92,7 +92,7 @@ export class SnapshotImport {
         }),
       );
     });
-    if (!this.#working) this.#env.timers.defer(() => this.#work());
+    if (!this.#working) this.#env.timers.defer(() => this.#runNextJob());
     this.#working = true;
   }
 
@@ -111,14 +111,14 @@ export class SnapshotImport {
         finish(SnapshotError.from(err));
       }
     });
-    if (!this.#working) this.#env.timers.defer(() => this.#work());
+    if (!this.#working) this.#env.timers.defer(() => this.#runNextJob());
     this.#working = true;
   }
 
-  #work(): void {
+  #runNextJob(): void {
     const job = this.#jobs.shift();
     this.#working = job !== undefined;
-    job?.(() => this.#env.timers.defer(() => this.#work()));
+    job?.(() => this.#env.timers.defer(() => this.#runNextJob()));
   }
 
   #take(chunk: Buffer, done: Done): void {

@@ -66,9 +66,9 @@ export class SegmentReader {
   /** Position of the first byte at or behind `offset` that is not zero, or -1. Looks at about `bytesMax` bytes. */
   nonZeroBehind(offset: number, bytesMax: number): number {
     for (let at = offset; at < Math.min(this.size, offset + bytesMax); at += ZEROS.length) {
-      const piece = this.#disk.read(this.path, at, Math.min(ZEROS.length, this.size - at));
-      if (piece.length === 0) return -1;
-      if (ZEROS.compare(piece, 0, piece.length, 0, piece.length) !== 0) return at + piece.findIndex((b) => b !== 0);
+      const chunk = this.#disk.read(this.path, at, Math.min(ZEROS.length, this.size - at));
+      if (chunk.length === 0) return -1;
+      if (ZEROS.compare(chunk, 0, chunk.length, 0, chunk.length) !== 0) return at + chunk.findIndex((b) => b !== 0);
     }
     return -1;
   }

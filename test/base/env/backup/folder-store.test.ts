@@ -18,7 +18,7 @@ import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { FolderStore } from '../../../../src/base/env/backup/folder-store.js';
-import { flawOfBackupUrl } from '../../../../src/base/util/backup-url.js';
+import { backupUrlError } from '../../../../src/base/util/backup-url.js';
 import type { ListPage, StoredObject } from '../../../../src/base/util/object-store.js';
 import { skipFor } from '../../../support/tiers.js';
 
@@ -120,13 +120,13 @@ test.each([
   ['s3://bucket/a?secret=hunter2', 'come from the AWS variables'],
   ['s3:///a', 'names no bucket'],
 ])('the URL %s is refused without being quoted', (url, text) => {
-  expect(flawOfBackupUrl(url)).toContain(text);
-  expect(flawOfBackupUrl(url)).not.toContain('hunter2');
+  expect(backupUrlError(url)).toContain(text);
+  expect(backupUrlError(url)).not.toContain('hunter2');
 });
 
 test.each(['file:///var/my%20backups', 'file:///C:/backups', 's3://bucket', 's3://bucket/a:b/c@d'])(
   '%s is a URL of a backup',
   (url) => {
-    expect(flawOfBackupUrl(url)).toBeNull();
+    expect(backupUrlError(url)).toBeNull();
   },
 );

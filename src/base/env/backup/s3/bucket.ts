@@ -15,8 +15,8 @@ const DOWNLOAD_BACKOFF_MS = 100;
 const CONFLICT_ATTEMPTS = 4;
 const CONFLICT_BACKOFF_MS = 100;
 
-/** Time for which a patient caller waits after SlowDown, and after other failures that may pass. */
-const PATIENCE_MS = { busy: 600_000, failing: 30_000 };
+/** How long a caller with `onWait` keeps retrying after SlowDown, and after other transient failures. */
+const RETRY_TIMEOUT_MS = { busy: 600_000, failing: 30_000 };
 const WAIT_MS_MAX = 10_000;
 /** Least time between two looks at the credentials' source, which may be a program or a server. */
 const REFRESH_MS = 1000;
@@ -159,7 +159,10 @@ export class S3Bucket {
     });
   }
 
-  /** Repeats a request that the SDK has given up: with new credentials after a refusal, and for a patient caller after a wait. */
+  /**
+   * Retries a request that the SDK has given up on: with new credentials after a refusal, or after a pause if the caller has set
+   * `onWait`.
+   */
   async #send<T>(request: (client: S3Client) => Promise<T>): Promise<T> {
     const { onWait } = this.#options;
     const start = performance.now();
@@ -175,8 +178,9 @@ export class S3Bucket {
         if (isRefused && waitMs === 500 && (await this.#replaces(used))) continue;
         // A server that has never answered is more likely misspelt than away.
         const mayPass = status === undefined ? this.#hasAnswered && !this.#closed.signal.aborted : status >= 500;
-        const patienceMs = status === 503 || status === 429 ? PATIENCE_MS.busy : mayPass ? PATIENCE_MS.failing : 0;
-        if (onWait === undefined || performance.now() - start >= patienceMs) throw error;
+        const retryTimeoutMs =
+          status === 503 || status === 429 ? RETRY_TIMEOUT_MS.busy : mayPass ? RETRY_TIMEOUT_MS.failing : 0;
+        if (onWait === undefined || performance.now() - start >= retryTimeoutMs) throw error;
         onWait(status === undefined ? 'S3 does not answer' : `S3 answers ${status} ${(error as Error).name}`);
         await sleep(waitMs * (0.5 + Math.random()), undefined, { signal: this.#closed.signal });
       }

@@ -98,13 +98,13 @@ class S3Store implements ObjectStore {
   #call<T>(
     verb: string,
     name: string,
-    work: (bucket: S3Bucket, key: string) => Promise<T>,
+    request: (bucket: S3Bucket, key: string) => Promise<T>,
     done: (err: Error | null, result?: T) => void,
   ): void {
     // Outside of the promise, an exception of the callback is an ordinary crash.
     const answer = (err: Error | null, result?: T) => process.nextTick(() => this.#isClosed || done(err, result));
     this.#bucket
-      .then((bucket) => work(bucket, this.#prefix + name))
+      .then((bucket) => request(bucket, this.#prefix + name))
       .then(
         (result) => answer(null, result),
         async (error) => this.#isClosed || answer(await this.#explain(`cannot ${verb} ${this.#url}${name}`, error)),

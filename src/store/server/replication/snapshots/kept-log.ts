@@ -31,15 +31,16 @@ interface Hold {
   readonly cursor: WalCursor;
   /** The member needs the entries after this one. */
   index: number;
-  /** Commit index at the last check. A member that has it by the next one is level. */
+  /** Commit index at the last check. A member that reaches it by the next check has caught up. */
   target: number;
   awayChecks: number;
   hasRead: boolean;
 }
 
 /**
- * Leader: keeps the log after a snapshot until its receiver is level, or the member would need the next snapshot as soon as it
- * had one. Raft's memory is cut as always; the entries stay in the WAL's segments, and are read back from there.
+ * Leader: keeps the log after a snapshot until its receiver has caught up. Otherwise the member would need the next snapshot as
+ * soon as it had installed one. Raft's memory is cut as always; the entries stay in the WAL's segments, and are read back from
+ * there.
  */
 export class KeptLog implements OlderLog {
   readonly #parts: KeptLogParts;
@@ -123,7 +124,10 @@ export class KeptLog implements OlderLog {
       hold.target = raft.commitIndex;
       if (hold.index + 1 >= raft.firstIndex) continue;
       if (wal.bytesAfter(hold.index) > this.#bytesMax) {
-        this.#giveUp(id, `it is more than ${this.#bytesMax} bytes behind; write less, or give it a faster line`);
+        this.#giveUp(
+          id,
+          `it is more than ${this.#bytesMax} bytes behind; write less, or give it a faster network link`,
+        );
       } else if (!wal.hasRoomFor(SPARE_SEGMENTS)) this.#giveUp(id, 'the disk of the log is nearly full');
     }
   }

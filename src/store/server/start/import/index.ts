@@ -10,7 +10,7 @@ import { forgetHistory } from '../../backup/history.js';
 import type { MemberConfig } from '../../config.js';
 import { ConfigError } from '../../config.js';
 import { bestEffort } from '../../data-dir/damage.js';
-import { inspect, unfinishedWork } from '../../data-dir/inspect.js';
+import { inspect, unfinishedTask } from '../../data-dir/inspect.js';
 import { lockFolder, writeFile, writeMarker } from '../../data-dir/markers.js';
 import type { Folders } from '../../data-dir/paths.js';
 import * as paths from '../../data-dir/paths.js';
@@ -28,8 +28,8 @@ const PROGRESS_MS = 2000;
  */
 export function* importEtcdData(env: Env, config: MemberConfig): Task<void> {
   const [{ disk }, { dataDir }] = [env, config];
-  const isSwitching = (): boolean => unfinishedWork(disk, dataDir) === 'import';
-  const removeWork = (): void => {
+  const isSwitching = (): boolean => unfinishedTask(disk, dataDir) === 'import';
+  const removeWorkFolder = (): void => {
     disk.removeTree(paths.newLogFolder(config));
     disk.removeTree(paths.newMemberFolder(dataDir));
     disk.fsyncDir(paths.memberFolder(dataDir));
@@ -44,10 +44,10 @@ export function* importEtcdData(env: Env, config: MemberConfig): Task<void> {
       yield* convertAndSwitch(env, config, isSwitching());
     // Windows cannot remove the folder of an open file.
     unlock();
-    removeWork();
+    removeWorkFolder();
   } catch (err) {
     unlock?.();
-    if (unlock !== null && !isSwitching()) bestEffort(removeWork);
+    if (unlock !== null && !isSwitching()) bestEffort(removeWorkFolder);
     throw explained(err as Error, dataDir, !disk.isDirectory(paths.keptSnapFolder(dataDir)));
   }
 }
@@ -68,9 +68,9 @@ function* convertAndSwitch(env: Env, config: MemberConfig, isConverted: boolean)
   if (isConverted) log.info("finishing an interrupted import of etcd's data", { 'data-dir': dataDir });
   else {
     log.info("importing etcd's data", { 'data-dir': dataDir, 'wal-dir': paths.logFolder(config) });
-    const work = paths.newMemberFolder(dataDir);
+    const workFolder = paths.newMemberFolder(dataDir);
     mustBeStopped(disk, config);
-    for (const name of disk.list(work)) if (name !== 'lock') disk.removeTree(`${work}/${name}`);
+    for (const name of disk.list(workFolder)) if (name !== 'lock') disk.removeTree(`${workFolder}/${name}`);
     disk.removeTree(paths.newLogFolder(config));
 
     const before = fingerprint(disk, config);

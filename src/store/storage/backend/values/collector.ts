@@ -29,7 +29,7 @@ export interface CollectorOwner {
 export class Collector {
   readonly #timers: Timers;
   readonly #log: Logger;
-  readonly #level: KvStore;
+  readonly #db: KvStore;
   readonly #folder: ValueFolder;
   readonly #owner: CollectorOwner;
   readonly #fileBytes: number;
@@ -54,14 +54,14 @@ export class Collector {
 
   constructor(
     env: Pick<Env, 'timers' | 'log'>,
-    level: KvStore,
+    db: KvStore,
     folder: ValueFolder,
     fileBytes: number,
     owner: CollectorOwner,
   ) {
     this.#timers = env.timers;
     this.#log = env.log.with({ caller: 'store/storage/backend/values/collector.ts' });
-    this.#level = level;
+    this.#db = db;
     this.#folder = folder;
     this.#fileBytes = fileBytes;
     this.#owner = owner;
@@ -104,7 +104,7 @@ export class Collector {
     };
     this.#owner.seal(choose, (err) => {
       if (err !== null) return this.#end(err);
-      if (next !== null) return this.#work(next);
+      if (next !== null) return this.#collect(next);
       if (this.#purges.length > 0 && this.#doubted.size === 0) return this.#endPurges();
       // The space of the last steps may make room for a copy, and more rows may be deleted by then.
       if (this.#cuts.length > 0) return this.#free(this.#continue);
@@ -127,11 +127,11 @@ export class Collector {
     return plan({ files, fileBytes: this.#fileBytes, doubted: this.#doubted, stuck: this.#stuck, isHeld });
   }
 
-  #work(next: Plan): void {
+  #collect(next: Plan): void {
     // A copy may need the room that earlier steps have freed.
     if (this.#cuts.length > 0 && liveBytes(next.worst) > 0) return this.#free(this.#continue);
     const sources = this.#doubted.has(next.worst.number) && next.worst.dead === 0 ? [next.worst] : next.sources;
-    findValues(this.#level, sources, (err, values) => {
+    findValues(this.#db, sources, (err, values) => {
       if (err !== null) return this.#end(err);
       let rewrite: Rewrite | null;
       try {
@@ -191,7 +191,7 @@ export class Collector {
     const cuts = this.#cuts;
     if (cuts.length === 0) return cb(null);
     // The new pointers go to a table first: a damaged end of LevelDB's log would bring back the old ones.
-    this.#level.compactRange(NOWHERE_GTE, NOWHERE_LT, (err) => {
+    this.#db.compactRange(NOWHERE_GTE, NOWHERE_LT, (err) => {
       if (err !== null) return cb(err);
       this.#cuts = [];
       this.#stuck.clear();

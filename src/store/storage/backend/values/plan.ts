@@ -32,7 +32,7 @@ export function isSparse({ size, dead }: ValueFile): boolean {
 }
 
 /**
- * Chooses the next files to work on: the one with the smallest share of live bytes, so that dead files, which need no copy,
+ * Chooses the next files to work on: the one with the smallest fraction of live bytes, so that dead files, which need no copy,
  * go first. When no file is sparse but there are too many, it chooses the two smallest neighbours.
  * @returns null if the files are within their bounds
  */

@@ -16,7 +16,7 @@ import { mayRebuild, stopDiverged } from './divergence-repair.js';
 import { answerHashKv } from './hashes.js';
 import { QuotaWarning } from './quota-warning.js';
 
-export interface UpkeepParts
+export interface BackgroundJobsParts
   extends Pick<
     MemberParts,
     'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms' | 'membership'
@@ -30,17 +30,17 @@ export interface UpkeepParts
 }
 
 /** Background work of a member: automatic compaction, the quota, and comparisons with its peers. */
-export class Upkeep {
+export class BackgroundJobs {
   readonly quota: Quota;
   readonly corruption: CorruptionCheck;
   readonly divergence: Divergence;
-  readonly #parts: UpkeepParts;
+  readonly #parts: BackgroundJobsParts;
   readonly #autoCompactor: AutoCompactor;
   readonly #autoDefrag: AutoDefrag | null;
   readonly #quotaWarning: QuotaWarning;
   #ending = false;
 
-  constructor(parts: UpkeepParts) {
+  constructor(parts: BackgroundJobsParts) {
     this.#parts = parts;
     const { config, raft, mvcc, backend, hub, memberId, env, alarms, log, reads } = parts;
     this.quota = new Quota(

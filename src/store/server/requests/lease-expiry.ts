@@ -7,7 +7,7 @@ import { refusal } from '../errors.js';
 import type { ReadIndexer } from '../replication/read-index.js';
 import type { LeaseLog } from './lease-log.js';
 
-export interface LeaseKeeperParts {
+export interface LeaseExpiryParts {
   readonly lessor: Lessor;
   readonly raft: { readonly isLeader: boolean; readonly commitIndex: number; readonly appliedIndex: number };
   readonly clock: Clock;
@@ -18,7 +18,7 @@ export interface LeaseKeeperParts {
   readonly wake: () => void;
 }
 
-export interface LeaseKeeperOptions {
+export interface LeaseExpiryOptions {
   /** Interval between checks for expired leases, ms. */
   readonly checkMs: number;
   /** Leases revoked per second. */
@@ -39,14 +39,14 @@ type Answer<T> = (err: ServerError | null, value: T | null) => void;
  *
  * A lease does not age while it cannot be renewed: while this process is paused, or applies nothing because its disk hangs.
  */
-export class LeaseKeeper {
+export class LeaseExpiry {
   /** Leases that expired while this member led. */
   expiredCount = 0;
   readonly #lessor: Lessor;
   readonly #reads: ReadIndexer;
   readonly #clock: Clock;
-  readonly #parts: LeaseKeeperParts;
-  readonly #options: LeaseKeeperOptions;
+  readonly #parts: LeaseExpiryParts;
+  readonly #options: LeaseExpiryOptions;
   readonly #perCheck: number;
   /** Term in which this member was told that it leads; 0 if it does not. */
   #term = 0;
@@ -59,7 +59,7 @@ export class LeaseKeeper {
   /** Applied index at the last tick. */
   #applied = 0;
 
-  constructor(parts: LeaseKeeperParts, options: LeaseKeeperOptions) {
+  constructor(parts: LeaseExpiryParts, options: LeaseExpiryOptions) {
     this.#lessor = parts.lessor;
     this.#reads = parts.reads;
     this.#clock = parts.clock;
@@ -131,7 +131,7 @@ export class LeaseKeeper {
 
   /** Renews a lease; fails on followers. @param cb value: the TTL in seconds, 0 if the lease does not exist */
   renew(id: bigint, cb: Answer<number>): void {
-    // The renewal counts as in time now, however long the line makes its round. More time is safe even on a deposed leader.
+    // Extend the lease now, because the ReadIndex round may be slow. Giving a lease more time is safe even on a deposed leader.
     this.#lessor.hold(id, this.#clock.now());
     const act = (confirmedAt: number): void => {
       failpoint('beforeCheckpointInLeaseRenew');

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { Lessor } from '../../../../src/store/lease/index.js';
 import type { Reader } from '../../../../src/store/server/replication/read-index.js';
 import { ReadIndexer } from '../../../../src/store/server/replication/read-index.js';
-import type { LeaseKeeperParts } from '../../../../src/store/server/requests/lease-keeper.js';
-import { LeaseKeeper } from '../../../../src/store/server/requests/lease-keeper.js';
+import type { LeaseExpiryParts } from '../../../../src/store/server/requests/lease-expiry.js';
+import { LeaseExpiry } from '../../../../src/store/server/requests/lease-expiry.js';
 import { MemoryBackend } from '../../../../src/store/storage/backend/index.js';
 import { NO_DEADLINE, Serving } from './members-support.js';
 
@@ -20,15 +20,15 @@ function within(): { lessor: Lessor; endTxn: () => void; ask: () => unknown[] } 
     reads: { add: (reader: Reader) => reader.ready(0) } as unknown as ReadIndexer,
     mvcc: { whenReadable: (cb: () => void) => void waiting.push(cb) },
     wake: () => {},
-  } as unknown as LeaseKeeperParts;
-  const keeper = new LeaseKeeper(parts, { checkMs: 100, revokeRate: 1000, extendMs: 0 });
-  keeper.leadershipGained(1);
+  } as unknown as LeaseExpiryParts;
+  const expiry = new LeaseExpiry(parts, { checkMs: 100, revokeRate: 1000, extendMs: 0 });
+  expiry.leadershipGained(1);
   return {
     lessor,
     endTxn: () => waiting.forEach((cb) => void cb()),
     ask: () => {
       const answers: unknown[] = [];
-      keeper.timeToLive(1n, true, (err, value) => answers.push(err?.code ?? value?.keys));
+      expiry.timeToLive(1n, true, (err, value) => answers.push(err?.code ?? value?.keys));
       return answers;
     },
   };
@@ -60,13 +60,13 @@ function behind(renewsEarly: boolean): { renew(id: bigint): unknown[]; apply(): 
   const reads: ReadIndexer = new ReadIndexer((ctx) => reads.confirmed(ctx, ++index));
   const parts = { lessor, reads, raft: { isLeader: true }, clock: { now: () => 0 }, wake: () => reads.startRound(0) };
   const options = { checkMs: 100, revokeRate: 1000, extendMs: 0, renewsEarly };
-  const keeper = new LeaseKeeper(parts as unknown as LeaseKeeperParts, options);
-  keeper.leadershipGained(1);
+  const expiry = new LeaseExpiry(parts as unknown as LeaseExpiryParts, options);
+  expiry.leadershipGained(1);
   return {
     apply: () => reads.applied(index),
     renew: (id) => {
       const answers: unknown[] = [];
-      keeper.renew(id, (err, ttl) => answers.push(err?.code ?? ttl));
+      expiry.renew(id, (err, ttl) => answers.push(err?.code ?? ttl));
       return answers;
     },
   };
