@@ -8,7 +8,7 @@ const TYPES = { A: 1, PTR: 12, AAAA: 28, SRV: 33 } as const;
 export type RecordType = keyof typeof TYPES;
 
 const HEADER_BYTES = 12;
-const IS_ANSWER = 0x8000;
+const IS_RESPONSE = 0x8000;
 const AUTHORITATIVE = 0x0400;
 const TRUNCATED = 0x0200;
 const RECURSION_DESIRED = 0x0100;
@@ -17,7 +17,7 @@ const FORMAT_ERROR = 1;
 const NAME_ERROR = 3;
 const NOT_IMPLEMENTED = 4;
 const OPT = 41;
-/** The record that allows answers of 1,232 bytes over UDP in place of 512 (EDNS, RFC 6891). Go offers the same size. */
+/** The record that allows responses of 1,232 bytes over UDP in place of 512 (EDNS, RFC 6891). Go offers the same size. */
 const EDNS = Buffer.from([0, 0, OPT, 1232 >> 8, 1232 & 0xff, 0, 0, 0, 0, 0, 0]);
 const INTERNET = 1;
 /** Labels and pointers in one name; a pointer can lead in a circle. */
@@ -42,18 +42,18 @@ export function withEdns(query: Buffer): Buffer {
 
 /**
  * @param query result of `encodeQuery`
- * @returns the addresses, names or SRV records, also those behind an alias; 'foreign' if this is no answer to `query`;
+ * @returns the addresses, names or SRV records, also those behind an alias; 'foreign' if this is no response to `query`;
  * 'not understood' from a server that may not know EDNS
- * @throws Error for a failure of the server, or a malformed answer
+ * @throws Error for a failure of the server, or a malformed response
  */
-export function decodeAnswer(bytes: Buffer, query: Buffer): string[] | 'foreign' | 'truncated' | 'not understood' {
+export function decodeResponse(bytes: Buffer, query: Buffer): string[] | 'foreign' | 'truncated' | 'not understood' {
   if (bytes.length < HEADER_BYTES || bytes.readUInt16BE(0) !== query.readUInt16BE(0)) return 'foreign';
   const flags = bytes.readUInt16BE(2);
-  if ((flags & IS_ANSWER) === 0) return 'foreign';
+  if ((flags & IS_RESPONSE) === 0) return 'foreign';
   const question = (message: Buffer): string => message.toString('latin1', HEADER_BYTES, query.length).toLowerCase();
   const hasQuestion = bytes.readUInt16BE(4) > 0;
   if (hasQuestion && question(bytes) !== question(query)) return 'foreign';
-  // Some servers leave the question out of these answers.
+  // Some servers leave the question out of these responses.
   const code = flags & 0xf;
   if (flags & TRUNCATED) return 'truncated';
   if (code === FORMAT_ERROR || code === NOT_IMPLEMENTED) return 'not understood';
@@ -83,7 +83,7 @@ export function decodeAnswer(bytes: Buffer, query: Buffer): string[] | 'foreign'
   return records;
 }
 
-/** Whether a message without answers has an EDNS record with the upper bits of an error code. */
+/** Whether a message without answer records has an EDNS record with the upper bits of an error code. */
 function hasExtendedError(bytes: Buffer, start: number): boolean {
   for (let left = bytes.readUInt16BE(8) + bytes.readUInt16BE(10), at = start; left > 0 && at < bytes.length; left--) {
     const { end } = readName(bytes, at);

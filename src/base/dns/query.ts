@@ -2,15 +2,15 @@ import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { connect, isIP } from 'node:net';
 import type { RecordType } from './message.js';
-import { decodeAnswer, encodeQuery, withEdns } from './message.js';
+import { decodeResponse, encodeQuery, withEdns } from './message.js';
 import type { ResolverSettings } from './resolver-settings.js';
 
 /** Queries so far, for `options rotate`. */
 let rotation = 0;
 
 /**
- * Asks the name servers for the records of a full name: the next one after each timeout or failure, while late answers of
- * earlier ones still count. Node's own resolver drops an answer that takes over 5 s, whatever resolv.conf allows.
+ * Asks the name servers for the records of a full name: the next one after each timeout or failure, while late responses of
+ * earlier ones still count. Node's own resolver drops a response that takes over 5 s, whatever resolv.conf allows.
  * @returns nothing if the name has no such records
  * @throws Error with the code ETIMEOUT or ESERVFAIL
  */
@@ -43,13 +43,13 @@ export async function queryDns(
         let isReplaced = false;
         const received = (bytes: Buffer): void => {
           if (isOver || isReplaced) return;
-          const answer = decodeAnswer(bytes, query);
-          if (Array.isArray(answer)) return resolve(answer);
-          if (answer === 'foreign' && send === overUdp) return;
+          const response = decodeResponse(bytes, query);
+          if (Array.isArray(response)) return resolve(response);
+          if (response === 'foreign' && send === overUdp) return;
           isReplaced = true;
           if (timer === own) own.refresh();
-          if (answer === 'truncated' && send === overUdp) exchange(overTcp, offersEdns);
-          else if (answer === 'not understood' && offersEdns) exchange(send, false);
+          if (response === 'truncated' && send === overUdp) exchange(overTcp, offersEdns);
+          else if (response === 'not understood' && offersEdns) exchange(send, false);
           else failed();
         };
         const guarded = (bytes: Buffer): void => {

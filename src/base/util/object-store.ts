@@ -32,7 +32,7 @@ export interface ObjectStoreOptions {
   readonly onWarning?: (text: string) => void;
 }
 
-/** Part of a list. An answer with fewer than `limit` objects is the last one. */
+/** Part of a list. A response with fewer than `limit` objects is the last one. */
 export interface ListPage {
   /** Only names that sort after this one, which need not exist; empty for the first page. S3 calls it start-after. */
   readonly after: string;

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 
-export interface PageAnswer {
+export interface PageResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | Buffer;
@@ -23,7 +23,7 @@ export class PageFile {
    * @param callable origins that the page may call besides its own
    * @param header value of a request's header, named in lower case
    */
-  answer(callable: readonly string[], header: (name: string) => string | undefined): PageAnswer {
+  respond(callable: readonly string[], header: (name: string) => string | undefined): PageResponse {
     this.#read ??= this.#load();
     if (this.#read === null) return { status: 503, headers: {}, body: 'the page is not built; "npm run build" does\n' };
     const { plain, packed, tag } = this.#read;

@@ -15,15 +15,15 @@ export function* wait<T = void>(call: Call<T>): Task<T> {
 export function runTask<T>(task: Task<T>, done: (err: Error | null, value: T | null) => void): () => void {
   let isOver = false;
   let isRunning = false;
-  let answer: { err: Error | null; value: unknown } | null = null;
+  let result: { err: Error | null; value: unknown } | null = null;
   const resume = (err: Error | null, value?: unknown): void => {
-    answer = { err, value };
+    result = { err, value };
     // A callback that comes at once is taken by the loop below, so that the stack does not grow.
     if (isRunning) return;
     isRunning = true;
-    while (answer !== null && !isOver) {
-      const last = answer;
-      answer = null;
+    while (result !== null && !isOver) {
+      const last = result;
+      result = null;
       let step: IteratorResult<Call<unknown>, T>;
       try {
         step = last.err === null ? task.next(last.value) : task.throw(last.err);
@@ -38,7 +38,7 @@ export function runTask<T>(task: Task<T>, done: (err: Error | null, value: T | n
       try {
         step.value(resume);
       } catch (thrown) {
-        answer = { err: thrown as Error, value: null };
+        result = { err: thrown as Error, value: null };
       }
     }
     isRunning = false;
@@ -51,16 +51,16 @@ export function runTask<T>(task: Task<T>, done: (err: Error | null, value: T | n
   };
 }
 
-/** Makes a call now. @returns a task that waits for its answer */
+/** Makes a call now. @returns a task that waits for its result */
 export function begin<T = void>(call: Call<T>): Task<T> {
-  let answer: Parameters<Parameters<Call<T>>[0]> | null = null;
+  let result: Parameters<Parameters<Call<T>>[0]> | null = null;
   let listener: Parameters<Call<T>>[0] | null = null;
   call((err, value) => {
-    answer = [err, value];
+    result = [err, value];
     listener?.(err, value);
   });
   return wait<T>((done) => {
-    if (answer === null) listener = done;
-    else done(...answer);
+    if (result === null) listener = done;
+    else done(...result);
   });
 }

@@ -256,7 +256,7 @@ export function writeRows(w: Writer, tag: number, rows: readonly Buffer[]): void
   for (let i = rows.length - 1; i >= 0; i--) w.bytes(tag, rows[i] as Buffer);
 }
 
-/** Reserves memory for all rows at once, so that a big answer needs a single allocation. */
+/** Reserves memory for all rows at once, so that a big response needs a single allocation. */
 export function reserveRows(w: Writer, rows: readonly Buffer[]): void {
   let total = 64;
   for (let i = 0; i < rows.length; i++) total += (rows[i] as Buffer).length + 6;

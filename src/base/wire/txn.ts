@@ -283,7 +283,7 @@ export function decodeTxnResponse(buf: Buffer): TxnResponse {
 }
 
 /**
- * Answer to one operation of a transaction, with marshalled rows. The header of an operation has only the revision,
+ * Response to one operation of a transaction, with marshalled rows. The header of an operation has only the revision,
  * that of a nested transaction nothing, as in etcd.
  */
 export type ResponsePart =

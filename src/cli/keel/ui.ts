@@ -119,7 +119,7 @@ function serve(urls: readonly string[], members: readonly string[], port: number
   const server = createServer(({ url = '' }, response) => {
     const file = files[url];
     if (file === undefined) return void response.writeHead(404).end();
-    const { status, headers, body } = file.answer([...urls, ...members], () => undefined);
+    const { status, headers, body } = file.respond([...urls, ...members], () => undefined);
     // The URLs are origins, which hold no quotes.
     const text = url === '/' ? body.toString().replace('name="members" content=""', told(urls)) : body;
     response.writeHead(status, { ...headers, 'Cache-Control': 'no-store' }).end(text);

@@ -59,7 +59,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
       {
         file: 'store/raft/read-index.js',
         from: 'if (!r.hasCommittedInTerm) {',
-        to: 'answer(r, ctx, from, r.log.committed); return true; if (false) {',
+        to: 'respond(r, ctx, from, r.log.committed); return true; if (false) {',
       },
     ],
   },

@@ -55,7 +55,7 @@ export const START_MUTANTS: readonly Mutant[] = [
     name: 'rejoin-founds-alone',
     breaks: 'an empty member that reaches nobody founds a cluster',
     ...shownBy('lost by most members'),
-    edits: [{ file: DECIDE_EMPTY, from: 'answer?.rejoin?.volume ?? null', to: "answer?.rejoin?.volume ?? '0'" }],
+    edits: [{ file: DECIDE_EMPTY, from: 'response?.rejoin?.volume ?? null', to: "response?.rejoin?.volume ?? '0'" }],
   },
   {
     name: 'rejoin-ignores-dialers',

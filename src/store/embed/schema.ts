@@ -52,7 +52,11 @@ export function loadSchema(): Reflector {
   const method = (definitions[REFLECTION] as ServiceDefinition).ServerReflectionInfo!;
   return (bytes) => {
     const request = method.requestDeserialize(bytes) as Request;
-    return method.responseSerialize({ valid_host: request.host, original_request: request, ...schema.answer(request) });
+    return method.responseSerialize({
+      valid_host: request.host,
+      original_request: request,
+      ...schema.respond(request),
+    });
   };
 }
 
@@ -84,7 +88,7 @@ class Schema {
     }
   }
 
-  answer(request: Request): object {
+  respond(request: Request): object {
     const symbol = request.file_containing_symbol ?? request.all_extension_numbers_of_type;
     const file =
       symbol === undefined

@@ -13,7 +13,7 @@ export function* pageHandlers(member: MemberApi): Generator<[string, HttpHandler
     const file = new PageFile(name);
     const handler = onlyGet((request, respond) => {
       if (!mayOpenPage(member, request)) return respond(httpError(403, ONLY_HERE));
-      respond(file.answer(originsOf(member), (header) => request.header(header)));
+      respond(file.respond(originsOf(member), (header) => request.header(header)));
     });
     yield [`${PAGE}${path}`, handler];
   }

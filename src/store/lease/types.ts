@@ -2,7 +2,7 @@
 export type GrantRefusal = 'lease-exists' | 'ttl-too-large' | 'lease-not-found';
 
 /**
- * - not-found: the lease does not exist (TTL 0 in the answer)
+ * - not-found: the lease does not exist (TTL 0 in the response)
  * - not-primary: this member does not lead; ask the leader
  * - expired-pending-revoke: expired, and its revoke is not applied yet; `whenRevoked` calls back when it is
  */

@@ -28,7 +28,7 @@ export interface PeerHub {
   flush(): void;
   /** Sends a small request. Calls back once; without a reply, with `ERR_PEER_UNREACHABLE` or `ERR_PEER_TIMEOUT`. */
   request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
-  /** As `request`, to addresses of members whose id is unknown (joining a cluster). The first answer counts. */
+  /** As `request`, to addresses of members whose id is unknown (joining a cluster). The first response counts. */
   requestAt(addresses: string[], kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
   /** Streams a snapshot. Pulls chunks from `source` as the receiver stores them. Fails if the link to the peer is lost. */
   sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void;
@@ -99,7 +99,7 @@ export interface SnapshotSink {
 }
 
 /** Answers a request of a peer. */
-export type PeerAnswer = (err: { code: string; message: string } | null, body: unknown) => void;
+export type PeerResponder = (err: { code: string; message: string } | null, body: unknown) => void;
 
 /** Callbacks of the hub, implemented by the server. */
 export interface PeerHandlers {
@@ -107,7 +107,7 @@ export interface PeerHandlers {
   /** Receives proposals forwarded by a follower. @param term as in `forward` */
   onForward(from: bigint, proposals: Buffer[], term: number): void;
   /** Receives a request. Call `reply` once, now or later. `from` is 0n for a sender that is not a member yet. */
-  onRequest(from: bigint, kind: string, body: unknown, reply: PeerAnswer): void;
+  onRequest(from: bigint, kind: string, body: unknown, reply: PeerResponder): void;
   /** @returns null to refuse the snapshot */
   onSnapshot(from: bigint): SnapshotSink | null;
   /**

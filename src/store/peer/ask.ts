@@ -14,7 +14,7 @@ interface Question {
   readonly timeoutMs: number;
 }
 
-/** Sends a request that changes nothing to all of `urls`, over new connections, and takes the first answer. */
+/** Sends a request that changes nothing to all of `urls`, over new connections, and takes the first response. */
 export function ask(env: Env, identity: PeerIdentity, urls: readonly string[], request: Question, cb: PeerReply): void {
   const addresses = addressesOf(urls);
   if (addresses.length === 0) {

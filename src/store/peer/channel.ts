@@ -20,7 +20,7 @@ export interface ChannelHandlers {
 
 /** Error code of a connection whose other end answers in HTTP, as an etcd member does. */
 export const SPEAKS_HTTP = 'ERR_PEER_SPEAKS_HTTP';
-/** Error of the frame reader for an answer that begins with HTTP. */
+/** Error of the frame reader for a response that begins with HTTP. */
 const HTTP_FRAME = `frame of ${Buffer.from('HTTP').readUInt32LE(0)} bytes`;
 
 /** Bytes over all connections that we dialed to a peer. */

@@ -7,12 +7,12 @@ export interface DialEnv {
   readonly net: Pick<Net, 'dial'>;
 }
 
-/** Error code of a dial without an answer in time. */
+/** Error code of a dial without a response in time. */
 export const DIAL_TIMEOUT = 'ERR_PEER_DIAL_TIMEOUT';
 
 /** Time for the look-up of a name, TCP and TLS together, ms. A resolver alone may take 10 s for each server. */
 const DIAL_MS = 30_000;
-/** Time after which another attempt starts beside those without an answer, ms. */
+/** Time after which another attempt starts beside those without a response, ms. */
 const STAGGER_MS = 1000;
 const ATTEMPTS_MAX = 5;
 

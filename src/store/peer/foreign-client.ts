@@ -1,23 +1,23 @@
-/** Answer to clients that connect to the peer port. */
+/** Response to clients that connect to the peer port. */
 export const FOR_MEMBERS = 'this port is for the members of the cluster; clients are served at --listen-client-urls';
 
 /** A connection to the peer port with another protocol than the members'. */
 export interface ForeignClient {
   /** Description for the log. */
   readonly what: string;
-  /** Returns the answer to a received chunk; null if the protocol allows none. */
-  readonly answer: ((chunk: Buffer) => Buffer) | null;
+  /** Returns the response to a received chunk; null if the protocol allows none. */
+  readonly respond: ((chunk: Buffer) => Buffer) | null;
 }
 
 /** @param first first bytes of a connection. @returns null if they may be a frame (see frame.ts) */
 export function detectForeignClient(first: Buffer): ForeignClient | null {
   // In a frame, the third byte of this length would be 0; in TLS it is the minor version.
   if (first[0] === 0x16 && first[1] === 3 && first[2] !== 0) {
-    return { what: 'a TLS handshake came to a port without TLS', answer: null };
+    return { what: 'a TLS handshake came to a port without TLS', respond: null };
   }
   const start = first.toString('latin1', 0, 16);
   if (start.startsWith('PRI * HTTP/2.0'))
-    return { what: `a gRPC client came: ${FOR_MEMBERS}`, answer: unimplemented() };
+    return { what: `a gRPC client came: ${FOR_MEMBERS}`, respond: unimplemented() };
   return null;
 }
 
@@ -37,7 +37,7 @@ function unimplemented(): (chunk: Buffer) => Buffer {
   let skip = PREFACE_BYTES;
   let header = EMPTY;
   return (chunk) => {
-    const answers: Buffer[] = [];
+    const frames: Buffer[] = [];
     for (let at = 0; at < chunk.length; ) {
       const skipped = Math.min(skip, chunk.length - at);
       skip -= skipped;
@@ -49,10 +49,10 @@ function unimplemented(): (chunk: Buffer) => Buffer {
       const [type, flags, stream] = [header[3], header[4], header.readUInt32BE(5)];
       skip = header.readUIntBE(0, 3);
       header = EMPTY;
-      if (type === HEADERS) answers.push(frame(HEADERS, END_STREAM | END_HEADERS, stream, UNIMPLEMENTED));
-      else if (type === SETTINGS && flags === 0) answers.push(frame(SETTINGS, 0, 0), frame(SETTINGS, ACK, 0));
+      if (type === HEADERS) frames.push(frame(HEADERS, END_STREAM | END_HEADERS, stream, UNIMPLEMENTED));
+      else if (type === SETTINGS && flags === 0) frames.push(frame(SETTINGS, 0, 0), frame(SETTINGS, ACK, 0));
     }
-    return Buffer.concat(answers);
+    return Buffer.concat(frames);
   };
 }
 

@@ -341,7 +341,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     if (proposals.length > 0) this.handlers.onForward(received.from, proposals, 0);
   }
 
-  /** Passes on a configuration change that an etcd member forwards as a proposal. It expects no answer. */
+  /** Passes on a configuration change that an etcd member forwards as a proposal. It expects no response. */
   #onChange(from: bigint, data: Buffer): void {
     const { id, type, nodeId, context } = ConfChange.decode(data);
     const change = { id: id.toString(), type, nodeId: nodeId.toString(), context, rule: 'any' };

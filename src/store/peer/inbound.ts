@@ -31,7 +31,7 @@ export interface InboundOwner {
 const HELLO_TIMEOUT_MS = 10_000;
 /** Time without a byte after which the dialer is taken to be gone, ms. A link pings every 2 s. */
 const SILENCE_MS = 60_000;
-/** Longest time for which bytes arrive without any answer of ours, ms. */
+/** Longest time for which bytes arrive without any response of ours, ms. */
 const ALIVE_MS = 1000;
 
 /** A connection that a peer dialed. We receive its messages and requests, and reply on it. */
@@ -107,8 +107,8 @@ export class Inbound {
       if (this.#foreign !== null) this.#owner.onForeignClient(this.#foreign.what, this.#conn.remote);
     }
     if (this.#foreign === null) return false;
-    if (this.#foreign.answer === null) this.close();
-    else this.#conn.write([this.#foreign.answer(chunk)]);
+    if (this.#foreign.respond === null) this.close();
+    else this.#conn.write([this.#foreign.respond(chunk)]);
     return true;
   }
 
@@ -170,10 +170,10 @@ export class Inbound {
   #request(payload: Buffer, from: bigint): void {
     const [id, kind, body] = decodeRequest(payload);
     let answered = false;
-    this.#owner.handlers.onRequest(from, kind, body, (err, answer) => {
+    this.#owner.handlers.onRequest(from, kind, body, (err, response) => {
       if (answered) return;
       answered = true;
-      this.#write(FrameType.Reply, Buffer.from(packr.pack([id, err, answer])));
+      this.#write(FrameType.Reply, Buffer.from(packr.pack([id, err, response])));
     });
   }
 

@@ -2,13 +2,13 @@ export { addressOf } from './address.js';
 export type {
   Database,
   PeerAddress,
-  PeerAnswer,
   PeerError,
   PeerHandlers,
   PeerHub,
   PeerIdentity,
   PeerMetrics,
   PeerReply,
+  PeerResponder,
   SnapshotSink,
   SnapshotSource,
 } from './api.js';

@@ -47,7 +47,7 @@ export interface LinkOwner extends LinkEvents {
   onDialBack(id: bigint, address: string): void;
 }
 
-/** Time after which a dial without an answer is logged, ms. */
+/** Time after which a dial without a response is logged, ms. */
 const SLOW_DIAL_MS = 3000;
 
 /**
@@ -240,7 +240,7 @@ export class Link implements PeerLink {
     if (type === FrameType.Pong) {
       this.roundTripMs = this.#env.clock.now() - this.#pingAt;
       this.metrics.roundTrips.observe(this.roundTripMs / 1000);
-    } else if (type === FrameType.Reply) this.#pending.answer(...decodeReply(payload));
+    } else if (type === FrameType.Reply) this.#pending.settle(...decodeReply(payload));
   }
 
   send(message: Message): void {

@@ -25,7 +25,7 @@ export class PendingRequests {
     return id;
   }
 
-  answer(id: number, error: { code: string; message: string } | null, body: unknown): void {
+  settle(id: number, error: { code: string; message: string } | null, body: unknown): void {
     this.#settle(id, error === null ? null : peerError(error.code, error.message), body);
   }
 

@@ -2,5 +2,5 @@
 
 /** Bytes of a frame or of a request's body. */
 export const STRANGER_BYTES_MAX = 1 << 20;
-/** Bytes of answers that may be unread when the next request comes. */
+/** Bytes of responses that may be unread when the next request comes. */
 export const UNREAD_BYTES_MAX = 64 << 10;

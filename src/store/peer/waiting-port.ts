@@ -1,6 +1,6 @@
 import type { Conn, Env, NetListener } from '../../base/util/env.js';
 import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../base/util/versions.js';
-import type { PeerAnswer, PeerHandlers, PeerIdentity } from './api.js';
+import type { PeerHandlers, PeerIdentity, PeerResponder } from './api.js';
 import type { Hello } from './handshake.js';
 import type { InboundOwner } from './inbound.js';
 import { Inbound } from './inbound.js';
@@ -14,7 +14,7 @@ export const ANONYMOUS: PeerIdentity = {
 };
 
 export interface WaitingHandlers {
-  onRequest(kind: string, body: unknown, reply: PeerAnswer): void;
+  onRequest(kind: string, body: unknown, reply: PeerResponder): void;
   /** A member of some cluster has dialed this address, and was refused. */
   onDialed(by: Pick<Hello, 'clusterId' | 'peerUrls'>): void;
 }

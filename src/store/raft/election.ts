@@ -63,7 +63,7 @@ export function countVotes(r: Core): void {
   else r.becomeLeader();
 }
 
-/** Handles an answer to our vote or pre-vote requests. */
+/** Handles a response to our vote or pre-vote requests. */
 export function handleVoteResp(r: Core, m: Message): void {
   const mine = r.role === Role.PreCandidate ? MessageKind.PreVoteResp : MessageKind.VoteResp;
   if ((r.role !== Role.Candidate && r.role !== Role.PreCandidate) || m.kind !== mine) return;

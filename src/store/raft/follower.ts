@@ -2,7 +2,7 @@ import type { Core } from './core.js';
 import { name } from './core.js';
 import { maybeCampaign } from './election.js';
 import type { Message } from './message.js';
-import { MessageKind, NEEDS_NO_ANSWER, UNATTENDED } from './message.js';
+import { MessageKind, NEEDS_NO_RESPONSE, UNATTENDED } from './message.js';
 import type { SnapshotMeta } from './types.js';
 import { NONE, Role } from './types.js';
 
@@ -12,7 +12,7 @@ export function handleAppend(r: Core, m: Message): void {
   const last = r.log.maybeAppend(m.index, m.logTerm, m.entries);
   if (last >= 0) {
     if (r.log.commitTo(Math.min(m.commit, last))) r.trace?.(`commits up to ${r.log.committed}`);
-    if (m.context !== NEEDS_NO_ANSWER) acknowledge(r, last);
+    if (m.context !== NEEDS_NO_RESPONSE) acknowledge(r, last);
     return;
   }
   // The logs can only match up to our end, and not where our term is above the leader's.

@@ -117,7 +117,7 @@ export function tickLeader(r: Core, { hasJustSent }: { hasJustSent: boolean }): 
   }
 }
 
-/** Whether a heartbeat and its answer would tell neither side anything. Only they can end a withheld vote. */
+/** Whether a heartbeat and its response would tell neither side anything. Only they can end a withheld vote. */
 function knowsAll(r: Core, p: Progress): boolean {
   const hasAll = p.state === ProgressState.Replicate && p.match === r.log.lastIndex;
   return hasAll && !p.hasLostEntries && !r.reads.hasPending && !r.isChanging;

@@ -3,7 +3,7 @@ import { Inflights } from './inflights.js';
 import { ProgressState } from './status.js';
 import type { NodeId } from './types.js';
 
-/** Answer to our vote request. */
+/** Response to our vote request. */
 export const Vote = { None: 0, Granted: 1, Rejected: 2 } as const;
 export type Vote = (typeof Vote)[keyof typeof Vote];
 
@@ -26,7 +26,7 @@ export class Progress {
   /** Next index to send. */
   next = 1;
   state: ProgressState = ProgressState.Probe;
-  /** Probe: an append is in flight; nothing more is sent before its answer. */
+  /** Probe: an append is in flight; nothing more is sent before its response. */
   paused = false;
   /** Index of the snapshot that is being sent (state Snapshot). */
   pendingSnapshot = 0;
@@ -121,7 +121,7 @@ export class Progress {
     }
   }
 
-  /** Records that the member has entries up to `index`. @returns false for an old or repeated answer */
+  /** Records that the member has entries up to `index`. @returns false for an old or repeated response */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -133,7 +133,7 @@ export class Progress {
   /**
    * Records that the member refused an append after `rejected`.
    * @param hint last index at which the logs may match
-   * @returns false if the answer is outdated
+   * @returns false if the response is outdated
    */
   maybeDecrease(rejected: number, hint: number): boolean {
     if (this.state === ProgressState.Replicate) {

@@ -187,7 +187,7 @@ export class Raft {
 
   /**
    * Requests a linearizable read. When the leader has confirmed its leadership, `ctx` appears in Ready.readStates with the
-   * index to apply first. It may never do so if the leader changes or a message is lost: ask again. An answer holds only for
+   * index to apply first. It may never do so if the leader changes or a message is lost: ask again. A response holds only for
    * reads that began before its `ctx` was passed here.
    * @param ctx > 0
    */
@@ -270,7 +270,7 @@ export class Raft {
     r.trace?.(`hears that ${name(id)} ${ok ? 'took' : 'did not take'} snapshot ${p.pendingSnapshot}`);
     if (!ok) p.pendingSnapshot = 0;
     p.becomeProbe();
-    // Wait for the answer that follows the installation, or for the next heartbeat response.
+    // Wait for the response that follows the installation, or for the next heartbeat response.
     p.paused = true;
   }
 

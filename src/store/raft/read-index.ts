@@ -37,10 +37,10 @@ export function confirmReads(r: Core): void {
   if (!r.reads.hasPending) return;
   const round = r.tracker.quorumReadRound();
   if (round === 0) return;
-  for (const read of r.reads.takeConfirmed(round)) answer(r, read.ctx, read.from, read.index);
+  for (const read of r.reads.takeConfirmed(round)) respond(r, read.ctx, read.from, read.index);
 }
 
-function answer(r: Core, ctx: number, from: NodeId, index: number): void {
+function respond(r: Core, ctx: number, from: NodeId, index: number): void {
   if (from === r.id) {
     r.readStates.push({ ctx, index });
     return;

@@ -3,7 +3,7 @@ import type { Core } from './core.js';
 import { name } from './core.js';
 import type { Entry } from './entry.js';
 import { entryBytes } from './log.js';
-import { MessageKind, NEEDS_NO_ANSWER, NO_ENTRIES } from './message.js';
+import { MessageKind, NEEDS_NO_RESPONSE, NO_ENTRIES } from './message.js';
 import type { Progress } from './progress.js';
 import { ProgressState } from './status.js';
 import { NONE } from './types.js';
@@ -39,7 +39,7 @@ export function hasUnsent(r: Core): boolean {
 
 /**
  * Sends one append, or a snapshot if the log no longer has what `p` needs.
- * @param evenIfEmpty sends an append without entries or news, to get an answer
+ * @param evenIfEmpty sends an append without entries or news, to get a response
  * @returns true if a message was sent
  */
 function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): boolean {
@@ -54,11 +54,11 @@ function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): bo
   if (isSpared(r, p)) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
   if (hasEntries) return sendAppend(r, p);
   if (p.sentCommit >= r.log.committed || !isTold(r, p)) return false;
-  // A probe needs its answer, and a leader that leaves must learn who knows of the change.
+  // A probe needs its response, and a leader that leaves must learn who knows of the change.
   return sendAppend(r, p, { isNotice: p.state === ProgressState.Replicate && !r.isChanging });
 }
 
-/** Asks a member where its log is, in case an append or its answer was lost. */
+/** Asks a member where its log is, in case an append or its response was lost. */
 export function nudge(r: Core, p: Progress): void {
   if (p.state === ProgressState.Probe && p.paused && !lacksLittle(r, p)) {
     // On a slow link the first probe may still be on its way, and a copy for each heartbeat would saturate the link.
@@ -87,7 +87,7 @@ function isSpared(r: Core, p: Progress): boolean {
   return p.state === ProgressState.Replicate && r.log.lastIndex - p.sentCommit <= HELD_ENTRIES_MAX;
 }
 
-/** @param isNotice the append has no entries, and its answer would tell us nothing */
+/** @param isNotice the append has no entries, and its response would tell us nothing */
 function sendAppend(
   r: Core,
   p: Progress,
@@ -104,7 +104,7 @@ function sendAppend(
   m.logTerm = prevTerm;
   m.commit = commit;
   m.entries = entries;
-  if (isNotice) m.context = NEEDS_NO_ANSWER;
+  if (isNotice) m.context = NEEDS_NO_RESPONSE;
   assert(prev === 0 || prevTerm > 0, () => `raft: an append behind ${prev} without its term`);
   let bytes = 0;
   for (let i = 0; i < m.entries.length; i++) bytes += entryBytes(m.entries[i] as (typeof m.entries)[number]);

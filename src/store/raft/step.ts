@@ -20,7 +20,7 @@ export function step(r: Core, m: Message): void {
   if (m.term > r.term) {
     if (!maybeEnterTerm(r, m)) return;
   } else if (m.term < r.term && !(m.kind === MessageKind.ReadIndex && m.term === 0)) {
-    answerStale(r, m);
+    respondToStale(r, m);
     return;
   }
   handle(r, m);
@@ -74,7 +74,7 @@ function enterTermOfRefusal(r: Core, term: number): void {
   if (r.eagerCampaigns === 0) r.electionElapsed = Math.floor(r.electionTimeout / 2);
 }
 
-function answerStale(r: Core, m: Message): void {
+function respondToStale(r: Core, m: Message): void {
   r.trace?.(`ignores ${kindName(m)} from ${name(m.from)}: term ${m.term} < ${r.term}`);
   if (m.kind === MessageKind.PreVote || m.kind === MessageKind.Vote) {
     // Tells the candidate our term. It may learn it from nobody else if its configuration is not ours yet.

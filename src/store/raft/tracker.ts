@@ -130,7 +130,7 @@ export class Tracker {
     for (const p of this.peers) p.vote = Vote.None;
   }
 
-  /** Records a voter's first answer; later ones are ignored. */
+  /** Records a voter's first response; later ones are ignored. */
   recordVote(id: NodeId, granted: boolean): void {
     const p = this.get(id);
     if (p !== undefined && p.vote === Vote.None) p.vote = granted ? Vote.Granted : Vote.Rejected;

@@ -133,7 +133,7 @@ export interface AuthGuard {
   hasUser(username: string): boolean;
   /** Whether a user has the role root. */
   isRoot(username: string): boolean;
-  /** Finds out who makes a call. The router asks once, and keeps the answer in the call's `identity`. */
+  /** Finds out who makes a call. The router asks once, and keeps the result in the call's `identity`. */
   identityOf(ctx: CallContext, kind: 'unary' | 'stream'): CallIdentity;
   /** User name of the caller; '' if anonymous, or while auth is disabled. */
   nameOf(ctx: CallContext): string;
@@ -160,7 +160,7 @@ export interface AuthApi {
   authenticate(name: string, password: string, ctx: CallContext, done: Completion<string>): void;
   userAdd(req: AuthUserAddRequest, ctx: CallContext, done: Completion<void>): void;
   userChangePassword(req: AuthUserChangePasswordRequest, ctx: CallContext, done: Completion<void>): void;
-  /** Proposes any other auth request, and answers as AuthAnswers. @param kind of InternalKind @param request its bytes */
+  /** Proposes any other auth request, and answers as AuthResponses. @param kind of InternalKind @param request its bytes */
   ask<T>(kind: number, request: Buffer, ctx: CallContext, done: Completion<T>): void;
 }
 
@@ -184,7 +184,7 @@ export interface CallContext {
   readonly deadline: number;
   /** The client has cancelled, or was told that its deadline has passed. */
   readonly isOver?: boolean | undefined;
-  /** Set by a caller that takes a large answer in pieces (mvcc/types.ts). */
+  /** Set by a caller that takes a large response in pieces (mvcc/types.ts). */
   readonly delivery?: 'streamed' | undefined;
   /** Set by a caller that reads a range page by page (mvcc/types.ts). */
   readonly pageSize?: number | undefined;
@@ -200,11 +200,11 @@ export interface CallContext {
   readonly work?: CostMeter | undefined;
 }
 
-/** Receiver of one answer. Implemented by call objects, which saves a closure for each call. */
+/** Receiver of one response. Implemented by call objects, which saves a closure for each call. */
 export interface Completion<T> {
   ok(value: T): void;
   fail(err: ServerError): void;
-  /** Called for a write that stands, but whose answer may still be an error: above the quota, or if its rows cannot be read. */
+  /** Called for a write that stands, but whose response may still be an error: above the quota, or if its rows cannot be read. */
   applied?(value: T): void;
 }
 

@@ -355,7 +355,7 @@ export function leaseTtlMin(config: MemberConfig): number {
   return Math.ceil((3 * config.electionMs) / 2 / 1000);
 }
 
-/** Time for one peer's answer, with the look-up of its name, ms. etcd waits 10 s. */
+/** Time for one peer's response, with the look-up of its name, ms. etcd waits 10 s. */
 export function joinTimeoutMs(config: MemberConfig): number {
   return Math.max(10_000, 5 * config.electionMs);
 }

@@ -14,7 +14,7 @@ export interface MemberMetrics {
   readonly appliedIndex: number;
   readonly proposalsPending: number;
   readonly proposalsFailed: number;
-  /** Rounds of ReadIndex that were given up without an answer. */
+  /** Rounds of ReadIndex that were given up without a response. */
   readonly readIndexesSlow: number;
   /** Rounds of ReadIndex that a change of the leader has interrupted. */
   readonly readIndexesFailed: number;

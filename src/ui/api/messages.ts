@@ -48,7 +48,7 @@ export interface Member {
   readonly isLearner?: boolean;
 }
 
-export interface MembersAnswer {
+export interface MembersResponse {
   readonly header: Header;
   readonly members?: readonly Member[];
 }

@@ -1,6 +1,6 @@
 import { computed, signal } from '@preact/signals';
 import { ApiError, callMember, currentMember, needsLogin, read, useMembers } from '../api/call.js';
-import type { Member, MembersAnswer, StatusAnswer } from '../api/messages.js';
+import type { Member, MembersResponse, StatusAnswer } from '../api/messages.js';
 import { whileVisible } from './while-visible.js';
 
 export interface MemberRow {
@@ -62,7 +62,7 @@ let home = { id: '', origin: '' };
 async function poll(): Promise<void> {
   if (needsLogin.value) return;
   try {
-    const answer = await read<MembersAnswer>('cluster/member/list', {});
+    const answer = await read<MembersResponse>('cluster/member/list', {});
     const list = answer.members ?? [];
     if (home.id === '') {
       const origin = currentMember();

@@ -1,7 +1,7 @@
 import callbackDns, { promises as dns } from 'node:dns';
 import { encode } from 'dns-packet';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { decodeAnswer, encodeQuery } from '../../../src/base/dns/message.js';
+import { decodeResponse, encodeQuery } from '../../../src/base/dns/message.js';
 import { Names } from '../../../src/base/dns/name-lookup.js';
 import { parseNameSettings } from '../../../src/base/dns/resolver-settings.js';
 import { canonicalUrl, isEveryAddress, remoteOf } from '../../../src/base/util/addresses.js';
@@ -37,7 +37,7 @@ test('callers of one name share a look-up, and its result is not kept', async ()
   expect(await names.lookup('late.test')).toEqual(['10.0.0.1']);
 });
 
-test('an answer of DNS that arrives after the question was repeated is accepted', async () => {
+test('a response of DNS that arrives after the question was repeated is accepted', async () => {
   server.known.set('slow.test', ['10.0.0.1']);
   server.delayMs = 1300;
   const names = server.names({ resolver: 'options timeout:1 attempts:5' });
@@ -124,7 +124,7 @@ test('an IPv4 client of a listener on both families is logged with its IPv4 addr
   expect(remoteOf({ remoteAddress: '::1', remotePort: 7 })).toBe('[::1]:7');
 });
 
-test('a DNS answer is read through aliases and pointers, and refused if it is for another query or malformed', () => {
+test('a DNS response is read through aliases and pointers, and refused if it is for another query or malformed', () => {
   const query = encodeQuery(7, 'm.test', 'A');
   const answer = (name: string, id = 7, flags = 0): Buffer => {
     const answers = [{ name, type: 'CNAME', data: 'host.test' } as const];
@@ -132,13 +132,13 @@ test('a DNS answer is read through aliases and pointers, and refused if it is fo
     aliased.writeUInt16BE(2, 6);
     return Buffer.concat([aliased, Buffer.from('c00c000100010000003c00040a000001', 'hex')]);
   };
-  expect(decodeAnswer(answer('M.test'), query)).toEqual(['10.0.0.1']);
-  expect(decodeAnswer(answer('n.test'), query)).toBe('foreign');
-  expect(decodeAnswer(answer('m.test', 8), query)).toBe('foreign');
-  expect(decodeAnswer(answer('m.test', 7, 0x200), query)).toBe('truncated');
-  expect(() => decodeAnswer(answer('m.test', 7, 2), query)).toThrow('DNS error 2');
-  expect(() => decodeAnswer(answer('m.test').subarray(0, -1), query)).toThrow('malformed address');
+  expect(decodeResponse(answer('M.test'), query)).toEqual(['10.0.0.1']);
+  expect(decodeResponse(answer('n.test'), query)).toBe('foreign');
+  expect(decodeResponse(answer('m.test', 8), query)).toBe('foreign');
+  expect(decodeResponse(answer('m.test', 7, 0x200), query)).toBe('truncated');
+  expect(() => decodeResponse(answer('m.test', 7, 2), query)).toThrow('DNS error 2');
+  expect(() => decodeResponse(answer('m.test').subarray(0, -1), query)).toThrow('malformed address');
   const circle = answer('m.test');
   circle.writeUInt16BE(0xc000 + query.length, query.length);
-  expect(() => decodeAnswer(circle, query)).toThrow('malformed name');
+  expect(() => decodeResponse(circle, query)).toThrow('malformed name');
 });

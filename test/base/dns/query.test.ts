@@ -83,7 +83,7 @@ test('a server that does not know EDNS is asked without it', async () => {
   expect(await asking([server]).services(SERVICE)).toHaveLength(1);
 });
 
-test('an empty answer of a server that neither has the zone nor asks others leads to the next server', async () => {
+test('an empty response of a server that neither has the zone nor asks others leads to the next server', async () => {
   const servers = [await serve(() => ({ flags: 0 })), await serve(() => records(1))];
   expect(await asking(servers).services(SERVICE)).toHaveLength(1);
 });
@@ -94,7 +94,7 @@ test('with rotate, each query begins with the next server', async () => {
   expect(counts.sort()).toEqual([1, 2]);
 });
 
-test('with single-request, IPv6 addresses are asked for after the answer with the IPv4 addresses', async () => {
+test('with single-request, IPv6 addresses are asked for after the response with the IPv4 addresses', async () => {
   const events: string[] = [];
   const server = await serve(async ({ questions }) => {
     const { name, type } = questions![0]!;

@@ -168,7 +168,7 @@ describe('the address of a peer', () => {
     return checkOrigin(new Certificate(raw), remote, server.names());
   };
 
-  test('is found although other names in its certificate, and the reverse look-up, get no answer', async () => {
+  test('is found although other names in its certificate, and the reverse look-up, get no response', async () => {
     server.silent.add('m1.test').add('2.0.0.10.in-addr.arpa');
     server.known.set('m2.test', ['10.0.0.2']);
     expect(await origin(['m1.test', 'm2.test'], '10.0.0.2')).toBeNull();

@@ -111,7 +111,7 @@ describe('a TxnResponse from marshalled parts', () => {
   });
 
   test("has etcd's headers: only the revision for an operation, nothing for a nested transaction", () => {
-    // Answer of etcd 3.5.30 to a put with prev_kv, a transaction that fails, a range of limit 1 and an empty
+    // Response of etcd 3.5.30 to a put with prev_kv, a transaction that fails, a range of limit 1 and an empty
     // transaction.
     const etcd =
       '0a1908ffabce88b2a28cbe9e0110fba790a6a6a685aa671804200210011a1412120a021804120c0a01611002180220012a01311a2622240a' +

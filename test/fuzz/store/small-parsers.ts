@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
-import { decodeAnswer, encodeQuery } from '../../../src/base/dns/message.js';
+import { decodeResponse, encodeQuery } from '../../../src/base/dns/message.js';
 import { parseNameSettings } from '../../../src/base/dns/resolver-settings.js';
 import { parseDurationMs } from '../../../src/base/go/duration.js';
 import { parseInteger } from '../../../src/base/go/strconv.js';
@@ -66,7 +66,7 @@ function dns(type: 'A' | 'AAAA' | 'PTR', data: readonly number[]): Parser {
   return {
     examples: [part([0, 1, 0x81, 0x80, 0, 1, 0, 2, 0, 0, 0, 0], query.subarray(12), record, record)],
     // Any Error is declared: the resolver asks the next server. An answer has a length of 16 bits.
-    parse: (_, bytes) => accepts(Error, () => decodeAnswer(bytes.subarray(0, 0xffff), query)),
+    parse: (_, bytes) => accepts(Error, () => decodeResponse(bytes.subarray(0, 0xffff), query)),
   };
 }
 

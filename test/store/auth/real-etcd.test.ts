@@ -11,7 +11,7 @@ import { runPermissionTable, runRuleCalls } from './support/story.js';
 
 /**
  * Compares Keel with a real etcd, call by call: every rule of the Auth service, and all combinations of user, verb, key range
- * and nesting in transactions. Uses the real etcd where there is one, else the answers of etcd 3.7.5 recorded in
+ * and nesting in transactions. Uses the real etcd where there is one, else the responses of etcd 3.7.5 recorded in
  * test/testdata/auth (KEEL_TEST_RECORD=1 records them).
  */
 const STORIES = { rules: runRuleCalls, table: runPermissionTable } as const;
@@ -40,7 +40,7 @@ const DIFFERENCES: readonly Difference[] = [
 const seen = new Set<Difference>();
 
 describe.each(Object.keys(STORIES) as (keyof typeof STORIES)[])('auth calls compared with etcd: the %s', (name) => {
-  it('a real etcd gives the same answers to auth calls', async () => {
+  it('a real etcd gives the same responses to auth calls', async () => {
     const path = join(REPO_ROOT, 'test', 'testdata', 'auth', `${name}.txt`);
     const [ours, live] = await Promise.all([tellKeel(name), etcd === undefined ? null : tellEtcd(name)]);
     if (live !== null && process.env.KEEL_TEST_RECORD === '1') writeFileSync(path, `${live.join('\n')}\n`);

@@ -43,7 +43,7 @@ test('a TLS connection to a plain peer port is closed at once, and logged', asyn
   expect(refusals()).toContain('a TLS handshake came to a port without TLS');
 });
 
-test('an HTTP client at the peer port gets the answers of etcd', async () => {
+test('an HTTP client at the peer port gets the responses of etcd', async () => {
   const get = async (path: string) => {
     const answer = await fetch(`${url}${path}`);
     return [answer.status, answer.headers.get('x-etcd-cluster-id'), await answer.text()];

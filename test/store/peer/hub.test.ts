@@ -222,7 +222,7 @@ describe('two members', () => {
 
   test('connect over a slow network, at the first attempt', () => {
     net.breakConns('a', 'b');
-    Object.assign(net.options, { minDelayUs: 450_000, maxDelayUs: 450_000 }); // 1.8 s until the answer to a hello
+    Object.assign(net.options, { minDelayUs: 450_000, maxDelayUs: 450_000 }); // 1.8 s until the response to a hello
     run(10_000);
     expect(a.heard.at(-1)).toBe('up 2');
     expect(b.heard.at(-1)).toBe('up 1');

@@ -26,7 +26,7 @@ describe('a non-member at the peer port', () => {
     ['frames', hello('ask'), frame(FrameType.Ping)],
     ['HTTP/1.1', Buffer.from('GET /version HTTP/1.1\r\n\r\n'), Buffer.from('GET /version HTTP/1.1\r\n\r\n')],
     ['gRPC', PREFACE, h2Frame(1, 4, 1)],
-  ])('is cut off if it asks in %s and reads no answers', (_protocol, first, again) => {
+  ])('is cut off if it asks in %s and reads no responses', (_protocol, first, again) => {
     const conn = new PeerRig().connect(first);
     conn.receive(again);
     expect(conn.isClosed).toBe(false);
@@ -64,7 +64,7 @@ describe('MessagePack of a peer', () => {
   });
 });
 
-describe("a peer's answer of the wrong shape", () => {
+describe("a peer's response of the wrong shape", () => {
   test.each([
     ['members', 'null'],
     ['members', '[null]'],

@@ -79,7 +79,7 @@ describe('a campaign', () => {
     expect(d.raft.role).toBe(Role.PreCandidate);
   });
 
-  it('counts only the first answer of each voter, and no answer of a learner or a stranger', () => {
+  it('counts only the first response of each voter, and no response of a learner or a stranger', () => {
     const d = candidate({ learners: [4] });
     d.step(K.VoteResp, 2, { reject: true });
     for (const id of [2, 4, 9]) d.step(K.VoteResp, id);

@@ -8,7 +8,7 @@ describe('a leader', () => {
     expect(Array.from({ length: 6 }, () => d.tick().length)).toEqual([0, 0, 2, 0, 0, 2]);
   });
 
-  it('steps down after a whole election timeout without answers, and sends no heartbeat then', () => {
+  it('steps down after a whole election timeout without responses, and sends no heartbeat then', () => {
     const d = newLeader();
     d.tick(9);
     expect(d.raft.isLeader).toBe(true);
@@ -44,7 +44,7 @@ describe('a leader', () => {
     expect(d.raft.isLeader).toBe(true);
   });
 
-  it.each([K.AppResp, K.HeartbeatResp])('ignores an answer of kind %i from a stranger', (kind) => {
+  it.each([K.AppResp, K.HeartbeatResp])('ignores a response of kind %i from a stranger', (kind) => {
     const d = newLeader();
     expect([d.step(kind, 9, { index: 1 }), d.raft.commitIndex]).toEqual([[], 0]);
   });

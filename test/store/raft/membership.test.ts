@@ -165,7 +165,7 @@ describe('a leader that is no longer a voter', () => {
     expect(d.apply()).toEqual(['1->2 MsgTimeoutNow term=1']);
   });
 
-  it('commits later entries without itself, and asks for answers to its notices', () => {
+  it('commits later entries without itself, and asks for responses to its notices', () => {
     const d = leaving({}, 'a');
     d.ack(2, 3, { commit: 1 });
     expect(d.raft.commitIndex).toBe(2);

@@ -56,7 +56,7 @@ describe('random runs of raft', () => {
     expect(hunt(await classWith(name), FROM[name] ?? 1, SEEDS_MAX)).not.toBeNull();
   });
 
-  // A leader is cut off while the answers to an older round are still under way to it.
+  // A leader is cut off while the responses to an older round are still under way to it.
   function lateAnswers(Class: typeof Raft): { ctx: number; index: number }[] {
     const answered: { ctx: number; index: number }[] = [];
     const c = new Cluster({
@@ -88,7 +88,7 @@ describe('random runs of raft', () => {
     return answered;
   }
 
-  it(`a late answer confirms only earlier reads, unlike with ${SCRIPTED}`, async () => {
+  it(`a late response confirms only earlier reads, unlike with ${SCRIPTED}`, async () => {
     expect(lateAnswers(Raft)).toEqual([{ ctx: 1, index: 1 }]);
     expect(lateAnswers(await classWith(SCRIPTED))).toContainEqual({ ctx: 2, index: 1 });
   });

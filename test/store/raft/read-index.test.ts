@@ -5,7 +5,7 @@ import { Driver, follower, leader, newLeader } from './support/driver.js';
 /** Asks for reads in one turn. */
 const read = (d: Driver, ...contexts: number[]) => d.input((raft) => contexts.map((ctx) => raft.readIndex(ctx)));
 
-/** Delivers the answer to a round of heartbeats. @returns the contexts of the reads that are served */
+/** Delivers the response to a round of heartbeats. @returns the contexts of the reads that are served */
 function confirm(d: Driver, from: number, round: number): number[] {
   d.step(K.HeartbeatResp, from, { context: round });
   return d.served.map(({ ctx }) => ctx);

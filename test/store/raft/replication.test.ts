@@ -44,7 +44,7 @@ describe('appends to a member that keeps up', () => {
   });
 });
 
-describe('the answer to a heartbeat', () => {
+describe('the response to a heartbeat', () => {
   it('causes no append if the member has everything', () => expect(beat(leader())).toEqual([]));
 
   it('causes one empty append for each heartbeat if entries are not acknowledged', () => {
@@ -100,7 +100,7 @@ describe('a probe', () => {
     expect(d.peer(3)?.state).toBe(Probe);
   });
 
-  it('asks for an answer even if it carries only the commit index', () => {
+  it('asks for a response even if it carries only the commit index', () => {
     const d = leader();
     d.propose('a');
     d.input((raft) => raft.holdNotices(true));

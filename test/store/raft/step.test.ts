@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MessageKind } from '../../../src/store/raft/index.js';
 import { MessageKind as K, MESSAGE_NAMES, NONE, Role } from '../../../src/store/raft/index.js';
-import { NEEDS_NO_ANSWER, UNATTENDED } from '../../../src/store/raft/message.js';
+import { NEEDS_NO_RESPONSE, UNATTENDED } from '../../../src/store/raft/message.js';
 import { candidate, Driver, follower, leader, snapshotAt } from './support/driver.js';
 
 describe('the kinds of messages', () => {
@@ -18,7 +18,7 @@ describe('the kinds of messages', () => {
   });
 
   it('have the contexts that released members send', () => {
-    expect([NEEDS_NO_ANSWER, UNATTENDED]).toEqual([1, 1]);
+    expect([NEEDS_NO_RESPONSE, UNATTENDED]).toEqual([1, 1]);
   });
 });
 
@@ -92,7 +92,7 @@ describe('a member', () => {
     for (const d of [candidate(), leader()]) expect([d.step(K.TimeoutNow, 2), d.raft.term]).toEqual([[], 1]);
   });
 
-  it('knows no leader in a term that an answer has begun', () => {
+  it('knows no leader in a term that a response has begun', () => {
     const d = follower();
     d.step(K.VoteResp, 3, { term: 2, reject: true });
     expect([d.raft.term, d.raft.leader]).toEqual([2, NONE]);

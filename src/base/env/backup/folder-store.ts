@@ -3,10 +3,10 @@ import { Worker } from 'node:worker_threads';
 import type { IoCallback } from '../../util/env.js';
 import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/object-store.js';
 import { threadProgram } from '../thread-program.js';
-import type { FolderAnswer, FolderCall } from './folder-worker.js';
+import type { FolderCall, FolderResponse } from './folder-worker.js';
 import { folderWorker } from './folder-worker.js';
 
-type Answered = (err: Error | null, value: FolderAnswer['value']) => void;
+type Callback = (err: Error | null, value: FolderResponse['value']) => void;
 
 const NOTHING = Buffer.alloc(0);
 const ALL: ListPage = { after: '', limit: Number.POSITIVE_INFINITY };
@@ -20,14 +20,14 @@ export class FolderStore implements ObjectStore {
   readonly #limitMs: number;
   #worker: Worker | null = null;
   /** Callbacks of the calls that the thread has not answered, oldest first. */
-  #waiting: Answered[] = [];
+  #waiting: Callback[] = [];
   #timer: NodeJS.Timeout | undefined;
   /** The oldest call has passed the time limit. Until it returns, new calls fail at once and hold no memory. */
   #hangs = false;
   /** Memory of finished writes, for the next ones. It is shared: once a buffer is transferred, V8 checks all others at each access. */
   readonly #spare: SharedArrayBuffer[] = [];
 
-  /** @param limitMs time without an answer after which all calls fail */
+  /** @param limitMs time without a response after which all calls fail */
   constructor(root: string, limitMs = 60_000) {
     this.#root = root;
     this.#limitMs = limitMs;
@@ -93,12 +93,12 @@ export class FolderStore implements ObjectStore {
     });
   }
 
-  #call(call: FolderCall, done: Answered): void {
+  #call(call: FolderCall, done: Callback): void {
     if (this.#hangs) setImmediate(done, this.#timedOut(), null);
     else this.#send(call, done);
   }
 
-  #send(call: FolderCall, done: Answered): void {
+  #send(call: FolderCall, done: Callback): void {
     if (call.op === 'abort' && this.#worker === null) return;
     this.#worker ??= this.#start();
     this.#worker.postMessage(call);
@@ -131,11 +131,14 @@ export class FolderStore implements ObjectStore {
       env: {},
       resourceLimits: { maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
     });
-    worker.on('message', (answer: FolderAnswer) => {
+    worker.on('message', (response: FolderResponse) => {
       const done = this.#waiting.shift();
       this.#hangs = false;
       this.#watch();
-      done?.(answer.error && Object.assign(new Error(answer.error.message), { code: answer.error.code }), answer.value);
+      done?.(
+        response.error && Object.assign(new Error(response.error.message), { code: response.error.code }),
+        response.value,
+      );
     });
     // The next call starts a new thread.
     worker.on('error', (err: Error) => {

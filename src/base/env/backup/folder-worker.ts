@@ -17,8 +17,8 @@ export type FolderCall =
   | { readonly op: 'list'; readonly prefix: string; readonly page: ListPage }
   | { readonly op: 'delete'; readonly name: string };
 
-/** Answers come in the order of the calls. */
-export interface FolderAnswer {
+/** Responses come in the order of the calls. */
+export interface FolderResponse {
   readonly error: { readonly code: string; readonly message: string } | null;
   readonly value: Uint8Array | StoredObject[] | null;
 }
@@ -172,7 +172,7 @@ export function folderWorker(load: (name: string) => unknown): void {
     }
   };
 
-  const run = (call: FolderCall): FolderAnswer['value'] => {
+  const run = (call: FolderCall): FolderResponse['value'] => {
     if (call.op === 'read') return read(call.name, call.offset, call.length);
     if (call.op === 'list') {
       const objects: StoredObject[] = [];

@@ -138,7 +138,7 @@ export class DiskQueue {
     }
     if (this.#inlineIsDue) return;
     this.#inlineIsDue = true;
-    // The caller sends its messages and answers first. A chain of callbacks must let the event loop turn.
+    // The caller sends its messages and responses first. A chain of callbacks must let the event loop turn.
     if (this.#inlineCallsBack) setImmediate(this.#runInline);
     else process.nextTick(this.#runInline);
   }

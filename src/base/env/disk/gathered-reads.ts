@@ -35,7 +35,7 @@ export class GatheredReads {
     this.#waiting = [];
     this.#keys = 0;
     this.#getMany(reads.length === 1 ? (reads[0] as Read).keys : reads.flatMap(({ keys }) => keys)).then(
-      (values) => answer(reads, values),
+      (values) => respond(reads, values),
       (err: unknown) => {
         // An unreadable row fails the whole call: repeat each read alone.
         if (reads.length === 1) for (const { cb } of reads) process.nextTick(cb, err, []);
@@ -53,7 +53,7 @@ export class GatheredReads {
 }
 
 /** Calls back outside the promise, so that an error thrown by a callback is uncaught, not a rejection. */
-function answer(reads: Read[], values: Values): void {
+function respond(reads: Read[], values: Values): void {
   let at = 0;
   for (const { keys, cb } of reads) {
     const own = reads.length === 1 ? values : values.slice(at, at + keys.length);

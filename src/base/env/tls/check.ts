@@ -46,20 +46,18 @@ export async function checkOrigin(leaf: Certificate, remote: string, resolver: N
   return `tls: ${JSON.stringify(remote)} does not match any of DNSNames [${names.map((name) => JSON.stringify(name)).join(' ')}]`;
 }
 
-/** Looks up the address and all names at once: members often share a certificate, and one's name may get no answer. */
+/** Looks up the address and all names at once: members often share a certificate, and one's name may get no response. */
 function isHostOf(address: string, given: readonly string[], resolver: Names): Promise<boolean> {
   const names = given.map((name) => name.toLowerCase());
   const isNamed = (called: string): boolean =>
     names.some((name) => (name.startsWith('*.') ? called.endsWith(name.slice(1)) : called === name));
-  const answers = [
+  const matches = [
     resolver.reverse(address).then((called) => called.some(isNamed)),
     ...names
       .filter((name) => !name.startsWith('*.'))
       .map((name) => resolver.lookup(name).then((found) => found.map(canonicalHost).includes(address))),
   ];
   return new Promise((resolve) => {
-    void Promise.allSettled(answers.map((answer) => answer.then((is) => is && resolve(true)))).then(() =>
-      resolve(false),
-    );
+    void Promise.allSettled(matches.map((match) => match.then((is) => is && resolve(true)))).then(() => resolve(false));
   });
 }

@@ -6,7 +6,7 @@ import {
 } from '../../../base/wire/index.js';
 import type { PeerReply } from '../api.js';
 import { peerError } from '../pending-requests.js';
-import type { HttpAnswer, HttpClient, HttpRequest } from './http-client.js';
+import type { HttpClient, HttpRequest, HttpResponse } from './http-client.js';
 import { parseMembers } from './member-json.js';
 import { codeIn } from './texts.js';
 
@@ -18,9 +18,9 @@ interface Question {
   /** Token of the client for whom a member asks. */
   readonly token?: string;
   readonly body: Buffer | null;
-  /** Makes the answer that a member of ours would have given. */
-  readonly read: (answer: HttpAnswer) => unknown;
-  /** Answer instead of 404. */
+  /** Makes the response that a member of ours would have given. */
+  readonly read: (response: HttpResponse) => unknown;
+  /** Response instead of 404. */
   readonly missing?: unknown;
 }
 
@@ -82,7 +82,7 @@ function questionOf(kind: string, request: unknown): Question | null {
   }
 }
 
-/** Asks an etcd member as if it were one of ours. Its answers have our form and codes. May call back at once. */
+/** Asks an etcd member as if it were one of ours. Its responses have our form and codes. May call back at once. */
 export function askEtcd(
   client: HttpClient,
   identity: Readonly<Record<string, string>>,
@@ -96,25 +96,25 @@ export function askEtcd(
   const { method, path, type, token = '', body, read } = asked;
   const headers = { ...identity, 'Content-Type': type, ...(/^[!-~]+$/.test(token) && { Authorization: token }) };
   const request: HttpRequest = { method, path, headers, body };
-  client.call(request, timeoutMs, (err, answer) => {
-    if (err !== null || answer === null) return cb(err, null);
-    if (answer.status === 404 && 'missing' in asked) return cb(null, asked.missing);
-    if (answer.status === 200) return settle(cb, () => read(answer));
-    const text = answer.body.toString().trim();
+  client.call(request, timeoutMs, (err, response) => {
+    if (err !== null || response === null) return cb(err, null);
+    if (response.status === 404 && 'missing' in asked) return cb(null, asked.missing);
+    if (response.status === 200) return settle(cb, () => read(response));
+    const text = response.body.toString().trim();
     // etcd hides why it refuses a promotion, such as for a missing token, and would refuse it again.
     const isFinal = kind === 'member-promote' && text.includes('Internal Server Error');
     // Any other error, such as the leader's own timeout, may be gone with the next attempt.
     const code = codeIn(text) ?? (isFinal ? 'ERR_PEER_REFUSED' : 'ERR_PEER_UNREACHABLE');
-    cb(peerError(code, `${path} answered ${answer.status}: ${text}`), null);
+    cb(peerError(code, `${path} answered ${response.status}: ${text}`), null);
   });
 }
 
 /** Asks for the members and the version of their cluster, which etcd has at two places. */
 function askMembers(client: HttpClient, timeoutMs: number, cb: PeerReply): void {
-  const get = (path: string, done: (answer: HttpAnswer) => void): void =>
-    client.call({ method: 'GET', path, headers: {}, body: null }, timeoutMs, (err, answer) => {
-      if (answer?.status === 200) done(answer);
-      else cb(err ?? peerError('ERR_PEER_UNREACHABLE', `${path} answered ${answer?.status}`), null);
+  const get = (path: string, done: (response: HttpResponse) => void): void =>
+    client.call({ method: 'GET', path, headers: {}, body: null }, timeoutMs, (err, response) => {
+      if (response?.status === 200) done(response);
+      else cb(err ?? peerError('ERR_PEER_UNREACHABLE', `${path} answered ${response?.status}`), null);
     });
   get('/members', (members) =>
     get('/version', (version) =>
@@ -130,13 +130,13 @@ function askMembers(client: HttpClient, timeoutMs: number, cb: PeerReply): void 
   );
 }
 
-/** An exception of `read` counts as a bad answer: the peer's JSON may have any shape. */
+/** An exception of `read` counts as a bad response: the peer's JSON may have any shape. */
 function settle(cb: PeerReply, read: () => unknown): void {
-  let answer: unknown;
+  let response: unknown;
   try {
-    answer = read();
+    response = read();
   } catch (err) {
     return cb(peerError('ERR_PEER_UNREACHABLE', `not an etcd member: ${(err as Error).message}`), null);
   }
-  cb(null, answer);
+  cb(null, response);
 }

@@ -2,8 +2,8 @@
 const HELD_MAX = 20_000;
 
 /**
- * etcd marks a heartbeat or a read with bytes, and wants them back in the answer. Raft has a number in their place, which is
- * never used twice, so that no answer can confirm another read.
+ * etcd marks a heartbeat or a read with bytes, and wants them back in the response. Raft has a number in their place, which is
+ * never used twice, so that no response can confirm another read.
  */
 export class Contexts {
   readonly #held = new Map<number, Buffer>();
@@ -17,7 +17,7 @@ export class Contexts {
     return this.#last;
   }
 
-  /** @returns undefined for an answer that nobody waits for any more */
+  /** @returns undefined for a response that nobody waits for any more */
   take(context: number): Buffer | undefined {
     const bytes = this.#held.get(context);
     this.#held.delete(context);

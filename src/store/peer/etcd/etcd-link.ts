@@ -194,9 +194,9 @@ export class EtcdLink implements PeerLink {
   #post(body: Buffer): boolean {
     if ((this.#activeSince < 0 && !this.#isStranger) || this.#client.openCalls >= POSTS_MAX) return false;
     const headers = { ...this.#headers, 'Content-Type': 'application/protobuf' };
-    this.#client.call({ method: 'POST', path: '/raft', headers, body }, POST_TIMEOUT_MS, (err, answer) => {
+    this.#client.call({ method: 'POST', path: '/raft', headers, body }, POST_TIMEOUT_MS, (err, response) => {
       if (err !== null) this.metrics.sentFailures++;
-      else if (answer?.status === 403) this.#events.onRemoved(this.id);
+      else if (response?.status === 403) this.#events.onRemoved(this.id);
     });
     return true;
   }

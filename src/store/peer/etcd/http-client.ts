@@ -15,13 +15,13 @@ export interface HttpRequest {
   readonly body: Buffer | null;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: ReadonlyMap<string, string>;
   readonly body: Buffer;
 }
 
-export type HttpCallback = (err: PeerError | null, answer: HttpAnswer | null) => void;
+export type HttpCallback = (err: PeerError | null, response: HttpResponse | null) => void;
 
 /** Time for which an unused connection is kept, ms. etcd closes it after 5 s. */
 const IDLE_MS = 2000;
@@ -46,12 +46,12 @@ export class HttpClient {
     this.#traffic = traffic;
   }
 
-  /** Number of calls without an answer. */
+  /** Number of calls without a response. */
   get openCalls(): number {
     return this.#busy.size;
   }
 
-  /** Calls back once, with ERR_PEER_UNREACHABLE or ERR_PEER_TIMEOUT if there is no answer. */
+  /** Calls back once, with ERR_PEER_UNREACHABLE or ERR_PEER_TIMEOUT if there is no response. */
   call(request: HttpRequest, timeoutMs: number, cb: HttpCallback): void {
     const addresses = this.#addresses();
     if (this.#closed || addresses.length === 0) {
@@ -125,7 +125,7 @@ class Connection {
         this.#head = head;
       },
       onBody: (chunk) => this.#body.push(chunk),
-      onEnd: () => this.#answered(),
+      onEnd: () => this.#responseEnded(),
     });
     this.#conn.onOpen = () => {
       this.#isOpen = true;
@@ -161,7 +161,7 @@ class Connection {
     this.#conn.write(chunks);
   }
 
-  #answered(): void {
+  #responseEnded(): void {
     const [head, cb, body] = [this.#head, this.#cb, Buffer.concat(this.#body)];
     this.#head = null;
     this.#body = [];

@@ -7,13 +7,13 @@ import { isMalformed } from '../malformed.js';
 import { SNAPSHOT_STALL_MS } from '../snapshot-stream.js';
 import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from '../strangers.js';
 import { Watchdog } from '../watchdog.js';
-import type { EndpointAnswer } from './answer-etcd.js';
-import { answerEtcd, text } from './answer-etcd.js';
 import type { Caller } from './headers.js';
 import { callerOf, FRAMES_REFUSED, KEEL, refusalOf } from './headers.js';
 import type { HttpHead } from './http.js';
 import { HttpReader, httpMessage } from './http.js';
 import type { RaftCodec, Received } from './raft-codec.js';
+import type { EndpointResponse } from './serve-etcd.js';
+import { serveEtcd, text } from './serve-etcd.js';
 import { SnapshotBody } from './snapshot-body.js';
 import type { StreamType } from './streams.js';
 
@@ -28,7 +28,7 @@ export interface HttpOwner {
   onEtcdMessage(received: Received): void;
   /** A member of this cluster speaks etcd's protocol. @returns whether it is, or now became, a peer */
   onEtcdMember(caller: Caller): boolean;
-  /** The member has dialed a stream for our messages; its answer has begun. */
+  /** The member has dialed a stream for our messages; its response has begun. */
   onStream(from: bigint, type: StreamType, conn: Conn): void;
   onHttpClosed(client: InboundHttp): void;
 }
@@ -50,7 +50,7 @@ const REASONS: Readonly<Record<number, string>> = {
   413: 'Content Too Large',
 };
 
-const NO_CONTENT: EndpointAnswer = { status: 204, type: '', body: Buffer.alloc(0) };
+const NO_CONTENT: EndpointResponse = { status: 204, type: '', body: Buffer.alloc(0) };
 
 /** An HTTP connection to the peer port: of an etcd member, of etcd's tools, or of a browser that came to the wrong port. */
 export class InboundHttp {
@@ -65,7 +65,7 @@ export class InboundHttp {
   /** Bytes that the body may still have. */
   #room = 0;
   #from = 0n;
-  /** An answer is still to come. */
+  /** A response is still to come. */
   #isAsked = false;
   /** The connection has become a stream, and belongs to the peer's link. */
   #isStream = false;
@@ -102,7 +102,7 @@ export class InboundHttp {
   }
 
   #begin(head: HttpHead): void {
-    // Answers would get out of order, or pile up. Nobody sends requests ahead here.
+    // Responses would get out of order, or pile up. Nobody sends requests ahead here.
     if (this.#isOver || this.#isAsked || this.#conn.pendingBytes > UNREAD_BYTES_MAX) return this.close();
     this.#silence.start(SNAPSHOT_STALL_MS);
     this.#head = head;
@@ -148,7 +148,7 @@ export class InboundHttp {
     if (snapshot !== null) {
       return snapshot.end((failure) => {
         this.#snapshot = null;
-        this.#answer(failure === null ? NO_CONTENT : text(500, failure));
+        this.#respond(failure === null ? NO_CONTENT : text(500, failure));
       });
     }
     const body = Buffer.concat(this.#body);
@@ -160,17 +160,17 @@ export class InboundHttp {
     if (path === '/raft' && method === 'POST') return this.#message(body, caller, head.headers);
     const { identity, handlers } = this.#owner;
     const call = { method, path, from: caller.from, clusterId: head.headers.get('x-etcd-cluster-id'), body };
-    const isKnown = answerEtcd(call, identity, handlers, this.#env.clock.wall(), (answer) => this.#answer(answer));
+    const isKnown = serveEtcd(call, identity, handlers, this.#env.clock.wall(), (response) => this.#respond(response));
     if (isKnown) return;
     this.#owner.onRefusedClient(`an HTTP request came: ${FOR_MEMBERS}`, 0n, this.#conn.remote);
-    this.#answer(text(400, FOR_MEMBERS));
+    this.#respond(text(400, FOR_MEMBERS));
   }
 
   #stream(type: StreamType, from: bigint, caller: Caller, headers: ReadonlyMap<string, string>): void {
     const { identity } = this.#owner;
     if (headers.has(KEEL) && !headers.has(FRAMES_REFUSED)) {
       // Without our cluster's id, the dialer knows that this is no etcd any more, and returns to frames.
-      return this.#answer(text(400, 'this member speaks frames'), {});
+      return this.#respond(text(400, 'this member speaks frames'), {});
     }
     const refused = refusalOf(headers, identity);
     if (refused !== null) return this.#refuse(412, refused.text, refused.reason);
@@ -211,24 +211,24 @@ export class InboundHttp {
       received = this.#owner.codec.decode(body);
     } catch (err) {
       if (!isMalformed(err)) throw err;
-      return this.#answer(text(400, 'error unmarshalling raft message'));
+      return this.#respond(text(400, 'error unmarshalling raft message'));
     }
     this.#owner.onReceived(caller.from, body.length);
     this.#owner.onEtcdMember(caller);
     if (received !== null) this.#owner.onEtcdMessage(received);
-    this.#answer(NO_CONTENT);
+    this.#respond(NO_CONTENT);
   }
 
   #refuse(status: number, body: string, reason: string): void {
     this.#owner.onRefusedClient(reason, this.#from, this.#conn.remote);
-    this.#answer(text(status, body));
+    this.#respond(text(status, body));
   }
 
   #ownHeaders(): Record<string, string> {
     return { 'X-Etcd-Cluster-ID': hex(this.#owner.identity.clusterId) };
   }
 
-  #answer({ status, type, body }: EndpointAnswer, headers = this.#ownHeaders()): void {
+  #respond({ status, type, body }: EndpointResponse, headers = this.#ownHeaders()): void {
     if (this.#isOver) return;
     this.#isAsked = false;
     this.#silence.start(IDLE_MS);

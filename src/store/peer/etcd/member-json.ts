@@ -1,13 +1,13 @@
 import { hex, parseHex } from '../../../base/util/hex.js';
 
-/** Member in the answer to the request `members`. `id` is hexadecimal. */
+/** Member in the response to the request `members`. `id` is hexadecimal. */
 export interface ListedMember {
   readonly id: string;
   readonly name: string;
   readonly peerUrls: readonly string[];
   /** Empty if the member was never started. */
   readonly clientUrls: readonly string[];
-  /** Absent in answers of older versions. */
+  /** Absent in responses of older versions. */
   readonly isLearner?: boolean;
 }
 

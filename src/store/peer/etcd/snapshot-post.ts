@@ -35,7 +35,7 @@ export function postSnapshot(
   const conn = new Dial(env, addresses);
   let isOver = false;
   let status = '';
-  let answer = '';
+  let response = '';
   const settle = (err: Error | null): void => {
     if (isOver) return;
     isOver = true;
@@ -61,10 +61,12 @@ export function postSnapshot(
       status = line[1];
     },
     onBody: (chunk) => {
-      answer += chunk.toString();
+      response += chunk.toString();
     },
     onEnd: () =>
-      settle(status === '204' ? null : peerError('ERR_PEER_SNAPSHOT', `the peer answered ${status}: ${answer.trim()}`)),
+      settle(
+        status === '204' ? null : peerError('ERR_PEER_SNAPSHOT', `the peer answered ${status}: ${response.trim()}`),
+      ),
   });
   conn.onOpen = () => {
     let length = bytes;

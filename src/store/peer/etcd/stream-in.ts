@@ -27,15 +27,15 @@ export interface StreamEnd {
   readonly message: string;
   /** The system's error; '' for an orderly end. */
   readonly code: string;
-  /** Status of a refusal; 0 without an answer. */
+  /** Status of a refusal; 0 without a response. */
   readonly status: number;
-  /** The answer does not come from an etcd: its version has changed, or this is no member. */
+  /** The response does not come from an etcd: its version has changed, or this is no member. */
   readonly isForeign: boolean;
 }
 
 const REFUSAL_CHARS_MAX = 4096;
 
-/** A stream of messages from an etcd member. It is the body of the answer to a GET, so the reader dials. */
+/** A stream of messages from an etcd member. It is the body of the response to a GET, so the reader dials. */
 export class StreamIn {
   readonly #conn: Dial;
   readonly #silence: Watchdog;

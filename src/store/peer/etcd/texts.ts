@@ -15,7 +15,7 @@ export function etcdText(code: string, otherwise: string): string {
   return (ETCD_TEXTS as Readonly<Record<string, string>>)[code] ?? otherwise;
 }
 
-/** @returns the code of the error in an answer's body; undefined for an unknown one */
+/** @returns the code of the error in a response's body; undefined for an unknown one */
 export function codeIn(body: string): string | undefined {
   return Object.entries(ETCD_TEXTS).find(([, text]) => body.includes(text))?.[0];
 }

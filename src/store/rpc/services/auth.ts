@@ -28,7 +28,7 @@ import {
   AuthUserRevokeRoleResponse,
   InternalKind,
 } from '../../../base/wire/index.js';
-import type { AuthAnswers, MemberApi } from '../../server/index.js';
+import type { AuthResponses, MemberApi } from '../../server/index.js';
 import type { UnaryCall } from '../call.js';
 import { headerOf } from '../header.js';
 import type { Access, Route } from './route.js';
@@ -74,18 +74,23 @@ export const authRoutes: Route[] = [
     Auth.AuthStatus,
     InternalKind.AUTH_STATUS,
     AuthStatusResponse,
-    (header, { enabled, revision }: AuthAnswers['status']) => ({ header, enabled, authRevision: revision }),
+    (header, { enabled, revision }: AuthResponses['status']) => ({ header, enabled, authRevision: revision }),
   ),
   unary(Auth.Authenticate, 'anybody', authenticate),
   unary(Auth.UserAdd, 'root', userAdd),
-  proposed(Auth.UserGet, InternalKind.AUTH_USER_GET, AuthUserGetResponse, (header, roles: AuthAnswers['names']) => ({
+  proposed(Auth.UserGet, InternalKind.AUTH_USER_GET, AuthUserGetResponse, (header, roles: AuthResponses['names']) => ({
     header,
     roles: [...roles],
   })),
-  proposed(Auth.UserList, InternalKind.AUTH_USER_LIST, AuthUserListResponse, (header, users: AuthAnswers['names']) => ({
-    header,
-    users: [...users],
-  })),
+  proposed(
+    Auth.UserList,
+    InternalKind.AUTH_USER_LIST,
+    AuthUserListResponse,
+    (header, users: AuthResponses['names']) => ({
+      header,
+      users: [...users],
+    }),
+  ),
   change(Auth.UserDelete, InternalKind.AUTH_USER_DELETE, AuthUserDeleteResponse),
   unary(Auth.UserChangePassword, 'root', userChangePassword),
   change(Auth.UserGrantRole, InternalKind.AUTH_USER_GRANT_ROLE, AuthUserGrantRoleResponse),
@@ -95,15 +100,20 @@ export const authRoutes: Route[] = [
     Auth.RoleGet,
     InternalKind.AUTH_ROLE_GET,
     AuthRoleGetResponse,
-    (header, perm: AuthAnswers['permissions']) => ({
+    (header, perm: AuthResponses['permissions']) => ({
       header,
       perm: [...perm],
     }),
   ),
-  proposed(Auth.RoleList, InternalKind.AUTH_ROLE_LIST, AuthRoleListResponse, (header, roles: AuthAnswers['names']) => ({
-    header,
-    roles: [...roles],
-  })),
+  proposed(
+    Auth.RoleList,
+    InternalKind.AUTH_ROLE_LIST,
+    AuthRoleListResponse,
+    (header, roles: AuthResponses['names']) => ({
+      header,
+      roles: [...roles],
+    }),
+  ),
   change(Auth.RoleDelete, InternalKind.AUTH_ROLE_DELETE, AuthRoleDeleteResponse),
   change(Auth.RoleGrantPermission, InternalKind.AUTH_ROLE_GRANT_PERMISSION, AuthRoleGrantPermissionResponse),
   change(Auth.RoleRevokePermission, InternalKind.AUTH_ROLE_REVOKE_PERMISSION, AuthRoleRevokePermissionResponse),

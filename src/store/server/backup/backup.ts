@@ -3,7 +3,7 @@ import { AssertionError, assert } from '../../../base/util/assert.js';
 import type { Env } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
-import type { PeerAnswer } from '../../peer/index.js';
+import type { PeerResponder } from '../../peer/index.js';
 import type { Entry } from '../../raft/index.js';
 import type { BackupSnapshot, Completion } from '../api.js';
 import { BACKUP_HEARTBEAT_MS, recipientsOf } from '../config.js';
@@ -281,7 +281,7 @@ export class Backup {
   }
 
   /** Answers the peer request `backup`. */
-  answer(from: bigint, body: unknown, reply: PeerAnswer): void {
+  onRequest(from: bigint, body: unknown, reply: PeerResponder): void {
     if (from === 0n) return reply({ code: 'ERR_BAD_REQUEST', message: 'only members ask for the backup' }, null);
     this.#heard(from, body as Status);
     reply(null, this.#status());

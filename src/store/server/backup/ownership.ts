@@ -110,7 +110,7 @@ export class Ownership {
     return now - this.#savedAt >= Math.min(SAVE_EVERY_MS, this.#parts.config.backupRetentionMs / 4);
   }
 
-  /** Finds out whether the cluster may go on with the history that this member knows. A peer's answer may end this at any step. */
+  /** Finds out whether the cluster may go on with the history that this member knows. A peer's response may end this at any step. */
   *#mayKeep(): Task<boolean> {
     const { env, log, store, heartbeatMs, askAll } = this.#parts;
     const claim = this.#claim;

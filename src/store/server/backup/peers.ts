@@ -6,7 +6,7 @@ import type { Progress } from './plan/coverage.js';
 import type { Encryption, NewestFile, PeerKeys } from './plan/encryption.js';
 import type { Clocks } from './write/clocks.js';
 
-/** What members tell each other in the peer request `backup`, and in its answer. Earlier releases lack optional fields. */
+/** What members tell each other in the peer request `backup`, and in its response. Earlier releases lack optional fields. */
 export interface Status {
   readonly history: History | null;
   readonly url: string;
@@ -41,7 +41,7 @@ export interface PeersParts extends Pick<MemberParts, 'raft' | 'hub'> {
 
 const REQUEST_TIMEOUT_MS = 1000;
 
-/** Sends the request `backup`, and reads the peers' clocks from the answers. */
+/** Sends the request `backup`, and reads the peers' clocks from the responses. */
 export class Peers {
   readonly #parts: PeersParts;
   #isAskingLeader = false;
@@ -81,7 +81,7 @@ export class Peers {
     const start = env.clock.now();
     this.#askedAt = start;
     hub.request(id, 'backup', status(), REQUEST_TIMEOUT_MS, (err, body) => {
-      // That is the answer of an etcd, a Keel before 0.3.0 and a member without --backup-url.
+      // That is the response of an etcd, a Keel before 0.3.0 and a member without --backup-url.
       if (err?.code === 'ERR_UNKNOWN_REQUEST') encryption.heard(id, []);
       if (err === null && typeof body === 'object' && body !== null) {
         const { wall, destination } = body as Status;

@@ -8,7 +8,7 @@ import type { Refused } from '../api.js';
 import type { MemberConfig } from '../config.js';
 import { noteDiffering } from '../data-dir/damage.js';
 import type { ServerError } from '../errors.js';
-import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import type { MembersResponse } from '../replication/peer-request-shapes.js';
 import type { Dispute, DisputedState } from '../state/disputed-entries.js';
 import { agrees, disputeOf } from '../state/disputed-entries.js';
 import type { Membership } from '../state/membership.js';
@@ -155,15 +155,15 @@ export class Agreement {
     };
     hub.request(peer, 'members', {}, 5 * config.electionMs, (err, body) => {
       if (err !== null) return later();
-      // Once current, this member has applied every change that the answer shows.
+      // Once current, this member has applied every change that the response shows.
       reads.whenCurrent({ fail: later }, () => {
         later();
-        this.#compare(peer, body as MembersAnswer);
+        this.#compare(peer, body as MembersResponse);
       });
     });
   }
 
-  #compare(peer: bigint, { members }: MembersAnswer): void {
+  #compare(peer: bigint, { members }: MembersResponse): void {
     const { env, membership, config } = this.#parts;
     const open: LearnerVerdict[] = [];
     for (const judged of this.#judged) {

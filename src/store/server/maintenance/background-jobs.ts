@@ -1,7 +1,7 @@
 import type { Logger } from '../../../base/util/log.js';
 import { AlarmRequest, CompactionRequest, InternalKind } from '../../../base/wire/index.js';
 import type { HashKvResult } from '../../mvcc/index.js';
-import type { PeerAnswer } from '../../peer/index.js';
+import type { PeerResponder } from '../../peer/index.js';
 import type { AlarmRequest as AlarmArgs, Completion, Refused } from '../api.js';
 import { quotaBytes, requestTimeoutMs } from '../config.js';
 import type { ServerError } from '../errors.js';
@@ -13,7 +13,7 @@ import { AutoDefrag } from './auto-defrag.js';
 import { CorruptionCheck } from './corruption-check.js';
 import { Divergence } from './divergence.js';
 import { mayRebuild, stopDiverged } from './divergence-repair.js';
-import { answerHashKv } from './hashes.js';
+import { serveHashKv } from './hashes.js';
 import { QuotaWarning } from './quota-warning.js';
 
 export interface BackgroundJobsParts
@@ -75,7 +75,7 @@ export class BackgroundJobs {
           return mvcc.compactRev;
         },
         hash: (revision, cb) =>
-          answerHashKv(mvcc, revision, {
+          serveHashKv(mvcc, revision, {
             ok: (hash: HashKvResult) => cb(null, hash),
             fail: (err) => cb(err, null),
           }),
@@ -130,7 +130,7 @@ export class BackgroundJobs {
   }
 
   /** Answers a peer's request. @returns false if `kind` is not handled here */
-  answer(from: bigint, kind: string, body: unknown, reply: PeerAnswer): boolean {
+  onRequest(from: bigint, kind: string, body: unknown, reply: PeerResponder): boolean {
     const settle = (err: ServerError | null, value: unknown): void =>
       err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
     if (this.#parts.config.trial && HASH_REQUESTS.includes(kind)) {
@@ -140,7 +140,7 @@ export class BackgroundJobs {
       );
       return true;
     }
-    return this.divergence.answer(from, kind, body, settle) || this.corruption.answer(kind, body, settle);
+    return this.divergence.onRequest(from, kind, body, settle) || this.corruption.onRequest(kind, body, settle);
   }
 
   #compactTo(revision: number): void {

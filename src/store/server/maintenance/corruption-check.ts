@@ -14,7 +14,7 @@ export interface CorruptionView {
   readonly log: Logger;
   readonly memberId: bigint;
   readonly compactRevision: number;
-  /** Timeout of a peer's answer, ms. */
+  /** Timeout of a peer's response, ms. */
   readonly requestTimeoutMs: number;
   /** Hashes this member's keys. @param revision 0: the current one */
   hash(revision: number, cb: (err: ServerError | null, hash: KeysHash | null) => void): void;
@@ -189,7 +189,7 @@ export class CorruptionCheck {
   }
 
   /** Answers a peer's request. @returns false if `kind` is not `hash-kv` */
-  answer(kind: string, body: unknown, settle: (err: ServerError | null, value: unknown) => void): boolean {
+  onRequest(kind: string, body: unknown, settle: (err: ServerError | null, value: unknown) => void): boolean {
     if (kind !== 'hash-kv') return false;
     const { revision } = body as { revision: number };
     this.#view.hash(revision, settle);

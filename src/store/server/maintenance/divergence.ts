@@ -21,7 +21,7 @@ export interface DivergenceView {
   undecided(index: number): void;
 }
 
-interface Answer {
+interface TrailResponse {
   readonly format: number;
   readonly points: readonly HashPoint[];
 }
@@ -73,8 +73,8 @@ export class Divergence {
     this.#asking = true;
     for (const id of others) {
       this.#view.hub.request(id, 'state-hashes', {}, this.#everyMs, (err, body) => {
-        const answer = body as Answer | null;
-        if (err === null && answer?.format === FORMAT) trails.set(id, answer.points);
+        const response = body as TrailResponse | null;
+        if (err === null && response?.format === FORMAT) trails.set(id, response.points);
         if (--left > 0) return;
         this.#asking = false;
         // Take our own points last: the others may have been ahead of us when they answered.
@@ -105,9 +105,9 @@ export class Divergence {
   }
 
   /** Answers the leader's requests. @returns false if `kind` is not one of them */
-  answer(from: bigint, kind: string, body: unknown, settle: (err: null, value: unknown) => void): boolean {
+  onRequest(from: bigint, kind: string, body: unknown, settle: (err: null, value: unknown) => void): boolean {
     if (kind === 'state-hashes') {
-      settle(null, { format: FORMAT, points: this.#trail.points() } satisfies Answer);
+      settle(null, { format: FORMAT, points: this.#trail.points() } satisfies TrailResponse);
       return true;
     }
     if (kind !== 'diverged') return false;

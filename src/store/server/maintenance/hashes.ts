@@ -5,7 +5,7 @@ import { refusal, ServerError } from '../errors.js';
 import { hashDatabase } from './database-hash.js';
 
 /** Answers HashKV at `revision`, computed in slices. */
-export function answerHashKv(mvcc: MvccStore, revision: number, done: Completion<HashKvResult>): void {
+export function serveHashKv(mvcc: MvccStore, revision: number, done: Completion<HashKvResult>): void {
   if (mvcc.closed) return done.fail(refusal('ERR_STOPPED'));
   mvcc.hashKv(revision, (err, result) => {
     if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
@@ -15,7 +15,7 @@ export function answerHashKv(mvcc: MvccStore, revision: number, done: Completion
   });
 }
 
-export function answerHash(backend: StoredBackend, done: Completion<number>): void {
+export function serveHash(backend: StoredBackend, done: Completion<number>): void {
   hashDatabase(backend, (err, hash) => {
     if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
     else done.ok(hash);

@@ -35,7 +35,7 @@ import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import type { Agreement } from '../maintenance/agreement.js';
 import { openClientSnapshot } from '../maintenance/client-snapshot.js';
-import { answerHash, answerHashKv } from '../maintenance/hashes.js';
+import { serveHash, serveHashKv } from '../maintenance/hashes.js';
 import { memberStatus } from '../maintenance/status.js';
 import type { VersionMonitor } from '../maintenance/version-monitor.js';
 import type { MemberMetrics } from '../metrics.js';
@@ -283,9 +283,9 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   memberList(linearizable: boolean, ctx: CallContext, done: Completion<MemberInfo[]>): void {
-    const answer = (): void => this.#gate.asUser(ctx, done, () => done.ok(this.inside.membership.list()));
-    if (!linearizable) return answer();
-    this.#reads.whenCurrent(done, answer);
+    const respond = (): void => this.#gate.asUser(ctx, done, () => done.ok(this.inside.membership.list()));
+    if (!linearizable) return respond();
+    this.#reads.whenCurrent(done, respond);
   }
 
   /** Members as applied here. */
@@ -327,7 +327,7 @@ export class Member implements MemberApi, MemberEvents {
     const { calls, changes, deadlines } = this.#services;
     const until = deadlines.of(ctx);
     const fail = (err: ServerError): void => {
-      // An earlier attempt has promoted it, and its answer was lost.
+      // An earlier attempt has promoted it, and its response was lost.
       if (mayBeDone && err.code === 'ERR_MEMBER_NOT_LEARNER')
         this.#reads.whenCurrent(done, () => done.ok(this.members()));
       // The new leader's refusal does not take back an attempt that the old one has accepted.
@@ -402,12 +402,12 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   hashKv(revision: number, done: Completion<HashKvResult>): void {
-    answerHashKv(this.inside.mvcc, revision, done);
+    serveHashKv(this.inside.mvcc, revision, done);
   }
 
   hash(done: Completion<number>): void {
     if (this.inside.mvcc.closed) return done.fail(refusal('ERR_STOPPED'));
-    answerHash(this.inside.backend, done);
+    serveHash(this.inside.backend, done);
   }
 
   defragment(done: Completion<void>): void {

@@ -7,7 +7,7 @@ import type { MemberConfig } from '../config.js';
 import { joinTimeoutMs } from '../config.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { PeerList } from '../replication/peer-list.js';
-import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import type { MembersResponse } from '../replication/peer-request-shapes.js';
 
 /**
  * Finds the peers of a member that does not know the current ones, because it joins, was repaired or lags far behind. Without
@@ -75,13 +75,13 @@ export class PeerFinder {
       // A question takes several round trips and the look-up of a name.
       if (err?.code === 'ERR_PEER_TIMEOUT')
         this.#timeoutMs = Math.min(2 * this.#timeoutMs, joinTimeoutMs(this.#config));
-      const peers = err === null ? this.#peersOf(body as MembersAnswer) : [];
+      const peers = err === null ? this.#peersOf(body as MembersResponse) : [];
       if (peers.length > 0 && this.#isLost()) this.#peers.found(peers);
       this.#askLater();
     });
   }
 
-  #peersOf({ clusterId, members }: MembersAnswer): PeerAddress[] {
+  #peersOf({ clusterId, members }: MembersResponse): PeerAddress[] {
     if (clusterId !== hex(this.#own.clusterId)) return [];
     return members.flatMap(({ id, peerUrls }) => {
       const parsed = parseHex(id);

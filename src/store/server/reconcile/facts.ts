@@ -1,6 +1,6 @@
 /** What a member knows of its cluster's members, and what a leader can do about them. `decide.ts` leads from the one to the other. */
 import type { Mismatch } from '../metrics.js';
-import type { ListReport, MembersAnswer } from '../replication/peer-request-shapes.js';
+import type { ListReport, MembersResponse } from '../replication/peer-request-shapes.js';
 import type { MemberList } from './members-file.js';
 
 export interface Facts {
@@ -29,7 +29,7 @@ export interface MemberFacts {
 }
 
 /** The part of a member's response that says which flags it has, and how it runs. */
-export type Report = Pick<MembersAnswer, 'rejoin' | 'list'>;
+export type Report = Pick<MembersResponse, 'rejoin' | 'list'>;
 
 export function stateOf({ report }: MemberFacts): ListReport['state'] | 'unknown' {
   return report === null ? 'unknown' : (report.list?.state ?? 'serving');

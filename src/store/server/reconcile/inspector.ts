@@ -7,7 +7,7 @@ import { awaitsPromotion } from '../ids.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { PeerList } from '../replication/peer-list.js';
 import type { ListReport } from '../replication/peer-request-shapes.js';
-import { isMembersAnswer } from '../replication/peer-request-shapes.js';
+import { isMembersResponse } from '../replication/peer-request-shapes.js';
 import { urlsKey } from '../requests/peer-urls.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 import type { Facts, Report, Seat } from './facts.js';
@@ -79,7 +79,7 @@ export class Inspector {
     const reportOf = (id: bigint): Task<Report | null> =>
       begin((done) =>
         hub.request(id, 'members', {}, requestTimeoutMs(config), (err, body) =>
-          done(null, err === null && isMembersAnswer(body) ? body : null),
+          done(null, err === null && isMembersResponse(body) ? body : null),
         ),
       );
     const connected = membership.all().filter(({ id }) => hub.activeSince(id) >= 0);

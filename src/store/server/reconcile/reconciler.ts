@@ -2,7 +2,7 @@ import { hex } from '../../../base/util/hex.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { Task } from '../../../base/util/task.js';
 import { runTask, wait } from '../../../base/util/task.js';
-import type { PeerAnswer } from '../../peer/index.js';
+import type { PeerResponder } from '../../peer/index.js';
 import type { Completion } from '../api.js';
 import { requestTimeoutMs } from '../config.js';
 import type { ServerError } from '../errors.js';
@@ -26,7 +26,7 @@ export interface ReconcilerParts extends MemberParts {
 /** Error code for a new ID that the cluster has already removed. The member then draws another. */
 export const ID_USED = 'ERR_REJOIN_ID_USED';
 
-type Refusal = Parameters<PeerAnswer>[0];
+type Refusal = Parameters<PeerResponder>[0];
 
 /**
  * The loop of --members-file, --auto-rejoin and --auto-promote: inspect the members, decide on one change, make it, and inspect again.
@@ -35,7 +35,7 @@ type Refusal = Parameters<PeerAnswer>[0];
 export class Reconciler {
   readonly #parts: ReconcilerParts;
   /** An empty member that waits for the response to its request for an ID. */
-  #applicant: { readonly peerUrls: readonly string[]; readonly reply: PeerAnswer } | null = null;
+  #applicant: { readonly peerUrls: readonly string[]; readonly reply: PeerResponder } | null = null;
   #mismatch: Omit<Wait, 'kind'> | null = null;
   #nextRound = 0;
   #isRunning = false;
@@ -57,7 +57,7 @@ export class Reconciler {
   }
 
   /** Answers the request `rejoin`, once the learner is added or with the reason why it is not. */
-  onRequest(peerUrls: readonly string[], reply: PeerAnswer): void {
+  onRequest(peerUrls: readonly string[], reply: PeerResponder): void {
     if (this.#applicant !== null) return reply(refused('the leader is busy with another rejoin'), null);
     this.#applicant = { peerUrls, reply };
     this.#wake();

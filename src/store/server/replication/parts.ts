@@ -32,7 +32,7 @@ export interface MemberEvents {
   onReady: (() => void) | null;
   /** Entries are about to be applied. `onAnswered` follows in the same turn. */
   onAnswering: (() => void) | null;
-  /** Entries were applied and reads confirmed: their answers can be sent. */
+  /** Entries were applied and reads confirmed: their responses can be sent. */
   onAnswered: (() => void) | null;
   /** The member was removed from the cluster, and has stopped itself. */
   onEnded: (() => void) | null;

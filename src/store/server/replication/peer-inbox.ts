@@ -1,5 +1,5 @@
 import type { Env } from '../../../base/util/env.js';
-import type { PeerAnswer, PeerHandlers, SnapshotSink } from '../../peer/index.js';
+import type { PeerHandlers, PeerResponder, SnapshotSink } from '../../peer/index.js';
 import type { Message, Raft, SnapshotMeta } from '../../raft/index.js';
 import { MessageKind } from '../../raft/index.js';
 import { WalError } from '../../storage/wal/index.js';
@@ -17,10 +17,10 @@ export interface PeerInboxParts {
   readonly proposals: Proposals;
   readonly snapshots: Pick<SnapshotTransfer, 'receive' | 'receiveDatabase'>;
   readonly removal: { refused(by: bigint): void };
-  readonly jobs: { answer(from: bigint, kind: string, body: unknown, reply: PeerAnswer): boolean };
-  readonly questions: { answer(kind: string, body: unknown, reply: PeerAnswer): void };
-  readonly traffic: { answer(from: bigint, kind: 'traffic' | 'limit', body: unknown, reply: PeerAnswer): void };
-  readonly backup: { answer(from: bigint, body: unknown, reply: PeerAnswer): void } | null;
+  readonly jobs: { onRequest(from: bigint, kind: string, body: unknown, reply: PeerResponder): boolean };
+  readonly questions: { onRequest(kind: string, body: unknown, reply: PeerResponder): void };
+  readonly traffic: { onRequest(from: bigint, kind: 'traffic' | 'limit', body: unknown, reply: PeerResponder): void };
+  readonly backup: { onRequest(from: bigint, body: unknown, reply: PeerResponder): void } | null;
   readonly ticker: { heartbeat(): void; appended(): void; hurry(): void };
   readonly wake: () => void;
   /** Bytes of entries in memory above which a member that is behind in syncing or applying takes no more. */
@@ -39,7 +39,7 @@ export class PeerInbox implements PeerHandlers {
 
   onMessages(_from: bigint, messages: Message[]): void {
     const { raft, ticker, wake } = this.#parts;
-    const tellsNothingNew = messages.every((message) => this.#isLateAnswer(message));
+    const tellsNothingNew = messages.every((message) => this.#isLateResponse(message));
     for (const message of messages) {
       if (message.kind === MessageKind.Heartbeat) {
         this.#checkLogEnd(message);
@@ -51,7 +51,7 @@ export class PeerInbox implements PeerHandlers {
   }
 
   /** Whether a member that lacks nothing answers a leader that has committed all, as the slower follower does for each write. */
-  #isLateAnswer({ kind, index, commit }: Message): boolean {
+  #isLateResponse({ kind, index, commit }: Message): boolean {
     const { lastIndex, commitIndex } = this.#parts.raft;
     if (commitIndex !== lastIndex) return false;
     return kind === MessageKind.AppResp
@@ -86,13 +86,13 @@ export class PeerInbox implements PeerHandlers {
     wake();
   }
 
-  onRequest(from: bigint, kind: string, body: unknown, reply: PeerAnswer): void {
+  onRequest(from: bigint, kind: string, body: unknown, reply: PeerResponder): void {
     const { jobs, questions, backup, traffic } = this.#parts;
     const error = kind === 'conf-change' && from === 0n ? 'only members change members' : requestError(kind, body);
     if (error !== null) return reply({ code: 'ERR_BAD_REQUEST', message: error }, null);
-    if (kind === 'traffic' || kind === 'limit') return traffic.answer(from, kind, body, reply);
-    if (kind === 'backup' && backup !== null) return backup.answer(from, body, reply);
-    if (!jobs.answer(from, kind, body, reply)) questions.answer(kind, body, reply);
+    if (kind === 'traffic' || kind === 'limit') return traffic.onRequest(from, kind, body, reply);
+    if (kind === 'backup' && backup !== null) return backup.onRequest(from, body, reply);
+    if (!jobs.onRequest(from, kind, body, reply)) questions.onRequest(kind, body, reply);
   }
 
   onSnapshot(from: bigint): SnapshotSink | null {

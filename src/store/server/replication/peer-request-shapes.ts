@@ -1,11 +1,11 @@
-/** Answer to the peer request `members`. Ids are hexadecimal. */
-export interface MembersAnswer {
+/** Response to the peer request `members`. Ids are hexadecimal. */
+export interface MembersResponse {
   readonly clusterId: string;
   /** Null if not decided yet. */
   readonly clusterVersion: string | null;
-  /** Absent in answers of etcd and of older versions. */
+  /** Absent in responses of etcd and of older versions. */
   readonly isDowngrading?: boolean;
-  /** Absent in answers of etcd and of older versions. */
+  /** Absent in responses of etcd and of older versions. */
   readonly isLeader?: boolean;
   /** Absent unless the member has --auto-rejoin. */
   readonly rejoin?: RejoinState;
@@ -17,7 +17,7 @@ export interface MembersAnswer {
     readonly peerUrls: string[];
     /** Empty if the member was never started. */
     readonly clientUrls: string[];
-    /** Absent in answers of older versions. */
+    /** Absent in responses of older versions. */
     readonly isLearner?: boolean;
   }[];
 }
@@ -45,9 +45,9 @@ export interface RejoinState {
   readonly isLeader: boolean;
 }
 
-/** Checks an answer from an address at which any program may listen. */
-export function isMembersAnswer(body: unknown): body is MembersAnswer {
-  const { clusterId, clusterVersion, members, rejoin, list } = (body ?? {}) as MembersAnswer;
+/** Checks a response from an address at which any program may listen. */
+export function isMembersResponse(body: unknown): body is MembersResponse {
+  const { clusterId, clusterVersion, members, rejoin, list } = (body ?? {}) as MembersResponse;
   if (!isHexId(clusterId) || (clusterVersion !== null && typeof clusterVersion !== 'string')) return false;
   if (rejoin !== undefined && !isInteger(rejoin?.term)) return false;
   if (list !== undefined && !isTexts(list?.connected)) return false;

@@ -60,7 +60,7 @@ interface InFlight {
  * Main loop of a member. Once a turn it passes queued proposals and reads to raft, then executes raft's Readys. Messages are
  * sent in parallel with the disk write, except promises, which wait for it (raft/DESIGN.md, "the Ready contract").
  *
- *   proposals, reads, messages, ticks ──> raft ──> send │ persist ──> send promises │ apply ──> answers
+ *   proposals, reads, messages, ticks ──> raft ──> send │ persist ──> send promises │ apply ──> responses
  */
 export class Pump {
   readonly #env: Env;

@@ -34,8 +34,8 @@ const GATHER_MS = 25;
 
 /**
  * Batches linearizable reads into rounds of ReadIndex (Raft thesis 6.4). Reads added while a round is in flight share the next.
- * Each attempt has a new number, and its answer confirms the rounds that had begun by then and no later one. On a high-latency link
- * every answer comes after further attempts.
+ * Each attempt has a new number, and its response confirms the rounds that had begun by then and no later one. On a high-latency link
+ * every response comes after further attempts.
  */
 export class ReadIndexer {
   #waiting: Waiting[] = [];
@@ -43,7 +43,7 @@ export class ReadIndexer {
   #ctx: number;
   #attemptedAt = 0;
   #appliedIndex = 0;
-  /** Rounds that were given up without an answer. etcd has one round at a time, so those of one tick count once. */
+  /** Rounds that were given up without a response. etcd has one round at a time, so those of one tick count once. */
   slowCount = 0;
   /** Changes of the leader during a round. etcd then fails the reads; here they are tried again. */
   failedCount = 0;
@@ -54,7 +54,7 @@ export class ReadIndexer {
 
   /**
    * @param ask starts an attempt: raft.readIndex(ctx)
-   * @param lastCtx random, so that an answer meant for this member's previous process confirms nothing
+   * @param lastCtx random, so that a response meant for this member's previous process confirms nothing
    */
   constructor(ask: (ctx: number) => void, lastCtx = 0) {
     this.#ctx = lastCtx;
@@ -116,7 +116,7 @@ export class ReadIndexer {
     this.#attempt(now);
   }
 
-  /** Retries an attempt without an answer, and fails reads older than `timeoutMs`. */
+  /** Retries an attempt without a response, and fails reads older than `timeoutMs`. */
   tick(now: number, retryMs: number, timeoutMs: number): void {
     const live = (list: Waiting[]): Waiting[] => dropAbandoned(expire(list, now, timeoutMs), now);
     this.#waiting = live(this.#waiting);

@@ -137,14 +137,14 @@ export class AuthCalls implements AuthApi {
     done: Completion<string>,
   ): void {
     const body = InternalAuthenticateRequest.encode({ name, password: '', simpleToken: this.#tokens.prefix() });
-    const answer: Completion<string> = {
+    const onApplied: Completion<string> = {
       ok: (token) => {
         if (this.#auth.revision === revision) done.ok(token);
         else this.#check(name, password, who, ctx, done);
       },
       fail: (err) => done.fail(err),
     };
-    this.#proposer.propose(InternalKind.AUTHENTICATE, body, answer, null);
+    this.#proposer.propose(InternalKind.AUTHENTICATE, body, onApplied, null);
   }
 
   #hash(password: string, ctx: CallContext, done: Completion<void>, go: (hash: string) => void): void {

@@ -141,7 +141,7 @@ export class AuthGate implements AuthGuard {
     this.#allow(ctx, refused, check, go);
   }
 
-  /** Whether users and roles are unchanged since the caller was identified. If not, an answer made meanwhile is refused. */
+  /** Whether users and roles are unchanged since the caller was identified. If not, a response made meanwhile is refused. */
   isCurrent(who: Identity): boolean {
     return who.revision === 0 || who.revision === this.#auth.revision;
   }

@@ -1,10 +1,10 @@
 import { TopMember } from '../../../base/wire/index.js';
-import type { PeerAnswer, PeerHub } from '../../peer/index.js';
+import type { PeerHub, PeerResponder } from '../../peer/index.js';
 import type { Completion, MemberTraffic, TrafficApi } from '../api.js';
 import type { Membership } from '../state/membership.js';
 
 /** Wait for another member, ms. It is shorter than the time for which keelctl and the web UI wait. */
-const ANSWER_MS = 3000;
+const REQUEST_TIMEOUT_MS = 3000;
 
 /** Requests to other members, with the first release that answers each. */
 const SINCE = { traffic: '0.4.0', limit: '0.5.0' };
@@ -35,7 +35,7 @@ export class ClusterTraffic implements TrafficApi {
   }
 
   /** Answers another member. Anybody may reach the peer port, so a sender that is no member learns and changes nothing. */
-  answer(from: bigint, kind: keyof typeof SINCE, body: unknown, reply: PeerAnswer): void {
+  onRequest(from: bigint, kind: keyof typeof SINCE, body: unknown, reply: PeerResponder): void {
     if (this.#membership.get(from) === undefined)
       reply({ code: 'ERR_BAD_REQUEST', message: 'only members may ask' }, null);
     else reply(null, this.#ownReport(kind, body));
@@ -48,16 +48,16 @@ export class ClusterTraffic implements TrafficApi {
 
   #askAll(kind: keyof typeof SINCE, question: object, done: Completion<MemberTraffic[]>): void {
     const members = this.#membership.list();
-    const answers: MemberTraffic[] = [];
-    const add = (answer: MemberTraffic): void => {
-      if (answers.push(answer) === members.length) done.ok(answers.sort((a, b) => (a.name < b.name ? -1 : 1)));
+    const responses: MemberTraffic[] = [];
+    const add = (response: MemberTraffic): void => {
+      if (responses.push(response) === members.length) done.ok(responses.sort((a, b) => (a.name < b.name ? -1 : 1)));
     };
     for (const { id, name } of members) {
       if (id === this.#memberId) {
         add({ id, name, report: this.#ownReport(kind, question), error: '' });
         continue;
       }
-      this.#hub.request(id, kind, question, ANSWER_MS, (err, body) => {
+      this.#hub.request(id, kind, question, REQUEST_TIMEOUT_MS, (err, body) => {
         if (body instanceof Uint8Array) add({ id, name, report: Buffer.from(body), error: '' });
         else add({ id, name, report: null, error: this.#whyNot(id, kind, err?.code) });
       });

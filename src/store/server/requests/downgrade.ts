@@ -31,25 +31,25 @@ export function downgrade(
   const then = (ok: () => void): Completion<unknown> => ({ ok, fail: (err) => done.fail(err) });
   reads.whenCurrent(done, () => {
     const { decided, downgradeTo } = clusterVersion;
-    const answer = (): void => done.ok(minorPlus(decided ?? '', 0).slice(0, -2));
+    const respond = (): void => done.ok(minorPlus(decided ?? '', 0).slice(0, -2));
     if (action === DowngradeAction.CANCEL) {
-      if (downgradeTo === null) return answer();
+      if (downgradeTo === null) return respond();
       if (versions.hasOlderKeel()) return done.fail(refusal('ERR_DOWNGRADE_OLDER_KEEL'));
       const before = minorPlus(downgradeTo, 1);
       const raise = (): void => {
         const highest = versions.highest();
         const mayRise = before !== '' && highest !== null && compareVersions(highest, before) >= 0;
-        if (mayRise && clusterVersion.decided === downgradeTo) versions.setVersion(before, then(answer));
-        else answer();
+        if (mayRise && clusterVersion.decided === downgradeTo) versions.setVersion(before, then(respond));
+        else respond();
       };
       return versions.setDowngrade(null, then(raise));
     }
     const refused = downgradeRefusal(version, decided) ?? (downgradeTo === null ? null : 'ERR_DOWNGRADE_IN_PROCESS');
     if (refused !== null) return done.fail(refusal(refused));
     if (versions.hasOlderKeel()) return done.fail(refusal('ERR_DOWNGRADE_OLDER_KEEL'));
-    if (action === DowngradeAction.VALIDATE) return answer();
+    if (action === DowngradeAction.VALIDATE) return respond();
     const target = minorPlus(version, 0);
-    const lower = (): void => versions.setVersion(target, then(answer));
+    const lower = (): void => versions.setVersion(target, then(respond));
     versions.setDowngrade(target, then(lower));
   });
 }

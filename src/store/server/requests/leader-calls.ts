@@ -4,7 +4,7 @@ import type { PeerReply } from '../../peer/api.js';
 import type { ServerErrorCode } from '../errors.js';
 import { isServerCode, refusal, ServerError } from '../errors.js';
 
-/** Errors of the peer hub, when no answer arrived. */
+/** Errors of the peer hub, when no response arrived. */
 type PeerFailure = 'ERR_PEER_UNREACHABLE' | 'ERR_PEER_TIMEOUT';
 
 export interface LeaderCallsParts {
@@ -15,7 +15,7 @@ export interface LeaderCallsParts {
 
 /**
  * Errors after which the next leader may succeed: the leader was unreachable, lost leadership, or got no quorum in time.
- * Any other error is the answer, and a retry would return the same.
+ * Any other error is final, because a retry would return it again.
  */
 const RETRIABLE: ReadonlySet<string> = new Set<ServerErrorCode | PeerFailure>([
   'ERR_NOT_LEADER',
@@ -38,11 +38,11 @@ const RETRY_MS = 50;
 
 /**
  * Sends the calls that only a leader can answer (lease renewal, remaining TTL, promotion) to the current leader, and retries
- * with the next one until there is an answer or the deadline passes.
+ * with the next one until there is a response or the deadline passes.
  */
 export class LeaderCalls {
   readonly #parts: LeaderCallsParts;
-  /** For each attempt without an answer, the function that gives it up and makes the next. */
+  /** For each attempt without a response, the function that gives it up and makes the next. */
   readonly #open = new CallTable<() => void>();
   #attempts = 0;
 
@@ -66,8 +66,8 @@ export class LeaderCalls {
     kind: string,
     body: unknown,
     until: number,
-    local: (cb: (err: ServerError | null, answer: unknown) => void) => void,
-    cb: (err: ServerError | null, answer: unknown) => void,
+    local: (cb: (err: ServerError | null, response: unknown) => void) => void,
+    cb: (err: ServerError | null, response: unknown) => void,
     onRetry?: () => void,
   ): void {
     const { env, raft, hub } = this.#parts;
@@ -86,15 +86,15 @@ export class LeaderCalls {
     const attempt = ++this.#attempts;
     this.#open.set(attempt, giveUp);
     if (leader === raft.id) {
-      return local((err, answer) => {
+      return local((err, response) => {
         if (!this.#open.delete(attempt)) return;
         if (err?.code === 'ERR_NOT_LEADER') retry();
-        else cb(err, answer);
+        else cb(err, response);
       });
     }
-    hub.request(leader, kind, body, left, (err, answer) => {
+    hub.request(leader, kind, body, left, (err, response) => {
       if (!this.#open.delete(attempt)) return;
-      if (err === null) cb(null, answer);
+      if (err === null) cb(null, response);
       else if (RETRIABLE.has(err.code)) {
         onRetry?.();
         retry();

@@ -29,7 +29,7 @@ export interface LeaseExpiryOptions {
   readonly renewsEarly?: boolean;
 }
 
-type Answer<T> = (err: ServerError | null, value: T | null) => void;
+type Callback<T> = (err: ServerError | null, value: T | null) => void;
 
 /**
  * Expires and renews leases on the leader, the only member that measures their time. Revokes go through the log.
@@ -130,7 +130,7 @@ export class LeaseExpiry {
   }
 
   /** Renews a lease; fails on followers. @param cb value: the TTL in seconds, 0 if the lease does not exist */
-  renew(id: bigint, cb: Answer<number>): void {
+  renew(id: bigint, cb: Callback<number>): void {
     // Extend the lease now, because the ReadIndex round may be slow. Giving a lease more time is safe even on a deposed leader.
     this.#lessor.hold(id, this.#clock.now());
     const act = (confirmedAt: number): void => {
@@ -152,7 +152,7 @@ export class LeaseExpiry {
   }
 
   /** Returns the remaining TTL; fails on followers. */
-  timeToLive(id: bigint, keys: boolean, cb: Answer<LeaseTimeToLive>): void {
+  timeToLive(id: bigint, keys: boolean, cb: Callback<LeaseTimeToLive>): void {
     this.#onLeader(cb, () => {
       this.#parts.mvcc.whenReadable(() => {
         // Leadership may be lost by now.
@@ -164,7 +164,7 @@ export class LeaseExpiry {
     });
   }
 
-  #onLeader<T>(cb: Answer<T>, act: (confirmedAt: number) => void, mayRunEarly?: () => boolean): void {
+  #onLeader<T>(cb: Callback<T>, act: (confirmedAt: number) => void, mayRunEarly?: () => boolean): void {
     const term = this.#leaderTerm;
     if (term === 0) return cb(refusal('ERR_NOT_LEADER'), null);
     this.#confirmed(term, act, (err) => cb(err, null), mayRunEarly);
@@ -204,7 +204,7 @@ const STALL_TIMEOUTS = 0.5;
 /** Election timeouts after a stall until which leases are postponed at most. */
 const GRACE_TIMEOUTS = 2;
 
-function renewRefused(why: 'not-found' | 'not-primary', cb: Answer<number>): void {
+function renewRefused(why: 'not-found' | 'not-primary', cb: Callback<number>): void {
   if (why === 'not-found') cb(null, 0);
   else cb(refusal('ERR_NOT_LEADER'), null);
 }

@@ -1,9 +1,9 @@
 import { failpoint } from '../../../base/util/failpoints.js';
 import { hex } from '../../../base/util/hex.js';
-import type { PeerAnswer } from '../../peer/index.js';
+import type { PeerResponder } from '../../peer/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import type { ServerError } from '../errors.js';
-import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import type { MembersResponse } from '../replication/peer-request-shapes.js';
 import type { ClusterVersion } from '../state/cluster-version.js';
 import { isDowngrading } from '../state/downgrade.js';
 import { memberToWire } from '../state/member-record.js';
@@ -20,8 +20,8 @@ export interface PeerQuestionsParts {
   readonly leases: LeaseExpiry;
   readonly changes: Reconfiguration;
   readonly config: { readonly autoRejoin?: boolean };
-  readonly inspector: { report(): Pick<MembersAnswer, 'rejoin' | 'list'> };
-  readonly reconciler: { onRequest(peerUrls: readonly string[], reply: PeerAnswer): void };
+  readonly inspector: { report(): Pick<MembersResponse, 'rejoin' | 'list'> };
+  readonly reconciler: { onRequest(peerUrls: readonly string[], reply: PeerResponder): void };
 }
 
 /** Answers the requests of other members, and of one that wants to join, that are not raft messages. */
@@ -32,7 +32,7 @@ export class PeerQuestions {
     this.#parts = parts;
   }
 
-  answer(kind: string, body: unknown, reply: PeerAnswer): void {
+  onRequest(kind: string, body: unknown, reply: PeerResponder): void {
     const settle = (err: ServerError | null, value: unknown): void =>
       err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
     const { clusterId, clusterVersion, membership, leases, changes, config, inspector, reconciler } = this.#parts;
@@ -48,7 +48,7 @@ export class PeerQuestions {
           members: membership.all().map(({ id: own, name, peerUrls, clientUrls, isLearner }) => {
             return { id: hex(own), name, peerUrls, clientUrls, isLearner };
           }),
-        } satisfies MembersAnswer);
+        } satisfies MembersResponse);
       case 'lease-renew':
         failpoint('beforeServeHTTPLeaseRenew');
         return leases.renew(BigInt(id), settle);

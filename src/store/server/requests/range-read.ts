@@ -35,11 +35,11 @@ export class RangeRead implements Reader {
 
   #read(done: Completion<RangeResult>): void {
     this.#done.reading();
-    const answered = (err: Error | null, result: RangeResult | ReadRefusal | ReadAbortReason | null): void => {
+    const onResult = (err: Error | null, result: RangeResult | ReadRefusal | ReadAbortReason | null): void => {
       if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
-      else answer(result as RangeResult | ReadRefusal | ReadAbortReason, done);
+      else respond(result as RangeResult | ReadRefusal | ReadAbortReason, done);
     };
-    this.#mvcc.rangeLater(this.#req, answered, this.ctx);
+    this.#mvcc.rangeLater(this.#req, onResult, this.ctx);
   }
 
   fail(err: ServerError): void {
@@ -72,11 +72,11 @@ export class TxnRead implements Reader {
 
   #read(done: Completion<TxnResult>): void {
     this.#done.reading();
-    const answered = (err: Error | null, result: TxnResult | ReadRefusal | ReadAbortReason | null): void => {
+    const onResult = (err: Error | null, result: TxnResult | ReadRefusal | ReadAbortReason | null): void => {
       if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
-      else answer(result as TxnResult | ReadRefusal | ReadAbortReason, done);
+      else respond(result as TxnResult | ReadRefusal | ReadAbortReason, done);
     };
-    this.#mvcc.txnLater(this.#req, answered, this.ctx);
+    this.#mvcc.txnLater(this.#req, onResult, this.ctx);
   }
 
   fail(err: ServerError): void {
@@ -84,7 +84,7 @@ export class TxnRead implements Reader {
   }
 }
 
-function answer<T extends object>(result: T | ReadRefusal | ReadAbortReason, done: Completion<T>): void {
+function respond<T extends object>(result: T | ReadRefusal | ReadAbortReason, done: Completion<T>): void {
   if (result === 'compacted') done.fail(refusal('ERR_COMPACTED'));
   else if (result === 'future') done.fail(refusal('ERR_FUTURE_REV'));
   else if (result === 'abandoned') done.fail(refusal('ERR_CANCELED'));
@@ -93,7 +93,7 @@ function answer<T extends object>(result: T | ReadRefusal | ReadAbortReason, don
   else done.ok(result as T);
 }
 
-/** Refuses the answer of a read over several turns if users or roles changed meanwhile. */
+/** Refuses the response of a read over several turns if users or roles changed meanwhile. */
 function stillCurrent<T extends RangeResult | TxnResult>(
   done: Completion<T>,
   gate: AuthGate,

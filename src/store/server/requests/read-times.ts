@@ -22,7 +22,7 @@ export class ReadTimes {
   }
 }
 
-/** Passes the answer of a read on, and times the read. */
+/** Passes the response of a read on, and times the read. */
 export class TimedRead<T> implements Completion<T> {
   readonly #times: ReadTimes;
   readonly #request: RangeRequest | TxnRequest;

@@ -1,6 +1,6 @@
 import type { Env } from '../../../base/util/env.js';
 import { compareVersions } from '../../../base/util/versions.js';
-import type { PeerAnswer, PeerHub } from '../../peer/index.js';
+import type { PeerHub, PeerResponder } from '../../peer/index.js';
 import type { ConfChange, Raft } from '../../raft/index.js';
 import { ConfChangeType } from '../../raft/index.js';
 import type { Completion, MemberInfo } from '../api.js';
@@ -261,7 +261,7 @@ export class Reconfiguration implements ClusterHealth {
   }
 
   /** Leader: handles another member's request to append a change. */
-  onRequest(body: unknown, reply: PeerAnswer): void {
+  onRequest(body: unknown, reply: PeerResponder): void {
     const { id, type, nodeId, context, rule = 'any' } = body as WireChange;
     const change = { id: BigInt(id), type, nodeId: BigInt(nodeId), context: Buffer.from(context) } as ConfChange;
     if (!isApplicable(change))

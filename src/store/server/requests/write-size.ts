@@ -43,7 +43,7 @@ export function deleteBytes({ key, rangeEnd }: DeleteRangeRequest, store: Stored
 }
 
 /**
- * The end of a lease deletes all its keys in one entry, and cannot be refused. So a put that adds a key to a lease answers for it.
+ * The end of a lease deletes all its keys in one entry, and cannot be refused. So the size of that entry is checked when a put adds a key to the lease.
  * @returns the memory that the end of that lease would need before this put; 0 if the put adds no key to a lease
  */
 export function leaseEndBytes({ key, lease }: PutRequest, leases: LeaseSizes): number {

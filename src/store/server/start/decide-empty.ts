@@ -5,13 +5,13 @@ import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../bas
 import type { Metadata } from '../../../base/wire/index.js';
 import { storeFolder } from '../data-dir/paths.js';
 import { clusterIdOf, memberIdOf, rejoinIdsOf } from '../ids.js';
-import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import type { MembersResponse } from '../replication/peer-request-shapes.js';
 import { urlsKey } from '../requests/peer-urls.js';
 import type { Action, Decision, Facts, Flags, Heard, Listed, Peer } from './facts.js';
 import { awaitListing, listFlag } from './listed.js';
 import * as refuse from './refusals.js';
 
-type Answered = Peer & { readonly answer: MembersAnswer };
+type Answered = Peer & { readonly response: MembersResponse };
 
 /** Computes the IDs that --initial-cluster gives to this member, to its cluster, and to all members. */
 export function foundingOf(flags: Flags, founders: readonly string[] = []): Metadata & { ids: bigint[] } {
@@ -59,14 +59,14 @@ export function decideEmpty({ files, store, list, heard, hasDownload }: Facts, f
   const waiting = awaitListing(list, flags);
   if (waiting !== null) return waiting;
   if (heard === null) return { kind: 'ask' };
-  const answered = heard.peers.filter((peer): peer is Answered => peer.answer !== null);
+  const answered = heard.peers.filter((peer): peer is Answered => peer.response !== null);
   if (flags.initialClusterState === 'new' && !flags.autoRejoin) return decideFounding(heard, answered, flags);
-  const why = answered.map(({ answer }) => incompatible(answer.clusterVersion)).find((text) => text !== null);
+  const why = answered.map(({ response }) => incompatible(response.clusterVersion)).find((text) => text !== null);
   if (why) return refuse.incompatibleCluster(why);
   if (!flags.autoRejoin) return decideJoin(heard, answered, flags);
   const decision = decideRejoin(heard, answered, flags, hasDownload);
   const foundsEmpty = decision.kind === 'found' || (decision.kind === 'join' && decision.isFounder);
-  const isLive = answered.some(({ answer }) => answer.isLeader);
+  const isLive = answered.some(({ response }) => response.isLeader);
   return foundsEmpty && flags.restoreFrom && !isLive ? { kind: 'ask', reason: FOUNDED_EMPTY } : decision;
 }
 
@@ -82,7 +82,9 @@ export function incompatible(clusterVersion: string | null): string | null {
 
 function decideFounding({ peers }: Heard, answered: readonly Answered[], flags: Flags): Decision {
   const id = hex(foundingOf(flags).nodeId);
-  const wiped = answered.flatMap(({ answer, own }) => [own, answer.members.find((one) => one.id === id)]).find(hasRun);
+  const wiped = answered
+    .flatMap(({ response, own }) => [own, response.members.find((one) => one.id === id)])
+    .find(hasRun);
   if (wiped !== undefined) return refuse.wipedMember(wiped);
   return peers.some(({ isPending }) => isPending) ? { kind: 'ask' } : { kind: 'found', founders: [], term: 1 };
 }
@@ -91,12 +93,12 @@ function decideFounding({ peers }: Heard, answered: readonly Answered[], flags: 
 function decideJoin({ peers }: Heard, answered: readonly Answered[], flags: Flags): Decision {
   const wiped = answered.map(({ own }) => own).find(hasRun);
   if (wiped !== undefined) return refuse.wipedMember(wiped);
-  for (const { own, answer } of answered) if (own !== undefined) return joinAs(own, answer);
+  for (const { own, response } of answered) if (own !== undefined) return joinAs(own, response);
   if (peers.some(({ isPending }) => isPending)) return { kind: 'ask' };
   return answered[0] === undefined ? refuse.noPeerAnswers(peers) : refuse.notListed(answered[0], flags);
 }
 
-function joinAs(own: Listed, { clusterId }: MembersAnswer): Action & { kind: 'join' } {
+function joinAs(own: Listed, { clusterId }: MembersResponse): Action & { kind: 'join' } {
   return { kind: 'join', owner: { nodeId: BigInt(`0x${own.id}`), clusterId: BigInt(`0x${clusterId}`) } };
 }
 
@@ -104,13 +106,13 @@ function joinAs(own: Listed, { clusterId }: MembersAnswer): Action & { kind: 'jo
 function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags, hasDownload: boolean): Action {
   const { nodeId, clusterId, ids } = foundingOf(flags);
   // This member gives no vote in the others' term, since its ID may have voted in it on a volume that is lost.
-  const term = Math.max(1, ...answered.map(({ answer }) => answer.rejoin?.term ?? 0));
+  const term = Math.max(1, ...answered.map(({ response }) => response.rejoin?.term ?? 0));
 
   // The member with the lowest ID founds the cluster, so that no two do it with different volumes.
-  const volumes = [offeredVolume(heard), ...heard.peers.map(({ answer }) => answer?.rejoin?.volume ?? null)];
+  const volumes = [offeredVolume(heard), ...heard.peers.map(({ response }) => response?.rejoin?.volume ?? null)];
   const hasLowestId = ids.every((id) => id >= nodeId);
   if (volumes.every((volume) => volume !== null)) {
-    const dissenter = answered.find(({ answer }) => answer.rejoin?.restore !== restoreDigest(flags));
+    const dissenter = answered.find(({ response }) => response.rejoin?.restore !== restoreDigest(flags));
     if (dissenter !== undefined) return { kind: 'ask', reason: otherRestoreFlags(dissenter) };
     if (hasLowestId && !flags.restoreFrom) return { kind: 'found', founders: volumes, term };
     if (hasLowestId) return hasDownload ? { kind: 'restore', founders: volumes } : { kind: 'download' };
@@ -118,36 +120,37 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags,
   // The others follow if their own volume is among the founders.
   const isUnclaimed =
     !heard.givenUp.includes(hex(nodeId)) &&
-    answered.every(({ answer, own }) => answer.members.length === 0 || own?.id === hex(nodeId));
-  for (const { answer } of isUnclaimed && heard.volume !== null ? answered : []) {
-    const founders = answer.rejoin?.founders ?? [];
-    const isOnlyCluster = [answer.clusterId, ...heard.clusters].every(
+    answered.every(({ response, own }) => response.members.length === 0 || own?.id === hex(nodeId));
+  for (const { response } of isUnclaimed && heard.volume !== null ? answered : []) {
+    const founders = response.rejoin?.founders ?? [];
+    const isOnlyCluster = [response.clusterId, ...heard.clusters].every(
       (id) => id === hex(foundingOf(flags, founders).clusterId),
     );
     if (isOnlyCluster && founders.some((volume) => volume === heard.volume)) return { kind: 'found', founders, term };
   }
 
   // A founder gets its state from the leader if the cluster was restored, or if the list has changed since this volume was offered.
-  for (const { answer } of heard.clusters.length === 1 ? answered : []) {
-    const own = answer.members.find(({ name }) => name === flags.name);
-    const founders = answer.rejoin?.founders ?? [];
+  for (const { response } of heard.clusters.length === 1 ? answered : []) {
+    const own = response.members.find(({ name }) => name === flags.name);
+    const founders = response.rejoin?.founders ?? [];
     const isFounder = founders.some((volume) => volume === heard.volume);
     if (!isFounder || own === undefined || hasRun(own) || heard.givenUp.includes(own.id)) continue;
-    const memberIds = answer.members.map(({ id }) => BigInt(`0x${id}`));
-    if (answer.clusterId === hex(restoredClusterId(memberIds, founders))) return { ...joinAs(own, answer), founders };
-    if (flags.membersFile) return { ...joinAs(own, answer), isFounder };
+    const memberIds = response.members.map(({ id }) => BigInt(`0x${id}`));
+    if (response.clusterId === hex(restoredClusterId(memberIds, founders)))
+      return { ...joinAs(own, response), founders };
+    if (flags.membersFile) return { ...joinAs(own, response), isFounder };
   }
 
-  const leader = answered.find(({ answer }) => answer.rejoin?.isLeader);
+  const leader = answered.find(({ response }) => response.rejoin?.isLeader);
   for (const peer of answered) {
-    const { own, answer } = peer;
+    const { own, response } = peer;
     if (own === undefined || heard.givenUp.includes(own.id)) continue;
     const isCurrent = leader === undefined || peer === leader;
-    const mayTakeId = heard.newIds.includes(own.id) || (isCurrent && isUnused(own, answer, answered, nodeId));
+    const mayTakeId = heard.newIds.includes(own.id) || (isCurrent && isUnused(own, response, answered, nodeId));
     if (!mayTakeId) continue;
     const isFounder =
-      own.id === hex(nodeId) && answer.clusterId === hex(clusterId) && flags.initialClusterState === 'new';
-    return isFounder ? { kind: 'found', founders: [], term } : joinAs(own, answer);
+      own.id === hex(nodeId) && response.clusterId === hex(clusterId) && flags.initialClusterState === 'new';
+    return isFounder ? { kind: 'found', founders: [], term } : joinAs(own, response);
   }
   if (leader === undefined) return { kind: 'ask', reason: reasonToWait(heard, answered, flags) };
   // A member that was added by hand should keep its ID, so the other members get some time to confirm it.
@@ -159,13 +162,18 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags,
  * Whether a listed ID may be taken as without the flag: an operator has added it, or its cluster has members that cannot replace
  * it. Every other member must confirm that the ID has never run.
  */
-function isUnused(own: Listed, { members }: MembersAnswer, answered: readonly Answered[], foundingId: bigint): boolean {
+function isUnused(
+  own: Listed,
+  { members }: MembersResponse,
+  answered: readonly Answered[],
+  foundingId: bigint,
+): boolean {
   // The low half of an ID that was made for an earlier process is its nonce.
   if (rejoinIdsOf(own.peerUrls, Number(BigInt(`0x${own.id}`) & 0xffff_ffffn)).includes(own.id)) return false;
   const wasAdded = own.name === '' && own.id !== hex(foundingId);
   // Of the members that have a log, only a founder that runs Keel 0.3.0 calls itself fresh.
-  const foundsLikeEtcd = ({ answer }: Answered): boolean =>
-    answer.rejoin === undefined || (answer.rejoin.isFresh && answer.members.length > 0);
+  const foundsLikeEtcd = ({ response }: Answered): boolean =>
+    response.rejoin === undefined || (response.rejoin.isFresh && response.members.length > 0);
   if (!wasAdded && !answered.some(foundsLikeEtcd)) return false;
   if (answered.some((peer) => (peer.own ?? own).id !== own.id)) return false;
   const witnesses = members.filter((member) => member !== own && !(wasAdded && member.name === ''));
@@ -176,7 +184,7 @@ function reasonToWait(heard: Heard, answered: readonly Answered[], flags: Flags)
   if (flags.restoreFrom) return reasonNotRestored(heard, flags);
   if (offeredVolume(heard) !== null)
     return `a new cluster starts when all members of ${listFlag(flags)} answer, and none has data`;
-  if (answered.some(({ answer }) => answer.rejoin === undefined)) {
+  if (answered.some(({ response }) => response.rejoin === undefined)) {
     return (
       'not all members run Keel with --auto-rejoin; give them the flag, ' +
       'or remove this member and add it again (keelctl member remove, member add)'

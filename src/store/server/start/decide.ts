@@ -146,7 +146,9 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
   // A copy on another machine is not the member that the cluster counts on, so it may go its own way.
   const own = store.members.find(({ id }) => id === owner.nodeId);
   if (own === undefined || keepsPeerUrl(own, flags)) {
-    const leader = heard?.peers.find(({ answer }) => answer?.isLeader && answer.clusterId === hex(owner.clusterId));
+    const leader = heard?.peers.find(
+      ({ response }) => response?.isLeader && response.clusterId === hex(owner.clusterId),
+    );
     if (leader)
       return { kind: 'serve', ignoresForce: `the cluster has a leader at ${leader.urls.join()}; remove the flag` };
     if (heard === null || heard.peers.some(({ isPending }) => isPending)) return { kind: 'ask' };

@@ -4,7 +4,7 @@ import type { MemberConfig } from '../config.js';
 import type { Damage, DamagedPart } from '../data-dir/damage.js';
 import type { Files, Remains } from '../data-dir/inspect.js';
 import type { MemberList } from '../reconcile/members-file.js';
-import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import type { MembersResponse } from '../replication/peer-request-shapes.js';
 import type { MemberRecord } from '../state/member-record.js';
 
 export type Flags = Readonly<MemberConfig>;
@@ -63,17 +63,17 @@ export interface Heard {
   readonly newIds: readonly string[];
 }
 
-export type Listed = MembersAnswer['members'][number];
+export type Listed = MembersResponse['members'][number];
 
 export interface Peer {
   readonly urls: readonly string[];
   /** It has neither answered nor failed yet. */
   readonly isPending: boolean;
-  /** Its answer to the last question; null if that failed. */
-  readonly answer: MembersAnswer | null;
-  /** The member in that answer that has this member's peer URLs. */
+  /** Its response to the last question; null if that failed. */
+  readonly response: MembersResponse | null;
+  /** The member in that response that has this member's peer URLs. */
   readonly own: Listed | undefined;
-  /** Why there is no answer, or no such member. */
+  /** Why there is no response, or no such member. */
   readonly error: string;
 }
 
@@ -82,7 +82,7 @@ export type Action =
   | { readonly kind: 'give-up'; readonly damage: Damage; readonly why: string }
   | { readonly kind: 'import' | 'lock' | 'open-store' | 'open-log' | 'accept-copy' | 'replace-log' | 'force' }
   | { readonly kind: 'set-aside'; readonly damage: Damage; readonly parts: readonly DamagedPart[] }
-  /** Asks the peers, or waits for their next answer. With `leader`, asks that peer for a new member ID. */
+  /** Asks the peers, or waits for their next response. With `leader`, asks that peer for a new member ID. */
   | { readonly kind: 'ask'; readonly reason?: string; readonly leader?: Peer }
   /** Waits until --members-file is read again. */
   | { readonly kind: 'await-list'; readonly reason: string }

@@ -38,12 +38,12 @@ export function decideRemoved({ list, heard }: Facts, owner: Metadata, flags: Fl
   if (waiting !== null) return waiting;
   if (heard === null) return { kind: 'ask' };
   const isConfirmed = heard.peers.some(
-    ({ answer }) =>
-      answer?.clusterId === hex(owner.clusterId) &&
+    ({ response }) =>
+      response?.clusterId === hex(owner.clusterId) &&
       // An etcd does not say whether it leads.
-      answer.isLeader !== false &&
-      answer.members.length > 0 &&
-      answer.members.every(({ id }) => id !== hex(owner.nodeId)),
+      response.isLeader !== false &&
+      response.members.length > 0 &&
+      response.members.every(({ id }) => id !== hex(owner.nodeId)),
   );
   if (isConfirmed) return { kind: 'set-removed-aside' };
   return heard.peers.some(({ isPending }) => isPending) ? { kind: 'ask' } : { kind: 'serve' };

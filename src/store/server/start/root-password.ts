@@ -21,7 +21,7 @@ const READ_BYTES_MAX = 4096;
  */
 export function* initialRootHash(env: Env, config: MemberConfig, heard: Heard | null): Task<string | null> {
   const path = config.initialRootPasswordFile;
-  if (!path || heard?.peers.some(({ answer }) => answer?.members.some(hasRun))) return null;
+  if (!path || heard?.peers.some(({ response }) => response?.members.some(hasRun))) return null;
   const secret = readSecret(env.disk, path);
   if (BCRYPT_HASH.test(secret)) return secret;
   return yield* wait<string>((done) => env.crypto.bcryptHash(secret, config.bcryptCost, done));

@@ -2,14 +2,14 @@ import type { Env, TimerHandle } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
-import type { PeerAnswer, WaitingHandlers } from '../../peer/index.js';
+import type { PeerResponder, WaitingHandlers } from '../../peer/index.js';
 import { ANONYMOUS, ask, WaitingPort } from '../../peer/index.js';
 import { joinTimeoutMs, requestTimeoutMs } from '../config.js';
 import { rejoinIdsOf } from '../ids.js';
 import { READ_MS } from '../reconcile/members-file.js';
 import { ID_USED } from '../reconcile/reconciler.js';
-import type { MembersAnswer } from '../replication/peer-request-shapes.js';
-import { isMembersAnswer, requestError } from '../replication/peer-request-shapes.js';
+import type { MembersResponse } from '../replication/peer-request-shapes.js';
+import { isMembersResponse, requestError } from '../replication/peer-request-shapes.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
 import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './decide-empty.js';
 import type { Flags, Heard, Peer } from './facts.js';
@@ -64,12 +64,12 @@ export class Survey implements WaitingHandlers {
     this.#nonce = env.rng.u32();
   }
 
-  /** Asks each of these members once. @param resolves whether host names are resolved to find this member in an answer */
+  /** Asks each of these members once. @param resolves whether host names are resolved to find this member in a response */
   askOnce(members: readonly { readonly peerUrls: readonly string[] }[], timeoutMs: number, resolves = false): void {
     for (const urls of members.flatMap(({ peerUrls }) => this.#add(peerUrls))) {
       this.#ask(urls, timeoutMs, (peer) => {
-        if (!resolves || peer.answer === null) return this.#note(peer);
-        const { members: listed } = peer.answer;
+        if (!resolves || peer.response === null) return this.#note(peer);
+        const { members: listed } = peer.response;
         const compared = (index: number, unresolved: string[]): void => {
           const error = unresolved.length === 0 ? '' : `, or give an address to ${unresolved.join(', ')}`;
           this.#note({ ...peer, own: listed[index], error });
@@ -131,7 +131,7 @@ export class Survey implements WaitingHandlers {
     this.#port.close();
   }
 
-  onRequest(kind: string, body: unknown, reply: PeerAnswer): void {
+  onRequest(kind: string, body: unknown, reply: PeerResponder): void {
     const error = requestError(kind, body);
     if (error !== null) return reply({ code: 'ERR_BAD_REQUEST', message: error }, null);
     if (kind === 'give-up-id') return this.#giveUp(body as GiveUp, reply);
@@ -146,7 +146,7 @@ export class Survey implements WaitingHandlers {
       ...(restore && { restore }),
     };
     const clusterId = hex(foundingOf(this.#flags).clusterId);
-    reply(null, { clusterId, clusterVersion: null, members: [], rejoin } satisfies MembersAnswer);
+    reply(null, { clusterId, clusterVersion: null, members: [], rejoin } satisfies MembersResponse);
   }
 
   /** Members that were added after the first start are in no --initial-cluster, but they dial this one. */
@@ -156,7 +156,7 @@ export class Survey implements WaitingHandlers {
     this.#watch(peerUrls);
   }
 
-  #giveUp({ clusterId, id, name = this.#flags.name }: GiveUp, reply: PeerAnswer): void {
+  #giveUp({ clusterId, id, name = this.#flags.name }: GiveUp, reply: PeerResponder): void {
     if (name !== this.#flags.name) {
       return reply(
         {
@@ -167,7 +167,11 @@ export class Survey implements WaitingHandlers {
       );
     }
     const { peers, newIds } = this.heard();
-    if (!this.#isAskingForId || !peers.some(({ answer }) => answer?.clusterId === clusterId) || newIds.includes(id)) {
+    if (
+      !this.#isAskingForId ||
+      !peers.some(({ response }) => response?.clusterId === clusterId) ||
+      newIds.includes(id)
+    ) {
       return reply({ code: 'ERR_BAD_REQUEST', message: 'this member has not asked for a new id' }, null);
     }
     this.#givenUp.add(id);
@@ -178,7 +182,7 @@ export class Survey implements WaitingHandlers {
   #add(urls: readonly string[]): (readonly string[])[] {
     const key = urlsKey(urls);
     if (urls.length === 0 || this.#own.includes(key) || this.#peers.has(key)) return [];
-    this.#peers.set(key, { urls, isPending: true, answer: null, own: undefined, error: 'no answer yet' });
+    this.#peers.set(key, { urls, isPending: true, response: null, own: undefined, error: 'no answer yet' });
     return [urls];
   }
 
@@ -187,21 +191,21 @@ export class Survey implements WaitingHandlers {
     const poll = (): void =>
       this.#ask(urls, joinTimeoutMs(this.#flags), (peer) => {
         this.#after(POLL_MS, poll);
-        const { answer, own } = peer;
-        if (answer !== null && !this.#isOurs(answer)) {
-          const error = `it is of cluster ${answer.clusterId}; give all members the same ${listFlag(this.#flags)} and --initial-cluster-token`;
-          return this.#note({ ...peer, answer: null, error });
+        const { response, own } = peer;
+        if (response !== null && !this.#isOurs(response)) {
+          const error = `it is of cluster ${response.clusterId}; give all members the same ${listFlag(this.#flags)} and --initial-cluster-token`;
+          return this.#note({ ...peer, response: null, error });
         }
-        if (answer !== null && answer.members.length > 0) this.#clusters.add(answer.clusterId);
+        if (response !== null && response.members.length > 0) this.#clusters.add(response.clusterId);
         if (own !== undefined && hasRun(own)) this.#givenUp.add(own.id);
-        for (const { peerUrls } of answer?.members ?? []) this.#watch(peerUrls);
+        for (const { peerUrls } of response?.members ?? []) this.#watch(peerUrls);
         this.#note(peer);
       });
     poll();
   }
 
   /** An address may have passed to a member of another cluster. The ID of ours seldom follows from the flags. */
-  #isOurs({ clusterId, members, rejoin }: MembersAnswer): boolean {
+  #isOurs({ clusterId, members, rejoin }: MembersResponse): boolean {
     const known = [...this.#own, ...this.#flags.initialCluster.map(({ peerUrls }) => urlsKey(peerUrls))];
     return (
       clusterId === hex(foundingOf(this.#flags).clusterId) ||
@@ -213,9 +217,15 @@ export class Survey implements WaitingHandlers {
   #ask(urls: readonly string[], timeoutMs: number, cb: (peer: Peer) => void): void {
     ask(this.#env, ANONYMOUS, urls, { kind: 'members', body: {}, timeoutMs }, (err, body) => {
       if (this.#isClosed) return;
-      const answer = err === null && isMembersAnswer(body) ? body : null;
-      const own = answer?.members.find(({ peerUrls }) => this.#own.includes(urlsKey(peerUrls)));
-      cb({ urls, isPending: false, answer, own, error: answer === null ? (err?.message ?? 'malformed answer') : '' });
+      const response = err === null && isMembersResponse(body) ? body : null;
+      const own = response?.members.find(({ peerUrls }) => this.#own.includes(urlsKey(peerUrls)));
+      cb({
+        urls,
+        isPending: false,
+        response,
+        own,
+        error: response === null ? (err?.message ?? 'malformed answer') : '',
+      });
     });
   }
 
@@ -248,7 +258,9 @@ export class Survey implements WaitingHandlers {
     this.#env.log.warn('the data directory is empty, and this member waits', {
       caller: 'store/server/start/survey.ts',
       reason: this.#refusal || this.#reason,
-      unreachable: peers.flatMap(({ urls, answer, error }) => (answer === null ? [`${urls.join()}: ${error}`] : [])),
+      unreachable: peers.flatMap(({ urls, response, error }) =>
+        response === null ? [`${urls.join()}: ${error}`] : [],
+      ),
       'seen-cluster-ids': clusters,
     });
   }

@@ -41,8 +41,8 @@ import type { Quota } from './quota.js';
 import { GRANT_COST, putCost, txnCost } from './quota.js';
 import type { SlowApplies } from './slow-applies.js';
 import { decodeV2 } from './v2-requests.js';
-import { answerWithRows } from './write-answer.js';
 import { alarmRefusal } from './write-guard.js';
+import { respondWithRows } from './write-response.js';
 
 export interface ReplicatedState {
   readonly backend: Backend;
@@ -90,7 +90,7 @@ export class Applier {
   #isSuccess = true;
   /** Entry that continues in another turn, with its proposal. */
   #unfinished: { readonly pending: PendingProposal | undefined } | null = null;
-  /** Makes the answer from the result of the unfinished entry. */
+  /** Makes the response from the result of the unfinished entry. */
   #outcome: (result: never) => unknown = (result) => result;
 
   constructor(state: ReplicatedState, parts: ApplierParts) {
@@ -172,7 +172,7 @@ export class Applier {
       pending?.done.fail(outcome);
     } else if (pending !== undefined && outcome !== UNFINISHED && outcome !== LATER) {
       if ((outcome as WriteResult | undefined)?.unread === undefined) pending.done.ok(outcome as never);
-      else answerWithRows(this.#state.mvcc, outcome as WriteResult, pending);
+      else respondWithRows(this.#state.mvcc, outcome as WriteResult, pending);
     }
   }
 
@@ -192,7 +192,7 @@ export class Applier {
   #dispatch(request: InternalRequest, pending: PendingProposal | undefined, index: number): unknown {
     const { mvcc, lessor, membership, auth, tokens } = this.#state;
     const { body } = request;
-    const isAnswered = pending !== undefined;
+    const needsResponse = pending !== undefined;
     if (auth.enabled) {
       const forbidden = checkEntry(this.#state, request);
       if (forbidden !== null) return authRefusal(forbidden);
@@ -204,12 +204,12 @@ export class Applier {
         const refused = this.#refused(request.kind, cost);
         if (refused !== null) return refused;
         const fits = this.#quota.has(cost);
-        return this.#answerWithinQuota(fits, outcomeOf(mvcc.applyPut(put, isAnswered)), pending);
+        return this.#responseWithinQuota(fits, outcomeOf(mvcc.applyPut(put, needsResponse)), pending);
       }
       case InternalKind.DELETE_RANGE:
         return (
           this.#refused(request.kind, 0) ??
-          this.#whenDone(mvcc.beginDeleteRange(decodeDeleteRangeRequest(body), isAnswered), (result) => result)
+          this.#whenDone(mvcc.beginDeleteRange(decodeDeleteRangeRequest(body), needsResponse), (result) => result)
         );
       case InternalKind.TXN: {
         const txn = decodeTxnRequest(body);
@@ -217,8 +217,8 @@ export class Applier {
         const refused = this.#refused(request.kind, cost);
         if (refused !== null) return refused;
         const fits = this.#quota.has(cost);
-        return this.#whenDone(mvcc.beginTxn(txn, isAnswered), (result) =>
-          this.#answerWithinQuota(fits, outcomeOf(result), pending),
+        return this.#whenDone(mvcc.beginTxn(txn, needsResponse), (result) =>
+          this.#responseWithinQuota(fits, outcomeOf(result), pending),
         );
       }
       case InternalKind.COMPACTION:
@@ -229,7 +229,7 @@ export class Applier {
         const fits = this.#quota.has(GRANT_COST);
         const { id, ttl } = LeaseGrantRequest.decode(body);
         const granted = lessor.grant(id, ttl);
-        return this.#answerWithinQuota(fits, typeof granted === 'string' ? leaseRefusal(granted) : granted, pending);
+        return this.#responseWithinQuota(fits, typeof granted === 'string' ? leaseRefusal(granted) : granted, pending);
       }
       case InternalKind.LEASE_REVOKE: {
         const refused = this.#refused(request.kind, 0);
@@ -268,7 +268,7 @@ export class Applier {
         return undefined;
       }
       default:
-        if (isAuthKind(request.kind)) return applyAuth(auth, tokens, request, index, isAnswered);
+        if (isAuthKind(request.kind)) return applyAuth(auth, tokens, request, index, needsResponse);
         // Stop rather than skip the entry, or this member diverges from newer ones.
         throw new Error(`apply: this version knows no request of kind ${request.kind}`);
     }
@@ -283,8 +283,8 @@ export class Applier {
     return alarmRefusal(this.#state.alarms, kind, cost);
   }
 
-  /** Returns the answer of an applied write. Above the quota the write stands, but its client gets an error with the alarm. */
-  #answerWithinQuota(fits: boolean, outcome: unknown, pending: PendingProposal | undefined): unknown {
+  /** Returns the response of an applied write. Above the quota the write stands, but its client gets an error with the alarm. */
+  #responseWithinQuota(fits: boolean, outcome: unknown, pending: PendingProposal | undefined): unknown {
     if (fits || outcome instanceof ServerError) return outcome;
     pending?.done.applied?.(outcome as never);
     this.#quota.exceeded(pending?.done ?? null);

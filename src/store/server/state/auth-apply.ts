@@ -19,7 +19,7 @@ import { ServerError } from '../errors.js';
 import { authRefusal } from './auth-errors.js';
 
 /** Results of the applied auth requests. */
-export interface AuthAnswers {
+export interface AuthResponses {
   readonly status: { readonly enabled: boolean; readonly revision: number };
   readonly token: string;
   readonly names: readonly string[];
@@ -34,7 +34,7 @@ export function isAuthKind(kind: number): boolean {
  * Applies an auth request. The caller's permission was checked before (auth-checks.ts), except for UserGet and RoleGet.
  * @param index of the entry
  * @param wanted whether a call waits for the result on this member; only then a token is signed
- * @returns a ServerError, one of AuthAnswers, or undefined
+ * @returns a ServerError, one of AuthResponses, or undefined
  */
 export function applyAuth(
   auth: AuthStore,
@@ -50,7 +50,7 @@ export function applyAuth(
     case InternalKind.AUTH_DISABLE:
       return auth.disable();
     case InternalKind.AUTH_STATUS:
-      return { enabled: auth.enabled, revision: auth.revision } satisfies AuthAnswers['status'];
+      return { enabled: auth.enabled, revision: auth.revision } satisfies AuthResponses['status'];
     case InternalKind.AUTHENTICATE:
       return authenticate(auth, tokens, body, index, wanted);
     case InternalKind.AUTH_USER_ADD:

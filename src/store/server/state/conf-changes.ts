@@ -53,7 +53,7 @@ export class ConfChanges {
     const fields = { change: change.kind, member: hex(change.id) };
     if (refused === null) log.info('applied a configuration change', fields);
     else log.warn('refused a configuration change', { ...fields, error: refused.code });
-    this.#answer(cc.id, refused);
+    this.#respond(cc.id, refused);
     if (change.kind === 'remove' && change.id === raft.id && refused === null) removal.applied();
   }
 
@@ -67,7 +67,7 @@ export class ConfChanges {
     return refused;
   }
 
-  #answer(id: bigint, refused: ServerError | null): void {
+  #respond(id: bigint, refused: ServerError | null): void {
     const { ids, proposals, membership } = this.#parts;
     const pending = ids.isOwn(id) ? proposals.applied(ids.low48(id)) : undefined;
     if (refused !== null) pending?.done.fail(refused);

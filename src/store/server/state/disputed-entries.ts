@@ -59,7 +59,7 @@ export interface DisputedState extends CheckedState {
 
 export interface Disputed {
   readonly dispute: Dispute;
-  /** Answer for a client that asks Keel for this. */
+  /** Response to a client that asks Keel for this. */
   readonly refusal: ServerError;
 }
 

@@ -43,7 +43,7 @@ export interface QuotaView {
 
 /**
  * Quota of this member's database. Members differ in size, since each compacts at its own pace, so the quota decides only
- * the answer to a client and whether to raise NOSPACE. Writes are refused cluster-wide by that alarm, which is replicated.
+ * the response to a client and whether to raise NOSPACE. Writes are refused cluster-wide by that alarm, which is replicated.
  */
 export class Quota {
   /** Bytes; Infinity: no quota. */

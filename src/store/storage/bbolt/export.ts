@@ -99,25 +99,25 @@ export class BboltExport {
   }
 
   #more(cb: PagesCallback): void {
-    if (this.#closed) return this.#answer(cb, new BboltError('ERR_CLOSED', 'snapshot: closed'), null);
+    if (this.#closed) return this.#callBack(cb, new BboltError('ERR_CLOSED', 'snapshot: closed'), null);
     if (this.#out.length > 0 || this.#isOver) {
       const pages = this.#out;
       this.#out = [];
-      return this.#answer(cb, null, pages.length > 0 ? pages : null);
+      return this.#callBack(cb, null, pages.length > 0 ? pages : null);
     }
     this.#walk.step((err, isOver) => {
-      if (err !== null) return this.#answer(cb, err, null);
+      if (err !== null) return this.#callBack(cb, err, null);
       if (isOver) {
         // Both passes read the same pin. If their pages differ, the store has returned other rows.
         const same = this.#walk.root === this.#root && this.#pages * PAGE_BYTES === this.#size;
-        if (!same) return this.#answer(cb, new BboltError('ERR_IO', 'snapshot: the rows have changed'), null);
+        if (!same) return this.#callBack(cb, new BboltError('ERR_IO', 'snapshot: the rows have changed'), null);
         this.#isOver = true;
       }
       this.#more(cb);
     });
   }
 
-  #answer(cb: PagesCallback, err: BboltError | null, pages: Buffer[] | null): void {
+  #callBack(cb: PagesCallback, err: BboltError | null, pages: Buffer[] | null): void {
     this.#busy = false;
     if (pages === null) this.close();
     cb(err, pages);

@@ -293,7 +293,7 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     [403, 'AccessDenied', 'ERR_S3_DENIED'],
     [403, 'InvalidObjectState', 'ERR_S3_OBJECT'],
     [404, 'NoSuchBucket', 'ERR_S3'],
-  ])('the answer %d %s to a read has the code %s', async (status, name, code) => {
+  ])('the response %d %s to a read has the code %s', async (status, name, code) => {
     vi.stubEnv('AWS_ENDPOINT_URL', await serve((_, res) => refuse(res, status, name)));
     await expect(open('p').read('a', 0, 1)).rejects.toMatchObject({ code });
   });

@@ -73,7 +73,7 @@ describe('raft message contexts between Keel and etcd', () => {
     expect(RaftMessage.decode(codec.encode(answer) as Buffer).context).toHaveLength(0);
   });
 
-  test('the answer to a read of an earlier process is dropped', () => {
+  test('the response to a read of an earlier process is dropped', () => {
     const asked = ours().encode(message(MessageKind.ReadIndex, 1n, 2n, { context: 3 }));
     const { entries, term } = RaftMessage.decode(asked as Buffer);
     expect(term).toBe(0);

@@ -208,7 +208,7 @@ export function leader(options: DriverOptions = {}): Driver {
   return d;
 }
 
-/** Sends heartbeats, which member 3 answers. @returns what the answer makes the leader send */
+/** Sends heartbeats, which member 3 answers. @returns what the response makes the leader send */
 export function beat(d: Driver): string[] {
   d.tick();
   return d.step(MessageKind.HeartbeatResp, 3);

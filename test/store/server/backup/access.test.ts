@@ -45,7 +45,7 @@ describe('a bucket that forbids overwrites and deletions', () => {
     expect(overwritten).toEqual([]);
   });
 
-  test('gets a file of the log once, although the answer to its upload was lost', () => {
+  test('gets a file of the log once, although the response to its upload was lost', () => {
     const world = deny(single(), 'overwrite', 'delete').start();
     writeFor(world, 10_000);
     world.trouble('loses-answers');

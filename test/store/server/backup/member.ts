@@ -49,7 +49,7 @@ export class Member extends Machine {
       this.env.timers.set(ms, () => (failure === null ? go() : refused.fail(failure)));
     },
   };
-  /** The requests to peers. A peer without an answer refuses, as an etcd does. */
+  /** The requests to peers. A peer without a response refuses, as an etcd does. */
   readonly hub = {
     sent: [] as { to: bigint; kind: string; body: Status; limitMs: number; at: number }[],
     ms: 0,

@@ -40,7 +40,7 @@ describe('the leader', () => {
     expect(hub.sent).toEqual([0, 400].map((at) => ({ to: 2n, kind: 'backup', body: 'own status', limitMs: 1000, at })));
   });
 
-  test('is not asked while its answer is awaited, or while none is known', () => {
+  test('is not asked while its response is awaited, or while none is known', () => {
     const { member, hub, peers } = setUp();
     peers.askLeader(0);
     peers.askLeader(0);
@@ -83,7 +83,7 @@ describe('a question to all peers', () => {
   });
 });
 
-describe('an answer', () => {
+describe('a response', () => {
   test("is passed on, and shows the peer's clock until that peer is removed", () => {
     const { member, clocks, heard, hear } = setUp();
     hear(3n, { wall: WALL + 7000 });

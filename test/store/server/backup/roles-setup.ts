@@ -25,7 +25,7 @@ export function start(member: Member) {
   /** Sends a peer's status, which reports progress unless `more` says otherwise. @returns the member's own */
   const tell = (from: bigint, more: Partial<Status> = {}) => {
     let status: unknown;
-    backup.answer(
+    backup.onRequest(
       from,
       { history: OURS, url: URL, progress: progressAt(10), wall: 0, ...more },
       (err, body) => (status = err ?? body),
@@ -59,7 +59,7 @@ export function leader(settings?: Settings) {
   return all;
 }
 
-/** Returns a follower of member 2, whose backup is up to date. Its own questions get no answers. */
+/** Returns a follower of member 2, whose backup is up to date. Its own questions get no responses. */
 export function follower(settings?: Settings) {
   const member = new Member(settings);
   member.setLeader(2n);

@@ -42,7 +42,7 @@ export class World {
     expect(isDone(), `not within ${limitMs} ms: ${isDone}`).toBe(true);
   }
 
-  /** @returns the revision, at the moment of the answer */
+  /** @returns the revision, at the moment of the response */
   put(key: string, value = 'v'): number {
     const req = { ...makePutRequest(), key, value: Buffer.from(value) };
     let revision = 0;

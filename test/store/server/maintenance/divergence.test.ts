@@ -110,7 +110,7 @@ function skew(node: SimNode): void {
 
 const QUICK = { stateHashEvery: 4, stateHashCheckMs: 200 };
 
-/** Writes through every member but `not`, whose answers would be wrong. */
+/** Writes through every member but `not`, whose responses would be wrong. */
 function writes(lab: DiskLab, ms: number, not: SimNode): void {
   const end = lab.cluster.engine.now + ms * 1000;
   while (lab.cluster.engine.now < end) {

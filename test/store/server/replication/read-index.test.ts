@@ -71,7 +71,7 @@ describe('rounds of ReadIndex', () => {
     expect(log[2]).toBe('c ready 4');
   });
 
-  test('known bug: a late answer to an earlier attempt confirms later reads', async () => {
+  test('known bug: a late response to an earlier attempt confirms later reads', async () => {
     const log: string[] = [];
     const file = 'store/server/replication/read-index.js';
     const { ReadIndexer: Mutated } = await mutated<Module>('server-late-read-index', file);
@@ -88,7 +88,7 @@ describe('rounds of ReadIndex', () => {
     expect(log).toEqual(['a', 'b']);
   });
 
-  test('take the answer to any attempt of the round, and none to an earlier round', () => {
+  test('take the response to any attempt of the round, and none to an earlier round', () => {
     const { asked, log, indexer, add } = setup();
     add('a', 0);
     indexer.startRound(0);
@@ -104,7 +104,7 @@ describe('rounds of ReadIndex', () => {
     expect(log).toEqual(['a ready 0']);
   });
 
-  test('overlap on a high-latency link, and an answer confirms the rounds that began before its request', () => {
+  test('overlap on a high-latency link, and a response confirms the rounds that began before its request', () => {
     const { asked, log, indexer, add } = setup();
     for (const [name, at] of Object.entries({ a: 0, b: 100, c: 200 })) {
       add(name, at);
@@ -127,7 +127,7 @@ describe('rounds of ReadIndex', () => {
     expect(log).toEqual(['a ERR_TIMEOUT', 'b ERR_TIMEOUT']);
   });
 
-  test('ignore an answer that was meant for the previous process', () => {
+  test('ignore a response that was meant for the previous process', () => {
     const log: string[] = [];
     const indexer = new ReadIndexer(() => {}, 1000);
     indexer.add({ ready: () => log.push('ready'), fail: () => {} }, 0);

@@ -158,7 +158,7 @@ describe('a member whose own name has no address yet', () => {
   });
 });
 
-test("a joining member finds its URLs although another member's name gets no answer", () => {
+test("a joining member finds its URLs although another member's name gets no response", () => {
   const lookup = (host: string, cb: (found: string[]) => void): void => void (host === 'dead' || cb(['10.0.0.4']));
   const found: number[] = [];
   findSameUrls({ lookup }, ['http://m4:1'], [['http://dead:1'], ['http://10.0.0.4:1']], (index) => found.push(index));

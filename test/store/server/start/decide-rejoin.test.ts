@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { hex } from '../../../../src/base/util/hex.js';
 import { rejoinIdOf } from '../../../../src/store/server/ids.js';
-import type { MembersAnswer, RejoinState } from '../../../../src/store/server/replication/peer-request-shapes.js';
+import type { MembersResponse, RejoinState } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import type { Flags, Heard, Listed, Peer } from '../../../../src/store/server/start/facts.js';
 import { answered, decideOn, failed, heardFrom, NO_FILES } from './fixed-facts.js';
 import { answerWith, foundedOn, HAS_RUN, idOf, listed, OWN, urlsOf } from './members.js';
@@ -19,8 +19,8 @@ const joinAs = (id: string, clusterId = OWN.clusterId) => ({
   owner: { nodeId: BigInt(`0x${id}`), clusterId },
 });
 
-/** The answer of a member that is empty too. */
-function empty(volume?: string): MembersAnswer {
+/** The response of a member that is empty too. */
+function empty(volume?: string): MembersResponse {
   const offer = volume === undefined ? {} : { isFresh: true, volume };
   return answerWith(null, { members: [], clusterVersion: null, ...state({ term: 0, ...offer }) });
 }

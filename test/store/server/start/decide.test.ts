@@ -7,7 +7,7 @@ import { hex } from '../../../../src/base/util/hex.js';
 import type { Metadata } from '../../../../src/base/wire/index.js';
 import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
 import { clusterIdOf, memberDefaults, memberIdOf } from '../../../../src/store/server/index.js';
-import type { MembersAnswer } from '../../../../src/store/server/replication/peer-request-shapes.js';
+import type { MembersResponse } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import { decide } from '../../../../src/store/server/start/decide.js';
 import { restoreDigest } from '../../../../src/store/server/start/decide-empty.js';
 import type { Action, Facts, Flags, Heard, Peer } from '../../../../src/store/server/start/facts.js';
@@ -102,7 +102,7 @@ function faultOf(action: Action): string | false {
   if (new Set(owners).size > 1 && (files.hasLog ? files.logOwner : files.promise) !== null)
     return 'it mixes two members';
   if (action.kind === 'restore') {
-    const isAgreed = flags.restoreFrom && facts.heard?.peers.every(({ answer }) => answer?.rejoin?.restore);
+    const isAgreed = flags.restoreFrom && facts.heard?.peers.every(({ response }) => response?.rejoin?.restore);
     return isAgreed
       ? faultOfIdentity({ ...action, kind: 'found', term: 1 })
       : 'not all members have asked for a restore';
@@ -122,7 +122,7 @@ function faultOf(action: Action): string | false {
   const isCopy = flags.advertisePeerUrls[0] !== urlOf(FIRST)[0];
   return (
     !isCopy &&
-    !facts.heard?.peers.every(({ isPending, answer }) => !isPending && !answer?.isLeader) &&
+    !facts.heard?.peers.every(({ isPending, response }) => !isPending && !response?.isLeader) &&
     'the cluster may be alive'
   );
 }
@@ -161,23 +161,23 @@ function faultOfIdentity(action: Action & { kind: 'found' | 'join' }): string | 
     return 'the directory is not empty';
   if (heard === null) return 'it has not asked its peers';
   const id = hex(action.kind === 'join' ? action.owner.nodeId : idOf(flags.name));
-  const answers = heard.peers.map(({ answer }) => answer);
-  if (answers.some((answer) => answer?.members.some((one) => one.id === id && one.clientUrls.length > 0)))
+  const answers = heard.peers.map(({ response }) => response);
+  if (answers.some((response) => response?.members.some((one) => one.id === id && one.clientUrls.length > 0)))
     return 'the ID has run before';
   if (heard.givenUp.includes(id)) return 'the ID was given up';
   if (action.kind === 'join') return !heard.peers.some(({ own }) => own?.id === id) && 'no peer lists the ID';
   if (files.traces.length > 0 || store?.owner) return 'the directory has had data';
   if (!flags.autoRejoin) return heard.peers.some(({ isPending }) => isPending) && 'a peer may still answer';
-  if (answers.some((answer) => (answer?.rejoin?.term ?? 0) > action.term))
+  if (answers.some((response) => (response?.rejoin?.term ?? 0) > action.term))
     return "it could vote again in a peer's term";
   // Beside members that cannot draw a cluster ID, it only takes its place in the cluster that those have founded.
   if (action.founders.length === 0)
-    return answers.some((answer) => answer === null) && 'a peer has not confirmed that the ID is unused';
+    return answers.some((response) => response === null) && 'a peer has not confirmed that the ID is unused';
   if (!action.founders.includes(heard.volume ?? '')) return 'its volume is not among the founders';
   const clusterId = hex(clusterIdOf([...IDS, ...action.founders.map((volume) => BigInt(`0x${volume}`))]));
   if (heard.clusters.some((seen) => seen !== clusterId)) return 'another cluster has shown itself';
-  if (answers.some((answer) => answer?.clusterId === clusterId)) return false;
-  const areAllEmpty = heard.hasListened && answers.every((answer) => answer?.rejoin?.volume !== undefined);
+  if (answers.some((response) => response?.clusterId === clusterId)) return false;
+  const areAllEmpty = heard.hasListened && answers.every((response) => response?.rejoin?.volume !== undefined);
   return !(areAllEmpty && flags.name === FIRST) && 'a peer may have data, or may found a cluster too';
 }
 
@@ -237,10 +237,10 @@ const anyDamage = anyOf<Omit<NonNullable<Facts['damage']>, 'file' | 'offset' | '
   endOfCopy: () => (facts.files.hasLog ? [null, 9] : [null]),
 }) as () => NonNullable<Facts['damage']>;
 
-function peerWith(name: string, answer: Partial<MembersAnswer> | null, isPending = false): Peer {
-  const whole = answer && { clusterId: hex(OWN.clusterId), clusterVersion: null, members: [], ...answer };
+function peerWith(name: string, response: Partial<MembersResponse> | null, isPending = false): Peer {
+  const whole = response && { clusterId: hex(OWN.clusterId), clusterVersion: null, members: [], ...response };
   const own = whole?.members.find(({ peerUrls }) => peerUrls[0] === urlOf(flags.name)[0]);
-  return { urls: urlOf(name), isPending, answer: whole, own, error: '' };
+  return { urls: urlOf(name), isPending, response: whole, own, error: '' };
 }
 
 const NOTHING_HEARD = { volume: null, hasListened: false, clusters: [], givenUp: [], newIds: [] };
@@ -308,7 +308,7 @@ test(
         }));
       const [unused, used] = [membersWith({}), membersWith(listed(flags.name, true))];
       const rejoin = { isFresh: false, term: 3, isLeader: false };
-      const answers: Partial<MembersAnswer>[] = [
+      const answers: Partial<MembersResponse>[] = [
         { rejoin: { ...rejoin, term: 0 } },
         { rejoin: { ...rejoin, term: 0, isFresh: true, volume: `${name}2` } },
         { rejoin: { ...rejoin, term: 0, isFresh: true, volume: `${name}2`, restore } },
@@ -322,7 +322,7 @@ test(
         { members: membersWith({ id: 'add', name: '' }), rejoin },
         { members: membersWith({ id: 'fee', name: '' }), rejoin: { ...rejoin, isLeader: true } },
       ];
-      return [peerWith(name, null, true), peerWith(name, null), ...answers.map((answer) => peerWith(name, answer))];
+      return [peerWith(name, null, true), peerWith(name, null), ...answers.map((response) => peerWith(name, response))];
     };
     const pairs: Record<string, Peer[][]> = {};
     const anyHeard = anyOf<Heard>({
@@ -336,7 +336,7 @@ test(
       hasListened: EITHER,
       clusters: () => {
         const answered =
-          facts.heard?.peers.flatMap(({ answer }) => (answer?.members.length ? [answer.clusterId] : [])) ?? [];
+          facts.heard?.peers.flatMap(({ response }) => (response?.members.length ? [response.clusterId] : [])) ?? [];
         return [[], [founded], ['7']].map((dialers) => [...answered, ...dialers]);
       },
       givenUp: () => {

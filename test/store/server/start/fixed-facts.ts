@@ -1,6 +1,6 @@
 /** Facts for `decide`, from which each test changes a few. */
 import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
-import type { MembersAnswer } from '../../../../src/store/server/replication/peer-request-shapes.js';
+import type { MembersResponse } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import { decide } from '../../../../src/store/server/start/decide.js';
 import type {
   Decision,
@@ -47,13 +47,13 @@ export function heardFrom(peers: readonly Peer[], more: Partial<Heard> = {}): He
 }
 
 /** @param asker the member that has asked */
-export function answered(name: string, answer: MembersAnswer, asker = 'a'): Peer {
-  const own = answer.members.find(({ peerUrls }) => peerUrls[0] === urlsOf(asker)[0]);
-  return { urls: urlsOf(name), isPending: false, answer, own, error: '' };
+export function answered(name: string, response: MembersResponse, asker = 'a'): Peer {
+  const own = response.members.find(({ peerUrls }) => peerUrls[0] === urlsOf(asker)[0]);
+  return { urls: urlsOf(name), isPending: false, response, own, error: '' };
 }
 
 export function failed(name: string): Peer {
-  return { urls: urlsOf(name), isPending: false, answer: null, own: undefined, error: `${name} is down` };
+  return { urls: urlsOf(name), isPending: false, response: null, own: undefined, error: `${name} is down` };
 }
 
 export const pending = (name: string): Peer => ({ ...failed(name), isPending: true });

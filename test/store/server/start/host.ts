@@ -1,4 +1,4 @@
-/** One simulated machine for the parts of a start, with peers whose answers a test sets. */
+/** One simulated machine for the parts of a start, with peers whose responses a test sets. */
 import type { Env } from '../../../../src/base/util/env.js';
 import { hex } from '../../../../src/base/util/hex.js';
 import type { LogFields, LogLine } from '../../../../src/base/util/log.js';

@@ -5,7 +5,7 @@ import { ConfChange, ConfChangeType, Entry, EntryType } from '../../../../src/ba
 import type { MemberConfig } from '../../../../src/store/server/config.js';
 import { defaultTuning, memberDefaults } from '../../../../src/store/server/config.js';
 import { clusterIdOf, memberIdOf } from '../../../../src/store/server/ids.js';
-import type { MembersAnswer } from '../../../../src/store/server/replication/peer-request-shapes.js';
+import type { MembersResponse } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import type { Listed } from '../../../../src/store/server/start/facts.js';
 import { MemberRecord } from '../../../../src/store/server/state/member-record.js';
 
@@ -43,15 +43,15 @@ export function recordOf(name: string, isLearner = false): MemberRecord {
   return new MemberRecord(idOf(name), urlsOf(name), isLearner, name, [`http://${name}:2379`]);
 }
 
-/** A member in a peer's answer. It has never run, unless `more` gives it client URLs. */
+/** A member in a peer's response. It has never run, unless `more` gives it client URLs. */
 export function listed(name: string, more: Partial<Listed> = {}): Listed {
   return { id: hex(idOf(name)), name, peerUrls: urlsOf(name), clientUrls: [], ...more };
 }
 
 export const HAS_RUN = { clientUrls: ['http://host:2379'] };
 
-/** The answer of a running peer. `own` changes its row about member a, and null leaves that row out. */
-export function answerWith(own: Partial<Listed> | null, more: Partial<MembersAnswer> = {}): MembersAnswer {
+/** The response of a running peer. `own` changes its row about member a, and null leaves that row out. */
+export function answerWith(own: Partial<Listed> | null, more: Partial<MembersResponse> = {}): MembersResponse {
   const members = [...(own === null ? [] : [listed('a', own)]), listed('b', HAS_RUN), listed('c', HAS_RUN)];
   return { clusterId: hex(OWN.clusterId), clusterVersion: '3.7.0', members, ...more };
 }

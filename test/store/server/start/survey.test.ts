@@ -34,7 +34,7 @@ describe('a single round of questions', () => {
     const b = host.peer('b', { members: answerWith({}) });
     survey.askOnce([...clusterOf('abb'), { peerUrls: [] }, { peerUrls: urlsOf('alias') }], 500);
     expect(survey.heard()).toMatchObject({
-      peers: [{ urls: urlsOf('b'), isPending: true, answer: null, own: undefined, error: 'no answer yet' }],
+      peers: [{ urls: urlsOf('b'), isPending: true, response: null, own: undefined, error: 'no answer yet' }],
       volume: null,
       hasListened: false,
     });
@@ -53,7 +53,7 @@ describe('a single round of questions', () => {
     survey.askOnce(clusterOf('b'), 500, true);
     host.pass(501);
     expect(survey.heard().peers).toEqual([
-      { urls: urlsOf('b'), isPending: false, answer: null, own: undefined, error },
+      { urls: urlsOf('b'), isPending: false, response: null, own: undefined, error },
     ]);
   });
 
@@ -71,7 +71,7 @@ describe('a single round of questions', () => {
     expect([peer?.own?.id, peer?.error]).toEqual([id, error]);
   });
 
-  test('wakes the start for each answer, and keeps an answer that came while it was busy', () => {
+  test('wakes the start for each response, and keeps a response that came while it was busy', () => {
     const { host, survey } = begin();
     host.peer('b', { members: answerWith({}) });
     host.peer('c');
@@ -122,7 +122,7 @@ describe('a member that keeps asking', () => {
     expect(() => request('version')).toThrow(refusal('ERR_STOPPED', 'this member has no data yet'));
   });
 
-  test('learns of further members from answers and from dialers that have a cluster', () => {
+  test('learns of further members from responses and from dialers that have a cluster', () => {
     const { host, survey, listen, hosts } = begin();
     host.peer('b', { members: answerWith({}, { members: [listed('a'), listed('d')] }) });
     listen();
@@ -146,13 +146,13 @@ describe('a member that keeps asking', () => {
     const b = host.peer('b', { members: answerWith(null, { members: [] }) });
     listen();
     host.pass(1);
-    expect(survey.heard()).toMatchObject({ peers: [{ answer: { members: [] } }, {}], clusters: [] });
+    expect(survey.heard()).toMatchObject({ peers: [{ response: { members: [] } }, {}], clusters: [] });
     b.replies.members = answerWith(HAS_RUN);
     host.pass(200);
     b.replies.members = errorWith('ERR_STOPPED');
     host.pass(200);
     expect(survey.heard()).toMatchObject({
-      peers: [{ answer: null, error: 'peer: ERR_STOPPED' }, {}],
+      peers: [{ response: null, error: 'peer: ERR_STOPPED' }, {}],
       clusters: [CLUSTER],
       givenUp: [hex(OWN.nodeId)],
     });
@@ -170,7 +170,7 @@ describe('a member that keeps asking', () => {
     expect([survey.heard().clusters, hosts().includes('y')]).toEqual([clusters, clusters.length > 0]);
     if (clusters.length > 0) return;
     expect(survey.heard().peers[0]).toMatchObject({
-      answer: null,
+      response: null,
       error: expect.stringMatching(/^it is of cluster c1; give all members the same --initial-cluster/),
     });
   });
@@ -270,7 +270,7 @@ describe('a member that asks the leader for a new ID', () => {
     expect(reason()).toBe('it has asked');
   });
 
-  test('sets no timer for an answer that comes after the end', () => {
+  test('sets no timer for a response that comes after the end', () => {
     const { host, survey, askLeader } = asking({});
     const before = host.node.held().events;
     askLeader();

@@ -50,7 +50,7 @@ function append(cluster: Serving, user: string, kind: number, body: Buffer): voi
 }
 
 const DENIED = 'ERR_PERMISSION_DENIED';
-// user, kind, body, whether NOSPACE is raised, Keel's answer, an etcd that differs, an etcd that agrees
+// user, kind, body, whether NOSPACE is raised, Keel's response, an etcd that differs, an etcd that agrees
 const DISPUTED = {
   'a put with prev_kv': ['app', Kind.TXN, txnOf(opPut('k', 'v', { prevKv: true })), false, DENIED, '3.5.29', '3.5.30'],
   'a nested put': ['app', Kind.TXN, txnOf(opTxn({ success: [opPut('x')] })), false, DENIED, '3.6.8', '3.6.11'],

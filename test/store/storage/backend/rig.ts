@@ -91,7 +91,7 @@ export class Rig {
     this.#plans.push({ call, after, error: ioError(code) });
   }
 
-  /** Keeps back the answer to a call, after `after` others of its kind. @returns the function that delivers the answer */
+  /** Keeps back the response to a call, after `after` others of its kind. @returns the function that delivers the response */
   hold(call: Call, after = 0): () => void {
     const held: (() => void)[] = [];
     this.#plans.push({ call, after, held });

@@ -141,7 +141,7 @@ describe('a release', () => {
   test.each([
     ['ok', null],
     ['ERR_WAL_IO', 'EIO'],
-  ])('delays the answer of close (%s) until its last deletion has ended', (outcome, code) => {
+  ])('delays the response of close (%s) until its last deletion has ended', (outcome, code) => {
     const { disk, time, wal, fill, answer, answers } = runningLog({ maxWals: 1 });
     fill(2);
     const deletions: IoCallback[] = [];

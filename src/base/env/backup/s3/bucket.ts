@@ -63,11 +63,11 @@ export class S3Bucket {
 
   async begin(key: string): Promise<Multipart> {
     const object = this.#toCreate(key);
-    const answer = await this.#send((client) =>
+    const response = await this.#send((client) =>
       client.send(new this.#sdk.CreateMultipartUploadCommand(object), this.#untilClosed),
     );
-    if (answer.UploadId === undefined) throw new Error('the server gave the upload no id');
-    return { key, id: answer.UploadId, parts: [] };
+    if (response.UploadId === undefined) throw new Error('the server gave the upload no id');
+    return { key, id: response.UploadId, parts: [] };
   }
 
   async addPart(upload: Multipart, bytes: Buffer): Promise<void> {
@@ -94,7 +94,7 @@ export class S3Bucket {
         return;
       } catch (error) {
         const status = (error as S3Error).$metadata?.httpStatusCode;
-        // The object exists, as when the SDK has repeated a request whose answer was lost.
+        // The object exists, as when the SDK has repeated a request whose response was lost.
         if (status === 412) return;
         if (!mayLackConditions(status)) throw error;
         if (status !== 409 || attempt === CONFLICT_ATTEMPTS) break;
@@ -114,17 +114,17 @@ export class S3Bucket {
     // A range has at least one byte.
     const range = { ...this.#at(key), Range: `bytes=${offset}-${offset + Math.max(length, 1) - 1}` };
     for (let attempt = 1; ; attempt++) {
-      const answer = await this.#send((client) =>
+      const response = await this.#send((client) =>
         client.send(new this.#sdk.GetObjectCommand(range), this.#untilClosed),
       ).catch((error) => {
         if (error.$metadata?.httpStatusCode !== 416) throw error;
       });
       // The offset is at or behind the end of the object.
-      if (answer?.Body === undefined) return Buffer.alloc(0);
+      if (response?.Body === undefined) return Buffer.alloc(0);
       try {
-        const bytes = await answer.Body.transformToByteArray();
+        const bytes = await response.Body.transformToByteArray();
         // HTTP lets a server answer a range with the whole object.
-        const start = answer.ContentRange === undefined ? offset : 0;
+        const start = response.ContentRange === undefined ? offset : 0;
         return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).subarray(start, start + length);
       } catch (error) {
         if (attempt === DOWNLOAD_ATTEMPTS) throw error;
@@ -154,7 +154,7 @@ export class S3Bucket {
   async delete(key: string): Promise<void> {
     const command = () => new this.#sdk.DeleteObjectCommand(this.#at(key));
     await this.#send((client) => client.send(command(), this.#untilClosed)).catch((error) => {
-      // Amazon's S3 answers 204 for a missing object, but Google's answers 404.
+      // For a missing object, Amazon's S3 returns 204, but Google's returns 404.
       if (error.name !== 'NoSuchKey') throw error;
     });
   }
@@ -169,9 +169,9 @@ export class S3Bucket {
     for (let waitMs = 500; ; waitMs = Math.min(2 * waitMs, WAIT_MS_MAX)) {
       const used = await this.#client.config.credentials();
       try {
-        const answer = await request(this.#client);
+        const response = await request(this.#client);
         this.#hasAnswered = true;
-        return answer;
+        return response;
       } catch (error) {
         const status = (error as S3Error).$metadata?.httpStatusCode;
         const isRefused = status === 400 || status === 401 || status === 403;

@@ -102,16 +102,16 @@ class S3Store implements ObjectStore {
     done: (err: Error | null, result?: T) => void,
   ): void {
     // Outside of the promise, an exception of the callback is an ordinary crash.
-    const answer = (err: Error | null, result?: T) => process.nextTick(() => this.#isClosed || done(err, result));
+    const respond = (err: Error | null, result?: T) => process.nextTick(() => this.#isClosed || done(err, result));
     this.#bucket
       .then((bucket) => request(bucket, this.#prefix + name))
       .then(
-        (result) => answer(null, result),
-        async (error) => this.#isClosed || answer(await this.#explain(`cannot ${verb} ${this.#url}${name}`, error)),
+        (result) => respond(null, result),
+        async (error) => this.#isClosed || respond(await this.#explain(`cannot ${verb} ${this.#url}${name}`, error)),
       );
   }
 
-  /** Makes a new error, because the SDK's has the request and the answer in its fields. */
+  /** Makes a new error, because the SDK's has the request and the response in its fields. */
   async #explain(what: string, error: S3Error): Promise<Error> {
     const code = codeOf(error);
     if (error.name === 'CredentialsProviderError') {

@@ -23,7 +23,7 @@ export function browserPage(exchange: Exchange): boolean {
     return true;
   }
   if (file === undefined) return false;
-  const { status, headers, body } = file.answer([], (name) => {
+  const { status, headers, body } = file.respond([], (name) => {
     const value = request.headers[name];
     return typeof value === 'string' ? value : undefined;
   });

@@ -4,7 +4,7 @@ import { wait } from '../../../../base/util/task.js';
 import type { BackupFile } from './layout.js';
 import { folderOf, indexText, LAYOUT_VERSION, LAYOUTS, parseFile, parseSnapshots } from './layout.js';
 
-/** Names in one answer. A directory is read whole for each answer, so they are more than S3's 1,000. */
+/** Names in one response. A directory is read whole for each response, so they are more than S3's 1,000. */
 const PAGE_NAMES = 10_000;
 
 export function listPage(store: ObjectStore, prefix: string, after: string, limit: number): Task<StoredObject[]> {

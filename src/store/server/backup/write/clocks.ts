@@ -33,7 +33,7 @@ export class Clocks {
     const now = this.#clock.now();
     const reading = { low: earliest - now, high: latest - since, own: this.#clock.wall() - now };
     const known = this.#readings.get(witness);
-    // A slow answer tells little, so it does not replace a reading that it agrees with.
+    // A slow response tells little, so it does not replace a reading that it agrees with.
     const isVague = reading.high - reading.low > PRECISION_MS;
     if (isVague && known !== undefined && reading.low <= known.low && known.high <= reading.high) return;
     this.#readings.set(witness, reading);

@@ -39,7 +39,7 @@ test('a snapshot ages with the monotonic clock, whatever the wall clock does', (
   expect(ages.list()).toEqual([[5, 1500]]);
 });
 
-test('the answer for an age is the highest index that has reached it', () => {
+test('the response for an age is the highest index that has reached it', () => {
   const { ages } = noted({ 0: 3000, 5: 2000, 9: 1000 });
   expect([3001, 3000, 2001, 2000, 1000, 0].map((ms) => ages.appliedBefore(ms))).toEqual([-1, 0, 0, 5, 9, 9]);
 });

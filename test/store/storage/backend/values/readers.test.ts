@@ -88,7 +88,7 @@ describe('a wait for readers', () => {
     expect(told.list).toEqual(['none', 'ended']);
   });
 
-  test('is answered once, even if the answer to another wait ends a reader', () => {
+  test('is answered once, even if the response to another wait ends a reader', () => {
     const { readers, told } = setUp();
     const first = readers.holdForSnapshot();
     readers.whenEnded(() => readers.release(readers.holdForSnapshot()));

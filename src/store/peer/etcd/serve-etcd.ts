@@ -22,7 +22,7 @@ export interface EndpointCall {
   readonly body: Buffer;
 }
 
-export interface EndpointAnswer {
+export interface EndpointResponse {
   readonly status: number;
   readonly type: string;
   readonly body: Buffer;
@@ -33,9 +33,9 @@ interface Asked {
   readonly identity: PeerIdentity;
   /** ms */
   readonly now: number;
-  answer(answer: EndpointAnswer): void;
-  /** Passes a request on. `done` gets its answer; an error is answered with the status that etcd has for its code. */
-  ask<T>(kind: string, body: unknown, statuses: Statuses, done: (value: T) => EndpointAnswer): void;
+  respond(response: EndpointResponse): void;
+  /** Passes a request on. `done` gets its response; an error is answered with the status that etcd has for its code. */
+  ask<T>(kind: string, body: unknown, statuses: Statuses, done: (value: T) => EndpointResponse): void;
 }
 
 /** HTTP status by error code. `other` is that of all others; default 500. */
@@ -66,10 +66,10 @@ const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
     ),
   'GET /downgrade/enabled': ({ ask }) =>
     ask('members', {}, NO_STATUSES, ({ isDowngrading }: Cluster) => text(200, `${isDowngrading === true}`)),
-  'GET /raft/probing': ({ answer, now }) => answer(json({ OK: true, Now: isoTime(now) })),
-  'GET /members/hashkv': ({ ask, answer, call, identity }) => {
+  'GET /raft/probing': ({ respond, now }) => respond(json({ OK: true, Now: isoTime(now) })),
+  'GET /members/hashkv': ({ ask, respond, call, identity }) => {
     const own = hex(identity.clusterId);
-    if ((call.clusterId ?? own) !== own) return answer(text(412, etcdText('ERR_CLUSTER_ID_MISMATCH', '')));
+    if ((call.clusterId ?? own) !== own) return respond(text(412, etcdText('ERR_CLUSTER_ID_MISMATCH', '')));
     const revision = (JSON.parse(call.body.toString()) as { revision?: unknown } | null)?.revision ?? 0;
     ask('hash-kv', { revision }, { other: 400 }, (found: { revision: number; compactRevision: number; hash: number }) =>
       json({ header: { revision: found.revision }, hash: found.hash, compact_revision: found.compactRevision }),
@@ -91,9 +91,9 @@ const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
       return protobuf(LeaseInternalResponse.encode({ leaseTimeToLiveResponse: { header, id, ...found } }));
     });
   },
-  [`POST ${PROMOTE}`]: ({ ask, answer, call }) => {
+  [`POST ${PROMOTE}`]: ({ ask, respond, call }) => {
     const id = call.path.slice(PROMOTE.length);
-    if (!/^\d{1,20}$/.test(id)) return answer(text(404, `member ${id} not found in cluster`));
+    if (!/^\d{1,20}$/.test(id)) return respond(text(404, `member ${id} not found in cluster`));
     ask('member-promote', { id }, PROMOTE_STATUSES, (members: readonly ListedMember[]) =>
       // Here ids are decimal.
       list(members.map((member) => ({ ...member, id: hex(BigInt(member.id)) }))),
@@ -103,48 +103,48 @@ const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
 const PATHS = new Set(Object.keys(ENDPOINTS).map((name) => name.split(' ')[1]));
 
 /** @param wall time in ms. @returns false for a path that etcd's peer port does not have */
-export function answerEtcd(
+export function serveEtcd(
   call: EndpointCall,
   identity: PeerIdentity,
   handlers: PeerHandlers,
   wall: number,
-  answer: (answer: EndpointAnswer) => void,
+  respond: (response: EndpointResponse) => void,
 ): boolean {
   const path = call.path.startsWith(PROMOTE) ? PROMOTE : call.path;
   if (!PATHS.has(path)) return false;
   const endpoint = ENDPOINTS[`${call.method} ${path}`];
   if (endpoint === undefined) {
-    answer(text(405, 'Method Not Allowed'));
+    respond(text(405, 'Method Not Allowed'));
     return true;
   }
   const ask: Asked['ask'] = (kind, body, statuses, done) =>
     handlers.onRequest(call.from, kind, body, (err, value) => {
-      if (err === null) answer(done(value as never));
-      else answer(text(statuses[err.code] ?? statuses.other ?? 500, etcdText(err.code, err.message)));
+      if (err === null) respond(done(value as never));
+      else respond(text(statuses[err.code] ?? statuses.other ?? 500, etcdText(err.code, err.message)));
     });
   try {
-    endpoint({ call, identity, now: wall, answer, ask });
+    endpoint({ call, identity, now: wall, respond, ask });
   } catch (err) {
     if (!isMalformed(err) && !(err instanceof SyntaxError)) throw err;
-    answer(text(400, 'error unmarshalling request'));
+    respond(text(400, 'error unmarshalling request'));
   }
   return true;
 }
 
-/** Makes an answer in plain text; errors end with a newline, as Go's do. */
-export function text(status: number, body: string): EndpointAnswer {
+/** Makes a response in plain text; errors end with a newline, as Go's do. */
+export function text(status: number, body: string): EndpointResponse {
   return { status, type: 'text/plain; charset=utf-8', body: Buffer.from(status === 200 ? body : `${body}\n`) };
 }
 
-function json(value: object): EndpointAnswer {
+function json(value: object): EndpointResponse {
   return { status: 200, type: 'application/json', body: Buffer.from(`${JSON.stringify(value)}\n`) };
 }
 
-function list(members: readonly ListedMember[]): EndpointAnswer {
+function list(members: readonly ListedMember[]): EndpointResponse {
   return { status: 200, type: 'application/json', body: Buffer.from(`[${members.map(memberJson).join()}]\n`) };
 }
 
-function protobuf(body: Buffer): EndpointAnswer {
+function protobuf(body: Buffer): EndpointResponse {
   return { status: 200, type: 'application/protobuf', body };
 }
 

@@ -3,11 +3,11 @@ import { refusal, ServerError } from '../errors.js';
 import type { PendingProposal } from './own-proposals.js';
 
 /**
- * Answers a write once the rows of its answer are read. The write stands whatever happens here. So if the rows are gone, the
+ * Answers a write once the rows of its response are read. The write stays applied whatever happens here. So if the rows are gone, the
  * client gets a timeout, which it takes as an unknown outcome, and not a refusal, which would say that nothing has changed.
  */
-export function answerWithRows(mvcc: MvccStore, applied: WriteResult, { done, ctx }: PendingProposal): void {
-  const answer: ReadCallback<WriteResult> = (err, result) => {
+export function respondWithRows(mvcc: MvccStore, applied: WriteResult, { done, ctx }: PendingProposal): void {
+  const onRead: ReadCallback<WriteResult> = (err, result) => {
     if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
     else if (result === 'abandoned') done.fail(refusal('ERR_CANCELED'));
     else if (result === 'too-large' || result === 'no-memory') done.fail(refusal('ERR_APPLIED_WITHOUT_ANSWER'));
@@ -15,5 +15,5 @@ export function answerWithRows(mvcc: MvccStore, applied: WriteResult, { done, ct
     else done.ok(result as never);
   };
   done.applied?.(applied as never);
-  mvcc.readAnswer(applied, answer, ctx ?? undefined);
+  mvcc.readAnswer(applied, onRead, ctx ?? undefined);
 }
