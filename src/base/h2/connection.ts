@@ -24,7 +24,7 @@ import { Receiver } from './receiver.js';
 import type { SenderOwner } from './sender.js';
 import { Sender } from './sender.js';
 import { openingFrames, PeerSettings } from './settings.js';
-import type { Slab } from './slab.js';
+import type { WriteSlab } from './slab.js';
 import type { Socket, SocketListener } from './socket.js';
 import type { Stream } from './stream.js';
 import { StreamHistory } from './stream-history.js';
@@ -35,7 +35,7 @@ export interface ConnectionHost {
   readonly clock: Clock;
   readonly wheel: DeadlineWheel;
   readonly handlers: Handlers;
-  readonly slab: Slab;
+  readonly slab: WriteSlab;
   readonly inflow: Inflow;
   readonly admission: Admission;
   readonly monitor: ClientMonitor;
@@ -56,7 +56,7 @@ const NOTHING: Buffer = Buffer.alloc(0);
 /** Time for a client to answer the drain ping, and to close after the last GOAWAY, ms. */
 const DRAIN_PING_MS = 1_000;
 const LINGER_MS = 1_000;
-/** Time for a write from which the line counts as thin, ms. */
+/** A link counts as slow if one write takes this long, ms. */
 const SLOW_WRITE_MS = 50;
 
 /**
@@ -123,7 +123,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #finalStreamId = -1;
   #peerGone = false;
   #closingAt = 0;
-  /** The connection closes at the client's wish, whose last answers may still be on the line. */
+  /** The client has asked to close the connection, and its last responses may still be in transit. */
   #isFinishing = false;
   #heard = false;
   #heardAt: number;

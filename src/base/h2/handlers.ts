@@ -106,7 +106,7 @@ export interface HttpRequest {
   header(name: string): string | undefined;
   /** Names (lower case) and values, in order. */
   headers(): Iterable<readonly [string, string]>;
-  /** Requests a piece of the body: one `onData` or `onEnd` follows, never within this call. */
+  /** Requests a chunk of the body: one `onData` or `onEnd` follows, never within this call. */
   read(): void;
   /** Starts the answer. Names are in lower case. Fields of a connection, like `transfer-encoding`, are left out. */
   respond(status: number, headers: Iterable<readonly [string, string]>): void;

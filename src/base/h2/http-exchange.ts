@@ -116,10 +116,10 @@ export class HttpExchange extends Stream implements HttpRequest {
 
   override onBytes(buf: Buffer, start: number, end: number): number {
     if (this.finished || start === end) return 0;
-    // A view keeps the whole received chunk alive, so small pieces are copied.
-    const piece = buf.subarray(start, end);
-    this.#body.push(piece.length * 4 < buf.length ? Buffer.from(piece) : piece);
-    // The piece is delivered in a moment, and then released.
+    // A view keeps the whole receive buffer alive, so small chunks are copied.
+    const chunk = buf.subarray(start, end);
+    this.#body.push(chunk.length * 4 < buf.length ? Buffer.from(chunk) : chunk);
+    // The chunk is delivered in a moment, and then released.
     if (this.#wanted) this.connection.wake(this);
     return end - start;
   }
@@ -132,14 +132,14 @@ export class HttpExchange extends Stream implements HttpRequest {
     if (this.#busy) return;
     this.#busy = true;
     while (this.#wanted && !this.finished) {
-      const piece = this.#body.shift();
-      if (piece === undefined && !this.remoteEnded) break;
+      const chunk = this.#body.shift();
+      if (chunk === undefined && !this.remoteEnded) break;
       this.#wanted = false;
-      if (piece === undefined) {
+      if (chunk === undefined) {
         this.#listener?.onEnd();
       } else {
-        this.release(piece.length);
-        this.#listener?.onData(piece);
+        this.release(chunk.length);
+        this.#listener?.onData(chunk);
       }
     }
     this.#busy = false;

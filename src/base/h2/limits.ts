@@ -79,12 +79,12 @@ export const LIMITS: Limits = {
 };
 
 /**
- * Control frames that a request pays for, and also each piece of an answer. gRPC's C library, which sends the most,
- * needs five: two updates of the stream's window, two of the connection's, and a ping.
+ * The number of control frames that a client earns with each request, and with each DATA frame that it receives. gRPC's C
+ * library, which sends the most, needs five: two updates of the stream's window, two of the connection's, and a ping.
  */
 export const CONTROL_FRAMES_PER_CALL = 8;
-/** Smallest piece of an answer that pays, unless it is the last: a window that opens byte by byte earns nothing. */
-export const PIECE_BYTES = 1 << 10;
+/** A smaller DATA frame earns no control frames unless it ends the response, so opening a window byte by byte earns nothing. */
+export const CREDITED_FRAME_BYTES_MIN = 1 << 10;
 /** Age from which a call may be cancelled at no charge. */
 export const RAPID_MS = 50;
 

@@ -8,10 +8,10 @@ import { ErrorCode as Code } from './error-code.js';
 import { Flag, FRAME_BYTES_DEFAULT, FRAME_HEAD_BYTES, FrameType, putFrameHead, WINDOW_DEFAULT } from './frame.js';
 import type { HpackEncoder } from './hpack/encoder.js';
 import type { Limits } from './limits.js';
-import { CONTROL_FRAMES_PER_CALL, PIECE_BYTES } from './limits.js';
+import { CONTROL_FRAMES_PER_CALL, CREDITED_FRAME_BYTES_MIN } from './limits.js';
 import type { PingRule } from './ping-rule.js';
 import type { PeerSettings } from './settings.js';
-import type { Slab } from './slab.js';
+import type { WriteSlab } from './slab.js';
 import type { Stream } from './stream.js';
 
 /** Body bytes that one connection may write per turn, so that others get their turn too. */
@@ -21,7 +21,7 @@ const TURN_BYTES = 256 << 10;
  * are long, and a watch must be able to send all events of one turn in one write.
  */
 const TURN_PART = 1 / 8;
-/** The same on a thin line, where answers to pings and to small calls wait until the whole write is sent. */
+/** The same limit on a slow link, where answers to pings and to small calls wait until the whole write is sent. */
 const THIN_TURN_BYTES = 32 << 10;
 /** Body bytes that a stream may send before the next stream's turn. */
 const QUANTUM_BYTES = FRAME_BYTES_DEFAULT;
@@ -167,7 +167,7 @@ export class Sender {
   }
 
   /** Adds the control frames to the write. */
-  gatherControl(slab: Slab): void {
+  gatherControl(slab: WriteSlab): void {
     if (this.#controlEnd === 0) return;
     slab.put(this.#control, 0, this.#controlEnd);
     this.#controlEnd = 0;
@@ -183,7 +183,7 @@ export class Sender {
   }
 
   /** Adds what streams may send in this turn. @returns the bytes that it has added */
-  gather(slab: Slab): number {
+  gather(slab: WriteSlab): number {
     if (this.#ready.length === 0) return 0;
     const { inFlight, limits, pings } = this.#connection;
     pings.forgive();
@@ -203,7 +203,7 @@ export class Sender {
   }
 
   /** The answer to a ping shows that the client has read all before it. The token is random, so that it cannot be guessed. */
-  #probe(slab: Slab, offset: number): void {
+  #probe(slab: WriteSlab, offset: number): void {
     const token = randomInt(2 ** 30);
     this.#probes.push({ token, offset });
     slab.ensure(FRAME_HEAD_BYTES + 8);
@@ -219,7 +219,7 @@ export class Sender {
   }
 
   /** Lets one stream send its quantum. */
-  #write(slab: Slab, stream: Stream): void {
+  #write(slab: WriteSlab, stream: Stream): void {
     const { encoder, peer } = this.#connection;
     if (!stream.headSent) {
       stream.headSent = true;
@@ -255,7 +255,7 @@ export class Sender {
   }
 
   /** Writes a DATA frame of `length` bytes from all the queued buffers needed. @returns whether it ends the stream */
-  #data(slab: Slab, stream: Stream, length: number): boolean {
+  #data(slab: WriteSlab, stream: Stream, length: number): boolean {
     const { prefixBytes } = stream;
     const isLarge = stream.isPaced || stream.current!.length > QUANTUM_BYTES || stream.pendingBytes > QUANTUM_BYTES;
     const ends = stream.finished && length === stream.pendingBytes && stream.trailerBlockIsNone;
@@ -289,17 +289,18 @@ export class Sender {
     if (stream.isFull && stream.hasDrained) this.#connection.streamDrained(stream);
     this.isLastLarge = isLarge;
     if (stream.pendingBytes === 0) stream.answered = true;
-    if (stream.pendingBytes === 0 || length >= PIECE_BYTES) this.#connection.idleFrames.give(CONTROL_FRAMES_PER_CALL);
+    if (stream.pendingBytes === 0 || length >= CREDITED_FRAME_BYTES_MIN)
+      this.#connection.idleFrames.give(CONTROL_FRAMES_PER_CALL);
     return ends;
   }
 
-  #emptyEnd(slab: Slab, stream: Stream): void {
+  #emptyEnd(slab: WriteSlab, stream: Stream): void {
     slab.ensure(FRAME_HEAD_BYTES);
     slab.pos = putFrameHead(slab.buf, slab.pos, 0, FrameType.DATA, Flag.END_STREAM, stream.id);
   }
 
   /** Writes a header block, split by the client's maximum frame size. */
-  #block(slab: Slab, stream: Stream, block: Buffer, ends: boolean): void {
+  #block(slab: WriteSlab, stream: Stream, block: Buffer, ends: boolean): void {
     const { frameBytes } = this.#connection.peer;
     let from = 0;
     do {
@@ -315,7 +316,7 @@ export class Sender {
   }
 
   /** END_STREAM was sent. If the client has not ended its side, it is told to stop (RFC 9113 section 8.1). */
-  #ended(slab: Slab, stream: Stream): void {
+  #ended(slab: WriteSlab, stream: Stream): void {
     stream.isQueued = false;
     if (!stream.remoteEnded) {
       slab.ensure(FRAME_HEAD_BYTES + 4);

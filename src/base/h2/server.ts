@@ -11,7 +11,7 @@ import type { Handlers } from './handlers.js';
 import { Inflow } from './inflow.js';
 import type { Limits } from './limits.js';
 import { LIMITS } from './limits.js';
-import { Slab } from './slab.js';
+import { WriteSlab } from './slab.js';
 import type { Socket } from './socket.js';
 
 export interface H2ServerOptions {
@@ -43,7 +43,7 @@ export class H2Server implements ConnectionHost {
   readonly clock: Clock;
   readonly handlers: Handlers;
   readonly wheel: DeadlineWheel;
-  readonly slab = new Slab();
+  readonly slab = new WriteSlab();
   readonly inflow: Inflow;
   readonly admission: Admission;
   readonly monitor: ClientMonitor;

@@ -8,7 +8,7 @@ const COPY_BYTES_MAX = 4 << 10;
  *
  *   slab   . . held by sockets . . [base . sent . [mark . open run . pos)   . . free . .
  */
-export class Slab {
+export class WriteSlab {
   buf: Buffer = Buffer.allocUnsafeSlow(SLAB_BYTES);
   pos = 0;
   #base = 0;

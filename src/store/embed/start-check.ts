@@ -139,7 +139,7 @@ export function checkedOptions(options: StartOptions): StartOptions {
 }
 
 /** @throws ConfigError */
-export function standingLimitsOf({ clientLimits = '' }: StartOptions): LimitRule[] {
+export function configuredLimitsOf({ clientLimits = '' }: StartOptions): LimitRule[] {
   const limits = splitLimits(clientLimits);
   if (limits.length > LIMITS_MAX) throw new ConfigError(`--client-limits: a member takes at most ${LIMITS_MAX} limits`);
   try {

@@ -34,7 +34,7 @@ import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
 import { openClientPorts, reservePeerPorts } from './listeners.js';
 import { LocalDialer } from './local-dialer.js';
 import { memoryBudgetOf } from './memory-budget.js';
-import { checkedOptions, standingLimitsOf } from './start-check.js';
+import { checkedOptions, configuredLimitsOf } from './start-check.js';
 import type { StartOptions } from './start-options.js';
 import { moved, withLegacyOptions } from './start-options.js';
 
@@ -78,7 +78,7 @@ const LEVEL_BUFFER_BYTES_MAX = 8 << 20;
  */
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
   const options = withLegacyOptions(checkedOptions(given));
-  const standingLimits = standingLimitsOf(options);
+  const configuredLimits = configuredLimitsOf(options);
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
   const { buffer } = poolsOf({ ...options.config, memoryBudget });
   const levelBytes = Math.min(buffer, LEVEL_BUFFER_BYTES_MAX);
@@ -124,7 +124,7 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
       const { voters, learners } = member.configuration;
       if (taken !== null && voters.length + learners.length > 1) throw taken;
       for (const address of peers.addresses) await listenPeers(member, address);
-      return new Running(env, member, ports, { clientUrls, peers, options, expiries, standingLimits });
+      return new Running(env, member, ports, { clientUrls, peers, options, expiries, configuredLimits });
     } catch (err) {
       await new Promise<void>((done) => member.stop(done));
       throw err;
@@ -143,7 +143,7 @@ function isNew({ promise, etcd, unfinished }: ReturnType<typeof inspect>): boole
 }
 
 interface Opened {
-  readonly standingLimits: readonly LimitRule[];
+  readonly configuredLimits: readonly LimitRule[];
   readonly clientUrls: readonly string[];
   readonly peers: PeerAddresses;
   readonly options: StartOptions;
@@ -173,7 +173,7 @@ class Running implements RunningMember {
     env: RealEnv,
     member: Member,
     ports: readonly OpenPort[],
-    { clientUrls, peers, options, expiries, standingLimits }: Opened,
+    { clientUrls, peers, options, expiries, configuredLimits }: Opened,
   ) {
     this.#env = env;
     this.member = member;
@@ -188,7 +188,7 @@ class Running implements RunningMember {
     this.#router = new Router(member, env, {
       watchProgressMs: options.watchProgressNotifyMs ?? moved.watchProgressNotifyMs,
       recheckWatches: options.authRecheckWatches ?? moved.authRecheckWatches,
-      standingLimits,
+      configuredLimits,
       timeCalls: options.extensiveMetrics ?? false,
       ...(options.reflection === false ? {} : { reflection: loadSchema }),
       slowCalls: new SlowCalls(warningUnaryMs, env.log, env.clock),
@@ -254,7 +254,7 @@ class Running implements RunningMember {
         clearTimeout(lobbyTimer);
         this.#serve(serversOf);
         lobby.open();
-        for (const user of unknownUsersOf(standingLimits, member.guard))
+        for (const user of unknownUsersOf(configuredLimits, member.guard))
           env.log.warn(`--client-limits: ${unknownUserWarning(user)}`);
         resolve();
       };

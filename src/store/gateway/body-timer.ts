@@ -4,7 +4,7 @@ const INTERVAL_MS = 30_000;
 /** Bytes of a body that must arrive in each interval. */
 const BYTES_MIN = 16 << 10;
 
-/** Judges the arrival of a request body by its progress: a thin line may take minutes, a trickle is refused. */
+/** Times out a request body by its rate: an upload over a slow link may take minutes, but one that only trickles is refused. */
 export class BodyTimer {
   readonly #timers: Timers;
   readonly #onLate: () => void;

@@ -35,19 +35,19 @@ export interface BodyRules {
   readonly budget: { readonly bytesMax: number; take(bytes: number): boolean; give(bytes: number): void };
 }
 
-/** Request with its body, and an answer in pieces. */
+/** Request with its body, and an answer in chunks. */
 export interface HttpExchange extends HttpRequest {
   /** Whether the connection has closed. Only for those who keep an exchange waiting: a later listener would not be told. */
   readonly isAbandoned?: boolean;
   readonly reader: ClientReader;
   /** Sets the listener, before anything is read or written. Without one the body is dropped. */
   listen(listener: ExchangeListener, body: BodyRules): void;
-  /** Requests a piece of the body: one `onData` or `onEnd` follows, never within this call. */
+  /** Requests a chunk of the body: one `onData` or `onEnd` follows, never within this call. */
   read(): void;
   respond(status: number, headers: Readonly<Record<string, string>>): void;
   /** Always takes the bytes. Returns false when full: then wait for `onDrain`. */
   write(bytes: string | Buffer): boolean;
-  /** @param last last piece. If it is the only one, the answer has a Content-Length */
+  /** @param last last chunk. If it is the only one, the answer has a Content-Length */
   end(last?: string | Buffer): void;
   /** Closes the connection after the answer, without reading the rest of the body. */
   hangUp(): void;

@@ -83,7 +83,7 @@ function requestOf(rpc: Rpc, body: Buffer, bytesMax: number): Buffer | Status {
   const splitter = new JsonSplitter();
   splitter.push(body);
   splitter.end();
-  const piece = splitter.next();
-  if (piece.kind === 'error') return { code: Code.INVALID_ARGUMENT, message: piece.text };
-  return piece.kind === 'value' ? encodeRequest(rpc, piece.bytes, bytesMax) : rpc.request.encode({});
+  const found = splitter.next();
+  if (found.kind === 'error') return { code: Code.INVALID_ARGUMENT, message: found.text };
+  return found.kind === 'value' ? encodeRequest(rpc, found.bytes, bytesMax) : rpc.request.encode({});
 }

@@ -31,7 +31,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   #firstTimer: BodyTimer | null = null;
   /** Bytes of an incomplete message that are taken from the budget of all bodies. */
   #heldBytes = 0;
-  /** Whether the service waits for a message, a piece of the body was requested, and the client has ended its side. */
+  /** Whether the service waits for a message, a chunk of the body was requested, and the client has ended its side. */
   #wanted = false;
   #reading = false;
   #halfClosed = false;
@@ -230,8 +230,8 @@ export class JsonStream extends StreamCall implements ExchangeListener {
       return message;
     }
     const { context } = this.#call;
-    const piece = this.#splitter.next();
-    if (piece.kind === 'more') {
+    const found = this.#splitter.next();
+    if (found.kind === 'more') {
       if (this.#splitter.pendingBytes > context.bodies.bytesMax) this.#hangUp(413, '413 Request Entity Too Large');
       else if (!this.#hold(this.#splitter.pendingBytes)) this.#hangUp(429, '429 Too Many Requests');
       else if (!this.#reading) {
@@ -242,8 +242,8 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     }
     this.#stopWaiting();
     this.#hold(0);
-    if (piece.kind !== 'value') return null;
-    const message = encodeRequest(this.#route.rpc, piece.bytes, context.receiveBytesMax);
+    if (found.kind !== 'value') return null;
+    const message = encodeRequest(this.#route.rpc, found.bytes, context.receiveBytesMax);
     if (Buffer.isBuffer(message)) return message;
     if (message.code !== Code.RESOURCE_EXHAUSTED) return null;
     this.end(message);

@@ -139,7 +139,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     this.#socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n`);
   }
 
-  /** @param bytes a line, or a piece of one, which becomes a fragment of a message */
+  /** @param bytes a line, or a part of a line, which becomes a fragment of a message */
   write(bytes: string | Buffer): boolean {
     return this.#ended || this.#queue.write(bytes);
   }

@@ -8,7 +8,7 @@ import { evaluate, evaluateSlices, isQuick } from './compare.js';
 import { deleteRange } from './deletion.js';
 import type { Keyspace } from './keyspace.js';
 import type { Slices, Turn } from './slices.js';
-import type { LeaseKeeper, TxnResult, WriteRefusal } from './types.js';
+import type { LeaseAttachments, TxnResult, WriteRefusal } from './types.js';
 import type { WriteTxn } from './write-txn.js';
 
 /**
@@ -47,7 +47,7 @@ export function chooseSimplePath(space: Keyspace, req: TxnRequest): TxnPath | nu
 }
 
 /** Checks all operations of a path, in their order, before the first one runs. */
-export function refusePath(space: Keyspace, leases: LeaseKeeper | null, path: TxnPath): WriteRefusal | null {
+export function refusePath(space: Keyspace, leases: LeaseAttachments | null, path: TxnPath): WriteRefusal | null {
   let next = 0;
   for (const op of path.ops) {
     let refusal: WriteRefusal | null = null;
@@ -108,7 +108,7 @@ function executeOne(txn: WriteTxn, op: SimpleOp): ResponsePart {
 }
 
 /** Checks a put: its lease first, then its key, as etcd does. */
-export function refusePut(space: Keyspace, leases: LeaseKeeper | null, req: PutRequest): WriteRefusal | null {
+export function refusePut(space: Keyspace, leases: LeaseAttachments | null, req: PutRequest): WriteRefusal | null {
   if (req.lease !== 0n && !leaseExists(leases, req.lease)) return 'lease-not-found';
   if ((req.ignoreValue || req.ignoreLease) && !exists(space, req.key)) return 'key-not-found';
   return null;
@@ -137,6 +137,6 @@ function exists(space: Keyspace, key: string): boolean {
   return space.index.has(key);
 }
 
-function leaseExists(leases: LeaseKeeper | null, id: bigint): boolean {
+function leaseExists(leases: LeaseAttachments | null, id: bigint): boolean {
   return leases?.exists(id) ?? false;
 }

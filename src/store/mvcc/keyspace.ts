@@ -4,7 +4,7 @@ import { Bucket } from '../storage/backend/index.js';
 import { KeyIndex } from './keys/key-index.js';
 import { scratchRevision } from './revision.js';
 import { RowCache } from './row-cache.js';
-import type { LeaseKeeper } from './types.js';
+import type { LeaseAttachments } from './types.js';
 
 /**
  * Content of a store: the rows, and their index and cache in memory. A snapshot replaces the whole object, so work in
@@ -15,7 +15,7 @@ export class Keyspace {
   readonly index = new KeyIndex();
   readonly cache: RowCache;
   /** Knows the lease of each live key; null until it has taken the attachments of this content. */
-  leases: LeaseKeeper | null = null;
+  leases: LeaseAttachments | null = null;
   /** 1 in a fresh store; never below compactRev. */
   currentRev = 1;
   /** Reads below this revision are refused; -1: never compacted. Changes at apply. */

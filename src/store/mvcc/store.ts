@@ -36,7 +36,7 @@ import type {
   Caller,
   DeleteRangeResult,
   HashKvResult,
-  LeaseKeeper,
+  LeaseAttachments,
   MemorySizes,
   MvccOptions,
   PutResult,
@@ -70,11 +70,11 @@ export class MvccStore {
   /** Called at close, to stop work of the owner that uses the store. */
   onClose: (() => void) | null = null;
   /** Is told of the work of the apply that runs. The owner sets it for an entry whose client waits at this member. */
-  applyWork: CostMeter | undefined;
+  applyMeter: CostMeter | undefined;
   /** Says whether many responses wait for slow clients. Only a tiny response is then given whole. */
   isOverloaded = (): boolean => false;
   readonly #options: ResolvedOptions;
-  readonly #leases: LeaseKeeper | null;
+  readonly #leases: LeaseAttachments | null;
   readonly #txn: WriteTxn;
   readonly #counts = new OpCounts();
   #space: Keyspace;
@@ -104,7 +104,7 @@ export class MvccStore {
   #waiting: (() => void)[] | null = null;
 
   /** Called by openMvcc only. */
-  constructor(loaded: Loaded, options: ResolvedOptions, leases: LeaseKeeper | null) {
+  constructor(loaded: Loaded, options: ResolvedOptions, leases: LeaseAttachments | null) {
     this.#options = options;
     this.#leases = leases;
     this.#space = loaded.space;
@@ -355,8 +355,8 @@ export class MvccStore {
     return this.#txn;
   }
 
-  #run<T extends Applied>(work: Slices<T>): T | null {
-    this.#open = work;
+  #run<T extends Applied>(task: Slices<T>): T | null {
+    this.#open = task;
     return this.goOn();
   }
 
@@ -364,7 +364,7 @@ export class MvccStore {
   goOn<T extends Applied>(): T | null {
     this.#turn.keys = this.#options.txnSliceKeys;
     const { done, value } = (this.#open as Slices<Applied>).next();
-    this.applyWork?.add('key-applied', this.#options.txnSliceKeys - this.#turn.keys);
+    this.applyMeter?.add('key-applied', this.#options.txnSliceKeys - this.#turn.keys);
     if (done !== true) {
       this.#waiting ??= [];
       return null;
@@ -555,7 +555,7 @@ export class MvccStore {
     const unread = this.#answerRows.take();
     if (unread !== null) (result as WriteResult).unread = unread;
     const count = this.#txn.commit();
-    this.applyWork?.add('key-changed', count);
+    this.applyMeter?.add('key-changed', count);
     const rows = count + (this.#txn.putBytes - this.#countedBytes) / BYTES_AS_A_ROW;
     this.#countedBytes = this.#txn.putBytes;
     this.#newRows += rows;
@@ -602,7 +602,7 @@ function resolve(options: MvccOptions): ResolvedOptions {
     readMemoryBytes: options.readMemoryBytes ?? 256 << 20,
     oneReadBytesMax: options.oneReadBytesMax ?? Number.POSITIVE_INFINITY,
     readSliceKeys: options.readSliceKeys ?? 1000,
-    readPieceBytes: options.readPieceBytes ?? 512 << 10,
+    readChunkBytes: options.readChunkBytes ?? 512 << 10,
     watchPlanBytes: options.watchPlanBytes ?? 256 << 20,
     sliceRows: options.sliceRows ?? 1000,
     txnSliceKeys: options.txnSliceKeys ?? 2000,
@@ -619,7 +619,7 @@ function resolve(options: MvccOptions): ResolvedOptions {
     checkpoint: options.checkpoint ?? null,
   };
   assert(resolved.sliceRows > 0 && resolved.compactionSliceRows > 0, 'mvcc: slices hold at least one row');
-  assert(resolved.readSliceKeys > 0 && resolved.readPieceBytes > 0, 'mvcc: pieces hold at least one row');
+  assert(resolved.readSliceKeys > 0 && resolved.readChunkBytes > 0, 'mvcc: chunks hold at least one row');
   assert(resolved.eventLogRevisions >= 0 && resolved.valueCacheBytes >= 0, 'mvcc: a size is negative');
   return resolved;
 }

@@ -18,14 +18,14 @@ export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal
 
 /** Caller that waits for a read. */
 export interface Caller {
-  readonly work?: CostMeter | undefined;
+  readonly meter?: CostMeter | undefined;
   readonly isOver?: boolean | undefined;
   /** Address of the client. Clients take turns with their large reads. */
   readonly remote?: string | undefined;
   /** Set by a caller that takes a large response as `LargeRows`, and passes each chunk on before it asks for the next. */
   readonly delivery?: 'streamed' | undefined;
   /**
-   * Set by a caller that wants only the first page of a range in key order: at most so many slices of the index, and as many pieces
+   * Set by a caller that wants only the first page of a range in key order: at most so many slices of the index, and as many chunks
    * of their rows. `count` and `more` then speak of these slices, and `next` of what follows them.
    */
   readonly pageSize?: number | undefined;
@@ -121,7 +121,7 @@ export interface HashKvResult {
 }
 
 /** Leases as the store needs them. Attachments are not stored: they follow from the live keys. */
-export interface LeaseKeeper {
+export interface LeaseAttachments {
   exists(id: bigint): boolean;
   /** Attaches a key to an existing lease, in place of its earlier one. */
   attach(id: bigint, key: string): void;
@@ -163,7 +163,7 @@ export interface MvccOptions {
   /** Approximate number of keys that such a read looks at in one turn. Default 1000. */
   readonly readSliceKeys?: number;
   /** Bytes of rows that such a read fetches and delivers at a time. Default 512 KiB. */
-  readonly readPieceBytes?: number;
+  readonly readChunkBytes?: number;
   /** Memory of the plans of watchers that catch up, in bytes. Default 256 MiB. */
   readonly watchPlanBytes?: number;
   /** Rows read in one slice by a hash or a restart. Default 1000. */
@@ -176,7 +176,7 @@ export interface MvccOptions {
   readonly compactionPause?: ((resume: () => void) => void) | null;
   /** Limit of a watch response for a watcher with `fragment`. Default 1.5 MiB + 512 KiB. */
   readonly watchFragmentBytes?: number;
-  readonly leases?: LeaseKeeper;
+  readonly leases?: LeaseAttachments;
   /** Takes the plans of slow clients' reads when others need the memory. Without it, those others wait. */
   readonly spill?: Pick<SpillFolder, 'write'> | null;
   /** Index checkpoint to start from; null, the default: read every row. */
@@ -210,7 +210,7 @@ export interface WatchPart {
   readonly events: readonly Buffer[];
   /** Bytes of all `events`. */
   readonly eventBytes: number;
-  /** Events of a large revision, in place of `events`. `fragment` then says whether each piece may be a response of its own. */
+  /** Events of a large revision, in place of `events`. `fragment` then says whether each chunk may be a response of its own. */
   readonly large: LargeRows | null;
 }
 
@@ -227,7 +227,7 @@ export interface WatchSink extends Pick<Caller, 'delivery'> {
    */
   send(part: WatchPart): boolean;
   /** Returns the meter for the work that is done next, which is for this watcher. */
-  workFor?(id: WatchId): CostMeter | undefined;
+  meterFor?(id: WatchId): CostMeter | undefined;
 }
 
 export interface WatchStreamOptions {

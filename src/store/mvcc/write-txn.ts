@@ -6,7 +6,7 @@ import type { KeyEntry } from './keys/key-entry.js';
 import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
 import { scratchRevision } from './revision.js';
-import type { LeaseKeeper } from './types.js';
+import type { LeaseAttachments } from './types.js';
 import { previousOf } from './watch/change.js';
 import type { ChangeList } from './watch/change-list.js';
 
@@ -19,12 +19,12 @@ const PREVIOUS_ROW_BYTES_MAX = 2 << 10;
  * transactions.
  */
 export class WriteTxn {
-  readonly #leases: LeaseKeeper | null;
+  readonly #leases: LeaseAttachments | null;
   #space: Keyspace | null = null;
   #count = 0;
   readonly #changes: ChangeList;
 
-  constructor(leases: LeaseKeeper | null, changes: ChangeList) {
+  constructor(leases: LeaseAttachments | null, changes: ChangeList) {
     this.#leases = leases;
     this.#changes = changes;
   }

@@ -60,7 +60,7 @@ export abstract class UnaryCall implements CallContext {
   member!: MemberApi;
   env!: AnswerEnv;
   identity: CallIdentity = ANONYMOUS;
-  work: CallCost | undefined = undefined;
+  meter: CallCost | undefined = undefined;
   /** The decoded request, and the member's answer for the audit log; null until there is one. */
   decoded: unknown = null;
   result: unknown = null;
@@ -201,7 +201,7 @@ export abstract class StreamCall implements CallContext {
     return undefined;
   }
 
-  get work(): StreamObserver | undefined {
+  get meter(): StreamObserver | undefined {
     return this.trace ?? undefined;
   }
 

@@ -17,7 +17,7 @@ import { LeaderCheck } from './interceptors/leader-check.js';
 import { Limiter } from './interceptors/limits/limiter.js';
 import type { SlowCalls } from './interceptors/slow-calls.js';
 import { StreamTrace } from './interceptors/stream-trace.js';
-import { CallWork } from './interceptors/top/call-work.js';
+import { CallMeter } from './interceptors/top/call-meter.js';
 import { Traffic } from './interceptors/top/traffic.js';
 import { authRoutes } from './services/auth.js';
 import { backupRoutes } from './services/backup.js';
@@ -41,7 +41,7 @@ export interface RouterOptions {
   /** --auth-recheck-watches; default false */
   readonly recheckWatches?: boolean;
   /** --client-limits; default none */
-  readonly standingLimits?: readonly LimitRule[];
+  readonly configuredLimits?: readonly LimitRule[];
   /** Receives the lines of the audit log; default none */
   readonly auditSink?: (line: string) => void;
   /** --metrics=extensive: measures the duration of calls; default false */
@@ -99,7 +99,7 @@ export class Router implements StreamContext {
     this.#traffic = new Traffic(env.clock, () => member.members().length);
     member.traffic.report = (sort) => this.#trafficReport(sort);
     const limitsEnv = { clock: env.clock, timers: env.timers, log: this.answerEnv.log };
-    this.limiter = new Limiter(member, limitsEnv, options.standingLimits ?? []);
+    this.limiter = new Limiter(member, limitsEnv, options.configuredLimits ?? []);
     this.limiter.table.onChanged = () => this.#limitsChanged();
     member.traffic.limit = (request) => changeLimits(this.limiter.table, request);
     const built = [
@@ -153,7 +153,7 @@ export class Router implements StreamContext {
       call.member = this.#member;
       call.env = this.answerEnv;
       call.identity = this.#member.guard.identityOf(call, 'unary');
-      call.work = new CallWork(this.#traffic, route.rpc, call);
+      call.meter = new CallMeter(this.#traffic, route.rpc, call);
       const request = decodeRequest(route.rpc.request, call.request) as never;
       call.decoded = request;
       if (this.#audit !== null) call = new AuditedCall(this.#audit, route.rpc, call);

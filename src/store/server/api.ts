@@ -184,7 +184,7 @@ export interface CallContext {
   readonly deadline: number;
   /** The client has cancelled, or was told that its deadline has passed. */
   readonly isOver?: boolean | undefined;
-  /** Set by a caller that takes a large response in pieces (mvcc/types.ts). */
+  /** Set by a caller that takes a large response in chunks (mvcc/types.ts). */
   readonly delivery?: 'streamed' | undefined;
   /** Set by a caller that reads a range page by page (mvcc/types.ts). */
   readonly pageSize?: number | undefined;
@@ -197,7 +197,7 @@ export interface CallContext {
   /** Absent in calls that have not passed the router. */
   readonly identity?: CallIdentity | undefined;
   /** Counts the work for this call, for `keelctl top`. */
-  readonly work?: CostMeter | undefined;
+  readonly meter?: CostMeter | undefined;
 }
 
 /** Receiver of one response. Implemented by call objects, which saves a closure for each call. */

@@ -153,7 +153,7 @@ export interface MemberTuning {
   readonly readMemoryBytes: number;
   /** Approximate number of keys that such a read looks at in one turn. */
   readonly readSliceKeys: number;
-  /** Bytes of rows that such a read fetches and delivers at a time. */
+  /** Bytes of rows that such a read fetches and delivers at a time. mvcc calls it `readChunkBytes`. */
   readonly readPieceBytes: number;
   /** Maximum size of a watch response for watchers with `fragment`. */
   readonly watchFragmentBytes: number;

@@ -57,7 +57,7 @@ describe('the start of a connection (RFC 9113 3.4)', () => {
     expect(other.goaway).toBe(E.PROTOCOL_ERROR);
   });
 
-  test('may have a preface in several pieces', () => {
+  test('may have a preface in several chunks', () => {
     const other = server.dialRaw();
     for (const byte of Buffer.concat([PREFACE, settings(), call(1)])) other.send(Buffer.from([byte]));
     expect(other.answer(1)).toMatchObject({ code: '0' });

@@ -140,7 +140,7 @@ describe('streams of one connection take fair turns', () => {
 
 describe('flow control of received data', () => {
   const limits = { streamWindowBytes: 100_000, connectionWindowBytes: 200_000, unreadBytesMax: 150_000 };
-  const piece = Buffer.alloc(10_000);
+  const chunk = Buffer.alloc(10_000);
 
   test("announces the server's windows in its first frames", () => {
     const client = new TestServer(limits).dialRaw();
@@ -154,7 +154,7 @@ describe('flow control of received data', () => {
   test("answers data above the stream's window with a stream error FLOW_CONTROL_ERROR", () => {
     const client = new TestServer(limits).dial();
     client.send(stream(1));
-    for (let i = 0; i < 10; i++) client.send(data(1, piece));
+    for (let i = 0; i < 10; i++) client.send(data(1, chunk));
     expect(client.resetOf(1)).toBe(null);
     client.send(data(1, '00'));
     expect(client.resetOf(1)).toBe(E.FLOW_CONTROL_ERROR);
@@ -165,7 +165,7 @@ describe('flow control of received data', () => {
   test("answers data above the connection's window with a connection error FLOW_CONTROL_ERROR", () => {
     const client = new TestServer({ ...limits, unreadBytesMax: 0 }).dial();
     client.send(stream(1), stream(3), stream(5));
-    for (let i = 0; i < 20; i++) client.send(data([1, 3, 5][i % 3]!, piece));
+    for (let i = 0; i < 20; i++) client.send(data([1, 3, 5][i % 3]!, chunk));
     expect(client.goaway).toBe(null);
     expect(client.send(data(1, '00')).goaway).toBe(E.FLOW_CONTROL_ERROR);
   });
@@ -224,9 +224,9 @@ describe('flow control of received data', () => {
         .slice(1)
         .reduce((sum, { payload }) => sum + payload.readUInt32BE(0), 0);
     client.send(stream(1), stream(3));
-    for (let i = 0; i < 10; i++) client.send(data(1, piece));
+    for (let i = 0; i < 10; i++) client.send(data(1, chunk));
     expect(renewed()).toBe(100_000);
-    for (let i = 0; i < 10; i++) client.send(data(3, piece));
+    for (let i = 0; i < 10; i++) client.send(data(3, chunk));
     expect(renewed()).toBe(100_000);
     client.send(reset(1));
     client.send(call(5));
@@ -256,7 +256,7 @@ describe('flow control of received data', () => {
   test('gives back to the connection what a refused or cancelled stream still sends', () => {
     const client = new TestServer(limits).dial();
     client.send(headers(1, request({ ':path': '/no' })));
-    for (let i = 0; i < 40; i++) client.send(data(1, piece));
+    for (let i = 0; i < 40; i++) client.send(data(1, chunk));
     expect(client.goaway).toBe(null);
   });
 });

@@ -119,7 +119,7 @@ test.each([true, false])(
   },
 );
 
-test('a reply in several pieces is one message', () => {
+test('a reply in several chunks is one message', () => {
   const server = new TestServer();
   const client = server.dial();
   client.send(hold(1, 'x'));

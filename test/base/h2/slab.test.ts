@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SocketListener } from '../../../src/base/h2/index.js';
 import { H2Server } from '../../../src/base/h2/index.js';
-import { Slab } from '../../../src/base/h2/slab.js';
+import { WriteSlab } from '../../../src/base/h2/slab.js';
 import { check } from '../../support/fc.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { call, FrameLog, message, PREFACE, settings, settingsAck } from './support/wire.js';
@@ -14,7 +14,7 @@ test('memory that a socket still holds is not reused, whatever others write mean
   });
   check(
     fc.property(fc.array(write, { maxLength: 40 }), (writes) => {
-      const slab = new Slab();
+      const slab = new WriteSlab();
       const held: { chunks: Buffer[]; wanted: Buffer }[] = [];
       writes.forEach(({ sizes, free }, i) => {
         const wanted: Buffer[] = [];

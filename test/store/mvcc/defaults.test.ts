@@ -16,7 +16,7 @@ describe('a store without options', () => {
     ]);
   });
 
-  it('answers a range of a few small rows whole, also to a caller that could take it in pieces', () => {
+  it('answers a range of a few small rows whole, also to a caller that could take it in chunks', () => {
     const subject = storeAfter('a,b');
     const request = range({ key: 'a', rangeEnd: 'z' });
     const answers = answersOf(subject, (cb) => subject.store.rangeLater(request, cb, { delivery: 'streamed' }));

@@ -10,7 +10,7 @@ import { plainEvent, RecordingSink } from './support/watch-log.js';
 
 const ALL = { key: '\0', rangeEnd: '\0' };
 /** Makes a read of a few small rows a large one. */
-const SMALL_PIECES = { readPieceBytes: 10 };
+const SMALL_CHUNKS = { readChunkBytes: 10 };
 
 /** Opens another store over the same backend, with no other options than these. */
 const openedOver = (subject: TestStore, options: MvccOptions): MvccStore =>
@@ -60,8 +60,8 @@ describe.each<[string, Read, (result: never) => readonly Buffer[]]>([
     expect(answersOf(subject, (cb) => read(subject.store, cb))).toEqual([[failure, null]]);
   });
 
-  it('comes in pieces if it is large and its caller can take that', () => {
-    const subject = onDisk(SMALL_PIECES);
+  it('comes in chunks if it is large and its caller can take that', () => {
+    const subject = onDisk(SMALL_CHUNKS);
     const [[, result]] = answersOf(subject, (cb) => read(subject.store, cb, { delivery: 'streamed' })) as [
       [null, TxnResult],
     ];
@@ -70,7 +70,7 @@ describe.each<[string, Read, (result: never) => readonly Buffer[]]>([
   });
 
   it('ends at the next tick if its caller has left', () => {
-    const subject = onDisk({ ...SMALL_PIECES, wake: () => {} });
+    const subject = onDisk({ ...SMALL_CHUNKS, wake: () => {} });
     const [caller, cb] = [{ isOver: false }, vi.fn()];
     read(subject.store, cb, caller);
     caller.isOver = true;
@@ -152,7 +152,7 @@ describe('a snapshot', () => {
   });
 
   it('ends the large reads of the old rows, which start again', () => {
-    const subject = storeAfter('a=1,b=1,c=1', SMALL_PIECES);
+    const subject = storeAfter('a=1,b=1,c=1', SMALL_CHUNKS);
     const [snapshot, cb] = [storeAfter('d=1').snapshot(subject.loop), vi.fn()];
     subject.store.rangeLater(range(ALL), cb);
     subject.restore(snapshot);
@@ -238,7 +238,7 @@ describe('a closed store', () => {
   });
 
   it('ends the large answers that are being sent', () => {
-    const subject = storeAfter('a=1,b=1,c=1', SMALL_PIECES);
+    const subject = storeAfter('a=1,b=1,c=1', SMALL_CHUNKS);
     const answers = answersOf(subject, (cb) => subject.store.rangeLater(range(ALL), cb, { delivery: 'streamed' }));
     subject.store.close();
     const { large } = answers[0]![1] as RangeResult;
@@ -250,8 +250,8 @@ describe('the options of a store', () => {
   it.each<[MvccOptions, string]>([
     [{ sliceRows: 0 }, 'slices hold at least one row'],
     [{ compactionSliceRows: 0 }, 'slices hold at least one row'],
-    [{ readSliceKeys: 0 }, 'pieces hold at least one row'],
-    [{ readPieceBytes: 0 }, 'pieces hold at least one row'],
+    [{ readSliceKeys: 0 }, 'chunks hold at least one row'],
+    [{ readChunkBytes: 0 }, 'chunks hold at least one row'],
     [{ eventLogRevisions: -1 }, 'a size is negative'],
     [{ valueCacheBytes: -1 }, 'a size is negative'],
   ])('may not be %o', (options, message) => {
@@ -278,7 +278,7 @@ describe('the options of a store', () => {
   );
 
   it('refuse a read above the limit for one read', () => {
-    const subject = storeAfter('a=1,b=1,c=1', { ...SMALL_PIECES, readMemoryBytes: 8, oneReadBytesMax: 8 });
+    const subject = storeAfter('a=1,b=1,c=1', { ...SMALL_CHUNKS, readMemoryBytes: 8, oneReadBytesMax: 8 });
     expect(answersOf(subject, (cb) => subject.store.rangeLater(range(ALL), cb))).toEqual([[null, 'no-memory']]);
   });
 });

@@ -6,7 +6,7 @@ import { TestStore } from './support/harness.js';
 import { put, range } from './support/requests.js';
 
 test('sorts by value keep no values while they wait for their turn', async () => {
-  const subject = new TestStore({ valueCacheBytes: 0, readPieceBytes: 600 });
+  const subject = new TestStore({ valueCacheBytes: 0, readChunkBytes: 600 });
   for (let i = 0; i < 30; i++) subject.apply((store) => store.applyPut(put(`k${i}`, 'v'.repeat(250))));
   subject.flush();
   const getMany = subject.backend.getMany.bind(subject.backend);
@@ -25,7 +25,7 @@ test('sorts by value keep no values while they wait for their turn', async () =>
   setFlagsFromString('--expose-gc');
   runInNewContext('gc')();
   expect(fetched.length).toBeGreaterThan(60);
-  // The compiler may keep a few alive. A piece for each waiting read would be 40 rows.
+  // The compiler may keep a few alive. A chunk for each waiting read would be 40 rows.
   expect(fetched.filter((row) => row.deref() !== undefined).length).toBeLessThan(10);
   expect(subject.loop.pending).toBeGreaterThan(0);
 });

@@ -10,7 +10,7 @@ const ALL = { key: 'k', rangeEnd: 'l' };
 
 /** Makes a store whose rows of 1 KB are all on the disk alone. */
 function filled(options: TestOptions = {}): TestStore {
-  const subject = new TestStore({ readPieceBytes: 10_000, ...options });
+  const subject = new TestStore({ readChunkBytes: 10_000, ...options });
   for (const key of KEYS) subject.apply((store) => store.applyPut(put(key, key.repeat(200))));
   subject.flush();
   subject.crash();

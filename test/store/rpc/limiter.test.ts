@@ -17,12 +17,15 @@ class CallFrom extends FakeUnary {
   }
 }
 
-function setUp(standing: string[] = [], guard: Partial<AuthGuard> = {}) {
+function setUp(configured: string[] = [], guard: Partial<AuthGuard> = {}) {
   const member = fakeMember({
     guard: { ...OPEN, identityOf: ({ token = '' }: CallContext) => new KnownCaller(token), ...guard },
     range: (_request, _ctx, done) => done.ok({ revision: 1, kvs: [], more: false, count: 0 }),
   });
-  const { router, timers } = fakeRouter(member, { watchProgressMs: 1000, standingLimits: standing.map(parseLimit) });
+  const { router, timers } = fakeRouter(member, {
+    watchProgressMs: 1000,
+    configuredLimits: configured.map(parseLimit),
+  });
   const read = ({ user = 'ann', address = '10.0.0.7', deadline = 0 } = {}): FakeUnary => {
     const call = new CallFrom(KV.Range.request.encode({ key: 'a' }), { token: user, address });
     router.unary(router.at(KV.Range.path) as UnaryRoute, Object.assign(call, { deadline }));
@@ -62,7 +65,7 @@ test('a call must be within the limits of its user and its address, and a refuse
   }).toEqual({ ann: 3, annElsewhere: 0, bob: 2, bobElsewhere: 10 });
 });
 
-test('a limit ends after an hour or its own time, and the standing one is then in force again', () => {
+test('a limit ends after an hour or its own time, and the configured one is then in force again', () => {
   const { timers, served, change } = setUp(['user:ann=1']);
   change({ set: ['user:bob=0'] });
   change({ set: ['user:ann=9'], seconds: 60 });

@@ -18,7 +18,7 @@ function open(limit: number) {
   const call = { send: (message: Buffer) => sent.push(message) > 0, end: () => {}, beginChunks: () => {} };
   const stream = new RangeStreamCall(member as never, call as never, {} as never);
   stream.onMessage(encodeRangeRequest({ ...makeRangeRequest(), key: 'a', rangeEnd: 'z', limit }));
-  /** Answers with a page that has one row in each piece. @returns the rows */
+  /** Answers with a page that has one row in each chunk. @returns the rows */
   const page = (keys: string[], more: boolean): Buffer[] => {
     const rows = keys.map((key) => encodeKeyValue({ ...makeKeyValue(), key, value: Buffer.from('value') }));
     const left = [...rows];

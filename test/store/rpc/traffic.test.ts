@@ -119,7 +119,7 @@ test('a flood of small calls is sampled and marked, and errors and large calls i
   const put = (remote: string, bytes: number, isError = false): void =>
     traffic.unary(
       KV.Put,
-      { identity, remote, request: Buffer.alloc(bytes), decoded: null, work: undefined, isRecoded: false },
+      { identity, remote, request: Buffer.alloc(bytes), decoded: null, meter: undefined, isRecoded: false },
       isError,
       0,
       0,

@@ -10,7 +10,7 @@ const DEFLATED_BYTES_MIN = 1024;
 const INLINE_BYTES_MAX = 4000;
 /** zlib's thread returns to the main thread each time that it has filled a chunk. */
 const CHUNK_BYTES_MAX = 256 << 10;
-/** Each job holds about 300 KB of zlib's own, which no share of the memory budget counts. Node has four threads for them. */
+/** zlib allocates about 300 KB for each job, outside all pools of the memory budget. Node runs the jobs on four threads. */
 const JOBS_MAX = 4;
 
 type Job = (done: () => void) => void;

@@ -73,7 +73,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.#listener = listener;
     this.isPaced = true;
     if (whole === null) {
-      // The head is a piece of its own, and the pieces have no prefix.
+      // The message's head is sent as a separate part, and the parts have no length prefix.
       const head = Buffer.alloc(MESSAGE_HEAD_BYTES);
       head.writeUInt32BE(bytes, 1);
       this.prefixBytes = 0;

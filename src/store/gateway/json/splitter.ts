@@ -1,5 +1,5 @@
 /** Next part of a body. */
-export type BodyPiece =
+export type SplitResult =
   | { readonly kind: 'value'; readonly bytes: Buffer }
   /** The value is incomplete so far. */
   | { readonly kind: 'more' }
@@ -37,8 +37,8 @@ const Inside = { ARRAY: 0, KEY: 1, VALUE: 2 } as const;
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
-const MORE: BodyPiece = { kind: 'more' };
-const END: BodyPiece = { kind: 'end' };
+const MORE: SplitResult = { kind: 'more' };
+const END: SplitResult = { kind: 'end' };
 
 /**
  * Splits a body into consecutive JSON values, however it is split into chunks. Reports invalid JSON at the same byte
@@ -56,7 +56,7 @@ export class JsonSplitter {
   #literal = '';
   #expected = 0;
   #ended = false;
-  #error: BodyPiece | null = null;
+  #error: SplitResult | null = null;
 
   push(chunk: Buffer): void {
     this.#drop(this.#start < 0 ? this.#at : this.#start);
@@ -84,7 +84,7 @@ export class JsonSplitter {
     return this.#bytes.length - (this.#start < 0 ? this.#at : this.#start);
   }
 
-  next(): BodyPiece {
+  next(): SplitResult {
     if (this.#error !== null) return this.#error;
     const bytes = this.#bytes;
     while (this.#at < bytes.length) {
@@ -101,14 +101,14 @@ export class JsonSplitter {
     return this.#inside.length === 0 && isNumberEnd(this.#state) ? this.#value() : this.#fail('unexpected EOF');
   }
 
-  #value(): BodyPiece {
+  #value(): SplitResult {
     const bytes = this.#bytes.subarray(this.#start, this.#at);
     this.#start = -1;
     this.#state = State.BEGIN;
     return { kind: 'value', bytes };
   }
 
-  #fail(text: string): BodyPiece {
+  #fail(text: string): SplitResult {
     this.#error = { kind: 'error', text };
     return this.#error;
   }

@@ -1,5 +1,5 @@
 import type { Keyspace } from '../keyspace.js';
-import type { CheckpointFacts, LeaseKeeper } from '../types.js';
+import type { CheckpointFacts, LeaseAttachments } from '../types.js';
 import { EntryReader, FIRST, HAS_LEASE, HAS_OLDER, HAS_SUB, SUPERSEDED, TOMBSTONE } from './checkpoint-entry.js';
 import type { Span } from './histories.js';
 import type { Leaf } from './leaf.js';
@@ -16,7 +16,7 @@ export class CheckpointWalk implements CheckpointFacts {
   readonly revision: number;
   readonly compacted: number;
   readonly #space: Keyspace;
-  readonly #leases: LeaseKeeper | null;
+  readonly #leases: LeaseAttachments | null;
   #onClose: (() => void) | null;
   /** Last key that was written; null: none yet. */
   #after: string | null = null;
@@ -25,7 +25,7 @@ export class CheckpointWalk implements CheckpointFacts {
   /** Older revisions of the last key that are not written yet, the oldest last. */
   #older: Span[] = [];
 
-  constructor(space: Keyspace, leases: LeaseKeeper | null, onClose: () => void) {
+  constructor(space: Keyspace, leases: LeaseAttachments | null, onClose: () => void) {
     this.#space = space;
     this.#leases = leases;
     this.#onClose = onClose;

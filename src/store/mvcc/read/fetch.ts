@@ -4,14 +4,14 @@ import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import { encodeRevision } from '../revision.js';
-import type { RowPiece } from './piece.js';
-import { STRIDE } from './piece.js';
+import type { RowChunk } from './chunk.js';
+import { STRIDE } from './chunk.js';
 
 const NO_ROW = Buffer.alloc(0);
 
-/** Fetches the rows of pieces: from the cache or the overlay if they are there, the others from the backend. */
+/** Fetches the rows of chunks: from the cache or the overlay if they are there, the others from the backend. */
 export class Fetch {
-  /** All rows in the order of the pieces, once the fetch is complete. */
+  /** All rows in the order of the chunks, once the fetch is complete. */
   readonly rows: Buffer[] = [];
   readonly #space: Keyspace;
   /** Position, main, sub and size of each row that is not in memory. */
@@ -25,9 +25,9 @@ export class Fetch {
     return this.#missing.length === 0;
   }
 
-  /** @param piece a negative size in it stands for the row of a tombstone */
-  add(piece: RowPiece): void {
-    for (let at = 0; at < piece.length; at += STRIDE) this.addRow(piece[at]!, piece[at + 1]!, piece[at + 2]!);
+  /** @param chunk the rows to fetch; a negative size marks a tombstone */
+  add(chunk: RowChunk): void {
+    for (let at = 0; at < chunk.length; at += STRIDE) this.addRow(chunk[at]!, chunk[at + 1]!, chunk[at + 2]!);
   }
 
   addRow(main: number, sub: number, size: number): void {
@@ -39,16 +39,16 @@ export class Fetch {
   }
 
   /** Tells a meter of the rows that were added, and of those among them that the backend has to read. */
-  reportTo(work: CostMeter | undefined): void {
-    if (work === undefined) return;
-    work.add('row-fetched', this.rows.length);
+  reportTo(meter: CostMeter | undefined): void {
+    if (meter === undefined) return;
+    meter.add('row-fetched', this.rows.length);
     if (this.isComplete) return;
     const missing = this.#missing;
     let bytes = 0;
     for (let at = 0; at < missing.length; at += 4) bytes += Math.abs(missing[at + 3]!);
-    work.add('disk-read', 1);
-    work.add('row-loaded', missing.length / 4);
-    work.add('byte-loaded', bytes);
+    meter.add('disk-read', 1);
+    meter.add('row-loaded', missing.length / 4);
+    meter.add('byte-loaded', bytes);
   }
 
   /** Reads the missing rows as they are at this call, without blocking. */

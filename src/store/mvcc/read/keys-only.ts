@@ -1,8 +1,8 @@
 import { decodeKeyValue, encodeKeyValue, stripValue } from '../../../base/wire/key-value.js';
 import { EMPTY } from '../../../base/wire/reader.js';
-import type { PlannedRow } from './piece.js';
+import type { PlannedRow } from './chunk.js';
 import type { RangePlan } from './plan.js';
-import type { RowSource, Work } from './row-source.js';
+import type { ReadTask, RowSource } from './row-source.js';
 import { hasFilter, isInKeyOrder } from './select.js';
 
 /** Makes the rows of an answer with keys_only: from the plan if it has them, else from the index, else from the stored rows. */
@@ -25,7 +25,7 @@ export class KeysOnlyRows {
   }
 
   /** @param planned the next rows of the plan */
-  *make(planned: readonly PlannedRow[]): Work<Buffer[]> {
+  *make(planned: readonly PlannedRow[]): ReadTask<Buffer[]> {
     this.#previousFrom = this.#from;
     const rows = planned.map(({ ready }) => ready);
     if (rows.includes(null) && isInKeyOrder(this.#plan.req)) yield* this.#fillFromIndex(planned, rows);
@@ -40,7 +40,7 @@ export class KeysOnlyRows {
     return rows as Buffer[];
   }
 
-  *#fillFromIndex(planned: readonly PlannedRow[], rows: (Buffer | null)[]): Work<void> {
+  *#fillFromIndex(planned: readonly PlannedRow[], rows: (Buffer | null)[]): ReadTask<void> {
     let at = 0;
     // A read gets a view when the index is about to lose its revision.
     while (this.#source.view === null) {

@@ -2,8 +2,8 @@ import type { Reservation, Semaphore } from '../../../base/memory/index.js';
 import { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, LargeRows, ReadAbortReason, ReadCallback, ReadRefusal, RowsCallback } from '../types.js';
-import { sumOf } from './piece.js';
-import type { FetchOwner, Work } from './row-source.js';
+import { sumOf } from './chunk.js';
+import type { FetchOwner, ReadTask } from './row-source.js';
 import { RowSource, WAIT } from './row-source.js';
 import type { SmallReads } from './single-key.js';
 
@@ -45,7 +45,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   protected readonly owner: ReadOwner;
   /** Gets the result. Its type is that of the subclass, which a set of mixed reads need not know. */
   readonly #cb: ReadCallback<never>;
-  #work: Work<void> | null = null;
+  #task: ReadTask<void> | null = null;
   protected planMemory: Reservation | null = null;
   #chunkMemory: Reservation | null = null;
   #onRows: RowsCallback | null = null;
@@ -58,23 +58,23 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     this.owner = owner;
     this.#cb = cb;
     this.source = new RowSource(space, owner, (err) => (err === null ? this.step() : this.end(err, null)));
-    this.source.work = caller.work;
+    this.source.meter = caller.meter;
   }
 
   /** Notes the store's revisions for the next plan. @returns the lowest revision that this plan may need */
   protected abstract pin(): number;
   /** Walks the index, and calls `maybeReserve` as the plan grows. @returns null as soon as that fails */
-  protected abstract plan(): Work<Plan | ReadRefusal | ReadAbortReason | null>;
+  protected abstract plan(): ReadTask<Plan | ReadRefusal | ReadAbortReason | null>;
   /** Fetches the rows, and ends with `end`, or goes on with `stream`. */
-  protected abstract deliver(plan: Plan): Work<void>;
+  protected abstract deliver(plan: Plan): ReadTask<void>;
 
   begin(): void {
     this.oldest = this.pin();
-    this.#work = this.#run();
+    this.#task = this.#run();
     this.owner.ready(this);
   }
 
-  *#run(): Work<void> {
+  *#run(): ReadTask<void> {
     let plan = yield* this.plan();
     while (plan === null) {
       // No read holds memory while it waits for more, so reads cannot block each other.
@@ -103,7 +103,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   step(): void {
     if (this.isAbandoned) return this.end(null, 'abandoned');
     try {
-      const next = this.#work?.next();
+      const next = this.#task?.next();
       if (next?.done === false && next.value !== WAIT) this.owner.ready(this);
     } catch (err) {
       // A spilled plan that cannot be read ends only its own call.
@@ -114,7 +114,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
 
   /** Ends the read and tells its caller. Once the read has answered, only an error can be told. */
   end(err: BackendError | null, result: Result | ReadRefusal | ReadAbortReason | null): void {
-    if (this.#work === null) return;
+    if (this.#task === null) return;
     this.close();
     if (!this.isAnswered) return this.#cb(err, result as never);
     this.#failure = err;
@@ -146,8 +146,8 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   }
 
   close(): void {
-    if (this.#work === null) return;
-    this.#work = null;
+    if (this.#task === null) return;
+    this.#task = null;
     this.unpin();
     this.owner.plans.release(this.planMemory);
     this.owner.chunks.release(this.#chunkMemory);
@@ -178,20 +178,20 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   }
 
   /** Waits for the memory of the next chunk. */
-  protected *reserveChunk(bytes: number): Work<void> {
+  protected *reserveChunk(bytes: number): ReadTask<void> {
     const { chunks, limits } = this.owner;
-    const isLong = sumOf(this.sizes, Number) > SHORT_RESPONSE_CHUNKS * limits.readPieceBytes;
+    const isLong = sumOf(this.sizes, Number) > SHORT_RESPONSE_CHUNKS * limits.readChunkBytes;
     this.#chunkMemory = chunks.acquire(this.client, bytes, { isBulk: isLong || this.isSlow });
     yield* this.#granted(this.#chunkMemory);
   }
 
-  *#granted(reservation: Reservation): Work<void> {
+  *#granted(reservation: Reservation): ReadTask<void> {
     reservation.onGranted = () => this.owner.ready(this);
     if (!reservation.isGranted) yield WAIT;
   }
 
   /** Responds with a result that has this read as `large`, and then with a chunk for each call of `next`. */
-  protected *stream(result: Result, fetchNext: () => Work<Buffer[]>): Work<void> {
+  protected *stream(result: Result, fetchNext: () => ReadTask<Buffer[]>): ReadTask<void> {
     this.isAnswered = true;
     this.#cb(null, { ...result, large: this } as never);
     for (;;) {

@@ -7,12 +7,12 @@ import type { Keyspace } from '../keyspace.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { Slices } from '../slices.js';
 import type { RangeResult } from '../types.js';
+import type { PlannedRow, ReadLimits } from './chunk.js';
+import { ROW_BYTES } from './chunk.js';
 import type { Fetch } from './fetch.js';
-import type { PlannedRow, ReadLimits } from './piece.js';
-import { ROW_BYTES } from './piece.js';
 import { Ranking } from './ranking.js';
 import { RowList } from './row-list.js';
-import type { RowSource, Work } from './row-source.js';
+import type { ReadTask, RowSource } from './row-source.js';
 import {
   choosesByDetails,
   fetchLimit,
@@ -103,7 +103,7 @@ export class RangePlan {
     this.#readyBytesMax = options.readyBytesMax ?? 0;
     this.#fetch = options.fetch;
     this.#slicesLeft = options.pageSize ?? ALL;
-    this.#pageBytes = this.#slicesLeft * limits.readPieceBytes;
+    this.#pageBytes = this.#slicesLeft * limits.readChunkBytes;
     this.#next = req.key;
     this.#wanted = fetchLimit(req);
     if (!isInKeyOrder(req) && !req.countOnly) this.#ranking = new Ranking(this.#limit);
@@ -192,16 +192,16 @@ export class RangePlan {
   }
 
   /** Tells a meter of the work for the last slice. */
-  reportTo(work: CostMeter | undefined): void {
-    if (work === undefined) return;
-    work.add('index-walk', 1);
+  reportTo(meter: CostMeter | undefined): void {
+    if (meter === undefined) return;
+    meter.add('index-walk', 1);
     // Beyond its limit, a range counts whole leaves of the index without a look at their keys.
-    work.add('index-step', Math.min(this.#sliceCount, this.#limits.readSliceKeys));
-    if (this.req.countOnly) work.add('key-counted', this.#sliceCount);
-    else work.add('key-read', this.#sliceStates);
+    meter.add('index-step', Math.min(this.#sliceCount, this.#limits.readSliceKeys));
+    if (this.req.countOnly) meter.add('key-counted', this.#sliceCount);
+    else meter.add('key-read', this.#sliceStates);
     // The plan itself makes the rows without values.
-    if (this.req.keysOnly) work.add('row-fetched', this.#sliceStates);
-    if (!isInKeyOrder(this.req)) work.add('key-sorted', this.#sliceStates);
+    if (this.req.keysOnly) meter.add('row-fetched', this.#sliceStates);
+    if (!isInKeyOrder(this.req)) meter.add('key-sorted', this.#sliceStates);
   }
 
   /** Picks the states that must learn from their rows before they are added. */
@@ -249,7 +249,7 @@ export class RangePlan {
   }
 
   /** Drops the rows that a sort with a limit no longer needs. */
-  *trim(source: RowSource): Work<void> {
+  *trim(source: RowSource): ReadTask<void> {
     const ranking = this.#ranking;
     const slackRows = (this.isByValue ? VALUE_SLACK_SLICES : SLACK_SLICES) * this.#limits.readSliceKeys;
     if (ranking === null || ranking.rows.length < 2 * this.#limit + slackRows) return;
@@ -267,7 +267,7 @@ export class RangePlan {
     if (ranking !== null) yield* this.#endSort(ranking, yield* ranking.order());
   }
 
-  *sortByValue(source: RowSource): Work<void> {
+  *sortByValue(source: RowSource): ReadTask<void> {
     const ranking = this.#ranking;
     if (ranking !== null) yield* this.#endSort(ranking, yield* this.#orderByValue(ranking, source));
   }
@@ -278,7 +278,7 @@ export class RangePlan {
     return this.#next === undefined ? result : { ...result, next: this.#next };
   }
 
-  *#orderByValue(ranking: Ranking, source: RowSource): Work<Uint32Array> {
+  *#orderByValue(ranking: Ranking, source: RowSource): ReadTask<Uint32Array> {
     const values = new ValueOrder(ranking, { sign: signOf(this.req), limit: this.#limit });
     yield* values.sort(source);
     return values.order;
@@ -300,8 +300,8 @@ export class RangePlan {
     const row = scratchKeyValue(state);
     // In key order a second walk finds the row again, so a long list need not hold it.
     const isEasyToFind = this.#ranking === null && state.knownFrom === 'index';
-    const { readPieceBytes } = this.#limits;
-    const isKept = this.rows.bytes < Math.max(readPieceBytes, isEasyToFind ? 0 : this.#readyBytesMax);
+    const { readChunkBytes } = this.#limits;
+    const isKept = this.rows.bytes < Math.max(readChunkBytes, isEasyToFind ? 0 : this.#readyBytesMax);
     this.hasDroppedRows ||= !isKept;
     return { main, sub, storedBytes, bytes: row.length, ready: isKept ? row : null };
   }

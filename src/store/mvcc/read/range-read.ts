@@ -3,14 +3,14 @@ import { makeRangeRequest } from '../../../base/wire/range.js';
 import { holdsForNone, holdsForRow } from '../compare.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, ReadAbortReason, ReadCallback, ReadRefusal } from '../types.js';
+import { MESSAGE_BYTES_MAX, ROW_BYTES, sumOf } from './chunk.js';
 import { KeysOnlyRows } from './keys-only.js';
 import type { ReadOwner } from './large-read.js';
 import { LargeRead } from './large-read.js';
-import { MESSAGE_BYTES_MAX, ROW_BYTES, sumOf } from './piece.js';
 import { RangePlan } from './plan.js';
 import type { Reading, ReadingResult, Revisions } from './reading.js';
 import { planBranch } from './reading.js';
-import type { Work } from './row-source.js';
+import type { ReadTask } from './row-source.js';
 import { memoryOfState } from './states.js';
 
 /** A read of more than this part of the cache, or a page of such a list, adds nothing to it. It would evict the rows that are read often. */
@@ -50,7 +50,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   }
 
   /** Compares, and plans the ranges of the chosen branch. */
-  protected *plan(): Work<RangePlan[] | ReadRefusal | ReadAbortReason | null> {
+  protected *plan(): ReadTask<RangePlan[] | ReadRefusal | ReadAbortReason | null> {
     const { limits } = this.owner;
     this.#succeeded = true;
     for (const compare of this.#reading.compare) if (this.#succeeded) this.#succeeded = yield* this.#holds(compare);
@@ -63,7 +63,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
         if (sumOf(plans, certainBytesOf) > MESSAGE_BYTES_MAX) return 'too-large';
         if (this.#memoryOf(plans) > limits.oneReadBytesMax) return 'no-memory';
         if (plans.at(-1)!.isComplete) break;
-        const mayBeSmall = sumOf(plans, (one) => one.memoryBytes + rowBytesOf(one)) <= limits.readPieceBytes;
+        const mayBeSmall = sumOf(plans, (one) => one.memoryBytes + rowBytesOf(one)) <= limits.readChunkBytes;
         if (!mayBeSmall && !this.#maybeReserveFor(plans)) return null;
         yield;
       }
@@ -86,9 +86,9 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   }
 
   /** Adds the next slice to one of the plans. @returns false if there is no memory to hold the slice while its rows are fetched */
-  *#maybeWalk(plan: RangePlan, plans: readonly RangePlan[]): Work<boolean> {
+  *#maybeWalk(plan: RangePlan, plans: readonly RangePlan[]): ReadTask<boolean> {
     const states = plan.nextSlice();
-    plan.reportTo(this.caller.work);
+    plan.reportTo(this.caller.meter);
     const lacking = plan.lacking(states);
     if (lacking.length > 0 && !this.#maybeReserveFor(plans, sumOf(states, memoryOfState))) return false;
     yield* this.source.fetchEach(lacking, (row, state) => state.learnFrom(row));
@@ -97,7 +97,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return true;
   }
 
-  *#holds(compare: Compare): Work<boolean> {
+  *#holds(compare: Compare): ReadTask<boolean> {
     const { key, rangeEnd } = compare;
     const req = { ...makeRangeRequest(), key, rangeEnd };
     const plan = new RangePlan(this.space, req, this.owner.limits, { currentRev: this.#at.currentRev });
@@ -106,7 +106,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     let count = 0;
     while (holds && from !== undefined) {
       const { found, next } = plan.walkFrom(from, ALL);
-      this.caller.work?.add('key-read', found.count);
+      this.caller.meter?.add('key-read', found.count);
       yield* this.source.fetchEach(found.states, (row) => {
         holds &&= holdsForRow(compare, row);
       });
@@ -117,7 +117,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return count > 0 ? holds : holdsForNone(compare);
   }
 
-  protected *deliver(plans: RangePlan[]): Work<void> {
+  protected *deliver(plans: RangePlan[]): ReadTask<void> {
     const { limits } = this.owner;
     this.source.fillsCache = fitsCache(plans, this.space.cache.bytesMax);
     for (const plan of plans) {
@@ -141,7 +141,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     }
     for (const [i, plan] of plans.entries()) {
       while (plan.rows.length > 0) {
-        kvs[i]!.push(...(yield* this.#fetchFirst(plan, limits.readPieceBytes)));
+        kvs[i]!.push(...(yield* this.#fetchFirst(plan, limits.readChunkBytes)));
         if (plan.rows.length > 0) yield;
       }
     }
@@ -164,7 +164,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     for (const { rows } of this.#streamed) rows.close();
   }
 
-  *#nextChunk(): Work<Buffer[]> {
+  *#nextChunk(): ReadTask<Buffer[]> {
     const plan = this.#streamed.find(({ rows }) => rows.length > 0)!;
     const count = this.#repeatedRows;
     this.#current = plan;
@@ -173,11 +173,11 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     yield* this.reserveChunk(Math.min(plan.bytes, Math.max(this.#chunkBytes, plan.rows.largestBytes)));
     if (count === 0) return yield* this.#fetchFirst(plan, this.#chunkBytes);
     const keysOnly = this.#keysOnly.get(plan);
-    return yield* keysOnly?.make(plan.rows.take(ALL, count)) ?? this.source.fetch(plan.rows.takePiece(ALL, count));
+    return yield* keysOnly?.make(plan.rows.take(ALL, count)) ?? this.source.fetch(plan.rows.takeChunk(ALL, count));
   }
 
   /** Takes the first rows off a plan. @returns them as the answer has them */
-  #fetchFirst(plan: RangePlan, bytesMax: number): Work<Buffer[]> {
+  #fetchFirst(plan: RangePlan, bytesMax: number): ReadTask<Buffer[]> {
     const keysOnly = this.#keysOnly.get(plan);
     if (keysOnly === undefined) return this.source.fetchFirst(plan.rows, bytesMax);
     return keysOnly.make(plan.rows.take(bytesMax, this.owner.limits.readSliceKeys));

@@ -1,6 +1,6 @@
 import { sortInSlices } from '../slice-sort.js';
 import type { Slices } from '../slices.js';
-import type { PlannedRow } from './piece.js';
+import type { PlannedRow } from './chunk.js';
 import { RowList } from './row-list.js';
 
 /** Numbers of an entry: the address of its row, and its sort key. */

@@ -1,5 +1,5 @@
-import type { ReadLimits, RowPiece } from './piece.js';
-import { gatherPieces, STRIDE } from './piece.js';
+import type { ReadLimits, RowChunk } from './chunk.js';
+import { gatherChunks, STRIDE } from './chunk.js';
 import type { RowList } from './row-list.js';
 
 /** Rows that are read ahead at most. Sorting them takes one turn. */
@@ -8,53 +8,53 @@ const ROWS_MAX = 2 ** 17;
 const AHEAD_ROW_BYTES = 48;
 /** Part of the budget that one read may borrow to read ahead. */
 const AHEAD_PART = 1 / 8;
-/** Pieces from which it pays to read ahead. */
-const PIECES_MIN = 4;
-/** Stored rows for each wanted one from which a piece counts as scattered. */
+/** Reading ahead pays off for lists of at least this many chunks. */
+const CHUNKS_MIN = 4;
+/** A chunk counts as scattered if it spans this many stored rows for each row that it needs. */
 const SPREAD = 4;
 /** Mean number of rows between two jumps from which they share the store's blocks well enough. */
 const RUN_ROWS = 32;
 
 /**
  * Decides how much to read ahead.
- * @param piece rows that were just taken off the list
+ * @param chunk rows that were just taken off the list
  * @returns the memory for it; 0 unless the list is long, and its rows are small and lie far apart
  */
-export function bytesToReadAhead(piece: RowPiece, rest: RowList, limits: ReadLimits): number {
-  const { readPieceBytes, readSliceKeys, readMemoryBytes } = limits;
-  const isLong = rest.length * STRIDE >= (PIECES_MIN - 1) * piece.length;
+export function bytesToReadAhead(chunk: RowChunk, rest: RowList, limits: ReadLimits): number {
+  const { readChunkBytes, readSliceKeys, readMemoryBytes } = limits;
+  const isLong = rest.length * STRIDE >= (CHUNKS_MIN - 1) * chunk.length;
   // Large rows do not share the blocks of the store.
-  const hasSmallRows = rest.bytes / rest.length <= (4 * readPieceBytes) / readSliceKeys;
-  if (!isLong || !hasSmallRows || !isScattered(piece)) return 0;
+  const hasSmallRows = rest.bytes / rest.length <= (4 * readChunkBytes) / readSliceKeys;
+  if (!isLong || !hasSmallRows || !isScattered(chunk)) return 0;
   const rowBytes = rest.bytes / rest.length + AHEAD_ROW_BYTES;
   return Math.min(Math.min(rest.length, ROWS_MAX) * rowBytes, readMemoryBytes * AHEAD_PART);
 }
 
-function isScattered(piece: RowPiece): boolean {
+function isScattered(chunk: RowChunk): boolean {
   let low = Number.POSITIVE_INFINITY;
   let high = 0;
   let subMax = 0;
-  for (let at = 0; at < piece.length; at += STRIDE) {
-    low = Math.min(low, piece[at]!);
-    high = Math.max(high, piece[at]!);
-    subMax = Math.max(subMax, piece[at + 1]!);
+  for (let at = 0; at < chunk.length; at += STRIDE) {
+    low = Math.min(low, chunk[at]!);
+    high = Math.max(high, chunk[at]!);
+    subMax = Math.max(subMax, chunk[at + 1]!);
   }
-  const rows = piece.length / STRIDE;
+  const rows = chunk.length / STRIDE;
   if ((high - low) * (subMax + 1) <= SPREAD * rows) return false;
   // A few keys that were written again widen the span, although nearly all rows lie together.
   let jumps = 0;
-  for (let at = STRIDE; at < piece.length; at += STRIDE)
-    if (Math.abs(piece[at]! - piece[at - STRIDE]!) * (subMax + 1) > SPREAD) jumps++;
+  for (let at = STRIDE; at < chunk.length; at += STRIDE)
+    if (Math.abs(chunk[at]! - chunk[at - STRIDE]!) * (subMax + 1) > SPREAD) jumps++;
   return jumps * RUN_ROWS > rows;
 }
 
-/** Joins a piece and as many of the first rows of a list as fit into `bytes`. */
-function tableOf(piece: RowPiece, rest: RowList, bytes: number): Float64Array {
+/** Joins a chunk and as many of the first rows of a list as fit into `bytes`. */
+function tableOf(chunk: RowChunk, rest: RowList, bytes: number): Float64Array {
   const fitting = Math.ceil(bytes / (rest.bytes / rest.length + AHEAD_ROW_BYTES));
-  const rowsMax = Math.min(fitting, ROWS_MAX - piece.length / STRIDE);
-  const table = new Float64Array(piece.length + rowsMax * STRIDE);
-  table.set(piece);
-  let at = piece.length;
+  const rowsMax = Math.min(fitting, ROWS_MAX - chunk.length / STRIDE);
+  const table = new Float64Array(chunk.length + rowsMax * STRIDE);
+  table.set(chunk);
+  let at = chunk.length;
   rest.peek(bytes, rowsMax, ({ main, sub, storedBytes }) => {
     table[at++] = main;
     table[at++] = sub;
@@ -64,22 +64,22 @@ function tableOf(piece: RowPiece, rest: RowList, bytes: number): Float64Array {
 }
 
 /**
- * Rows of many pieces, fetched in the order of their revisions and handed out in the order of the pieces. The store is in
- * the order of revisions, so piece by piece each row of a scattered range would cost a whole block.
+ * Rows of many chunks, fetched in the order of their revisions and handed out in the order of the chunks. The store is in
+ * the order of revisions, so if chunks were fetched one by one, each row of a scattered range would cost a whole block.
  */
 export class ReadAhead {
-  /** Pieces to fetch, whose rows go to `fill` in the same order. */
-  readonly toFetch: Generator<RowPiece>;
+  /** Chunks to fetch, whose rows go to `fill` in the same order. */
+  readonly toFetch: Generator<RowChunk>;
   readonly #memory: Buffer;
   readonly #offsets: Uint32Array;
   /** Positions of the rows in the order of their main revisions. */
   readonly #order: Float64Array;
-  readonly #pieceRows: number;
+  readonly #chunkRows: number;
   #filled = 0;
   #taken = 0;
 
-  constructor(piece: RowPiece, rest: RowList, bytes: number, limits: ReadLimits) {
-    const rows = tableOf(piece, rest, bytes);
+  constructor(chunk: RowChunk, rest: RowList, bytes: number, limits: ReadLimits) {
+    const rows = tableOf(chunk, rest, bytes);
     const count = rows.length / STRIDE;
     const offsets = (this.#offsets = new Uint32Array(count + 1));
     const order = (this.#order = new Float64Array(count));
@@ -90,23 +90,23 @@ export class ReadAhead {
     }
     order.sort();
     for (let i = 0; i < count; i++) order[i] = order[i]! - Math.floor(order[i]! / ROWS_MAX) * ROWS_MAX;
-    this.#pieceRows = limits.readSliceKeys;
+    this.#chunkRows = limits.readSliceKeys;
     this.#memory = Buffer.allocUnsafeSlow(offsets[count]!);
-    this.toFetch = gatherPieces(rows, order, limits);
+    this.toFetch = gatherChunks(rows, order, limits);
   }
 
-  /** Number of the rows that the next piece may have. */
-  get rowsOfNextPiece(): number {
-    return Math.min(this.#order.length - this.#taken, this.#pieceRows);
+  /** Number of the rows that the next chunk may have. */
+  get rowsOfNextChunk(): number {
+    return Math.min(this.#order.length - this.#taken, this.#chunkRows);
   }
 
   fill(rows: readonly Buffer[]): void {
     for (const row of rows) this.#memory.set(row, this.#offsets[this.#order[this.#filled++]!]);
   }
 
-  /** Hands out the rows of the next piece. */
-  take(piece: RowPiece): Buffer[] {
-    const rows = new Array<Buffer>(piece.length / STRIDE);
+  /** Hands out the rows of the next chunk. */
+  take(chunk: RowChunk): Buffer[] {
+    const rows = new Array<Buffer>(chunk.length / STRIDE);
     for (let i = 0; i < rows.length; i++)
       rows[i] = this.#memory.subarray(this.#offsets[this.#taken], this.#offsets[++this.#taken]);
     return rows;

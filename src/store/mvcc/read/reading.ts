@@ -3,8 +3,8 @@ import type { RangeRequest } from '../../../base/wire/range.js';
 import { refuseRevision } from '../check-range.js';
 import type { Keyspace } from '../keyspace.js';
 import type { LargeRows, RangeResult, ReadRefusal } from '../types.js';
+import type { ReadLimits } from './chunk.js';
 import type { Fetch } from './fetch.js';
-import type { ReadLimits } from './piece.js';
 import { RangePlan } from './plan.js';
 
 /** Read-only transaction. A range is one without comparisons, and so are the rows that the answer to a write needs. */

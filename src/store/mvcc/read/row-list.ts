@@ -2,8 +2,8 @@ import type { SpillFile, SpillFolder } from '../../../base/memory/index.js';
 import { rowFieldBytes } from '../../../base/wire/key-value.js';
 import { putVarint } from '../../../base/wire/varint.js';
 import { BackendError } from '../../storage/backend/index.js';
-import type { PlannedRow, RowPiece } from './piece.js';
-import { STRIDE } from './piece.js';
+import type { PlannedRow, RowChunk } from './chunk.js';
+import { STRIDE } from './chunk.js';
 
 const FIRST_BLOCK_BYTES = 256;
 const BLOCK_BYTES = 16 << 10;
@@ -108,18 +108,18 @@ export class RowList {
   }
 
   /** Takes the same rows as `take` from a list in which none is ready. It is faster, since it makes no object for a row. */
-  takePiece(bytesMax: number, rowsMax: number): RowPiece {
-    const piece = new Float64Array(Math.min(rowsMax, this.length) * STRIDE);
+  takeChunk(bytesMax: number, rowsMax: number): RowChunk {
+    const chunk = new Float64Array(Math.min(rowsMax, this.length) * STRIDE);
     let number = Math.floor(this.#first / BLOCK_BYTES);
     let offset = this.#first - number * BLOCK_BYTES;
     let bytes = 0;
     let at = 0;
-    for (; at < piece.length; at += STRIDE) {
+    for (; at < chunk.length; at += STRIDE) {
       const block = this.#block(number);
       this.#at = offset;
-      piece[at] = this.#read(block);
-      piece[at + 1] = this.#read(block);
-      piece[at + 2] = this.#read(block);
+      chunk[at] = this.#read(block);
+      chunk[at + 1] = this.#read(block);
+      chunk[at + 2] = this.#read(block);
       const fieldBytes = rowFieldBytes(this.#read(block) >>> 1);
       if (bytes + fieldBytes > bytesMax && at > 0) break;
       bytes += fieldBytes;
@@ -128,7 +128,7 @@ export class RowList {
     }
     this.#following = number * BLOCK_BYTES + offset;
     this.#drop(at / STRIDE, bytes);
-    return at === piece.length ? piece : piece.subarray(0, at);
+    return at === chunk.length ? chunk : chunk.subarray(0, at);
   }
 
   /** Puts the rows back that were taken last. @returns their number */

@@ -2,14 +2,14 @@ import type { Reservation, Semaphore } from '../../../base/memory/index.js';
 import type { CostMeter } from '../../../base/util/cost-meter.js';
 import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
+import type { ReadLimits, RowChunk, StoredRow } from './chunk.js';
+import { chunkOf, cutChunks } from './chunk.js';
 import { Fetch } from './fetch.js';
-import type { ReadLimits, RowPiece, StoredRow } from './piece.js';
-import { cutPieces, pieceOf } from './piece.js';
 import { bytesToReadAhead, ReadAhead } from './read-ahead.js';
 import type { RowList } from './row-list.js';
 
-/** Work of a read. A plain `yield` lets other work run; after `yield WAIT` a callback makes the read go on. */
-export type Work<T> = Generator<typeof WAIT | undefined, T>;
+/** A step of a read, written as a generator. A plain `yield` lets other tasks run. After `yield WAIT`, a callback resumes the read. */
+export type ReadTask<T> = Generator<typeof WAIT | undefined, T>;
 export const WAIT = 'wait';
 
 export interface FetchOwner {
@@ -20,12 +20,12 @@ export interface FetchOwner {
   fetching(change: 1 | -1): void;
 }
 
-/** Fetches the rows of one large read, piece by piece. */
+/** Fetches the rows of one large read, chunk by chunk. */
 export class RowSource {
   /** Takes the backend's place once that may have lost the rows. The scheduler sets it, and `release` closes it. */
   view: BackendView | null = null;
   fillsCache = false;
-  work: CostMeter | undefined;
+  meter: CostMeter | undefined;
   readonly #space: Keyspace;
   readonly #owner: FetchOwner;
   readonly #onFetched: (err: BackendError | null) => void;
@@ -39,11 +39,11 @@ export class RowSource {
     this.#onFetched = onFetched;
   }
 
-  *fetch(piece: RowPiece): Work<Buffer[]> {
+  *fetch(chunk: RowChunk): ReadTask<Buffer[]> {
     const space = this.#space;
     const wanted = new Fetch(space);
-    wanted.add(piece);
-    wanted.reportTo(this.work);
+    wanted.add(chunk);
+    wanted.reportTo(this.meter);
     if (wanted.isComplete) return wanted.rows;
     this.#owner.fetching(1);
     wanted.complete(this.view ?? space.backend, { fillCache: this.fillsCache && this.view === null }, (err) => {
@@ -54,15 +54,15 @@ export class RowSource {
     return wanted.rows;
   }
 
-  /** Fetches the rows of at most one slice, and holds only a piece of them at a time. */
-  *fetchEach<T extends StoredRow>(wanted: readonly T[], visit: (row: Buffer, of: T) => void): Work<void> {
+  /** Fetches the rows of at most one slice, and holds only a chunk of them at a time. */
+  *fetchEach<T extends StoredRow>(wanted: readonly T[], visit: (row: Buffer, of: T) => void): ReadTask<void> {
     let at = 0;
     // A variable of this generator would keep the last rows alive until the read's next turn, and no reservation counts that.
     const visitAll = (rows: readonly Buffer[]): void => {
       for (const row of rows) visit(row, wanted[at++]!);
     };
-    for (const piece of cutPieces(pieceOf(wanted), this.#owner.limits)) {
-      visitAll(yield* this.fetch(piece));
+    for (const chunk of cutChunks(chunkOf(wanted), this.#owner.limits)) {
+      visitAll(yield* this.fetch(chunk));
       // A plan must end in a step of the store, which then sees that a compaction may begin.
       yield;
     }
@@ -72,16 +72,16 @@ export class RowSource {
    * Takes the first rows off a list and fetches them. If they are scattered, it reads the next ones ahead. So a list must be
    * taken to its end before another is begun.
    */
-  *fetchFirst(list: RowList, bytesMax = this.#owner.limits.readPieceBytes): Work<Buffer[]> {
-    const piece = list.takePiece(bytesMax, this.#ahead?.rowsOfNextPiece ?? this.#owner.limits.readSliceKeys);
-    if (this.#ahead === null) yield* this.#readAhead(piece, list);
-    if (this.#ahead === null) return yield* this.fetch(piece);
-    const rows = this.#ahead.take(piece);
-    if (this.#ahead.rowsOfNextPiece === 0) this.#dropAhead();
+  *fetchFirst(list: RowList, bytesMax = this.#owner.limits.readChunkBytes): ReadTask<Buffer[]> {
+    const chunk = list.takeChunk(bytesMax, this.#ahead?.rowsOfNextChunk ?? this.#owner.limits.readSliceKeys);
+    if (this.#ahead === null) yield* this.#readAhead(chunk, list);
+    if (this.#ahead === null) return yield* this.fetch(chunk);
+    const rows = this.#ahead.take(chunk);
+    if (this.#ahead.rowsOfNextChunk === 0) this.#dropAhead();
     return rows;
   }
 
-  *#readAhead(first: RowPiece, rest: RowList): Work<void> {
+  *#readAhead(first: RowChunk, rest: RowList): ReadTask<void> {
     const { plans, limits } = this.#owner;
     const bytes = bytesToReadAhead(first, rest, limits);
     this.#aheadMemory = bytes === 0 ? null : plans.acquireSpare(bytes);
@@ -93,9 +93,9 @@ export class RowSource {
     });
     const fill = (rows: readonly Buffer[]): void => this.#ahead?.fill(rows);
     for (;;) {
-      const piece: RowPiece | undefined = this.#ahead?.toFetch.next().value;
-      if (piece === undefined) return;
-      fill(yield* this.fetch(piece));
+      const chunk: RowChunk | undefined = this.#ahead?.toFetch.next().value;
+      if (chunk === undefined) return;
+      fill(yield* this.fetch(chunk));
       yield;
     }
   }

@@ -3,20 +3,23 @@ import { BackendError, Bucket } from '../../storage/backend/index.js';
 import { evaluate, needsRows } from '../compare.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, ReadCallback } from '../types.js';
+import type { ReadLimits } from './chunk.js';
 import { Fetch } from './fetch.js';
 import type { LargeRead, ReadOwner } from './large-read.js';
-import type { ReadLimits } from './piece.js';
 import type { RangePlan } from './plan.js';
 import { LargeRangeRead } from './range-read.js';
 import type { Reading, ReadingResult } from './reading.js';
 import { planBranch } from './reading.js';
 import { isPlain } from './select.js';
 
-/** Part of a piece up to which a read is too small to be counted, or to wait: 4 KiB by default. */
+/** A read of at most this fraction of a chunk (4 KiB by default) is not counted, and never waits. */
 const TINY_PART = 1 / 128;
 /** Part of the memory of reads that the small reads of one turn may take. A round of ReadIndex may release ten thousand. */
 const SMALL_PART = 1 / 8;
-/** Pieces of large reads that the backend reads at once. The other threads of the pool stay free for small reads and writes. */
+/**
+ * Number of chunks of large reads that the backend reads in parallel. The other threads of the pool stay free for small reads and
+ * writes.
+ */
 const FETCHES_MAX = 2;
 /** Reads of one turn that may plan their first slice within their calls, only to find that they are large. */
 const LARGE_TRIES_MAX = 32;
@@ -52,9 +55,9 @@ export class ReadScheduler implements ReadOwner {
 
   /** Chunks shrink as the reads become many, so that each can hold one. */
   get chunkBytes(): number {
-    const { readPieceBytes } = this.limits;
+    const { readChunkBytes } = this.limits;
     const equalPart = this.chunks.capacity / 2 / this.#reads.size;
-    return Math.min(Math.max(equalPart, readPieceBytes / 16), readPieceBytes);
+    return Math.min(Math.max(equalPart, readChunkBytes / 16), readChunkBytes);
   }
 
   /** May call back before it returns. */
@@ -71,10 +74,10 @@ export class ReadScheduler implements ReadOwner {
   }
 
   admitSmall(bytes: number): boolean {
-    const { readPieceBytes, readMemoryBytes } = this.limits;
-    if (bytes <= readPieceBytes * TINY_PART) return true;
+    const { readChunkBytes, readMemoryBytes } = this.limits;
+    if (bytes <= readChunkBytes * TINY_PART) return true;
     const max = readMemoryBytes * SMALL_PART;
-    if (bytes > readPieceBytes || this.#smallBytes >= max || this.#isOverloaded()) return false;
+    if (bytes > readChunkBytes || this.#smallBytes >= max || this.#isOverloaded()) return false;
     this.#smallBytes += bytes;
     if (this.#smallBytes > max / 4) this.#wake();
     return true;
@@ -104,11 +107,11 @@ export class ReadScheduler implements ReadOwner {
       bytes += plan.bytes;
       counts.push(plan.rows.length);
       const listsStoredRows = !isPlain(plan.req) && !plan.req.keysOnly;
-      if (listsStoredRows) wanted.add(plan.rows.takePiece(ALL, ALL));
+      if (listsStoredRows) wanted.add(plan.rows.takeChunk(ALL, ALL));
     }
     if (!this.admitSmall(bytes)) return false;
-    for (const plan of plans) plan.reportTo(caller.work);
-    wanted.reportTo(caller.work);
+    for (const plan of plans) plan.reportTo(caller.meter);
+    wanted.reportTo(caller.meter);
     const resultOf = (): ReadingResult => {
       const ranges = plans.map((plan, i) => plan.result(revision, rowsOf(plan, counts[i]!, wanted.rows)));
       return { revision, succeeded, ranges };

@@ -24,12 +24,12 @@ export function readKey(
   const state = space.index.get(req.key)?.at(req.revision <= 0 ? currentRev : req.revision) ?? null;
   if (state === null) return assemble(req, [], 0, currentRev);
   if (req.countOnly) {
-    caller?.work?.add('key-counted', 1);
+    caller?.meter?.add('key-counted', 1);
     return assemble(req, [], 1, currentRev);
   }
   const row = space.rowInMemory(state.main, state.sub);
   if (row === null || !reads.admitSmall(row.length)) return null;
   space.cache.set(state.main, state.sub, row);
-  caller?.work?.add('key-read', 1);
+  caller?.meter?.add('key-read', 1);
   return assemble(req, [row], 1, currentRev);
 }

@@ -4,7 +4,7 @@ import { EMPTY } from '../../../base/wire/reader.js';
 import type { HitList } from '../keys/key-index.js';
 import type { Leaf } from '../keys/leaf.js';
 import type { Keyspace } from '../keyspace.js';
-import type { StoredRow } from './piece.js';
+import type { StoredRow } from './chunk.js';
 
 /** What is known of a key at a revision without its value. It encodes as the key's row in an answer with keys_only. */
 export class KeyState implements KeyValue, StoredRow {

@@ -3,7 +3,7 @@ import { sortInSlices } from '../slice-sort.js';
 import type { Ranking } from './ranking.js';
 import { positionsOf } from './ranking.js';
 import { RowList } from './row-list.js';
-import type { RowSource, Work } from './row-source.js';
+import type { ReadTask, RowSource } from './row-source.js';
 
 /** Numbers in the sort key of a row: a rank, and three numbers for the bytes that follow. */
 const NUMBERS = 4;
@@ -52,7 +52,7 @@ export class ValueOrder {
     this.#limit = options.limit;
   }
 
-  *sort(source: RowSource): Work<void> {
+  *sort(source: RowSource): ReadTask<void> {
     let groups: Group[] = this.order.length > 1 ? [{ from: 0, to: this.order.length }] : [];
     while (groups.length > 0) {
       yield* this.#readSortKeys(groups, source);
@@ -71,7 +71,7 @@ export class ValueOrder {
   }
 
   /** Lists the rows of a pass. Each group begins with its middle row, since the first would be a bad pivot for sorted values. */
-  *#rowsOf(groups: readonly Group[]): Work<RowList> {
+  *#rowsOf(groups: readonly Group[]): ReadTask<RowList> {
     const { order } = this;
     const rows = new RowList();
     for (const { from, to } of groups) {
@@ -88,7 +88,7 @@ export class ValueOrder {
     return rows;
   }
 
-  *#readSortKeys(groups: readonly Group[], source: RowSource): Work<void> {
+  *#readSortKeys(groups: readonly Group[], source: RowSource): ReadTask<void> {
     const wanted = yield* this.#rowsOf(groups);
     let number = 0;
     let at = groups[0]!.from;
@@ -116,7 +116,7 @@ export class ValueOrder {
   }
 
   /** Rows with equal values stay in key order. */
-  *#sortGroup({ from, to }: Group): Work<void> {
+  *#sortGroup({ from, to }: Group): ReadTask<void> {
     const sorted = yield* sortInSlices(
       this.order.subarray(from, to),
       (a, b) => this.#sign * this.#compare(a, b) || a - b,

@@ -1,9 +1,9 @@
 import { assert } from '../../../base/util/assert.js';
 import { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
-import { MESSAGE_BYTES_MAX } from '../read/piece.js';
-import type { Delivery, Piece, PieceLimits } from './deliver.js';
-import { PieceSize } from './deliver.js';
+import { MESSAGE_BYTES_MAX } from '../read/chunk.js';
+import type { ChunkLimits, Delivery, EventChunk } from './deliver.js';
+import { ChunkSize } from './deliver.js';
 import type { EventLog } from './event-log.js';
 import type { EventPlan, Stretch } from './event-plan.js';
 import { History } from './history.js';
@@ -14,9 +14,9 @@ import type { Roster } from './roster.js';
 import { ENVELOPE_BYTES } from './watch-part.js';
 import type { Watcher } from './watcher.js';
 
-/** Events and changes that one step looks at, for each of its two lines. */
+/** Events and changes that one step looks at, for each of its two queues. */
 const STEP_EVENTS = 40_000;
-/** Work of a turn apart from its events, counted as so many of them. */
+/** The fixed cost of a watcher's turn, expressed as a number of events. */
 const TURN_EVENTS = 40;
 
 const TOO_LARGE = 'keel: the events of one revision exceed 2 GiB: watch with fragment, or without prev_kv';
@@ -25,7 +25,7 @@ export interface CatchUpOptions {
   readonly eventLogBytes: number;
   readonly watchFragmentBytes: number;
   readonly readSliceKeys: number;
-  readonly readPieceBytes: number;
+  readonly readChunkBytes: number;
   readonly wake: () => void;
 }
 
@@ -42,31 +42,31 @@ export interface CatchUpHub {
 }
 
 /**
- * Gives the watchers that are behind one piece each, in turns: from the event log if that has it, and else from the history.
+ * Gives the watchers that are behind one chunk each, in turns: from the event log if that has it, and else from the history.
  * The fetches of one step run together, and the next step begins when they have ended.
  */
 export class CatchUp implements LargeRevisionOwner {
   readonly #hub: CatchUpHub;
   readonly #history: History;
   readonly #wake: () => void;
-  readonly #responseLimits: PieceLimits;
-  readonly #largeLimits: PieceLimits;
-  /** Bytes that a line may read in one step. They must fit among the changes that the history keeps. */
+  readonly #responseLimits: ChunkLimits;
+  readonly #largeLimits: ChunkLimits;
+  /** Bytes that a queue may read in one step. They must fit among the changes that the history keeps. */
   readonly #stepBytes: number;
-  /** Large revisions that are being sent, and the line of those whose clients are ready for more. */
+  /** Large revisions that are being sent, and the queue of those whose clients are ready for more. */
   readonly #large = new Set<LargeRevision>();
   readonly #asking = new Set<LargeRevision>();
   #readBytesAtSweep = 0;
 
   constructor(hub: CatchUpHub, options: CatchUpOptions) {
-    const { eventLogBytes, readPieceBytes, watchFragmentBytes, readSliceKeys, wake } = options;
+    const { eventLogBytes, readChunkBytes, watchFragmentBytes, readSliceKeys, wake } = options;
     this.#hub = hub;
     this.#wake = wake;
     this.#history = new History(eventLogBytes, () => this.#hasWork && wake());
     // The objects of more events would outlive V8's young generation, and pile up until a full collection.
-    this.#responseLimits = { bytes: 2 * readPieceBytes, events: readSliceKeys };
+    this.#responseLimits = { bytes: 2 * readChunkBytes, events: readSliceKeys };
     this.#largeLimits = {
-      bytes: Math.min(readPieceBytes, watchFragmentBytes - ENVELOPE_BYTES),
+      bytes: Math.min(readChunkBytes, watchFragmentBytes - ENVELOPE_BYTES),
       events: readSliceKeys,
     };
     this.#stepBytes = eventLogBytes / 4;
@@ -87,15 +87,15 @@ export class CatchUp implements LargeRevisionOwner {
     return !this.#history.isFetching && this.#hasWork;
   }
 
-  /** Serves each of a line at most once, until the step has done its share. @param serve returns its work in events */
-  #takeTurns<T>(line: Set<T>, serve: (one: T) => number): void {
+  /** Serves each item of a queue at most once, until the step has used its budget. @param serve returns its cost in events */
+  #takeTurns<T>(queue: Set<T>, serve: (one: T) => number): void {
     const readBytesMax = this.#history.readBytes + this.#stepBytes;
-    let turns = line.size;
+    let turns = queue.size;
     let events = 0;
-    for (const one of line) {
+    for (const one of queue) {
       if (turns-- === 0 || events >= STEP_EVENTS || this.#history.readBytes > readBytesMax) return;
-      line.delete(one);
-      line.add(one);
+      queue.delete(one);
+      queue.add(one);
       events += TURN_EVENTS + serve(one);
     }
   }
@@ -104,13 +104,13 @@ export class CatchUp implements LargeRevisionOwner {
   #metered(watcher: Watcher, turn: () => number): number {
     const { readBytes, readRows } = this.#history;
     const events = turn();
-    const work = watcher.stream.sink.workFor?.(watcher.id);
+    const meter = watcher.stream.sink.meterFor?.(watcher.id);
     // A turn that stands for a whole step has walked one slice of the index.
-    work?.add('event-replayed', Math.min(events, this.#responseLimits.events));
+    meter?.add('event-replayed', Math.min(events, this.#responseLimits.events));
     if (this.#history.readRows === readRows) return events;
-    work?.add('replay-read', 1);
-    work?.add('row-loaded', this.#history.readRows - readRows);
-    work?.add('byte-loaded', this.#history.readBytes - readBytes);
+    meter?.add('replay-read', 1);
+    meter?.add('row-loaded', this.#history.readRows - readRows);
+    meter?.add('byte-loaded', this.#history.readBytes - readBytes);
     return events;
   }
 
@@ -120,7 +120,7 @@ export class CatchUp implements LargeRevisionOwner {
       roster.move(watcher, watcher.next > revision ? 'live' : 'blocked');
       return 0;
     }
-    const recent = log.pieceFor(watcher, this.#responseLimits);
+    const recent = log.chunkFor(watcher, this.#responseLimits);
     if (recent !== null) {
       this.#deliver(watcher, recent);
       return recent.looked;
@@ -129,14 +129,14 @@ export class CatchUp implements LargeRevisionOwner {
       roster.move(watcher, 'waiting');
     const [plan] = plans.of(watcher);
     // A slice of a long walk is all the work of one step.
-    return plan === undefined ? STEP_EVENTS : this.#readPiece(watcher, plan);
+    return plan === undefined ? STEP_EVENTS : this.#readChunk(watcher, plan);
   }
 
   /** Reads whole revisions until they fill a response. A large one has a response of its own. */
-  #readPiece(watcher: Watcher, plan: EventPlan): number {
+  #readChunk(watcher: Watcher, plan: EventPlan): number {
     assert(plan.scope.from <= watcher.next && watcher.next <= plan.scope.to, 'watch: a plan of other revisions');
     const start = plan.firstFrom(watcher.next);
-    const size = new PieceSize(this.#responseLimits);
+    const size = new ChunkSize(this.#responseLimits);
     let end = start;
     while (end < plan.length && !size.isFull) {
       const revision = plan.revisionAt(end, watcher);
@@ -171,13 +171,13 @@ export class CatchUp implements LargeRevisionOwner {
     return revision.end - revision.start;
   }
 
-  #deliver(watcher: Watcher, piece: Piece): void {
+  #deliver(watcher: Watcher, chunk: EventChunk): void {
     // During a fetch the watcher may have been cancelled, or another one may have filled its stream.
     if (watcher.state !== 'behind' || watcher.stream.full) return;
     const { delivery, plans, roster, revision } = this.#hub;
-    delivery.deliver(watcher, piece);
+    delivery.deliver(watcher, chunk);
     plans.dropPassed(watcher);
-    // Becoming live in the turn of the last piece lets no write come in between.
+    // Becoming live in the turn of the last chunk lets no write come in between.
     if (watcher.state === 'behind' && watcher.next > revision) roster.move(watcher, 'live');
   }
 

@@ -7,8 +7,8 @@ import type { Watcher } from './watcher.js';
 /** Distinct revisions per response of a replay, as in etcd. */
 const RESPONSE_REVISIONS_MAX = 1000;
 
-/** All that a watcher needs from its position up to a revision. Either source of events makes pieces. */
-export interface Piece {
+/** All that a watcher needs from its position up to a revision. Either source of events makes chunks. */
+export interface EventChunk {
   /** Changes of the watcher's keys, in their order. */
   readonly changes: readonly Change[];
   readonly upTo: number;
@@ -16,19 +16,19 @@ export interface Piece {
   readonly large?: LargeRows & { readonly count: number };
 }
 
-export interface PieceLimits {
+export interface ChunkLimits {
   readonly bytes: number;
   readonly events: number;
 }
 
-/** Tells a source where to end a piece, so that it makes one response of a replay (W5). */
-export class PieceSize {
-  readonly #limits: PieceLimits;
+/** Tells a source where to end a chunk, so that it makes one response of a replay (W5). */
+export class ChunkSize {
+  readonly #limits: ChunkLimits;
   #revisions = 0;
   #events = 0;
   #bytes = 0;
 
-  constructor(limits: PieceLimits) {
+  constructor(limits: ChunkLimits) {
     this.#limits = limits;
   }
 
@@ -54,8 +54,8 @@ export class Delivery {
     this.#fragmentBytes = fragmentBytes;
   }
 
-  /** Sends a watcher the events that it wants of a piece as one response, and moves its position past the piece. */
-  deliver(watcher: Watcher, { changes, upTo, large }: Piece): void {
+  /** Sends a watcher the events that it wants of a chunk as one response, and moves its position past the chunk. */
+  deliver(watcher: Watcher, { changes, upTo, large }: EventChunk): void {
     const { stream, id } = watcher;
     assert(watcher.state === 'live' || watcher.state === 'behind', 'watch: events for a watcher that takes none');
     assert(!stream.full, 'watch: events for a full stream');

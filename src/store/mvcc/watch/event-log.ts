@@ -1,10 +1,10 @@
 import { assert } from '../../../base/util/assert.js';
 import { RingBuffer } from '../../../base/util/ring-buffer.js';
-import { sumOf } from '../read/piece.js';
+import { sumOf } from '../read/chunk.js';
 import type { Change, Changes } from './change.js';
 import { bytesOfChanges } from './change.js';
-import type { Piece, PieceLimits } from './deliver.js';
-import { PieceSize } from './deliver.js';
+import type { ChunkLimits, EventChunk } from './deliver.js';
+import { ChunkSize } from './deliver.js';
 import type { Watcher } from './watcher.js';
 
 /** Changes that a watcher may look through, and further ones for each that it wants. A narrower watcher asks the index instead. */
@@ -64,16 +64,16 @@ export class EventLog {
   }
 
   /**
-   * Makes the next piece for a watcher. It ends before a revision that was not recorded, or whose previous rows nobody
+   * Makes the next chunk for a watcher. It ends before a revision that was not recorded, or whose previous rows nobody
    * wanted when it was applied.
-   * @returns the piece, and the number of changes that were looked at; null if the history must serve the watcher
+   * @returns the chunk, and the number of changes that were looked at; null if the history must serve the watcher
    */
-  pieceFor(watcher: Watcher, limits: PieceLimits): (Piece & { readonly looked: number }) | null {
+  chunkFor(watcher: Watcher, limits: ChunkLimits): (EventChunk & { readonly looked: number }) | null {
     // Of the compact revision a watcher gets only what the compaction leaves, and the history knows what that is.
     if (watcher.next < this.#first || watcher.next === watcher.compactRev) return null;
     const { prevKv } = watcher;
     const changes: Change[] = [];
-    const size = new PieceSize(limits);
+    const size = new ChunkSize(limits);
     let looked = 0;
     let main = watcher.next;
     for (; main <= this.last && !size.isFull; main++) {

@@ -1,7 +1,7 @@
 import { assert } from '../../../base/util/assert.js';
 import type { BackendError } from '../../storage/backend/index.js';
 import type { LargeRows, RowsCallback } from '../types.js';
-import type { PieceLimits } from './deliver.js';
+import type { ChunkLimits } from './deliver.js';
 import type { EventPlan, Stretch } from './event-plan.js';
 import type { History } from './history.js';
 import type { Watcher } from './watcher.js';
@@ -16,7 +16,7 @@ export interface LargeRevisionOwner {
 
 /**
  * One watcher's events of a revision that is too large to be held at once. The plan gives the size of the whole response,
- * so even one message of a gigabyte is sent piece by piece. It outlives its watcher, since a message cannot be broken off.
+ * so even one message of a gigabyte is sent chunk by chunk. It outlives its watcher, since a message cannot be broken off.
  */
 export class LargeRevision implements LargeRows {
   readonly pinsRows = true;
@@ -69,7 +69,7 @@ export class LargeRevision implements LargeRows {
   }
 
   /** Reads as many events as fit, and at least one. @returns the number of events that it has looked at */
-  readNext(history: History, limits: PieceLimits): number {
+  readNext(history: History, limits: ChunkLimits): number {
     const { watcher } = this;
     const start = this.#event;
     let count = 0;

@@ -28,7 +28,7 @@ export interface PlansOptions {
 interface Walk {
   readonly watcher: Watcher;
   readonly scope: PlanScope;
-  readonly work: Slices<EventPlan | null>;
+  readonly task: Slices<EventPlan | null>;
 }
 
 /** The plans of all late watchers: who uses which, their memory and their pins. One plan is made at a time. */
@@ -82,15 +82,15 @@ export class Plans {
       return refused?.from === from && refused.to <= last;
     };
     if (isRefused()) return 'no-memory';
-    this.#walk ??= { watcher, scope, work: this.#newWalk(space, scope) };
+    this.#walk ??= { watcher, scope, task: this.#newWalk(space, scope) };
     this.#walkOn(this.#walk);
     if (this.reach(watcher) >= from) return 'made';
     return isRefused() ? 'no-memory' : 'walking';
   }
 
   /** Does one slice of the walk, whoever has begun it. */
-  #walkOn({ watcher, scope, work }: Walk): void {
-    const { done, value: plan } = work.next();
+  #walkOn({ watcher, scope, task }: Walk): void {
+    const { done, value: plan } = task.next();
     if (done !== true) return;
     this.#walk = null;
     if (plan !== null) this.#give(watcher, plan);

@@ -13,7 +13,7 @@ const NEXT_STATES: Record<WatcherState, readonly WatcherState[]> = {
 };
 
 export interface RosterListener {
-  /** Called when a watcher has joined the line of those that are behind. */
+  /** Called when a watcher has joined the queue of watchers that are behind. */
   onBehind(): void;
   /** Called when a watcher that was late has become live, or is cancelled. */
   onNotLate(watcher: Watcher): void;

@@ -17,14 +17,14 @@ import type { StreamHub } from './watch-stream.js';
 import { WatchStream } from './watch-stream.js';
 import type { Watcher } from './watcher.js';
 
-/** Pieces' worth of changes above which a revision is not recorded, unless the event log is smaller still. */
-const RECORDED_PIECES_MAX = 12;
+/** A revision is not recorded if its changes exceed this many chunks, or the size of the event log. */
+const RECORDED_CHUNKS_MAX = 12;
 /** Events of one revision, over all watchers, that are sent in the turn of its apply. The others follow in steps. */
 const LIVE_EVENTS_MAX = 100_000;
 /** Events of one turn after which further revisions follow in steps. It is lower, since each may be a response of its own. */
 const TURN_EVENTS_MAX = 10_000;
 /** Bytes of the event log while no watcher is late. Events that are dropped this soon cost no full garbage collection. */
-const CALM_LOG_BYTES = 512 << 10;
+const SYNCED_LOG_BYTES = 512 << 10;
 /** Interval at which memory and pins are taken from watchers that do not read, ms. */
 const SWEEP_MS = 1000;
 
@@ -63,7 +63,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   #sentAtStep = 0;
 
   constructor(space: Keyspace, options: WatchHubOptions) {
-    const { eventLogBytes, readPieceBytes, wake } = options;
+    const { eventLogBytes, readChunkBytes, wake } = options;
     this.space = space;
     this.#options = options;
     this.log = this.#newLog();
@@ -71,7 +71,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     this.roster = new Roster({ onBehind: wake, onNotLate: (watcher) => this.plans.dropAll(watcher) });
     this.plans = new Plans(options, () => this.#memoryFreed());
     this.delivery = new Delivery(options.watchFragmentBytes);
-    const recordedBytesMax = Math.min(eventLogBytes, RECORDED_PIECES_MAX * readPieceBytes);
+    const recordedBytesMax = Math.min(eventLogBytes, RECORDED_CHUNKS_MAX * readChunkBytes);
     this.recorded = new ChangeList(recordedBytesMax, (key) => this.roster.wantsPrevious(key));
     this.#catchUp = new CatchUp(this, options);
     this.#retention = new Retention(this, wake);
@@ -136,7 +136,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
 
   /** Sends the changes of a revision to the live watchers, in their order (W4). */
   sendLive(main: number, changes: Changes): void {
-    if (this.roster.late.size === 0) this.log.trim(CALM_LOG_BYTES);
+    if (this.roster.late.size === 0) this.log.trim(SYNCED_LOG_BYTES);
     this.log.push(main, changes);
     if (this.roster.liveCount === 0) return;
     const sentSinceStep = this.eventsSent - this.#sentAtStep;
@@ -292,8 +292,8 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
 
   #newQueue(): LiveQueue {
     // A fetch takes several turns. It must keep up with all that is applied meanwhile, or the queue grows without end.
-    const { readPieceBytes, eventLogBytes } = this.#options;
-    return new LiveQueue(this.space, this, Math.max(readPieceBytes, eventLogBytes / 2));
+    const { readChunkBytes, eventLogBytes } = this.#options;
+    return new LiveQueue(this.space, this, Math.max(readChunkBytes, eventLogBytes / 2));
   }
 }
 

@@ -139,7 +139,7 @@ class UnaryHandler {
     this.#callMetrics.take(call.request);
     const unary = new H2Unary(call, this.#callMetrics);
     this.#router.unary(this.#route, unary);
-    if (call.id === FIRST_STREAM) unary.work?.add('connection', 1);
+    if (call.id === FIRST_STREAM) unary.meter?.add('connection', 1);
   }
 }
 
@@ -158,7 +158,7 @@ class StreamHandler {
   onOpen(call: ConstructorParameters<typeof H2Stream>[0]): H2Stream {
     const stream = new H2Stream(call, this.#callMetrics);
     this.#router.stream(this.#route, stream);
-    if (call.id === FIRST_STREAM) stream.work?.add('connection', 1);
+    if (call.id === FIRST_STREAM) stream.meter?.add('connection', 1);
     return stream;
   }
 }

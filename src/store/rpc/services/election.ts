@@ -11,7 +11,7 @@ import type { MemberApi } from '../../server/index.js';
 import type { StreamCall, UnaryCall } from '../call.js';
 import type { Status } from '../errors.js';
 import { headerOf } from '../header.js';
-import { createdAt, deleteOp, getOp, putOp, Requests, rowOf, sessionKey, unknown } from './keys-in-order.js';
+import { createdAt, deleteOp, getOp, KeyRequests, putOp, rowOf, sessionKey, unknown } from './keys-in-order.js';
 import { ObserveCall } from './observe.js';
 import type { Route, StreamContext } from './route.js';
 import { stream, unary } from './route.js';
@@ -120,6 +120,6 @@ function resign(member: MemberApi, { leader: held }: ResignRequest, call: UnaryC
   });
 }
 
-function requestsOf(member: MemberApi, call: UnaryCall): Requests {
-  return new Requests(member, call, (status) => call.refuse(status));
+function requestsOf(member: MemberApi, call: UnaryCall): KeyRequests {
+  return new KeyRequests(member, call, (status) => call.refuse(status));
 }

@@ -57,7 +57,7 @@ export function unknown(message: string): Status {
 }
 
 /** Requests to the member for one caller. Errors go to `refuse`, never to `next`. */
-export class Requests {
+export class KeyRequests {
   readonly #member: MemberApi;
   readonly #context: CallContext;
   readonly #refuse: (status: Status) => void;
@@ -65,14 +65,14 @@ export class Requests {
   constructor(member: MemberApi, context: CallContext, refuse: (status: Status) => void) {
     this.#member = member;
     // The call's `delivery` is left out, since these requests take their answers whole.
-    const { deadline, token, certificateName, remote, identity, work } = context;
+    const { deadline, token, certificateName, remote, identity, meter } = context;
     this.#context = {
       deadline,
       token,
       certificateName,
       remote,
       identity,
-      work,
+      meter,
       get isOver() {
         return context.isOver;
       },

@@ -124,8 +124,8 @@ function withEmptyRows(parts: readonly ResponsePart[], gaps: ReadonlyMap<object,
 
 /** Sends a large answer. @param tags of the field that has the rows, for each of its ranges */
 function replyInParts(call: UnaryCall, rows: LargeRows, tags: readonly number[], outline: ResponseOutline): null {
-  const answer = new ChunkedResponse(call.env, call.remote, rows, (piece, range) =>
-    encodeRows(tags[range] as number, piece),
+  const answer = new ChunkedResponse(call.env, call.remote, rows, (chunk, range) =>
+    encodeRows(tags[range] as number, chunk),
   );
   let bytes = 0;
   for (const frame of outline.frames) bytes += frame.length;

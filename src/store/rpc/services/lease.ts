@@ -42,7 +42,7 @@ function encodeRevoke(member: MemberApi): Buffer {
 
 function timeToLive(member: MemberApi, { id, keys }: LeaseTimeToLiveRequest, call: UnaryCall): void {
   const encode = (_: MemberApi, { ttl, grantedTtl, keys: attached }: LeaseTimeToLive): Buffer => {
-    call.work?.add('key-read', attached.length);
+    call.meter?.add('key-read', attached.length);
     return LeaseTimeToLiveResponse.encode({
       header: headerOf(member, member.revision),
       id,
@@ -56,7 +56,7 @@ function timeToLive(member: MemberApi, { id, keys }: LeaseTimeToLiveRequest, cal
 
 function leases(member: MemberApi, _request: unknown, call: UnaryCall): void {
   const ids = member.leases();
-  call.work?.add('key-sorted', ids.length);
+  call.meter?.add('key-sorted', ids.length);
   member.guard.toSeeLeases(ids, true, call, call, () => {
     const header = headerOf(member, member.revision);
     call.reply(LeaseLeasesResponse.encode({ header, leases: ids.map((id) => ({ id })) }));

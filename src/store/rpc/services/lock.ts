@@ -4,7 +4,7 @@ import type { MemberApi } from '../../server/index.js';
 import type { StreamCall, UnaryCall } from '../call.js';
 import type { Status } from '../errors.js';
 import { headerOf } from '../header.js';
-import { firstOp, getOp, putOp, Requests, rowOf, sessionKey, unknown } from './keys-in-order.js';
+import { firstOp, getOp, KeyRequests, putOp, rowOf, sessionKey, unknown } from './keys-in-order.js';
 import type { Route, StreamContext } from './route.js';
 import { stream, unary } from './route.js';
 import { Waiter } from './waiter.js';
@@ -70,7 +70,7 @@ class LockCall extends Waiter<LockRequest> {
 }
 
 function unlock(member: MemberApi, { key }: UnlockRequest, call: UnaryCall): void {
-  new Requests(member, call, (status) => call.refuse(status)).delete(key, (result) => {
+  new KeyRequests(member, call, (status) => call.refuse(status)).delete(key, (result) => {
     call.result = result;
     call.reply(UnlockResponse.encode({ header: headerOf(member, result.revision) }));
   });

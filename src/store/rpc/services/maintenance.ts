@@ -56,7 +56,7 @@ function encodeDefragment(): Buffer {
 
 /** Counts a call that reads all rows, for `keelctl top`. */
 function countWholeStore(member: MemberApi, call: UnaryCall): void {
-  call.work?.add('byte-loaded', member.status().dbSizeInUse);
+  call.meter?.add('byte-loaded', member.status().dbSizeInUse);
 }
 
 function hash(member: MemberApi, _request: unknown, call: UnaryCall): void {

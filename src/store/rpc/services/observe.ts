@@ -6,7 +6,7 @@ import type { StreamCall, StreamHandlers } from '../call.js';
 import { NO_REQUEST, undecodableInStream } from '../errors.js';
 import { headerOf } from '../header.js';
 import type { WatchContext } from './keys-in-order.js';
-import { KeyWatch, prefixOf, Requests, unknown } from './keys-in-order.js';
+import { KeyRequests, KeyWatch, prefixOf, unknown } from './keys-in-order.js';
 import type { StreamContext } from './route.js';
 
 /**
@@ -18,7 +18,7 @@ export class ObserveCall implements StreamHandlers {
   readonly #call: StreamCall;
   readonly #context: StreamContext;
   readonly #watching: WatchContext;
-  readonly #requests: Requests;
+  readonly #requests: KeyRequests;
   #name: string | null = null;
   #watch: KeyWatch | null = null;
   #full = false;
@@ -29,7 +29,7 @@ export class ObserveCall implements StreamHandlers {
     this.#call = call;
     this.#context = context;
     this.#watching = { member, call, context };
-    this.#requests = new Requests(member, call, () => this.#endEarly());
+    this.#requests = new KeyRequests(member, call, () => this.#endEarly());
   }
 
   onMessage(message: Buffer): void {

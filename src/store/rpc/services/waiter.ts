@@ -5,7 +5,7 @@ import type { MemberApi } from '../../server/index.js';
 import type { StreamCall, StreamHandlers } from '../call.js';
 import type { Status } from '../errors.js';
 import { NO_MESSAGE, OK, SERVER_STATUS, undecodable } from '../errors.js';
-import { createdAt, KeyWatch, Requests, unknown } from './keys-in-order.js';
+import { createdAt, KeyRequests, KeyWatch, unknown } from './keys-in-order.js';
 import type { StreamContext } from './route.js';
 
 /** Returns the status of a cancelled watch. One cancelled by a compaction has no reason text. */
@@ -20,7 +20,7 @@ function endOf({ cancelReason }: WatchPart): Status {
 export abstract class Waiter<Req> implements StreamHandlers {
   protected readonly member: MemberApi;
   protected readonly call: StreamCall;
-  protected readonly requests: Requests;
+  protected readonly requests: KeyRequests;
   /** The call has ended: later answers of the member are ignored. */
   protected over = false;
   readonly #codec: Codec<Req>;
@@ -35,7 +35,7 @@ export abstract class Waiter<Req> implements StreamHandlers {
     this.call = call;
     this.#codec = codec;
     this.#context = context;
-    this.requests = new Requests(member, call, (status) => this.failed(status));
+    this.requests = new KeyRequests(member, call, (status) => this.failed(status));
   }
 
   protected abstract run(request: Req): void;
@@ -78,9 +78,9 @@ export abstract class Waiter<Req> implements StreamHandlers {
   }
 
   /** Makes requests in the caller's name that are not cancelled when the call ends. Errors are ignored by default. */
-  protected afterwards(refuse: (status: Status) => void = () => {}): Requests {
-    const { token, certificateName, work } = this.call;
-    return new Requests(this.member, { deadline: 0, token, certificateName, work }, refuse);
+  protected afterwards(refuse: (status: Status) => void = () => {}): KeyRequests {
+    const { token, certificateName, meter } = this.call;
+    return new KeyRequests(this.member, { deadline: 0, token, certificateName, meter }, refuse);
   }
 
   /** Called when the member has refused a request. */

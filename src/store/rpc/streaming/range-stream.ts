@@ -83,8 +83,8 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     return this.#call.remote;
   }
 
-  get work(): CallContext['work'] {
-    return this.#call.work;
+  get meter(): CallContext['meter'] {
+    return this.#call.meter;
   }
 
   onMessage(message: Buffer): void {

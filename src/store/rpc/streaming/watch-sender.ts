@@ -58,9 +58,9 @@ export class WatchSender implements WatchSink {
     return !this.isFull;
   }
 
-  workFor(id: WatchId): CostMeter | undefined {
+  meterFor(id: WatchId): CostMeter | undefined {
     this.#call.trace?.sendsTo(id);
-    return this.#call.work;
+    return this.#call.meter;
   }
 
   onDrain(): void {
@@ -118,9 +118,9 @@ export class WatchSender implements WatchSink {
 
   #encode(part: WatchPart, events: readonly Buffer[]): Buffer {
     failpoint('beforeSendWatchResponse');
-    const work = this.workFor(part.watchId);
+    const meter = this.meterFor(part.watchId);
     // The cost of a response includes its first event.
-    if (part.events.length > 1) work?.add('event-sent', part.events.length - 1);
+    if (part.events.length > 1) meter?.add('event-sent', part.events.length - 1);
     return encodeWatchResponse(headerOf(this.#member, part.revision), part.watchId, part, events);
   }
 

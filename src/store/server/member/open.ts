@@ -91,7 +91,7 @@ function* loadState(env: Env, config: MemberConfig, backend: StoredBackend): Tas
     spill: new SpillFolder(env.disk, spillFolder(config.dataDir)),
     txnSliceKeys: tuning.txnSliceKeys,
     readSliceKeys: tuning.readSliceKeys,
-    readPieceBytes: tuning.readPieceBytes,
+    readChunkBytes: tuning.readPieceBytes,
     watchFragmentBytes: tuning.watchFragmentBytes,
     compactionSliceRows: config.compactionBatchLimit,
     compactionPause: pauseOf(env.timers, config.compactionSleepMs),

@@ -116,7 +116,7 @@ export class AuthCalls implements AuthApi {
         release();
         return succeeded();
       }
-      ctx.work?.add('hash-round', 2 ** this.#cost);
+      ctx.meter?.add('hash-round', 2 ** this.#cost);
       this.#env.crypto.bcryptCompare(password, user.password, (err, same) => {
         if (same && !this.#isClosed) this.#verified.add(user, password);
         release(!same);
@@ -150,7 +150,7 @@ export class AuthCalls implements AuthApi {
   #hash(password: string, ctx: CallContext, done: Completion<void>, go: (hash: string) => void): void {
     this.#queue({ user: this.#gate.nameOf(ctx) }, ctx, done, (release) => {
       if (ctx.isOver === true) return cancel(release, done);
-      ctx.work?.add('hash-round', 2 ** this.#cost);
+      ctx.meter?.add('hash-round', 2 ** this.#cost);
       this.#env.crypto.bcryptHash(password, this.#cost, (err, hash) => {
         release();
         if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));

@@ -153,17 +153,17 @@ export class Applier {
     const request = decodeInternalRequest(entry.data);
     const pending = this.#pendingOf(request.id);
     this.#kind = request.kind;
-    const work = pending?.ctx?.work;
-    work?.add('entry-logged', 1);
-    work?.add('byte-logged', entry.dataBytes);
-    this.#state.mvcc.applyWork = work;
+    const meter = pending?.ctx?.meter;
+    meter?.add('entry-logged', 1);
+    meter?.add('byte-logged', entry.dataBytes);
+    this.#state.mvcc.applyMeter = meter;
     this.#finish(this.#dispatch(request, pending, entry.index), pending);
   }
 
   #finish(outcome: unknown, pending: PendingProposal | undefined): void {
     this.#unfinished = outcome === UNFINISHED ? { pending } : null;
     // The meter would keep its call in memory.
-    if (outcome !== UNFINISHED) this.#state.mvcc.applyWork = undefined;
+    if (outcome !== UNFINISHED) this.#state.mvcc.applyMeter = undefined;
     this.#isSuccess = true;
     if (outcome instanceof ServerError) {
       this.#isSuccess = false;
@@ -298,22 +298,22 @@ export class Applier {
     if (typeof result === 'string') return refusal(result === 'compacted' ? 'ERR_COMPACTED' : 'ERR_FUTURE_REV');
     this.#parts.log.debug('applied compaction', { revision });
     mvcc.onCompacted(this.#parts.slowApplies.compacting());
-    if (mvcc.applyWork !== undefined) this.#countCompaction(mvcc.applyWork);
+    if (mvcc.applyMeter !== undefined) this.#countCompaction(mvcc.applyMeter);
     if (!physical || pending === undefined) return result;
     mvcc.onCompacted(() => pending.done.ok(result as never));
     return LATER;
   }
 
   /** Most of the work of a compaction is known only at its end. */
-  #countCompaction(work: CostMeter): void {
+  #countCompaction(meter: CostMeter): void {
     const { mvcc, backend } = this.#state;
     const rowsBefore = mvcc.compactedRows;
     const bytesBefore = backend.sizeInUse;
-    work.add('compaction', 1);
-    work.add('key-compacted', mvcc.keyCount);
+    meter.add('compaction', 1);
+    meter.add('key-compacted', mvcc.keyCount);
     mvcc.onCompacted(() => {
-      work.add('row-compacted', Math.max(0, mvcc.compactedRows - rowsBefore));
-      work.add('byte-compacted', Math.max(0, bytesBefore - backend.sizeInUse));
+      meter.add('row-compacted', Math.max(0, mvcc.compactedRows - rowsBefore));
+      meter.add('byte-compacted', Math.max(0, bytesBefore - backend.sizeInUse));
     });
   }
 

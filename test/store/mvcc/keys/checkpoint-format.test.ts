@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { LeaseKeeper } from '../../../../src/store/mvcc/index.js';
+import type { LeaseAttachments } from '../../../../src/store/mvcc/index.js';
 import { CheckpointReader, CheckpointWalk } from '../../../../src/store/mvcc/keys/checkpoint.js';
 import { EntryReader } from '../../../../src/store/mvcc/keys/checkpoint-entry.js';
 import type { Keyspace } from '../../../../src/store/mvcc/keyspace.js';
@@ -9,9 +9,9 @@ import { blocksOf, keyOf, numbers, restarted, spaceOf } from '../support/indexes
 type Write = [main: number, sub: number, version: number, created: number, size: number];
 
 const bytesOf = (hex: string): Buffer => Buffer.from(hex.replaceAll(' ', ''), 'hex');
-const walkOf = (space: Keyspace, leases: LeaseKeeper | null = null) => new CheckpointWalk(space, leases, () => {});
+const walkOf = (space: Keyspace, leases: LeaseAttachments | null = null) => new CheckpointWalk(space, leases, () => {});
 
-function leasesOf(lease: bigint): LeaseKeeper {
+function leasesOf(lease: bigint): LeaseAttachments {
   return { exists: () => true, attach: () => {}, detach: () => {}, leaseOf: () => lease, attachedCount: 1 };
 }
 

@@ -16,7 +16,7 @@ const anyKeyCount = fc.constantFrom(5, 60, 700, 1400);
 const anyOptions: fc.Arbitrary<MvccOptions> = fc.record({
   readMemoryBytes: fc.constantFrom(8000, 100_000, 1 << 28),
   spill: fc.constantFrom(null, SPILL),
-  readPieceBytes: fc.constantFrom(150, 2000, 1 << 19),
+  readChunkBytes: fc.constantFrom(150, 2000, 1 << 19),
   readSliceKeys: fc.constantFrom(7, 100, 1000),
   valueCacheBytes: fc.constantFrom(0, 0, 20_000, 1 << 24),
 });
@@ -185,7 +185,7 @@ test('every read gets the answer of a plain map, whatever its fields, the memory
 });
 
 test('a sort with keys_only finds the newest of a few keys that are too long to be held together', () => {
-  const subject = new ObservedStore({ readPieceBytes: 4000, oneReadBytesMax: 100_000 });
+  const subject = new ObservedStore({ readChunkBytes: 4000, oneReadBytesMax: 100_000 });
   const keys = firstKeys(40).map((key) => key.padEnd(1000, '-'));
   for (const key of keys) subject.write(opPut(key));
   const revision = subject.space.currentRev;
@@ -197,7 +197,7 @@ test('a sort with keys_only finds the newest of a few keys that are too long to 
 });
 
 test.each([2 ** 31, 2 ** 32, 2 ** 45])('lists are right around revision %d, as after a restore with a bump', (bump) => {
-  const subject = new ObservedStore({ readPieceBytes: 1000 });
+  const subject = new ObservedStore({ readChunkBytes: 1000 });
   subject.space.currentRev = bump - 20;
   const keys = firstKeys(40);
   for (const key of keys) subject.write(opPut(key, 'v'.repeat(100)));

@@ -10,11 +10,11 @@ const KEYS = 3000;
 const ALL = { key: 'k', rangeEnd: 'l' };
 const DESCEND = { sortOrder: SortOrder.DESCEND };
 const BY_VALUE = { sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND };
-const PIECES = { readPieceBytes: 16_000, readSliceKeys: 100 };
+const CHUNKS = { readChunkBytes: 16_000, readSliceKeys: 100 };
 
 /** Writes the keys in 30 revisions from 2 on, by default in rows of some 270 bytes. */
 function filled(options: MvccOptions = {}, valueAt = (_: number) => 'v'.repeat(250)): ObservedStore {
-  const subject = new ObservedStore({ ...PIECES, ...options });
+  const subject = new ObservedStore({ ...CHUNKS, ...options });
   for (let from = 0; from < KEYS; from += 100)
     subject.write(...Array.from({ length: 100 }, (_, i) => opPut(`k${10_000 + from + i}`, valueAt(from + i))));
   return subject.toDisk();
@@ -33,7 +33,7 @@ function read(subject: ObservedStore, init: Partial<RangeRequest>, caller = stre
   return reader.outcome as RangeResult;
 }
 
-/** Lets clients ask for a range, take its first piece if they get one, and stop reading. */
+/** Lets clients ask for a range, take its first chunk if they get one, and stop reading. */
 function freeze(subject: ObservedStore, count: number, init: Partial<RangeRequest> = {}): Reader[] {
   return Array.from({ length: count }, (_, i) => {
     const reader = ask(subject, init, streamed(`frozen-${i}`));
@@ -109,7 +109,7 @@ describe('the rows that a range reads from the disk', () => {
   });
 
   test('are fetched in the order of their revisions if they are small and scattered', () => {
-    const subject = new ObservedStore(PIECES);
+    const subject = new ObservedStore(CHUNKS);
     for (let i = 0; i < 1000; i++) subject.write(opPut(`k${(i * 7919) % 1000}`));
     expect(read(subject.toDisk(), {}).kvs).toHaveLength(1000);
     const revisions = subject.disk.fetches.flat();
@@ -255,7 +255,7 @@ describe('the many reads of one connection', () => {
 });
 
 test('only a tiny answer is given whole while the transport is overloaded', () => {
-  const subject = filled({ readSliceKeys: 1000, readPieceBytes: 1 << 19 });
+  const subject = filled({ readSliceKeys: 1000, readChunkBytes: 1 << 19 });
   subject.store.isOverloaded = () => true;
   const readers = [1, 100].map((limit) => ask(subject, { limit }));
   subject.loop.run();

@@ -9,9 +9,9 @@ function written(): ObservedStore {
   return subject.write(opPut('k003', VALUE)).write(opDel('k001'));
 }
 
-function fetchOf(subject: ObservedStore, ...pieces: number[][]): Fetch {
+function fetchOf(subject: ObservedStore, ...chunks: number[][]): Fetch {
   const wanted = new Fetch(subject.space);
-  for (const piece of pieces) wanted.add(Float64Array.from(piece));
+  for (const chunk of chunks) wanted.add(Float64Array.from(chunk));
   return wanted;
 }
 
@@ -23,7 +23,7 @@ function complete(subject: ObservedStore, wanted: Fetch, fillCache = false): unk
 }
 
 describe('a fetch of rows', () => {
-  it('asks the backend only for the rows that are not in memory, and keeps the order of its pieces', () => {
+  it('asks the backend only for the rows that are not in memory, and keeps the order of its chunks', () => {
     const subject = written();
     const wanted = fetchOf(subject, [2, 2, 98, 4, 0, 98], [5, 0, -6, 3, 0, -6, 2, 1, 98]);
     expect(wanted.isComplete).toBe(false);

@@ -79,7 +79,7 @@ export const anyBounds: fc.Arbitrary<Bounds> = fc.record({
   compactionSliceRows: fc.constantFrom(1, 3, 1000),
   txnSliceKeys: fc.constantFrom(1, 2, 1000),
   readSliceKeys: fc.constantFrom(1, 2, 1000),
-  readPieceBytes: fc.constantFrom(1, 60, 512 << 10),
+  readChunkBytes: fc.constantFrom(1, 60, 512 << 10),
   watchFragmentBytes: fc.constantFrom(100, 1 << 20),
 });
 

@@ -6,7 +6,7 @@ export interface SocketOptions {
   readonly defer: (fn: () => void) => void;
   /** Bytes of events from which the socket is full, until its client has read them in a later turn. */
   readonly bufferBytes?: number;
-  /** Whether it takes a large revision piece by piece, as a gRPC stream does. */
+  /** Whether it takes a large revision chunk by chunk, as a gRPC stream does. */
   readonly isStreamed?: boolean;
 }
 
@@ -15,8 +15,8 @@ export class Socket implements WatchSink {
   readonly stream: WatchStream;
   readonly delivery: 'streamed' | undefined;
   readonly parts: WatchPart[] = [];
-  /** The pieces of all large revisions. */
-  readonly pieces: (readonly Buffer[])[] = [];
+  /** The chunks of all large revisions. */
+  readonly chunks: (readonly Buffer[])[] = [];
   /** Set by a test that lets so much time pass that a frozen client counts as stalled. */
   hasStalled = false;
   readonly reader = { mustYield: () => this.hasStalled };
@@ -71,7 +71,7 @@ export class Socket implements WatchSink {
     this.read();
   }
 
-  /** Takes what is in the buffer, or asks for the next piece of a large revision. A frozen client reads only so. */
+  /** Takes what is in the buffer, or asks for the next chunk of a large revision. A frozen client reads only so. */
   read(): void {
     const message = this.#message;
     this.hasStalled = false;
@@ -81,7 +81,7 @@ export class Socket implements WatchSink {
       this.stream.resume();
     } else if (!message.isAsking) {
       message.isAsking = true;
-      message.rows.next((err, events) => err === null && this.#takePiece(events));
+      message.rows.next((err, events) => err === null && this.#takeChunk(events));
     }
   }
 
@@ -91,13 +91,13 @@ export class Socket implements WatchSink {
     this.#message = null;
   }
 
-  #takePiece(events: readonly Buffer[]): void {
+  #takeChunk(events: readonly Buffer[]): void {
     const message = this.#message!;
     const bytes = events.reduce((sum, { length }) => sum + length, 0);
     message.isAsking = false;
     message.left -= bytes;
     message.events.push(...events);
-    this.pieces.push(events);
+    this.chunks.push(events);
     this.#unreadBytes += bytes;
     assertThat(bytes > 0 && message.left >= 0, 'a large revision has the size that it announced');
     if (message.left === 0) {

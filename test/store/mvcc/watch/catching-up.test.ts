@@ -42,8 +42,8 @@ describe('the rows that late watchers read', () => {
     expect({ events: events.length, rows: subject.disk.rowsFetched }).toEqual({ events: 20, rows: 0 });
   });
 
-  it('are read without blocking, and a piece at a time', () => {
-    const subject = filled({ readPieceBytes: 1000 });
+  it('are read without blocking, and a chunk at a time', () => {
+    const subject = filled({ readChunkBytes: 1000 });
     for (const n of numbers(0, 200)) subject.write(opDel(keyAt(n)));
     const events = subject.toDisk().watch({ startRevision: 3, prevKv: true }).events();
     expect(events.map((event) => plainEvent(event).prev)).toEqual(new Array(200).fill(VALUE));
@@ -81,7 +81,7 @@ it('a narrow watcher gets its events from among thousands of recent changes of o
 });
 
 it('a watcher that is slightly behind does not wait for the end of a long replay', () => {
-  const subject = new WatchedStore({ readPieceBytes: 100 }).put('k', VALUE, 100).put('kz').toDisk();
+  const subject = new WatchedStore({ readChunkBytes: 100 }).put('k', VALUE, 100).put('kz').toDisk();
   const client = subject.watch({ startRevision: 2 }).watch({ key: 'kz', startRevision: 2 });
   expect(client.said().indexOf('1 @102 kz@102')).toBeLessThan(3);
 });
@@ -95,14 +95,14 @@ it('a revision with many events for many watchers is sent over several turns', (
 });
 
 describe('a large revision', () => {
-  const small = { readPieceBytes: 1000 };
+  const small = { readChunkBytes: 1000 };
 
-  it('comes in pieces that fit into a read and into a fragment, and all watchers share their bytes', () => {
+  it('comes in chunks that fit into a read and into a fragment, and all watchers share their bytes', () => {
     const subject = filled({ ...small, watchFragmentBytes: 900 });
     const sockets = [subject.connect({ prevKv: true }), subject.connect({ prevKv: true, fragment: true })];
     subject.write(opDel('k', 'l')).loop.run();
-    const [first, second] = sockets.map(({ pieces }) => pieces.flat());
-    expect(Math.max(...sockets[0]!.pieces.map(bytesOf))).toBeLessThan(900);
+    const [first, second] = sockets.map(({ chunks }) => chunks.flat());
+    expect(Math.max(...sockets[0]!.chunks.map(bytesOf))).toBeLessThan(900);
     expect(first!.filter((event, i) => event === second![i])).toHaveLength(200);
     expect(subject.hub.eventsSent).toBe(400);
   });
@@ -114,7 +114,7 @@ describe('a large revision', () => {
     subject.write(opDel('k', 'l')).loop.run();
     socket.read();
     subject.loop.run();
-    expect(subject.disk.rowsFetched).toBe(socket.pieces[0]!.length);
+    expect(subject.disk.rowsFetched).toBe(socket.chunks[0]!.length);
   });
 
   it('leaves the watchers of other keys live', () => {
@@ -144,7 +144,7 @@ describe('a large revision', () => {
     subject.restore(snapshot);
     socket.thaw();
     subject.loop.run();
-    const seen = { large: socket.pieces.flat().length, later: socket.events.length, views: subject.disk.openViews };
+    const seen = { large: socket.chunks.flat().length, later: socket.events.length, views: subject.disk.openViews };
     expect(seen).toEqual({ large: 200, later: 1, views: 0 });
   });
 
@@ -159,7 +159,7 @@ describe('a large revision', () => {
   });
 
   it('cancels a watcher for which it exceeds the largest message, and names the way out', () => {
-    const subject = new WatchedStore({ readPieceBytes: 10 });
+    const subject = new WatchedStore({ readChunkBytes: 10 });
     const client = subject.open({ delivery: 'streamed' }).watch();
     // The index claims the size of this row, which is never read.
     subject.fill(3).space.index.put('khuge', 2, 3, 1, 2, 2 ** 31 - 1000);

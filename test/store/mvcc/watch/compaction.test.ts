@@ -7,7 +7,7 @@ import { WatchedStore } from './support/watched-store.js';
 
 /** Makes a store whose revision 2 has 200 keys. Deleting them all is a large revision. */
 function filled(options: MvccOptions = {}): WatchedStore {
-  return new WatchedStore({ readPieceBytes: 1000, ...options }).fill(200).toDisk();
+  return new WatchedStore({ readChunkBytes: 1000, ...options }).fill(200).toDisk();
 }
 
 /** Lets so many seconds pass. */
@@ -31,7 +31,7 @@ describe('a compaction that overtakes watchers (W6)', () => {
     expect({ first, second }).toEqual({ first: { isDone: true }, second: { isDone: true } });
     socket.thaw();
     subject.loop.run();
-    expect(socket.pieces.flat().map((event) => plainEvent(event).prev)).toEqual(['1', ...new Array(200).fill(VALUE)]);
+    expect(socket.chunks.flat().map((event) => plainEvent(event).prev)).toEqual(['1', ...new Array(200).fill(VALUE)]);
     expect(socket.events.map(plainEvent)).toMatchObject([{ value: '1' }, { value: '2' }, { value: '3', prev: '2' }]);
     expect(subject.disk.openViews).toBe(0);
   });
@@ -94,7 +94,7 @@ describe('a compaction that overtakes watchers (W6)', () => {
       const subject = filled({ watchPlanBytes: 1000, readSliceKeys: 10 });
       const sockets = numbers(0, 5).map((n) => subject.connect({ rangeEnd: `l${n}` }));
       const outcomes = () =>
-        sockets.map(({ parts, pieces }) => (parts.at(-1)!.canceled ? 'cancelled' : pieces.flat().length));
+        sockets.map(({ parts, chunks }) => (parts.at(-1)!.canceled ? 'cancelled' : chunks.flat().length));
       const compaction = subject.write(opDel('k', 'l')).put('other').compact();
       return { subject, sockets, compaction, outcomes };
     }

@@ -43,7 +43,7 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ do: 'minute' }) },
 );
 
-test('every watcher gets exactly the events of a plain model, whatever the sizes of pieces, budgets and buffers', () => {
+test('every watcher gets exactly the events of a plain model, whatever the sizes of chunks, budgets and buffers', () => {
   check(
     fc.property(anyBounds, fc.array(anyStep, { maxLength: 50, size: 'max' }), (bounds, steps) => {
       const model = new Model(bounds);

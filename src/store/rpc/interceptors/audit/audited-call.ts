@@ -19,7 +19,7 @@ export class AuditedCall extends UnaryCall {
     this.member = call.member;
     this.env = call.env;
     this.identity = call.identity;
-    this.work = call.work;
+    this.meter = call.meter;
   }
 
   get request(): Buffer {

@@ -21,23 +21,26 @@ export interface LimitsEnv {
   readonly log: Logger;
 }
 
-/** This member's limits, which live in its memory alone. A temporary limit hides the standing one of its client until it ends. */
+/**
+ * This member's limits, which live in its memory alone. A temporary limit overrides its client's configured limit
+ * (--client-limits) until it ends.
+ */
 export class LimitTable {
   /** Called after other limits have come into force. */
   onChanged: () => void = () => {};
   readonly #env: LimitsEnv;
   /** Both by `clientText`. */
-  readonly #standing = new Map<string, Limit>();
+  readonly #configured = new Map<string, Limit>();
   #temporary = new Map<string, Limit>();
   /** The limits in force, by name. */
   readonly #inForce = { user: new Map<string, Limit>(), address: new Map<string, Limit>() };
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
-  constructor(env: LimitsEnv, standing: readonly LimitRule[]) {
+  constructor(env: LimitsEnv, configured: readonly LimitRule[]) {
     this.#env = env;
-    for (const rule of standing)
-      this.#standing.set(clientText(rule), new Limit(rule, env.clock.now(), Number.POSITIVE_INFINITY));
+    for (const rule of configured)
+      this.#configured.set(clientText(rule), new Limit(rule, env.clock.now(), Number.POSITIVE_INFINITY));
     this.#enforce();
   }
 
@@ -84,7 +87,7 @@ export class LimitTable {
   #enforce(): void {
     this.#inForce.user.clear();
     this.#inForce.address.clear();
-    for (const limit of [...this.#standing.values(), ...this.#temporary.values()])
+    for (const limit of [...this.#configured.values(), ...this.#temporary.values()])
       this.#inForce[limit.rule.kind].set(limit.rule.name, limit);
     this.#startTimer();
     this.onChanged();

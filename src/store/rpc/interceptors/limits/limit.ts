@@ -47,7 +47,7 @@ export class TokenBucket {
 /** Limit on one user or address at this member. */
 export class Limit {
   readonly rule: LimitRule;
-  /** ms on the monotonic clock; Infinity for a standing limit. */
+  /** ms on the monotonic clock; Infinity for a limit from --client-limits, which keelctl shows as `standing`. */
   readonly endsAt: number;
   /** Logins have a bucket of their own, so that a flood of other calls cannot leave its client without a token. */
   readonly buckets: { readonly call: TokenBucket; readonly login: TokenBucket };
@@ -74,11 +74,11 @@ export class Limit {
   }
 
   describe(now: number): ClientLimit {
-    const isStanding = this.endsAt === Number.POSITIVE_INFINITY;
+    const isConfigured = this.endsAt === Number.POSITIVE_INFINITY;
     return {
       client: clientText(this.rule),
       callsPerSecond: this.rule.callsPerSecond,
-      secondsLeft: isStanding ? 0 : Math.max(1, Math.ceil((this.endsAt - now) / 1000)),
+      secondsLeft: isConfigured ? 0 : Math.max(1, Math.ceil((this.endsAt - now) / 1000)),
       refused: this.refused,
     };
   }

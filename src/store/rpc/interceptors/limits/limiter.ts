@@ -36,8 +36,8 @@ export class Limiter {
   /** The calls that wait for their turn, in their order. A stream of watches has one creation waiting at most. */
   readonly #waiting = new Map<Call, { cancel(): void; retry(): void }>();
 
-  constructor(member: MemberApi, env: LimitsEnv, standing: readonly LimitRule[]) {
-    this.table = new LimitTable(env, standing);
+  constructor(member: MemberApi, env: LimitsEnv, configured: readonly LimitRule[]) {
+    this.table = new LimitTable(env, configured);
     this.#member = member;
     this.#env = env;
     this.#refusals = new SlowRefusals(env);

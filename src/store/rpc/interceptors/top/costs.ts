@@ -1,9 +1,9 @@
 import type { CostKind } from '../../../../base/util/cost-meter.js';
 
 /**
- * The CPU time that `keelctl top` assumes for each piece of work, in nanoseconds. A clock could not tell it: calls share their turns,
- * and much of the work runs in other threads and on other members. Only the ratios matter. `npm run test:top` holds them against
- * measured CPU time.
+ * The CPU time that `keelctl top` assumes for each kind of operation, in nanoseconds. A clock could not measure it: calls share
+ * their turns, and much of the work runs in other threads and on other members. Only the ratios matter. `npm run test:top`
+ * compares them with measured CPU time.
  */
 
 export const NANOS = {
@@ -18,7 +18,7 @@ export const NANOS = {
   recodedByte: 20,
 };
 
-export const WORK_NANOS: Readonly<Record<CostKind, number>> = {
+export const COST_NANOS: Readonly<Record<CostKind, number>> = {
   connection: 600_000,
   'hash-round': 70_000,
   'index-walk': 10_000,

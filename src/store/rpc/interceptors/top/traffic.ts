@@ -4,7 +4,7 @@ import type { Clock } from '../../../../base/util/env.js';
 import { Rng } from '../../../../base/util/rng.js';
 import type { AuthenticateRequest, Rpc, TopRequest, TopResponse, TopRow } from '../../../../base/wire/index.js';
 import { Auth, shortNameOf } from '../../../../base/wire/index.js';
-import { isReplicated, NANOS, nanosToSend, WORK_NANOS } from './costs.js';
+import { COST_NANOS, isReplicated, NANOS, nanosToSend } from './costs.js';
 import type { Source } from './period.js';
 import { PERIOD_SECONDS, Period } from './period.js';
 import { keyOf } from './prefix.js';
@@ -32,7 +32,7 @@ export interface CountedCall extends Caller {
   readonly request: Buffer;
   readonly decoded: unknown;
   readonly isRecoded: boolean;
-  readonly work: { readonly nanos: number; readonly keysRead: number; end(): void } | undefined;
+  readonly meter: { readonly nanos: number; readonly keysRead: number; end(): void } | undefined;
 }
 
 interface Counts extends Partial<Pick<TopRow, 'calls' | 'bytesIn' | 'bytesOut' | 'keysRead' | 'errors'>> {
@@ -104,7 +104,7 @@ export class Traffic {
 
   /** Returns the cost of some work to the whole cluster. */
   nanosOf(kind: CostKind, amount: number): number {
-    const nanos = amount * WORK_NANOS[kind];
+    const nanos = amount * COST_NANOS[kind];
     if (!isReplicated(kind)) return nanos;
     this.#members ||= this.#countMembers();
     return nanos * this.#members;
@@ -112,13 +112,13 @@ export class Traffic {
 
   /** Counts a unary call that has ended. */
   unary(rpc: Rpc, call: CountedCall, isError: boolean, bytesOut: number, now: number): void {
-    const { decoded, work } = call;
+    const { decoded, meter } = call;
     const bytesIn = call.request.length;
-    const keysRead = work?.keysRead ?? 0;
-    const workNanos = work?.nanos ?? 0;
-    work?.end();
+    const keysRead = meter?.keysRead ?? 0;
+    const meteredNanos = meter?.nanos ?? 0;
+    meter?.end();
     const callNanos = this.#nanosOfCall(now);
-    const isSmall = !isError && bytesIn + bytesOut < SMALL_BYTES && workNanos < SMALL_NANOS;
+    const isSmall = !isError && bytesIn + bytesOut < SMALL_BYTES && meteredNanos < SMALL_NANOS;
     const n = isSmall ? this.#weightOfSmallCall(this.#periodAt(now), now) : 1;
     if (n === 0) return;
     const figures = this.#measure({
@@ -127,7 +127,7 @@ export class Traffic {
       bytesOut: n * bytesOut,
       keysRead: n * keysRead,
       errors: isError ? 1 : 0,
-      nanos: n * (callNanos + workNanos + nanosToSend(bytesOut, call)),
+      nanos: n * (callNanos + meteredNanos + nanosToSend(bytesOut, call)),
     });
     this.#add(this.sourceOfUnary(rpc, call), keyOf(rpc, decoded), figures, now);
   }

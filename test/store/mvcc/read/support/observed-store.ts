@@ -184,16 +184,16 @@ export class ObservedStore extends TestStore {
     return asked.result;
   }
 
-  /** Takes the next pieces of a large answer. */
+  /** Takes the next chunks of a large answer. */
   take(large: LargeRows, count: number): (readonly Buffer[])[] {
-    const pieces: (readonly Buffer[])[] = [];
+    const chunks: (readonly Buffer[])[] = [];
     for (let i = 0; i < count; i++) {
       large.next((err, rows) => {
         if (err !== null) throw err;
-        pieces.push(rows);
+        chunks.push(rows);
       });
       this.loop.run();
     }
-    return pieces;
+    return chunks;
   }
 }

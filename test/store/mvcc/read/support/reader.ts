@@ -51,7 +51,7 @@ export class Reader {
     this.#taken = result.large.sizes.map(() => []);
   };
 
-  /** Asks for the next piece, if there is one. */
+  /** Asks for the next chunk, if there is one. */
   take(): void {
     const { large } = this;
     if (large === null || this.outcome !== null || this.#isTaking) return;

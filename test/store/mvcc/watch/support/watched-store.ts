@@ -120,7 +120,7 @@ export class WatchedStore extends ObservedStore {
     return this.open().watch(init);
   }
 
-  /** Opens a stream with one watcher, whose client reads large revisions piece by piece. */
+  /** Opens a stream with one watcher, whose client reads large revisions chunk by chunk. */
   connect(init: Partial<WatchCreateRequest> = {}): Socket {
     const socket = new Socket(this.hub, { defer: this.loop.defer, isStreamed: true });
     socket.stream.create(watch({ ...ALL, ...init }));

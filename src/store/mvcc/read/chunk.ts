@@ -1,8 +1,8 @@
 import type { SpillFolder } from '../../../base/memory/index.js';
 import { rowFieldBytes } from '../../../base/wire/key-value.js';
 
-/** The unit of work: rows that are fetched together, as the main, sub and size of each. */
-export type RowPiece = Float64Array;
+/** Rows that are fetched together. Each row is three numbers: its main revision, its sub revision and its size. */
+export type RowChunk = Float64Array;
 export const STRIDE = 3;
 /** Memory of an array element and a Buffer, in addition to a row's bytes. */
 export const ROW_BYTES = 100;
@@ -14,10 +14,10 @@ export interface ReadLimits {
   readonly readMemoryBytes: number;
   /** Memory above which a single read is refused, in bytes. */
   readonly oneReadBytesMax: number;
-  /** Approximate number of keys that one turn looks at, and so of rows in a piece. */
+  /** Approximate number of keys that one turn looks at, and so of rows in a chunk. */
   readonly readSliceKeys: number;
-  /** Bytes of rows in a piece, unless it has only one. A read of at most so many bytes is small. */
-  readonly readPieceBytes: number;
+  /** Bytes of rows in a chunk, unless it has only one. A read of at most so many bytes is small. */
+  readonly readChunkBytes: number;
   readonly spill: Pick<SpillFolder, 'write'> | null;
 }
 
@@ -34,38 +34,38 @@ export interface PlannedRow extends StoredRow {
   readonly ready: Buffer | null;
 }
 
-export function pieceOf(rows: readonly StoredRow[]): RowPiece {
-  const piece = new Float64Array(rows.length * STRIDE);
+export function chunkOf(rows: readonly StoredRow[]): RowChunk {
+  const chunk = new Float64Array(rows.length * STRIDE);
   let at = 0;
   for (const { main, sub, storedBytes } of rows) {
-    piece[at++] = main;
-    piece[at++] = sub;
-    piece[at++] = storedBytes;
+    chunk[at++] = main;
+    chunk[at++] = sub;
+    chunk[at++] = storedBytes;
   }
-  return piece;
+  return chunk;
 }
 
-/** Cuts the rows of one slice into pieces. */
-export function cutPieces(rows: Float64Array, { readPieceBytes }: ReadLimits): RowPiece[] {
-  const pieces: RowPiece[] = [];
+/** Cuts the rows of one slice into chunks. */
+export function cutChunks(rows: Float64Array, { readChunkBytes }: ReadLimits): RowChunk[] {
+  const chunks: RowChunk[] = [];
   for (let start = 0, at = 0; at < rows.length; start = at) {
-    for (let bytes = 0; at < rows.length && bytes < readPieceBytes; at += STRIDE) bytes += rowFieldBytes(rows[at + 2]!);
-    pieces.push(rows.subarray(start, at));
+    for (let bytes = 0; at < rows.length && bytes < readChunkBytes; at += STRIDE) bytes += rowFieldBytes(rows[at + 2]!);
+    chunks.push(rows.subarray(start, at));
   }
-  return pieces;
+  return chunks;
 }
 
-/** Makes pieces of the rows at these positions of a table, in the order of the positions. */
-export function* gatherPieces(
+/** Makes chunks of the rows at these positions of a table, in the order of the positions. */
+export function* gatherChunks(
   rows: Float64Array,
   positions: ArrayLike<number>,
   limits: ReadLimits,
-): Generator<RowPiece> {
+): Generator<RowChunk> {
   for (let from = 0; from < positions.length; from += limits.readSliceKeys) {
     const slice = new Float64Array(Math.min(limits.readSliceKeys, positions.length - from) * STRIDE);
     for (let i = from, at = 0; at < slice.length; i++)
       for (let k = 0; k < STRIDE; k++) slice[at++] = rows[positions[i]! * STRIDE + k]!;
-    yield* cutPieces(slice, limits);
+    yield* cutChunks(slice, limits);
   }
 }
 

@@ -5,11 +5,11 @@ import { readsKeys } from './costs.js';
 import { keyOf } from './prefix.js';
 import type { CountedCall, Traffic } from './traffic.js';
 
-/** Work from which a call shows in the tables before it ends. */
+/** A call that has cost this much appears in the tables even before it ends. */
 const PENDING_NANOS_MAX = 2_000_000;
 
 /** Adds up the work for a unary call. A small call is counted in one go at its end, and a long one as it goes. */
-export class CallWork implements CallCost {
+export class CallMeter implements CallCost {
   nanos = 0;
   keysRead = 0;
   /** The call has been counted. Its large answer may still be read, or its write applied. */
