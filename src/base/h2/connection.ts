@@ -16,8 +16,8 @@ import { HpackEncoder } from './hpack/encoder.js';
 import type { Inflow } from './inflow.js';
 import type { Limits } from './limits.js';
 import { RAPID_MS, STREAM_BYTES } from './limits.js';
-import type { PingAnswersOwner } from './ping-answers.js';
-import { PingAnswers } from './ping-answers.js';
+import type { PingAcksOwner } from './ping-acks.js';
+import { PingAcks } from './ping-acks.js';
 import { PingRule } from './ping-rule.js';
 import type { ReceiverOwner } from './receiver.js';
 import { Receiver } from './receiver.js';
@@ -62,13 +62,13 @@ const SLOW_WRITE_MS = 50;
 /**
  * HTTP/2 connection from its first byte:
  *
- *   open -> draining  GOAWAY with the largest id and a ping; after its answer, GOAWAY with the last id
+ *   open -> draining  GOAWAY with the largest id and a ping; after its ack, GOAWAY with the last id
  *        -> closing   nothing is read any more; queued bytes are sent, and the client may close first
  *        -> closed
  *
- * The receiver changes state, handlers queue answers, and `turn` writes once for all that happened in a turn.
+ * The receiver changes state, handlers queue responses, and `turn` writes once for all that happened in a turn.
  */
-export class Connection implements SocketListener, ReceiverOwner, SenderOwner, PingAnswersOwner {
+export class Connection implements SocketListener, ReceiverOwner, SenderOwner, PingAcksOwner {
   readonly limits: Limits;
   readonly clock: Clock;
   readonly wheel: DeadlineWheel;
@@ -88,7 +88,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly resets: Budget;
 
   pendingBytes = 0;
-  answerBytes = 0;
+  unaryResponseBytes = 0;
   unreadBytes = 0;
   partialBytes = 0;
   requestBytes = 0;
@@ -105,7 +105,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly #host: ConnectionHost;
   readonly #socket: Socket;
   readonly #receiver: Receiver;
-  readonly #pingAnswers = new PingAnswers(this);
+  readonly #pingAcks = new PingAcks(this);
   /** Bytes received after this turn's time was used up, or while the server had no room for them. */
   #inbox = NOTHING;
   readonly #awake: Stream[] = [];
@@ -287,7 +287,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   }
 
   dispatch(stream: UnaryStream): void {
-    if (this.answerBytes <= this.limits.holdCallsBytes && this.#held.length === 0) stream.run();
+    if (this.unaryResponseBytes <= this.limits.holdCallsBytes && this.#held.length === 0) stream.run();
     else this.#held.push(stream);
   }
 
@@ -324,7 +324,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.chargeReset();
   }
 
-  /** Charges nothing once there was an answer, or the client has waited for one. */
+  /** Charges nothing once there was a response, or the client has waited for one. */
   streamCancelled(stream: Stream): void {
     this.#forget(stream);
     if (!stream.answered && ((this.turnAt - stream.openedAt) | 0) < RAPID_MS) this.chargeReset();
@@ -407,7 +407,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     if (this.#state !== 'open' || this.#goaways > 0) return;
     this.#goaways = 1;
     this.#drainAt = this.clock.now();
-    // Requests in flight still count. The answer to the ping shows that no more will come (section 6.8).
+    // Requests in flight still count. The ack of the ping shows that no more will come (section 6.8).
     this.sender.goaway(INT31_MAX, Code.NO_ERROR, '');
     this.sender.ping(DRAIN_PING);
     this.schedule();
@@ -444,7 +444,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   }
 
   #disposeStreams(): void {
-    this.#pingAnswers.done();
+    this.#pingAcks.done();
     this.#held.clear();
     this.#drained.length = 0;
     this.#awake.length = 0;
@@ -471,12 +471,12 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     if (this.#state === 'closing') return this.#socket.end();
     this.#notifyDrained();
     this.#maybeFinish();
-    const mayRun = this.#held.length > 0 && this.answerBytes <= this.limits.holdCallsBytes;
+    const mayRun = this.#held.length > 0 && this.unaryResponseBytes <= this.limits.holdCallsBytes;
     if (mayRun || (this.sender.hasWork && !this.#socket.full)) this.schedule();
   }
 
   #runHeld(): void {
-    while (this.#held.length > 0 && this.answerBytes <= this.limits.holdCallsBytes) {
+    while (this.#held.length > 0 && this.unaryResponseBytes <= this.limits.holdCallsBytes) {
       const stream = this.#held.shift();
       if (stream !== undefined && !stream.closed) stream.run();
     }
@@ -485,9 +485,9 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #flush(): void {
     const { sender } = this;
     const hasControl = sender.controlBytes > 0;
-    const stays = hasControl && (sender.hasWork ? this.#pingAnswers.stay() : this.#pingAnswers.wait());
+    const stays = hasControl && (sender.hasWork ? this.#pingAcks.stay() : this.#pingAcks.wait());
     if (!sender.hasWork && (stays || !hasControl)) return;
-    if (hasControl && !stays) this.#pingAnswers.done();
+    if (hasControl && !stays) this.#pingAcks.done();
     const { slab } = this.#host;
     slab.begin();
     if (!stays) sender.gatherControl(slab);

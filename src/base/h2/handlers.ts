@@ -7,7 +7,7 @@ export interface Status {
   readonly message: string;
 }
 
-/** Call with one request and one answer. Answers after the end of the call are ignored. */
+/** Call with one request and one response. Responses after the end of the call are ignored. */
 export interface UnaryCall {
   /** The request message. Its memory is not written to again. */
   readonly request: Buffer;
@@ -15,7 +15,7 @@ export interface UnaryCall {
   readonly deadline: number;
   /** The call was answered or cancelled. */
   readonly isOver: boolean;
-  /** The answer is compressed. */
+  /** The response is compressed. */
   readonly usesGzip: boolean;
   /** Number of its stream. A connection's first is 1. */
   readonly id: number;
@@ -52,10 +52,10 @@ export interface StreamCall {
   readonly usesGzip: boolean;
   metadata(name: string): string | undefined;
   /**
-   * Set before the first message if the messages are chunks of one answer. The stream is then full after each large chunk, and
-   * its chunks count in `ClientMonitor.responseBytes` as the answers to unary calls do.
+   * Set before the first message if the messages are chunks of one response. The stream is then full after each large chunk, and
+   * its chunks count in `ClientMonitor.responseBytes` as the responses to unary calls do.
    */
-  isChunkedAnswer: boolean;
+  isChunkedResponse: boolean;
   readonly isTruncated: boolean;
   /** Requests one message: one `onMessage` or `onHalfClose` follows, never within this call. */
   read(): void;
@@ -108,12 +108,12 @@ export interface HttpRequest {
   headers(): Iterable<readonly [string, string]>;
   /** Requests a chunk of the body: one `onData` or `onEnd` follows, never within this call. */
   read(): void;
-  /** Starts the answer. Names are in lower case. Fields of a connection, like `transfer-encoding`, are left out. */
+  /** Starts the response. Names are in lower case. Fields of a connection, like `transfer-encoding`, are left out. */
   respond(status: number, headers: Iterable<readonly [string, string]>): void;
   /** Always takes the bytes. Returns false when full: then wait for `onDrain`. */
   write(body: Buffer): boolean;
   end(): void;
-  /** Ends the stream at once. The client sees an error, not a short answer. */
+  /** Ends the stream at once. The client sees an error, not a short response. */
   cancel(): void;
 }
 

@@ -11,11 +11,11 @@ import { Stream } from './stream.js';
 
 /** Fields that are not allowed in HTTP/2 (RFC 9113 section 8.2.2). */
 const NOT_SENT = /^(?:connection|proxy-connection|keep-alive|transfer-encoding|upgrade)$/;
-/** Allowed names and values. A client may reject a whole answer for one header that breaks them. */
+/** Allowed names and values. A client may reject a whole response for one header that breaks them. */
 const NAME = /^[!#$%&'*+.^_`|~0-9a-z-]+$/;
 const NOT_IN_VALUES = /[\0\r\n]|^[ \t]|[ \t]$/;
 
-/** Plain HTTP request (not gRPC) and its answer. */
+/** Plain HTTP request (not gRPC) and its response. */
 export class HttpExchange extends Stream implements HttpRequest {
   #listener: HttpListener | null = null;
   readonly #body = new RingBuffer<Buffer>(4);

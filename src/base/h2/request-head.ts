@@ -2,7 +2,7 @@ import { decodeTimeout } from './grpc/timeout.js';
 import type { Field } from './hpack/field.js';
 import { Name } from './hpack/field.js';
 
-/** Answer to an HTTP/2 request that gRPC does not allow: its status line and trailers. */
+/** Response to an HTTP/2 request that gRPC does not allow: its status line and trailers. */
 export interface Refusal {
   readonly httpStatus: number;
   readonly code: number;

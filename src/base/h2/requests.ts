@@ -109,7 +109,7 @@ export class Requests {
     connection.idleFrames.give(CONTROL_FRAMES_PER_CALL);
     if (connection.refusesStreams) return history.reset(id);
     if (bytes > limits.headerListBytesMax) {
-      return this.#answer(id, endStream, new RequestHead(), Texts.headersTooLarge, 431);
+      return this.#respond(id, endStream, new RequestHead(), Texts.headersTooLarge, 431);
     }
     if (head === null || (endStream && head.contentLength > 0)) return connection.resetStream(id, Code.PROTOCOL_ERROR);
     if (streams.size >= (limits.concurrentStreamsMax || STREAMS_MAX)) {
@@ -122,7 +122,7 @@ export class Requests {
 
   #onHttp(id: number, endStream: boolean, head: RequestHead): void {
     const { handlers } = this.#connection;
-    if (handlers.http === undefined) return this.#answer(id, endStream, head, notGrpc(head.contentType), 415);
+    if (handlers.http === undefined) return this.#respond(id, endStream, head, notGrpc(head.contentType), 415);
     const exchange = new HttpExchange(this.#connection, id, head);
     this.#begin(exchange, endStream);
     exchange.open((request) => handlers.http!(request));
@@ -136,14 +136,14 @@ export class Requests {
       head.refusal ??= refusalOf(head);
     }
     const { refusal } = head;
-    if (refusal !== null) return this.#answer(id, endStream, head, refusal, refusal.httpStatus);
+    if (refusal !== null) return this.#respond(id, endStream, head, refusal, refusal.httpStatus);
     head.route ??= connection.handlers.lookup(head.path);
     const handler = head.route as GrpcHandler;
-    if (handler.kind === 'refused') return this.#answer(id, endStream, head, handler.status, 200);
+    if (handler.kind === 'refused') return this.#respond(id, endStream, head, handler.status, 200);
     if (head.encoding !== '' && head.encoding !== 'identity' && head.encoding !== 'gzip') {
-      return this.#answer(id, endStream, head, unknownEncoding(head.encoding), 200);
+      return this.#respond(id, endStream, head, unknownEncoding(head.encoding), 200);
     }
-    if (head.timeoutMs === 0) return this.#answer(id, endStream, head, Texts.deadline, 200);
+    if (head.timeoutMs === 0) return this.#respond(id, endStream, head, Texts.deadline, 200);
     if (handler.kind === 'unary') {
       const call = new UnaryStream(connection, id, head, handler);
       this.#begin(call, endStream);
@@ -159,10 +159,10 @@ export class Requests {
   }
 
   /** Answers a request without a handler. */
-  #answer(id: number, endStream: boolean, head: RequestHead, status: Status, httpStatus: number): void {
+  #respond(id: number, endStream: boolean, head: RequestHead, status: Status, httpStatus: number): void {
     const call = new RefusedCall(this.#connection, id, head, status, httpStatus);
     this.#begin(call, endStream);
-    call.answer();
+    call.respond();
   }
 
   #begin(stream: Stream, endStream: boolean): void {

@@ -21,7 +21,7 @@ const TURN_BYTES = 256 << 10;
  * are long, and a watch must be able to send all events of one turn in one write.
  */
 const TURN_PART = 1 / 8;
-/** The same limit on a slow link, where answers to pings and to small calls wait until the whole write is sent. */
+/** The same limit on a slow link, where ping acks and small responses wait until the whole write is sent. */
 const THIN_TURN_BYTES = 32 << 10;
 /** Body bytes that a stream may send before the next stream's turn. */
 const QUANTUM_BYTES = FRAME_BYTES_DEFAULT;
@@ -36,7 +36,7 @@ export interface SenderOwner {
   readonly peer: PeerSettings;
   readonly pings: PingRule;
   readonly inFlight: SendWindow;
-  /** Budget for control frames; answers pay into it. */
+  /** The client's allowance of control frames, which each response increases. */
   readonly idleFrames: Budget;
   /** Called when a full stream has sent enough for its handler to continue. */
   streamDrained(stream: Stream): void;
@@ -46,7 +46,7 @@ export interface SenderOwner {
 
 /**
  * Outgoing side of a connection. Control frames collect in a buffer of their own and go first. Streams with data are in
- * a ring and send one quantum per turn, so that a huge answer and a tiny one both make progress:
+ * a ring and send one quantum per turn, so that a huge response and a tiny one both make progress:
  *
  *   ready     streams with data and an open window
  *   blocked   streams that only wait for the connection's window
@@ -57,7 +57,7 @@ export class Sender {
   readonly #connection: SenderOwner;
   #control: Buffer = Buffer.allocUnsafe(CONTROL_BYTES_FIRST);
   #controlEnd = 0;
-  /** Part of #controlEnd for answers to pings, which do not request a write by themselves. */
+  /** Part of #controlEnd for ping acks, which do not request a write by themselves. */
   #pingBytes = 0;
   /** Part of these for pings that only measure bandwidth. */
   #probeBytes = 0;
@@ -202,7 +202,7 @@ export class Sender {
     return bytes;
   }
 
-  /** The answer to a ping shows that the client has read all before it. The token is random, so that it cannot be guessed. */
+  /** The ack of a ping shows that the client has read all before it. The token is random, so that it cannot be guessed. */
   #probe(slab: WriteSlab, offset: number): void {
     const token = randomInt(2 ** 30);
     this.#probes.push({ token, offset });

@@ -127,12 +127,12 @@ export class H2Server implements ConnectionHost {
     if (this.#closing) connection.drain();
   }
 
-  /** Announces a `flush` in this turn, so that the answers until then need no turn of their own. */
+  /** Announces a `flush` in this turn, so that the responses until then need no turn of their own. */
   expectFlush(): void {
     this.#isTurnDue = true;
   }
 
-  /** Writes the answers made so far, instead of at the end of the turn, before which more input may be handled. */
+  /** Writes the responses made so far, instead of at the end of the turn, before which more input may be handled. */
   flush(): void {
     this.#turn();
   }

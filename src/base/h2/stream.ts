@@ -27,7 +27,7 @@ export interface StreamOwner {
   readonly certificateName: string;
   /** Queued bytes over all streams that are not paced, and the part of them that answers unary calls. */
   pendingBytes: number;
-  answerBytes: number;
+  unaryResponseBytes: number;
   /** Bytes that all streams have sent. */
   readonly sentBytes: number;
   readonly monitor: ClientMonitor;
@@ -51,7 +51,7 @@ export interface StreamOwner {
  * Stream opened by a client (RFC 9113 section 5.1). Each side has its own state:
  *
  *   client   open -> remoteEnded               (END_STREAM)
- *   server   open -> finished -> closed        (the answer is complete; END_STREAM was sent)
+ *   server   open -> finished -> closed        (the response is complete; END_STREAM was sent)
  *
  * RST_STREAM of either side and the end of the connection set `closed` at once. Subclasses interpret the bytes.
  */
@@ -100,8 +100,8 @@ export abstract class Stream implements Timed, SendQueue {
   isQueued = false;
   /** The stream's handler bounds the queued bytes, so they are no part of connection.pendingBytes and hold up no other call. */
   isPaced = false;
-  /** See `StreamCall.isChunkedAnswer`. */
-  isChunkedAnswer = false;
+  /** See `StreamCall.isChunkedResponse`. */
+  isChunkedResponse = false;
   /** The listener waits for `onDrain`. */
   isFull = false;
   /** The request waits for room in the server, so its window is not renewed (memory/admission.ts). */
@@ -137,7 +137,7 @@ export abstract class Stream implements Timed, SendQueue {
   get trailerBlockIsNone(): boolean {
     return false;
   }
-  /** Whether the stream has a single answer, which its handler cannot hold back. */
+  /** Whether the stream has a single response, which its handler cannot hold back. */
   get isUnary(): boolean {
     return false;
   }
@@ -170,8 +170,8 @@ export abstract class Stream implements Timed, SendQueue {
     this.pendingBytes += bytes;
     if (this.isPaced) return;
     this.connection.pendingBytes += bytes;
-    if (this.isUnary) this.connection.answerBytes += bytes;
-    if (this.isUnary || this.isChunkedAnswer) this.connection.monitor.responseBytes += bytes;
+    if (this.isUnary) this.connection.unaryResponseBytes += bytes;
+    if (this.isUnary || this.isChunkedResponse) this.connection.monitor.responseBytes += bytes;
   }
 
   /** Moves on to the next buffer after the current one was sent. */
@@ -229,7 +229,7 @@ export abstract class Stream implements Timed, SendQueue {
     for (let i = 0; more !== undefined && i < more.length; i++) visit(more.at(i), more.at(i).length);
   }
 
-  /** Marks the answer as complete. */
+  /** Marks the response as complete. */
   protected finish(): void {
     if (this.finished) return;
     this.finished = true;
@@ -243,7 +243,7 @@ export abstract class Stream implements Timed, SendQueue {
 
   /** Whether the stream holds one chunk at a time, which is all that its handler has reserved memory for. */
   get #queuesLittle(): boolean {
-    return this.isPaced || this.isChunkedAnswer || this.#clientReader?.isReserved === true;
+    return this.isPaced || this.isChunkedResponse || this.#clientReader?.isReserved === true;
   }
 
   /** Whether the handler may continue to send; if not, `onDrain` follows. */
@@ -266,7 +266,7 @@ export abstract class Stream implements Timed, SendQueue {
     this.connection.renewWindow();
   }
 
-  /** Ends the stream at once, without an answer. */
+  /** Ends the stream at once, without a response. */
   protected abort(code: ErrorCode = ErrorCode.CANCEL): void {
     if (!this.closed) this.connection.resetStream(this.id, code);
   }

@@ -5,13 +5,13 @@ import { focus } from './mutant.js';
 /** A run that is as short as can be, since the drill at its end finds these bugs. */
 const IN_DRILL = { settings: focus([], { members: 1, loadMs: 100 }), needs: hasMemoryDrill };
 
-/** Makes an apply read all rows for the parts of an answer that have this field. */
+/** Makes an apply read all rows for the parts of a response that have this field. */
 function readsAtApply(field: string): Mutant['edits'] {
   const rows = `const { mains, subs, count: found } = space.index.range(req.key, req.rangeEnd || undefined, revision, 0);
     const kvs = mains.map((main, i) => space.row(main, subs[i]));`;
   const from = 'const result = readKey(';
   const to = `if ('${field}' in holder) { ${rows} return fillIn(holder, { kvs, more: false, count: found }); } ${from}`;
-  return [{ file: 'store/mvcc/answer-rows.js', from, to }];
+  return [{ file: 'store/mvcc/response-rows.js', from, to }];
 }
 
 export const MEMORY_MUTANTS: readonly Mutant[] = [

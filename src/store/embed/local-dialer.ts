@@ -23,7 +23,7 @@ const REMOTE = 'in-process';
 
 /**
  * Connections to the member of this process. Calls go to the router without a socket, by the same rules as others. They
- * start at the end of a turn, and answers leave after the member's own work, so that neither runs inside the other.
+ * start at the end of a turn, and responses leave after the member's own work, so that neither runs inside the other.
  */
 export class LocalDialer implements Dialer, Connection {
   readonly #router: Router;
@@ -77,14 +77,14 @@ export class LocalDialer implements Dialer, Connection {
     return call.client;
   }
 
-  /** Makes a call with one answer to an rpc that is a stream only for the router (Lock, Campaign). */
+  /** Makes a call with one response to an rpc that is a stream only for the router (Lock, Campaign). */
   #single(path: string, request: Buffer, options: TransportCallOptions, done: UnaryDone): TransportCall {
-    let answer: Buffer | null = null;
+    let response: Buffer | null = null;
     const stream = this.stream(path, options, {
       message: (reply) => {
-        answer = reply;
+        response = reply;
       },
-      end: (status) => done(status, status.code === Code.OK ? answer : null),
+      end: (status) => done(status, status.code === Code.OK ? response : null),
     });
     stream.send(request);
     stream.finish();
@@ -203,7 +203,7 @@ class LocalStream extends StreamCall implements SendQueue {
   #finished = false;
   /** The member waits for a message. */
   #wanted = false;
-  readonly #answers = new RingBuffer<Buffer>(4);
+  readonly #responses = new RingBuffer<Buffer>(4);
   pendingBytes = 0;
   progressBytes = 0;
   readonly countsOnlyUnderPressure = true;
@@ -271,7 +271,7 @@ class LocalStream extends StreamCall implements SendQueue {
     if (this.#status !== null) return true;
     this.#callMetrics.give(message.length);
     this.trace?.sent(message);
-    this.#answers.push(message);
+    this.#responses.push(message);
     this.pendingBytes += message.length;
     this.#full ||= this.pendingBytes > AHEAD_BYTES_MAX;
     if (this.#full) this.#monitor.track(this.#reader);
@@ -299,7 +299,7 @@ class LocalStream extends StreamCall implements SendQueue {
   }
 
   #discard(status: Status): void {
-    this.#answers.clear();
+    this.#responses.clear();
     this.pendingBytes = 0;
     this.end(status);
   }
@@ -329,13 +329,13 @@ class LocalStream extends StreamCall implements SendQueue {
   #flush(): void {
     this.#flushing = false;
     while (!this.#paused && !this.#silent) {
-      const message = this.#answers.shift();
+      const message = this.#responses.shift();
       if (message === undefined) break;
       this.pendingBytes -= message.length;
       this.progressBytes += message.length;
       this.#handlers.message(message);
     }
-    if (this.#silent || this.#answers.length > 0) return;
+    if (this.#silent || this.#responses.length > 0) return;
     if (this.#status !== null) {
       this.#silent = true;
       this.#handlers.end(this.#status);

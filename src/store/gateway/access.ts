@@ -34,7 +34,7 @@ export class Access {
 
   /**
    * Refuses calls of the API by pages of other sites; null: allowed. CORS headers alone only keep such a page from
-   * reading the answer, after its request was executed. Programs send no Origin.
+   * reading the response, after its request was executed. Programs send no Origin.
    */
   foreignPage(request: HttpRequest): HttpResponse | null {
     const origin = request.header('origin');

@@ -10,11 +10,11 @@ import { tryRead } from './reads.js';
  * `serializable=true` skips the leader and the quorum.
  */
 export function healthHandler(member: MemberApi, counts: HealthCounts): HttpHandler {
-  return onlyGet((request, answer) => {
+  return onlyGet((request, done) => {
     const respond = (response: HttpResponse): void => {
       if (response.status === 200) counts.success++;
       else counts.failures++;
-      answer(response);
+      done(response);
     };
     const excluded = new Set(request.query.getAll('exclude'));
     const serializable = request.query.get('serializable') === 'true';

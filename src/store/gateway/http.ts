@@ -18,13 +18,13 @@ export interface HttpRequest {
   header(name: string): string | undefined;
 }
 
-/** Receives a request's body, and events of its answer. */
+/** Receives a request's body, and events of its response. */
 export interface ExchangeListener {
   onData(chunk: Buffer): void;
   onEnd(): void;
   /** Called when there is room again after a `write` that returned false. */
   onDrain(): void;
-  /** Called once, as the last one: the answer is complete, or the client has gone. */
+  /** Called once, as the last one: the response is complete, or the client has gone. */
   onClose(): void;
 }
 
@@ -35,7 +35,7 @@ export interface BodyRules {
   readonly budget: { readonly bytesMax: number; take(bytes: number): boolean; give(bytes: number): void };
 }
 
-/** Request with its body, and an answer in chunks. */
+/** Request with its body, and a response in chunks. */
 export interface HttpExchange extends HttpRequest {
   /** Whether the connection has closed. Only for those who keep an exchange waiting: a later listener would not be told. */
   readonly isAbandoned?: boolean;
@@ -47,11 +47,11 @@ export interface HttpExchange extends HttpRequest {
   respond(status: number, headers: Readonly<Record<string, string>>): void;
   /** Always takes the bytes. Returns false when full: then wait for `onDrain`. */
   write(bytes: string | Buffer): boolean;
-  /** @param last last chunk. If it is the only one, the answer has a Content-Length */
+  /** @param last last chunk. If it is the only one, the response has a Content-Length */
   end(last?: string | Buffer): void;
-  /** Closes the connection after the answer, without reading the rest of the body. */
+  /** Closes the connection after the response, without reading the rest of the body. */
   hangUp(): void;
-  /** Ends the exchange at once. The client sees an error, not a short answer. */
+  /** Ends the exchange at once. The client sees an error, not a short response. */
   abort(): void;
 }
 
@@ -61,7 +61,7 @@ export interface HttpResponse {
   readonly body: string | Buffer;
 }
 
-/** Takes the single answer of a handler, before or after the handler has returned. */
+/** Takes the single response of a handler, before or after the handler has returned. */
 export type Respond = (response: HttpResponse) => void;
 
 export type HttpHandler = (request: HttpRequest, respond: Respond) => void;

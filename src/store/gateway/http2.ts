@@ -77,7 +77,7 @@ class H2Exchange implements HttpExchange, HttpListener {
     this.#request.end();
   }
 
-  /** Does nothing: the stream ends with its answer, and the connection also serves other requests. */
+  /** Does nothing: the stream ends with its response, and the connection also serves other requests. */
   hangUp(): void {}
 
   abort(): void {

@@ -10,7 +10,7 @@ import { JsonError } from './json/json-error.js';
 export interface JsonCall {
   readonly context: GatewayContext;
   readonly exchange: HttpExchange;
-  /** Headers for every answer. */
+  /** Headers for every response. */
   readonly cors: Headers;
   /** ms on the monotonic clock; 0: none. */
   readonly deadline: number;

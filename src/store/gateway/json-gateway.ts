@@ -22,7 +22,7 @@ const NOT_FOUND: Status = { code: Code.NOT_FOUND, message: 'Not Found' };
 const NOT_ALLOWED: Status = { code: Code.UNIMPLEMENTED, message: 'Method Not Allowed' };
 
 /**
- * JSON gateway, compatible with etcd's: each path is an rpc, the body its request, the answer its response. Creates a
+ * JSON gateway, compatible with etcd's: each path is an rpc, and the HTTP bodies are its request and its response. Creates a
  * call object for each and passes it to the router, like any transport.
  */
 export class JsonGateway {
@@ -46,7 +46,7 @@ export class JsonGateway {
     }
   }
 
-  /** @param path clean, and below /v3/ @param cors headers for every answer */
+  /** @param path clean, and below /v3/ @param cors headers for every response */
   handle(exchange: HttpExchange, path: string, cors: Headers): void {
     const context = this.#context;
     const route = this.#routes.get(path);

@@ -16,7 +16,7 @@ import { metadataOf } from './metadata.js';
 /**
  * Streaming call as JSON: messages follow each other in the body, and each response is a line. An unreadable message
  * only ends the client's side, like in grpc-gateway. Lock and Campaign are streams only for the router: they have one
- * answer in the usual form.
+ * response in the usual form.
  */
 export class JsonStream extends StreamCall implements ExchangeListener {
   readonly #call: JsonCall;
@@ -36,7 +36,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   #reading = false;
   #halfClosed = false;
   #hasHead = false;
-  #answer: Buffer | null = null;
+  #response: Buffer | null = null;
   #ended = false;
   /** Bytes of the parts of a message that are still to come, and whether none has come yet. */
   #restBytes = 0;
@@ -114,7 +114,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
       this.trace?.sent(message);
     }
     if (!this.#route.rpc.serverStreaming) {
-      this.#answer = message;
+      this.#response = message;
       return true;
     }
     this.#head();
@@ -194,7 +194,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   #reply(): void {
     const { response: codec } = this.#route.rpc;
     const { exchange, cors } = this.#call;
-    const body = toJson(codec, codec.decode(this.#answer ?? Buffer.alloc(0)));
+    const body = toJson(codec, codec.decode(this.#response ?? Buffer.alloc(0)));
     exchange.respond(200, { ...cors, ...FROM_GRPC, 'Content-Length': String(Buffer.byteLength(body)) });
     exchange.end(body);
   }

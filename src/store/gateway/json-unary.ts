@@ -81,7 +81,7 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     exchange.end(body);
   }
 
-  /** Sends a large answer without a Content-Length. A stop waits until it is complete. */
+  /** Sends a large response without a Content-Length. A stop waits until it is complete. */
   override replyInParts(outline: ResponseOutline, bytes: number, listener: PartListener): PartSink {
     this.#end(Code.OK, bytes);
     this.#callMetrics.give(bytes);

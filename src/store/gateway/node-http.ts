@@ -80,7 +80,7 @@ export function httpServerOf(
       });
   });
   server.on('clientError', (err: NodeJS.ErrnoException, socket) => {
-    // The bytes are not HTTP, so there is no answer, as with etcd's multiplexer.
+    // The bytes are not HTTP, so there is no response, as with etcd's multiplexer.
     if (err.code === 'HPE_INVALID_METHOD' || !socket.writable) return void socket.destroy();
     if (err.code === 'HPE_HEADER_OVERFLOW') return hangUpWith(socket, '431 Request Header Fields Too Large');
     if (err.code === 'ERR_HTTP_REQUEST_TIMEOUT') return hangUpWith(socket, '408 Request Timeout');
@@ -95,7 +95,7 @@ export function httpServerOf(
 function hangUpWith(socket: Duplex, status: string, why = ''): void {
   const text = `${status}${why}`;
   socket.end(`HTTP/1.1 ${text}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${text}`);
-  // The rest is read and dropped. Left unread, it would reset the connection before the answer arrives.
+  // The rest is read and dropped. Left unread, it would reset the connection before the response arrives.
   socket.resume();
   // The client may never stop sending.
   setTimeout(() => socket.destroy(), REST_MS).unref();
@@ -109,7 +109,7 @@ class NodeExchange extends NodeRequest implements HttpExchange {
   #listener: ExchangeListener | null = null;
   #wanted = false;
   #told = false;
-  /** The connection ends with the answer, even if the client still sends. */
+  /** The connection ends with the response, even if the client still sends. */
   #hangsUp = false;
   #ended = false;
   #isChunked = false;

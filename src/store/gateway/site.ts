@@ -72,21 +72,21 @@ export class Site {
 
   handle(exchange: HttpExchange): void {
     const refused = this.#access.refusal(exchange) ?? this.#refusedCertificate(exchange);
-    if (refused !== null) return answer(exchange, {}, refused);
+    if (refused !== null) return respond(exchange, {}, refused);
     const cors = this.#access.headers(exchange.header('origin'));
-    if (exchange.method === 'OPTIONS') return answer(exchange, cors, this.#preflight(exchange));
+    if (exchange.method === 'OPTIONS') return respond(exchange, cors, this.#preflight(exchange));
     const path = exchange.path.startsWith('/v3beta/') ? `/v3/${exchange.path.slice(8)}` : exchange.path;
     const clean = this.#gateway !== null && path === '/v3' ? '/v3/' : cleanPath(path);
-    if (clean !== path) return answer(exchange, cors, moved(exchange, clean));
+    if (clean !== path) return respond(exchange, cors, moved(exchange, clean));
     const foreign = path.startsWith('/debug/') ? this.#access.foreignPage(exchange) : null;
-    if (foreign !== null) return answer(exchange, cors, foreign);
+    if (foreign !== null) return respond(exchange, cors, foreign);
     const handler = this.#paths.get(path);
-    if (handler !== undefined) return handler(exchange, (response) => answer(exchange, cors, response));
+    if (handler !== undefined) return handler(exchange, (response) => respond(exchange, cors, response));
     if (this.#gateway !== null && path.startsWith('/v3/')) {
       const other = this.#access.foreignPage(exchange);
-      return other === null ? this.#gateway.handle(exchange, path, cors) : answer(exchange, cors, other);
+      return other === null ? this.#gateway.handle(exchange, path, cors) : respond(exchange, cors, other);
     }
-    answer(exchange, cors, (this.#hasPage ? toPage(exchange) : null) ?? notFound());
+    respond(exchange, cors, (this.#hasPage ? toPage(exchange) : null) ?? notFound());
   }
 
   /** Calls back when all calls of the gateway have ended, or after `ms`. */
@@ -141,7 +141,7 @@ function* operatorPaths(member: MemberApi, log: Logger, options: SiteOptions): G
   for (const [name, handler] of profiles) yield [`${PROFILES}${name}`, handler];
 }
 
-function answer(exchange: HttpExchange, cors: Readonly<Record<string, string>>, response: HttpResponse): void {
+function respond(exchange: HttpExchange, cors: Readonly<Record<string, string>>, response: HttpResponse): void {
   const { status, headers, body } = response;
   exchange.respond(status, { ...cors, ...headers, 'Content-Length': String(Buffer.byteLength(body)) });
   exchange.end(body);

@@ -23,8 +23,8 @@ interface Options {
 }
 
 /**
- * A WebSocket as a POST to the gateway, as in etcd: the client's messages are the body, and each line of the answer is a
- * message. The handshake happens in `listen`, so a request that the site refuses gets an ordinary HTTP answer.
+ * A WebSocket as a POST to the gateway, as in etcd: the client's messages are the body, and each line of the response is a
+ * message. The handshake happens in `listen`, so a request that the site refuses gets an ordinary HTTP response.
  */
 export class WebSocketExchange extends NodeRequest implements HttpExchange {
   readonly #in: IncomingMessage;
@@ -169,7 +169,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     });
   }
 
-  /** Every answer closes the connection. */
+  /** Every response closes the connection. */
   hangUp(): void {}
 
   abort(): void {

@@ -2,11 +2,11 @@ import { decodeKeyValue } from '../../base/wire/key-value.js';
 import type { PutRequest } from '../../base/wire/put.js';
 import type { RequestOp, ResponsePart, TxnRequest } from '../../base/wire/txn.js';
 import { OpKind, txnPart } from '../../base/wire/txn.js';
-import type { PutAnswer } from './answer-rows.js';
 import { refuseRevision } from './check-range.js';
 import { evaluate, evaluateSlices, isQuick } from './compare.js';
 import { deleteRange } from './deletion.js';
 import type { Keyspace } from './keyspace.js';
+import type { PutResponseFields } from './response-rows.js';
 import type { Slices, Turn } from './slices.js';
 import type { LeaseAttachments, TxnResult, WriteRefusal } from './types.js';
 import type { WriteTxn } from './write-txn.js';
@@ -103,7 +103,7 @@ function readsRow(req: PutRequest): boolean {
 function executeOne(txn: WriteTxn, op: SimpleOp): ResponsePart {
   if (op.kind === OpKind.PUT) return executePut(txn, op.request, { kind: op.kind, revision: 0, prevKv: null });
   const part = { kind: op.kind, revision: txn.revision, kvs: NO_ROWS, more: false, count: 0 };
-  txn.answer?.add(txn, op.request, part);
+  txn.responseRows?.add(txn, op.request, part);
   return part;
 }
 
@@ -116,9 +116,9 @@ export function refusePut(space: Keyspace, leases: LeaseAttachments | null, req:
 
 const EMPTY = Buffer.alloc(0);
 
-/** Puts a key, and fills in the answer. */
-export function executePut<T extends PutAnswer>(txn: WriteTxn, req: PutRequest, answer: T): T {
-  if (req.prevKv) txn.answer?.addPrevious(txn, req.key, '', answer);
+/** Puts a key, and fills in the response. */
+export function executePut<T extends PutResponseFields>(txn: WriteTxn, req: PutRequest, response: T): T {
+  if (req.prevKv) txn.responseRows?.addPrevious(txn, req.key, '', response);
   let { value, lease } = req;
   if (readsRow(req)) {
     const entry = txn.space.index.get(req.key);
@@ -129,8 +129,8 @@ export function executePut<T extends PutAnswer>(txn: WriteTxn, req: PutRequest, 
     if (req.ignoreLease) lease = kv?.lease ?? 0n;
   }
   txn.put(req.key, value, lease);
-  answer.revision = txn.revision;
-  return answer;
+  response.revision = txn.revision;
+  return response;
 }
 
 function exists(space: Keyspace, key: string): boolean {

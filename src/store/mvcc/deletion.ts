@@ -1,28 +1,28 @@
 import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
-import type { DeleteAnswer } from './answer-rows.js';
 import type { KeyEntry } from './keys/key-entry.js';
+import type { DeleteResponseFields } from './response-rows.js';
 import { sortInSlices } from './slice-sort.js';
 import type { Slices, Turn } from './slices.js';
 import type { DeleteRangeResult } from './types.js';
 import type { WriteTxn } from './write-txn.js';
 
-/** Deletes a range key by key, in order, and fills in the answer. */
-export function* deleteRange<T extends DeleteAnswer>(
+/** Deletes a range key by key, in order, and fills in the response. */
+export function* deleteRange<T extends DeleteResponseFields>(
   txn: WriteTxn,
   req: DeleteRangeRequest,
   turn: Turn,
-  answer: T,
+  response: T,
 ): Slices<T> {
   const { rangeEnd } = req;
-  if (req.prevKv) txn.answer?.addPrevious(txn, req.key, rangeEnd, answer);
+  if (req.prevKv) txn.responseRows?.addPrevious(txn, req.key, rangeEnd, response);
   for (let from = req.key; ; ) {
     if (turn.keys <= 0) yield;
     const most = turn.keys;
     const entries = txn.deleteRange(from, rangeEnd, most);
-    answer.deleted += entries.length;
-    answer.revision = txn.revision;
+    response.deleted += entries.length;
+    response.revision = txn.revision;
     turn.keys -= entries.length;
-    if (rangeEnd === '' || entries.length < most) return answer;
+    if (rangeEnd === '' || entries.length < most) return response;
     from = `${(entries[entries.length - 1] as KeyEntry).key}\0`;
   }
 }

@@ -6,7 +6,6 @@ import type { RangeRequest } from '../../base/wire/range.js';
 import type { RequestOp, TxnRequest } from '../../base/wire/txn.js';
 import { rangePart } from '../../base/wire/txn.js';
 import type { Backend, BackendError } from '../storage/backend/index.js';
-import { AnswerRows, fillIn } from './answer-rows.js';
 import {
   choosePath,
   chooseSimplePath,
@@ -31,6 +30,7 @@ import { readRange } from './read/blocking.js';
 import type { Reading } from './read/reading.js';
 import { ReadScheduler } from './read/scheduler.js';
 import { readKey } from './read/single-key.js';
+import { fillIn, ResponseRows } from './response-rows.js';
 import type { Slices, Turn } from './slices.js';
 import type {
   Caller,
@@ -94,7 +94,7 @@ export class MvccStore {
   /** Called when that transaction is complete, before any read. */
   #then: (() => void) | null = null;
   readonly #reads: ReadScheduler;
-  readonly #answerRows: AnswerRows;
+  readonly #responseRows: ResponseRows;
   #woken = false;
   /** A compaction pauses between two steps. */
   #resting = false;
@@ -116,7 +116,7 @@ export class MvccStore {
       () => this.#wake(),
       () => this.isOverloaded(),
     );
-    this.#answerRows = new AnswerRows(this.#reads);
+    this.#responseRows = new ResponseRows(this.#reads);
     this.watch = new WatchHub(this.#space, { ...options, wake: () => this.#wake() });
     this.#txn = new WriteTxn(leases, this.watch.recorded);
     if (this.#compactor.pending) this.#wake();
@@ -245,12 +245,12 @@ export class MvccStore {
    * Reads the rows that an apply has left `unread`. Call it before the next apply. May call back before it returns.
    * The result is 'compacted' if the read had to wait for memory or for a snapshot, and a compaction came meanwhile.
    */
-  readAnswer<T extends WriteResult>(applied: T, cb: ReadCallback<T>, caller: Caller = LISTENING): void {
+  readResponseRows<T extends WriteResult>(applied: T, cb: ReadCallback<T>, caller: Caller = LISTENING): void {
     const { unread } = applied;
     if (unread === undefined) return cb(null, applied);
     const reading: Reading = { compare: NONE, success: unread.ranges, failure: NONE, within: unread };
     this.#reads.read(this.#space, reading, caller, (err, result) => {
-      if (err === null && result === null) return this.whenReadable(() => this.readAnswer(applied, cb, caller));
+      if (err === null && result === null) return this.whenReadable(() => this.readResponseRows(applied, cb, caller));
       if (result === null || typeof result === 'string') return cb(err, result);
       const { ranges, large } = result;
       for (const [i, holder] of unread.holders.entries()) fillIn(holder, ranges[i]!);
@@ -302,20 +302,20 @@ export class MvccStore {
 
   // --- apply ---
 
-  /** @param isAnswered whether a client of this member waits for the result. If not, the result has no rows */
-  applyPut(req: PutRequest, isAnswered = true): PutResult | WriteRefusal {
+  /** @param needsResponse whether a client of this member waits for the result. If not, the result has no rows */
+  applyPut(req: PutRequest, needsResponse = true): PutResult | WriteRefusal {
     const space = this.#space;
     const refusal = refusePut(space, this.#leases, req);
     if (refusal !== null) return refusal;
     this.#counts.put(req);
-    return this.#commit(executePut(this.#openTxn({ isAnswered }), req, { revision: 0, prevKv: null }));
+    return this.#commit(executePut(this.#openTxn({ needsResponse }), req, { revision: 0, prevKv: null }));
   }
 
   /** @returns null: not done yet. Nothing else may be applied until `goOn` returns the result, and reads wait */
-  beginDeleteRange(req: DeleteRangeRequest, isAnswered = true): DeleteRangeResult | null {
+  beginDeleteRange(req: DeleteRangeRequest, needsResponse = true): DeleteRangeResult | null {
     this.#counts.deleteRange(req);
     return this.#run(
-      deleteRange(this.#openTxn({ isAnswered }), req, this.#turn, { revision: 0, deleted: 0, prevKvs: NONE }),
+      deleteRange(this.#openTxn({ needsResponse }), req, this.#turn, { revision: 0, deleted: 0, prevKvs: NONE }),
     );
   }
 
@@ -328,15 +328,15 @@ export class MvccStore {
   beginDeleteKeys(keys: string[], then: () => void): DeleteRangeResult | null {
     this.#then = then;
     this.#counts.deleteKeys(keys.length);
-    return this.#run(deleteKeys(this.#openTxn({ isAnswered: false }), keys, this.#turn));
+    return this.#run(deleteKeys(this.#openTxn({ needsResponse: false }), keys, this.#turn));
   }
 
   /** Applies a transaction completely or not at all. @returns as `beginDeleteRange` */
-  beginTxn(req: TxnRequest, isAnswered = true): TxnResult | WriteRefusal | null {
+  beginTxn(req: TxnRequest, needsResponse = true): TxnResult | WriteRefusal | null {
     const path = chooseSimplePath(this.#space, req);
-    if (path === null) return this.#run(this.#inSlices(this.#openTxn({ isAnswered }), req));
+    if (path === null) return this.#run(this.#inSlices(this.#openTxn({ needsResponse }), req));
     const refusal = refusePath(this.#space, this.#leases, path);
-    return refusal ?? this.#counted(req, this.#commit(executeSimple(this.#openTxn({ isAnswered }), path)));
+    return refusal ?? this.#counted(req, this.#commit(executeSimple(this.#openTxn({ needsResponse }), path)));
   }
 
   *#inSlices(txn: WriteTxn, req: TxnRequest): Slices<TxnResult | WriteRefusal> {
@@ -349,9 +349,9 @@ export class MvccStore {
     return result;
   }
 
-  #openTxn({ isAnswered }: { isAnswered: boolean }): WriteTxn {
+  #openTxn({ needsResponse }: { needsResponse: boolean }): WriteTxn {
     this.watch.recorded.begin(this.watch.isWatched);
-    this.#txn.begin(this.#space, isAnswered ? this.#answerRows : null);
+    this.#txn.begin(this.#space, needsResponse ? this.#responseRows : null);
     return this.#txn;
   }
 
@@ -552,7 +552,7 @@ export class MvccStore {
   }
 
   #commit<T extends Applied | PutResult>(result: T): T {
-    const unread = this.#answerRows.take();
+    const unread = this.#responseRows.take();
     if (unread !== null) (result as WriteResult).unread = unread;
     const count = this.#txn.commit();
     this.applyMeter?.add('key-changed', count);

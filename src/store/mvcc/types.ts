@@ -10,7 +10,7 @@ export type ReadRefusal = 'compacted' | 'future';
 /** Reason why an applied write changes nothing. */
 export type WriteRefusal = ReadRefusal | 'lease-not-found' | 'key-not-found';
 
-/** Reason why a large read was given up: its caller left, the answer would not fit into a message, or the read into memory. */
+/** Reason why a large read was given up: its caller left, the response would not fit into a message, or the read into memory. */
 export type ReadAbortReason = 'abandoned' | 'too-large' | 'no-memory';
 
 /** Gets an error or a result; with neither, the content was replaced: read again. */
@@ -33,11 +33,11 @@ export interface Caller {
 
 export type RowsCallback = (err: BackendError | null, rows: readonly Buffer[]) => void;
 
-/** Rows of a large answer, which are read as they are asked for. Compactions and snapshots do not change them. */
+/** Rows of a large response, which are read as they are asked for. Compactions and snapshots do not change them. */
 export interface LargeRows {
   /** Bytes of the rows of each range, as fields of the response. */
   readonly sizes: readonly number[];
-  /** Other clients wait for the memory that this answer holds. */
+  /** Other clients wait for the memory that this response holds. */
   readonly isWanted: boolean;
   /** Whether it may keep rows on the disk that a compaction has deleted. */
   readonly pinsRows: boolean;
@@ -53,7 +53,7 @@ export interface LargeRows {
   close(): void;
 }
 
-/** Answer to a range. Rows are marshalled KeyValues, to be spliced into a response; their bytes must not be changed. */
+/** Response to a range. Rows are marshalled KeyValues, to be spliced into a response; their bytes must not be changed. */
 export interface RangeResult {
   /** Revision of the store for the header, not the one that was read. */
   readonly revision: number;
@@ -63,17 +63,17 @@ export interface RangeResult {
   readonly count: number;
   /** First key behind the slices of a page, if the range goes on. See `Caller.pageSize`. */
   readonly next?: string;
-  /** Rows of a large answer, in place of `kvs`. See `Caller.delivery`. */
+  /** Rows of a large response, in place of `kvs`. See `Caller.delivery`. */
   readonly large?: LargeRows;
 }
 
-/** Part of an answer that takes rows. */
+/** Part of a response that takes rows. */
 export type RowHolder =
   | { kvs: readonly Buffer[]; more: boolean; count: number }
   | { prevKv: Buffer | null }
   | { prevKvs: readonly Buffer[] };
 
-/** Ranges whose rows belong into the answer to the write of revision `main`. Range `i` sees its first `subs[i]` changes. */
+/** Ranges whose rows belong into the response to the write of revision `main`. Range `i` sees its first `subs[i]` changes. */
 export interface UnreadRows {
   readonly main: number;
   readonly ranges: RangeRequest[];
@@ -81,11 +81,11 @@ export interface UnreadRows {
   readonly holders: RowHolder[];
 }
 
-/** Answer that may lack rows. */
+/** Response that may lack rows. */
 export interface WriteResult {
-  /** Set by an apply that has left rows for `MvccStore.readAnswer`. */
+  /** Set by an apply that has left rows for `MvccStore.readResponseRows`. */
   unread?: UnreadRows;
-  /** Rows of a large answer, in place of those in the result. See `Caller.delivery`. */
+  /** Rows of a large response, in place of those in the result. See `Caller.delivery`. */
   readonly large?: LargeRows;
   /** Parts of the result to which the ranges of `large` belong, in order. */
   readonly streamed?: readonly RowHolder[];
@@ -222,7 +222,7 @@ export interface WatchSink extends Pick<Caller, 'delivery'> {
   /** The transport's verdict on the client. Without one, the client counts as reading. */
   readonly reader?: Pick<ClientReader, 'mustYield'> | null;
   /**
-   * Takes any part. Returns false when full: until `WatchStream.resume` it then gets no events, only answers to create,
+   * Takes any part. Returns false when full: until `WatchStream.resume` it then gets no events, only responses to create,
    * cancel and progress requests.
    */
   send(part: WatchPart): boolean;

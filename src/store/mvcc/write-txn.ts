@@ -1,10 +1,10 @@
 import { assert } from '../../base/util/assert.js';
 import { encodeDeletedKeyValue, makeKeyValue, scratchKeyOnly, scratchKeyValue } from '../../base/wire/key-value.js';
 import { Bucket } from '../storage/backend/index.js';
-import type { AnswerRows } from './answer-rows.js';
 import type { KeyEntry } from './keys/key-entry.js';
 import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
+import type { ResponseRows } from './response-rows.js';
 import { scratchRevision } from './revision.js';
 import type { LeaseAttachments } from './types.js';
 import { previousOf } from './watch/change.js';
@@ -29,16 +29,16 @@ export class WriteTxn {
     this.#changes = changes;
   }
 
-  /** Collects the rows for the answer; null if no client of this member waits for it. */
-  answer: AnswerRows | null = null;
+  /** Collects the rows for the response; null if no client of this member waits for it. */
+  responseRows: ResponseRows | null = null;
 
   /** Bytes of the rows that were put since the start. */
   putBytes = 0;
 
-  begin(space: Keyspace, answer: AnswerRows | null): void {
+  begin(space: Keyspace, responseRows: ResponseRows | null): void {
     assert(this.#space === null, 'mvcc: a transaction within a transaction');
     this.#space = space;
-    this.answer = answer;
+    this.responseRows = responseRows;
     this.#count = 0;
   }
 

@@ -10,7 +10,7 @@ import type { CallCost, StreamObserver } from './observers.js';
 /** Encodes a response; a static function for each rpc, to save a closure for each call. @returns null if it replies later */
 export type Encode<T> = (member: MemberApi, value: T, call: UnaryCall) => Buffer | null;
 
-export interface AnswerEnv {
+export interface ResponseEnv {
   readonly timers: Timers;
   readonly log: Logger;
   /** Router.failed. */
@@ -48,7 +48,7 @@ export interface PartListener {
 }
 
 /**
- * Unary call, independent of the transport, which implements the abstract members. The transport must ignore an answer after
+ * Unary call, independent of the transport, which implements the abstract members. The transport must ignore a response after
  * the client cancelled or the deadline passed.
  */
 export abstract class UnaryCall implements CallContext {
@@ -58,10 +58,10 @@ export abstract class UnaryCall implements CallContext {
   abstract readonly deadline: number;
   /** Set by the router. */
   member!: MemberApi;
-  env!: AnswerEnv;
+  env!: ResponseEnv;
   identity: CallIdentity = ANONYMOUS;
   meter: CallCost | undefined = undefined;
-  /** The decoded request, and the member's answer for the audit log; null until there is one. */
+  /** The decoded request, and the member's response for the audit log; null until there is one. */
   decoded: unknown = null;
   result: unknown = null;
   #encode: Encode<never> | null = null;
@@ -75,7 +75,7 @@ export abstract class UnaryCall implements CallContext {
     return 'streamed';
   }
 
-  /** Whether the transport compresses the answer, or makes JSON of it. */
+  /** Whether the transport compresses the response, or makes JSON of it. */
   get isRecoded(): boolean {
     return false;
   }
@@ -120,15 +120,15 @@ export abstract class UnaryCall implements CallContext {
   /** Ends the call with an error. */
   abstract refuse(status: Status): void;
 
-  /** Returns this call as the receiver of the member's answer, to be encoded by `encode`. */
-  answer<T>(encode: Encode<T>): Completion<T> {
+  /** Returns this call as the receiver of the member's response, to be encoded by `encode`. */
+  respondWith<T>(encode: Encode<T>): Completion<T> {
     this.#encode = encode as Encode<never>;
     return this as unknown as Completion<T>;
   }
 
   ok(value: unknown): void {
     this.result = value ?? null;
-    // An answer that cannot be encoded, such as JSON beyond the longest string, must not end the apply that called.
+    // A response that cannot be encoded, such as JSON beyond the longest string, must not end the apply that called.
     try {
       const response = (this.#encode as Encode<unknown>)(this.member, value, this);
       if (response !== null) this.reply(response);

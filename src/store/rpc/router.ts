@@ -6,7 +6,7 @@ import { nullLogger } from '../../base/util/log.js';
 import type { Rpc } from '../../base/wire/index.js';
 import { decodeRequest, TOP_LIMIT_MAX, TopMember, TopResponse, WireError } from '../../base/wire/index.js';
 import type { MemberApi } from '../server/index.js';
-import type { AnswerEnv, StreamCall, UnaryCall } from './call.js';
+import type { ResponseEnv, StreamCall, UnaryCall } from './call.js';
 import type { Status } from './errors.js';
 import { Code, RPC_STATUS, SERVER_STATUS, statusOf, undecodable, unknownPath } from './errors.js';
 import { Audit } from './interceptors/audit/audit.js';
@@ -78,7 +78,7 @@ export class Router implements StreamContext {
   #lastStream = 0;
   readonly #leaderCheck: LeaderCheck;
   readonly defer = (fn: () => void): void => this.#env.timers.defer(fn);
-  readonly answerEnv: AnswerEnv;
+  readonly responseEnv: ResponseEnv;
   readonly limiter: Limiter;
   readonly #audit: Audit | null;
   readonly #traffic: Traffic;
@@ -88,7 +88,7 @@ export class Router implements StreamContext {
     this.#member = member;
     this.#env = env;
     this.#options = options;
-    this.answerEnv = {
+    this.responseEnv = {
       failed: this.failed,
       timers: env.timers,
       log: (env.log ?? nullLogger).with({ caller: 'store/rpc/router.ts' }),
@@ -98,7 +98,7 @@ export class Router implements StreamContext {
     this.#audit = auditSink === undefined ? null : new Audit(member, env.clock, auditSink);
     this.#traffic = new Traffic(env.clock, () => member.members().length);
     member.traffic.report = (sort) => this.#trafficReport(sort);
-    const limitsEnv = { clock: env.clock, timers: env.timers, log: this.answerEnv.log };
+    const limitsEnv = { clock: env.clock, timers: env.timers, log: this.responseEnv.log };
     this.limiter = new Limiter(member, limitsEnv, options.configuredLimits ?? []);
     this.limiter.table.onChanged = () => this.#limitsChanged();
     member.traffic.limit = (request) => changeLimits(this.limiter.table, request);
@@ -151,7 +151,7 @@ export class Router implements StreamContext {
   unary(route: UnaryRoute, call: UnaryCall): void {
     try {
       call.member = this.#member;
-      call.env = this.answerEnv;
+      call.env = this.responseEnv;
       call.identity = this.#member.guard.identityOf(call, 'unary');
       call.meter = new CallMeter(this.#traffic, route.rpc, call);
       const request = decodeRequest(route.rpc.request, call.request) as never;
@@ -237,7 +237,7 @@ export class Router implements StreamContext {
    */
   readonly failed = (err: Error, remote = ''): Status => {
     if (err instanceof AssertionError) this.#env.fatal(err);
-    else this.cutOffs.noteError(err, remote, this.answerEnv.log, this.#env.clock.now());
+    else this.cutOffs.noteError(err, remote, this.responseEnv.log, this.#env.clock.now());
     return INTERNAL_ERROR;
   };
 

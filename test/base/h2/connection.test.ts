@@ -211,7 +211,7 @@ describe('stream states (RFC 9113 5.1)', () => {
     lives();
   });
 
-  test('the client gets RST_STREAM NO_ERROR after an answer to an unfinished request', () => {
+  test('the client gets RST_STREAM NO_ERROR after a response to an unfinished request', () => {
     client.send(headers(1), data(1, message('early')));
     expect(client.ended(1)).toBe(true);
     expect(client.resetOf(1)).toBe(E.NO_ERROR);
@@ -434,7 +434,7 @@ describe('PING (RFC 9113 6.7)', () => {
     expect(client.log.of(T.PING)).toHaveLength(4);
   });
 
-  test('that measures bandwidth is answered after some small answers, but with a large one', () => {
+  test('that measures bandwidth is answered after some small responses, but with a large one', () => {
     client.send(ping('02041010090e0707'));
     for (const id of [1, 3, 5]) {
       server.time.advance(100);

@@ -83,7 +83,7 @@ describe('flow control of sent data (RFC 9113 5.2 and 6.9)', () => {
 });
 
 describe('streams of one connection take fair turns', () => {
-  test('and a small answer overtakes a large one', () => {
+  test('and a small response overtakes a large one', () => {
     const server = new TestServer();
     const client = server.dial([4, 16 << 20]);
     client.send(windowUpdate(0, 16 << 20));
@@ -96,7 +96,7 @@ describe('streams of one connection take fair turns', () => {
     expect(client.body(1)).toHaveLength((8 << 20) + 5);
   });
 
-  test('and large answers share the bandwidth evenly', () => {
+  test('and large responses share the bandwidth evenly', () => {
     const client = new TestServer().dial([4, 16 << 20]);
     client.sendOnly(windowUpdate(0, 1 << 20));
     client.send(big(1, 1 << 20), big(3, 1 << 20), big(5, 1 << 20));
@@ -127,7 +127,7 @@ describe('streams of one connection take fair turns', () => {
     expect(client.answer(3).code).toBe('0');
   });
 
-  test('and all answers of a turn are one write', () => {
+  test('and all responses of a turn are one write', () => {
     const server = new TestServer();
     const client = server.dial();
     const before = client.socket.writes;

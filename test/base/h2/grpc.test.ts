@@ -38,7 +38,7 @@ describe('gRPC answers', () => {
     expect(frames[1]!.payload.equals(message('hi'))).toBe(true);
   });
 
-  test('need only a few bytes of header blocks after the first answer', () => {
+  test('need only a few bytes of header blocks after the first response', () => {
     client.send(call(1), call(3));
     expect(client.log.of(T.HEADERS, 3).map(({ payload }) => payload.length)).toEqual([2, 1]);
   });
@@ -272,7 +272,7 @@ describe('gRPC deadlines', () => {
     expect(client.answer(1)).toMatchObject({ http: '200', code: '4', message: 'context deadline exceeded', reset: 0 });
   });
 
-  test('end a call whose handler is late, and whose answer is then ignored', () => {
+  test('end a call whose handler is late, and whose response is then ignored', () => {
     client.send(call(1, 'x', { ':path': '/t.T/Hold', 'grpc-timeout': '12S' }));
     server.time.advance(11_990);
     expect(client.answer(1).code).toBe(undefined);
@@ -336,7 +336,7 @@ describe('gzip messages', () => {
     { bytes: 1000, isCompressed: false },
     { bytes: 2000, isCompressed: true },
     { bytes: 50_000, isCompressed: true },
-  ])('work in a unary call of $bytes bytes, whose answer is compressed: $isCompressed', async (row) => {
+  ])('work in a unary call of $bytes bytes, whose response is compressed: $isCompressed', async (row) => {
     allowLargeMessages();
     const text = 'x'.repeat(row.bytes);
     client.send(headers(1, request(GZIP)), data(1, packed(text), true));

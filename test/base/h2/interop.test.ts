@@ -233,7 +233,7 @@ test('clients that close in the middle of a message, or send nothing, do no harm
   await until(() => server.connectionCount <= 4, 'the server to close the broken connections');
 });
 
-test('h2load gets an answer to each of 5,000 calls on 10 connections', needs('h2load'), async () => {
+test('h2load gets a response to each of 5,000 calls on 10 connections', needs('h2load'), async () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-h2-'));
   try {
     writeFileSync(join(dir, 'body'), message(Buffer.alloc(256, 'x')));

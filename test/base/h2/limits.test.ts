@@ -118,7 +118,7 @@ describe('the server ends a flood with ENHANCE_YOUR_CALM (RFC 9113 10.5)', () =>
     expect(client.goaway).toBe(E.ENHANCE_YOUR_CALM);
   });
 
-  test('of pings whose answers are never read', () => {
+  test('of pings whose responses are never read', () => {
     const [client, server] = dial({ pingMinIdleMs: 0, idleFramesMax: 1e9, controlBytesMax: 1_000 });
     client.socket.full = true;
     for (let i = 0; i < 50; i++) client.send(ping());
@@ -150,7 +150,7 @@ describe('frames that a client sends in reply to answers are no flood', () => {
     expect(client.goaway).toBe(null);
   });
 
-  test('such as a window update and a ping after each answer', () => {
+  test('such as a window update and a ping after each response', () => {
     const [client] = dial(limits);
     for (let n = 0; n < 1000; n++) {
       client.send(call(idOf(n), '2000', { ':path': '/t.T/Big' }));
@@ -159,7 +159,7 @@ describe('frames that a client sends in reply to answers are no flood', () => {
     expect(client.goaway).toBe(null);
   });
 
-  test('such as the window updates during an answer of a megabyte', () => {
+  test('such as the window updates during a response of a megabyte', () => {
     const [client] = dial(limits);
     for (let n = 0; n < 20; n++) {
       client.send(call(idOf(n), '100000', { ':path': '/t.T/Big' }));
@@ -170,7 +170,7 @@ describe('frames that a client sends in reply to answers are no flood', () => {
     expect(client.goaway).toBe(null);
   });
 
-  test('such as cancelling a stream after its first answer, like KeepAliveOnce of the Go client', () => {
+  test('such as cancelling a stream after its first response, like KeepAliveOnce of the Go client', () => {
     const [client] = dial(limits);
     for (let n = 0; n < 1000; n++) {
       client.send(headers(idOf(n), request({ ':path': '/t.T/EchoStream' })), data(idOf(n), message('renew')));
@@ -231,7 +231,7 @@ describe('a flood with calls between its frames is still a flood', () => {
     ]);
   });
 
-  test('such as an answer that is fetched byte by byte', () => {
+  test('such as a response that is fetched byte by byte', () => {
     const [client] = dial({ idleFramesMax: 100, idleFramesPerSecond: 0 });
     client.send(settings([4, 0]), call(1, '2000', { ':path': '/t.T/Big' }));
     for (let n = 0; n < 2000 && client.goaway === null; n++) client.send(windowUpdate(1, 1));
@@ -282,7 +282,7 @@ describe('a header list that is too long', () => {
   });
 });
 
-describe('a client that does not read its answers', () => {
+describe('a client that does not read its responses', () => {
   const limits = { holdCallsBytes: 10_000 };
   const big = (id: number) => call(id, '8000', { ':path': '/t.T/Big' });
 
@@ -487,7 +487,7 @@ describe('the end of a connection', () => {
     expect(client.socket.destroyed).toBe(true);
   });
 
-  test('by the client ends its calls, and late answers are harmless', () => {
+  test('by the client ends its calls, and late responses are harmless', () => {
     const [client, server] = dial();
     client.send(headers(1, STREAM), call(3, 'x', { ':path': '/t.T/Hold', 'grpc-timeout': '10S' }));
     client.socket.destroy();

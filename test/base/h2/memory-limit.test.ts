@@ -64,7 +64,7 @@ test('incomplete messages and endless streams count towards the total bound', ()
   expect(goaways(clients)).toEqual([false, true]);
 });
 
-test('unread answers above the total bound spare clients that read', () => {
+test('unread responses above the total bound spare clients that read', () => {
   const [clients, server] = connect(4, { serverBytesMax: 300_000 });
   const [reader, ...others] = clients as [TestClient, ...TestClient[]];
   reader.send(big(1, 200_000));
@@ -104,12 +104,12 @@ test('a single response may exceed twice the total bound while its client reads'
 });
 
 test.each([true, false])(
-  'unread messages count as waiting responses only if they are chunks of an answer: %s',
+  'unread messages count as waiting responses only if they are chunks of a response: %s',
   (isChunked) => {
     const [clients, server] = connect(1, {});
     for (const client of clients) client.send(headers(1, request({ ':path': '/t.T/Stream' })));
     const [unread] = server.streams.map(({ call }) => call);
-    unread!.isChunkedAnswer = isChunked;
+    unread!.isChunkedResponse = isChunked;
     unread!.send(Buffer.alloc(200_000));
     server.time.settle();
     expect(server.server.monitor.responseBytes > 0).toBe(isChunked);

@@ -189,7 +189,7 @@ describe('plain HTTP requests', () => {
       expect(events).toEqual(['close']);
     });
 
-    test('are answered in one frame if the answer has no body', () => {
+    test('are answered in one frame if the response has no body', () => {
       client.send(headers(1, GET, true));
       server.http[0]!.request.respond(204, []);
       server.http[0]!.request.end();

@@ -26,14 +26,14 @@ function thin(limits: ConstructorParameters<typeof TestServer>[0] = {}) {
   return { server, client, socket, carry };
 }
 
-test('writes shrink on a low-bandwidth link, so that pings and small answers wait little, and grow again on a fast one', () => {
+test('writes shrink on a low-bandwidth link, so that pings and small responses wait little, and grow again on a fast one', () => {
   const { client, carry } = thin();
   client.send(big(1, 5_000_000));
   expect(carry(500)).toBeLessThan(50_000);
   expect([carry(1), carry(1), carry(1)].at(-1)).toBeGreaterThan(250_000);
 });
 
-test('a client that keeps reading a large answer counts as alive without answering a ping', () => {
+test('a client that keeps reading a large response counts as alive without answering a ping', () => {
   const { server, client, socket, carry } = thin({ keepaliveIntervalMs: 2000, keepaliveTimeoutMs: 3000 });
   client.send(big(1, 5_000_000));
   for (let i = 0; i < 30; i++) carry(2500);
@@ -42,7 +42,7 @@ test('a client that keeps reading a large answer counts as alive without answeri
   expect(socket.destroyed).toBe(true);
 });
 
-test('a client that sent GOAWAY gets a bounded time to read its last answer', () => {
+test('a client that sent GOAWAY gets a bounded time to read its last response', () => {
   const server = new TestServer();
   const client = server.dial();
   client.send(big(1, 50_000), frame(T.GOAWAY, 0, 0, Buffer.alloc(8)));
@@ -77,7 +77,7 @@ test('a single answer above the total memory bound is sent over a slow link whil
   expect(server.cutOffs.map(({ reason }) => reason)).toEqual(['unread']);
 });
 
-test('a ping that measures the bandwidth is answered at once after a large answer', () => {
+test('a ping that measures the bandwidth is answered at once after a large response', () => {
   const server = new TestServer();
   const client = server.dial(WIDE);
   client.send(big(1, 60_000));

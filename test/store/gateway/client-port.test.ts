@@ -145,7 +145,7 @@ test('a client port with TLS reads a large request while the response before it 
   expect(got.slice(got.indexOf('size'))).toBe('size 100000');
 });
 
-test('a client port closes a connection of another protocol without an answer', async () => {
+test('a client port closes a connection of another protocol without a response', async () => {
   serve();
   for (const bytes of ['PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n', 'PRI nonsense']) {
     const socket = await dial();

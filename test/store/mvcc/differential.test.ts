@@ -50,7 +50,7 @@ import {
 import { inRange } from './support/twin.js';
 import { plainEvent, RecordingSink } from './support/watch-log.js';
 
-/** Runs a random history on a real etcd and on our store; every answer must be the same message. */
+/** Runs a random history on a real etcd and on our store; every response must be the same message. */
 const OPERATIONS = Number(process.env.KEEL_DIFF_OPS ?? 500);
 const SEED = Number(process.env.KEEL_FC_SEED ?? defaultSeed());
 
@@ -96,7 +96,7 @@ describe('a random history gives the same results as on a real etcd 3.5', needs(
   });
   afterAll(() => etcd?.stop());
 
-  it(`in every answer, hash and watch (KEEL_FC_SEED=${SEED})`, { timeout: 120_000 }, async () => {
+  it(`in every response, hash and watch (KEEL_FC_SEED=${SEED})`, { timeout: 120_000 }, async () => {
     const subject = new TestStore();
     const operations = fc.sample(anyOperation, { seed: SEED, numRuns: OPERATIONS });
     for (const operation of operations) {

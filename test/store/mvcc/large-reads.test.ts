@@ -54,7 +54,7 @@ function ask(subject: TestStore, init: Partial<RangeRequest>, caller: Caller = {
 const streamed = (remote: string): Caller => ({ remote, delivery: 'streamed' });
 const largeOf = ({ result }: Asked): LargeRows => (result as RangeResult).large!;
 
-/** Takes all rows of a large answer. @param kvs those that were taken before */
+/** Takes all rows of a large response. @param kvs those that were taken before */
 function take(subject: TestStore, asked: Asked, kvs: Buffer[] = []): ReturnType<typeof plainRange> {
   const large = largeOf(asked);
   let left = kvs.reduce((rest, row) => rest - rowFieldBytes(row.length), large.sizes[0]!);
@@ -95,7 +95,7 @@ describe('a compaction with concurrent readers', () => {
   it.each([
     ['in memory', () => new MemoryWorld()],
     ['on LevelDB', () => new SimBackendWorld(1)],
-  ])('ends while clients read nothing, and they get their whole answers later: %s', (_, world) => {
+  ])('ends while clients read nothing, and they get their whole responses later: %s', (_, world) => {
     const subject = filled({}, world());
     // Some of the rows are not flushed yet.
     subject.apply((store) => store.applyTxn(txn({ success: [opPut('k10001', 'late')] })));
@@ -154,7 +154,7 @@ it('a small read whose rows arrive after a snapshot has begun to replace them is
   expect(plainRange(asked.result!)).toEqual(plainRange(leader.store.range(range({ ...ALL, limit: 2 }))));
 });
 
-it('an answer that is being sent outlasts the installation of a snapshot', () => {
+it('a response that is being sent outlasts the installation of a snapshot', () => {
   const subject = filled();
   const wanted = plainRange(subject.store.range(range(ALL)));
   const asked = ask(subject, {}, streamed('a'));

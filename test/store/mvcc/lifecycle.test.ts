@@ -34,7 +34,8 @@ describe.each<[string, Read, (result: never) => readonly Buffer[]]>([
   ],
   [
     'the answer to a write',
-    (store, cb, caller) => store.readAnswer(store.applyTxn(txn({ success: [opRange(ALL)] })) as TxnResult, cb, caller),
+    (store, cb, caller) =>
+      store.readResponseRows(store.applyTxn(txn({ success: [opRange(ALL)] })) as TxnResult, cb, caller),
     (result: TxnResult) => (result.parts[0] as RangeResult).kvs,
   ],
 ])('%s', (_, read, rowsOf) => {
@@ -108,9 +109,9 @@ describe('a read outside the log', () => {
     expect(get).not.toHaveBeenCalled();
   });
 
-  it('of an answer that is complete calls back at once', () => {
+  it('of a response that is complete calls back at once', () => {
     const [applied, cb] = [{}, vi.fn()];
-    storeAfter('').store.readAnswer(applied, cb);
+    storeAfter('').store.readResponseRows(applied, cb);
     expect(cb.mock.calls).toEqual([[null, applied]]);
   });
 });
@@ -237,7 +238,7 @@ describe('a closed store', () => {
     expect(wake.mock.calls).toEqual([]);
   });
 
-  it('ends the large answers that are being sent', () => {
+  it('ends the large responses that are being sent', () => {
     const subject = storeAfter('a=1,b=1,c=1', SMALL_CHUNKS);
     const answers = answersOf(subject, (cb) => subject.store.rangeLater(range(ALL), cb, { delivery: 'streamed' }));
     subject.store.close();

@@ -22,7 +22,7 @@ function filled(txnSliceKeys: number): TestStore {
 }
 
 /**
- * Runs a transaction. @returns the answer, and the number of turns: a slice is at least a leaf of the index, about a
+ * Runs a transaction. @returns the response, and the number of turns: a slice is at least a leaf of the index, about a
  * hundred keys
  */
 function applied(it: TestStore, req: Parameters<TestStore['store']['beginTxn']>[0]): [unknown, number] {

@@ -17,11 +17,11 @@ function filled(options: TestOptions = {}): TestStore {
   return subject;
 }
 
-/** Applies a write and asks for its answer, as the applier does. */
+/** Applies a write and asks for its response, as the applier does. */
 function begin<T extends WriteResult>(subject: TestStore, applied: T, caller: Caller = {}): { result?: T | string } {
   const asked: { result?: T | string } = {};
   subject.backend.setApplied(++subject.applied, 1);
-  subject.store.readAnswer(applied, (err, result) => void (asked.result = err?.message ?? result!), caller);
+  subject.store.readResponseRows(applied, (err, result) => void (asked.result = err?.message ?? result!), caller);
   return asked;
 }
 
@@ -40,7 +40,7 @@ describe('applying a write', () => {
     ],
   });
 
-  it.each([true, false])('reads no row from the disk, also if a client waits for the answer: %s', (isAnswered) => {
+  it.each([true, false])('reads no row from the disk, also if a client waits for the response: %s', (isAnswered) => {
     const subject = filled();
     const reads = [vi.spyOn(subject.backend, 'get'), vi.spyOn(subject.backend, 'getMany')];
     const results = [
@@ -54,7 +54,7 @@ describe('applying a write', () => {
     expect(reads.map((spy) => spy.mock.calls.length)).toEqual([0, 0]);
   });
 
-  it('takes a single row that is in memory into the answer at once', () => {
+  it('takes a single row that is in memory into the response at once', () => {
     const subject = filled();
     subject.apply((store) => store.applyPut(put('a', 'old')));
     const result = subject.store.applyPut(put('a', 'new', { prevKv: true }));
@@ -63,7 +63,7 @@ describe('applying a write', () => {
   });
 });
 
-describe('the answer to a write', () => {
+describe('the response to a write', () => {
   it('has each range as the transaction saw it at that operation, although later writes and a compaction came first', () => {
     const subject = filled({ readSliceKeys: 10 });
     const count = opRange({ ...ALL, countOnly: true });

@@ -74,7 +74,7 @@ describe('a put', () => {
   });
 });
 
-describe('the answer to a write', () => {
+describe('the response to a write', () => {
   it('has previous rows only if they were asked for and a client waits', () => {
     const { store } = storeAfter('a=1,b=1,c=1,d=1');
     expect(store.applyPut(put('a', '2', { prevKv: true }), false)).toEqual({ revision: 3, prevKv: null });

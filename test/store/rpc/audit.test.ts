@@ -33,7 +33,7 @@ let caller: AuthCaller;
 beforeAll(async () => {
   member = await startTestMember({ bcryptCost: 4 }, { auditLogPath: path });
   caller = new AuthCaller(member.endpoint);
-  // An Observe has no answer before its election has a leader.
+  // An Observe has no response before its election has a leader.
   await caller.call(Lease.LeaseGrant, { id: 99n, ttl: 6000 });
   await caller.call(Election.Campaign, { name: 'post', lease: 99n });
 });
@@ -120,7 +120,7 @@ test('the line of a transaction says which branch ran, and what each operation d
   expect(done?.ops[3].result).toBeUndefined();
 });
 
-test('the revision that a read asks for stays apart from the revision of its answer', async () => {
+test('the revision that a read asks for stays apart from the revision of its response', async () => {
   await caller.call(KV.Put, put('old'));
   const { revision } = member.keel.member;
   const lines = await linesOf(async () => {

@@ -61,20 +61,23 @@ describe('documented answers', () => {
     expect(rows.sort()).toEqual(RPCS.map(nameOf).sort());
   });
 
-  test.each(Object.entries(DOCUMENTED))('every answer of %s is shown by a test', (rpc, { errors, elsewhere = {} }) => {
-    const wanted = ['OK', ...errors];
-    const of = shown.get(rpc) ?? new Set<string>();
-    expect(wanted.filter((text) => !of.has(text) && elsewhere[text] === undefined)).toEqual([]);
-    // A place is named for what no script shows, and shows it: the call by its name, and the text.
-    expect(Object.keys(elsewhere).filter((text) => of.has(text) || !wanted.includes(text))).toEqual([]);
-    const name = rpc.slice(rpc.indexOf('/') + 1);
-    const call = new RegExp(`\\b${name}\\b|\\b${name[0]?.toLowerCase()}${name.slice(1)}\\b`);
-    for (const [text, file] of Object.entries(elsewhere)) {
-      const path = join(REPO_ROOT, file);
-      const test = existsSync(path) ? readFileSync(path, 'utf8') : '';
-      expect(call.test(test) && (text === 'OK' || test.includes(text)), `${file}, for ${rpc}: ${text}`).toBe(true);
-    }
-  });
+  test.each(Object.entries(DOCUMENTED))(
+    'every response of %s is shown by a test',
+    (rpc, { errors, elsewhere = {} }) => {
+      const wanted = ['OK', ...errors];
+      const of = shown.get(rpc) ?? new Set<string>();
+      expect(wanted.filter((text) => !of.has(text) && elsewhere[text] === undefined)).toEqual([]);
+      // A place is named for what no script shows, and shows it: the call by its name, and the text.
+      expect(Object.keys(elsewhere).filter((text) => of.has(text) || !wanted.includes(text))).toEqual([]);
+      const name = rpc.slice(rpc.indexOf('/') + 1);
+      const call = new RegExp(`\\b${name}\\b|\\b${name[0]?.toLowerCase()}${name.slice(1)}\\b`);
+      for (const [text, file] of Object.entries(elsewhere)) {
+        const path = join(REPO_ROOT, file);
+        const test = existsSync(path) ? readFileSync(path, 'utf8') : '';
+        expect(call.test(test) && (text === 'OK' || test.includes(text)), `${file}, for ${rpc}: ${text}`).toBe(true);
+      }
+    },
+  );
 
   test('the errors common to all rpcs are shown by the named tests', () => {
     const missing = Object.entries(COMMON).filter(([text, file]) => {

@@ -24,7 +24,7 @@ const keyOf = (i: number): string => `k${100 + i}`;
 const ALL = { key: Buffer.from('k'), range_end: Buffer.from('l') };
 const ALL_JSON = { key: 'aw==', range_end: 'bA==' };
 
-describe('a large answer of a member', () => {
+describe('a large response of a member', () => {
   let member: TestMember;
   let client: H2Client;
   beforeAll(async () => {
@@ -117,7 +117,7 @@ describe('a large answer of a member', () => {
   });
 });
 
-describe('an answer of more than a member may hold for one read', () => {
+describe('a response of more than a member may hold for one read', () => {
   const { start } = useMembers();
 
   test('reaches a client with gzip, and the embedded client', async () => {
@@ -135,7 +135,7 @@ describe('an answer of more than a member may hold for one read', () => {
   });
 });
 
-describe('a large answer to a write', () => {
+describe('a large response to a write', () => {
   const BIG = Buffer.alloc(700_000, 'v');
   const bytes = (text: string): Buffer => Buffer.from(text);
   const PUT = { key: bytes('a'), prev_kv: true };
@@ -155,7 +155,7 @@ describe('a large answer to a write', () => {
     JSON.stringify(request, (_, value) =>
       value?.type === 'Buffer' ? Buffer.from(value.data).toString('base64') : value,
     );
-  /** Names the rows of an answer by their keys. A capital letter stands for a row with the large value. */
+  /** Names the rows of a response by their keys. A capital letter stands for a row with the large value. */
   const rowsOf = (json: string): string =>
     [...json.matchAll(/"key":"(.{4})"[^}]*/g)]
       .map(([row, key]) => (row.includes(BIG.toString('base64')) ? atob(key!).toUpperCase() : atob(key!)))

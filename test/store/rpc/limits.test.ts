@@ -42,7 +42,7 @@ describe('a message above the size limit', () => {
     expect(await sizes(member.endpoint)).toEqual([...EXPECTED, 'lives: 0']);
   });
 
-  test('has the same answer from a real etcd', needs('etcd'), async () => {
+  test('has the same response from a real etcd', needs('etcd'), async () => {
     const cluster = await Cluster.start({ kind: 'etcd', size: 1 });
     try {
       expect(await sizes(cluster.endpoints[0]!)).toEqual([...EXPECTED, 'lives: 0']);

@@ -41,7 +41,7 @@ describe('KV.RangeStream', () => {
   const told = ({ header, kvs, more, count }: RangeResult): string =>
     `${header.revision} ${more} ${count} ${kvs.map((kv) => `${kv.key} ${kv.modRevision} ${kv.value.length}`)}`;
 
-  test('gives chunks that together are the answer of Range', async () => {
+  test('gives chunks that together are the response of Range', async () => {
     const place = fc.oneof(fc.nat(KEYS), fc.constantFrom(0, 900, 1000, 2200, 3000, KEYS));
     const requests = fc.record({
       from: place,
@@ -84,7 +84,7 @@ describe('KV.RangeStream', () => {
   });
 
   test.each<GetOptions>([{}, { limit: 7300 }, { keysOnly: true }])(
-    'gives the answer of Range from pages of many chunks, with %o',
+    'gives the response of Range from pages of many chunks, with %o',
     async (options) => {
       const value = 'v'.repeat(200);
       for (let from = 0; from < 9000; from += 100)

@@ -379,7 +379,7 @@ describe('LeaseKeepAlive', () => {
     expect(asked.map(({ id }) => id)).toEqual([5n, 6n, 7n]);
   });
 
-  test('a failed renewal ends the stream after the answers before it, and drops those after it', () => {
+  test('a failed renewal ends the stream after the responses before it, and drops those after it', () => {
     const { call, asked } = open();
     for (const id of [5n, 6n, 7n]) call.push(renew(id));
     asked[2]!.done.ok({ ttl: 60 });

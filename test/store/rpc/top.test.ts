@@ -134,7 +134,7 @@ test('top counts the keys that a range looks at, also if it returns few of them'
   expect(keysRead).toEqual({ '/all/': 1200, '/counted/': 1200, '/sorted/': 1200, '/page/': 11 });
 });
 
-describe('work that leads to a small answer, or to none, ranks above a hundred small reads', () => {
+describe('work that leads to a small response, or to none, ranks above a hundred small reads', () => {
   const KEYS = 8000;
   const [key, rangeEnd] = ['/pods/', '/pods0'];
   const WORK: Record<string, (member: TestMember, caller: AuthCaller) => Promise<unknown>> = {

@@ -47,7 +47,7 @@ test('calls are counted for a minute, and by the second for the chart', () => {
   });
 });
 
-test('the answers of a stream count for their own key and minute, although the stream adds them up first', () => {
+test('the responses of a stream count for their own key and minute, although the stream adds them up first', () => {
   const { traffic, clock } = setUp();
   const source = traffic.sourceOf(KV.Put, { identity, remote: '10.0.0.1:1' });
   const run = { period: 0, source, key: undefined, bytes: 0, keysRead: 0, nanos: 0 };

@@ -20,13 +20,13 @@ export interface GrpcStreamOwner extends StreamOwner {
   partialBytes: number;
 }
 
-/** gRPC call: messages with heads in both directions, and a status after the answer. */
+/** gRPC call: messages with heads in both directions, and a status after the response. */
 export abstract class GrpcStream extends Stream {
   declare readonly connection: GrpcStreamOwner;
   status: Status = OK;
   httpStatus = 200;
 
-  /** Whether answers are compressed. They are if the request is, since its client can then decompress. */
+  /** Whether responses are compressed. They are if the request is, since its client can then decompress. */
   get usesGzip(): boolean {
     return this.head.encoding === 'gzip';
   }
@@ -86,7 +86,7 @@ export class RefusedCall extends GrpcStream {
     this.httpStatus = httpStatus;
   }
 
-  answer(): void {
+  respond(): void {
     this.finish();
   }
 

@@ -54,7 +54,7 @@ export class MessageStream extends GrpcStream implements StreamCall {
   send(message: Buffer): boolean {
     if (this.finished || this.#endStatus !== null) return true;
     if (this.usesGzip && isWorthDeflating(message)) this.#pack(message, false);
-    else if (!this.usesGzip && !this.isChunkedAnswer) this.enqueue(message);
+    else if (!this.usesGzip && !this.isChunkedResponse) this.enqueue(message);
     else {
       // The message brings its head along: the stream's own heads may say "compressed", and a chunk may be truncated.
       if (!this.isTruncated) this.beginMessage(message.length);

@@ -6,7 +6,7 @@ import { percentEncode } from './percent.js';
 const GRPC = 'application/grpc';
 
 /**
- * Header blocks of gRPC answers on one connection. Those of nearly every answer (200 with the plain content type, and
+ * Header blocks of gRPC responses on one connection. Those of nearly every response (200 with the plain content type, and
  * grpc-status 0) enter the client's table the first time. From then on they are cached blocks of one or two bytes.
  */
 export class ResponseBlocks {
@@ -57,7 +57,7 @@ export class ResponseBlocks {
     return block;
   }
 
-  /** Block of an answer without messages. */
+  /** Block of a response without messages. */
   only(httpStatus: number, subtype: string, status: Status): Buffer {
     this.#encoder.begin();
     this.#putHead(httpStatus, subtype);

@@ -1,7 +1,7 @@
 import { quoteLatin1 } from '../../go/quote.js';
 import type { Status } from '../handlers.js';
 
-/** Answers that gRPC for Go gives without a handler, with its texts. */
+/** Responses that gRPC for Go gives without a handler, with its texts. */
 export const Texts = {
   deadline: { code: 4, message: 'context deadline exceeded' },
   /** Unary call that ends without a message. */

@@ -22,7 +22,7 @@ export interface UnaryStreamOwner extends GrpcStreamOwner {
   /** Bytes of the requests of open unary calls. */
   requestBytes: number;
   readonly admission: Admission;
-  /** Runs a call whose request is complete. It waits first if too many answers are queued. */
+  /** Runs a call whose request is complete. It waits first if too many responses are queued. */
   dispatch(stream: UnaryStream): void;
 }
 
@@ -139,7 +139,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.#listener?.onClose();
   }
 
-  /** Called by the connection once it has room for an answer. */
+  /** Called by the connection once it has room for a response. */
   run(): void {
     if (!this.#answered) this.#handler.onCall(this);
   }

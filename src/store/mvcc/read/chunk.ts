@@ -28,9 +28,9 @@ export interface StoredRow {
 }
 
 export interface PlannedRow extends StoredRow {
-  /** Size of the row in the answer, which with keys_only lacks the value. */
+  /** Size of the row in the response, which with keys_only lacks the value. */
   readonly bytes: number;
-  /** The row as the answer has it, if it need not be fetched. */
+  /** The row as the response has it, if it need not be fetched. */
   readonly ready: Buffer | null;
 }
 

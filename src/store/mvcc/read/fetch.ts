@@ -75,7 +75,7 @@ export class Fetch {
   }
 }
 
-/** The length of an answer is sent before its rows are read. */
+/** The length of a response is sent before its rows are read. */
 function mustMatch(row: Buffer, size: number): void {
   assert(row.length === Math.abs(size), 'mvcc: a row differs in size from its entry in the index');
 }

@@ -5,7 +5,7 @@ import type { RangePlan } from './plan.js';
 import type { ReadTask, RowSource } from './row-source.js';
 import { hasFilter, isInKeyOrder } from './select.js';
 
-/** Makes the rows of an answer with keys_only: from the plan if it has them, else from the index, else from the stored rows. */
+/** Makes the rows of a response with keys_only: from the plan if it has them, else from the index, else from the stored rows. */
 export class KeysOnlyRows {
   readonly #plan: RangePlan;
   readonly #source: RowSource;

@@ -38,7 +38,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   oldest = Number.POSITIVE_INFINITY;
   /** Whether the plan is complete, so that the read no longer needs the index. */
   isPlanned = false;
-  isAnswered = false;
+  hasResponded = false;
   isSlow = false;
   protected readonly space: Keyspace;
   protected readonly caller: Caller;
@@ -49,7 +49,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   protected planMemory: Reservation | null = null;
   #chunkMemory: Reservation | null = null;
   #onRows: RowsCallback | null = null;
-  /** Error that ended the read after its answer. */
+  /** Error that ended the read after its response. */
   #failure: BackendError | null = null;
 
   constructor(space: Keyspace, caller: Caller, owner: ReadOwner, cb: ReadCallback<Result>) {
@@ -96,7 +96,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   }
 
   get isAbandoned(): boolean {
-    return !this.isAnswered && this.caller.isOver === true;
+    return !this.hasResponded && this.caller.isOver === true;
   }
 
   /** Does one slice. */
@@ -107,7 +107,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
       if (next?.done === false && next.value !== WAIT) this.owner.ready(this);
     } catch (err) {
       // A spilled plan that cannot be read ends only its own call.
-      if (!(err instanceof BackendError) || !this.isAnswered) throw err;
+      if (!(err instanceof BackendError) || !this.hasResponded) throw err;
       this.end(err, null);
     }
   }
@@ -116,12 +116,12 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   end(err: BackendError | null, result: Result | ReadRefusal | ReadAbortReason | null): void {
     if (this.#task === null) return;
     this.close();
-    if (!this.isAnswered) return this.#cb(err, result as never);
+    if (!this.hasResponded) return this.#cb(err, result as never);
     this.#failure = err;
     this.#onRows?.(err, []);
   }
 
-  // --- called by the receiver of the answer ---
+  // --- called by the receiver of the response ---
 
   get isWanted(): boolean {
     return this.planMemory?.isGranted === true && this.owner.plans.hasWaiters;
@@ -192,7 +192,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
 
   /** Responds with a result that has this read as `large`, and then with a chunk for each call of `next`. */
   protected *stream(result: Result, fetchNext: () => ReadTask<Buffer[]>): ReadTask<void> {
-    this.isAnswered = true;
+    this.hasResponded = true;
     this.#cb(null, { ...result, large: this } as never);
     for (;;) {
       yield WAIT;

@@ -59,8 +59,8 @@ export interface PlanOptions {
 }
 
 /**
- * The rows of a range's answer, as the index names them. The plan applies the filters, the order and the limit, so it knows
- * the size of the answer before any value is read. Its owner calls `nextSlice` and `add` until it is complete, and then `sort`.
+ * The rows of a range's response, as the index names them. The plan applies the filters, the order and the limit, so it knows
+ * the size of the response before any value is read. Its owner calls `nextSlice` and `add` until it is complete, and then `sort`.
  */
 export class RangePlan {
   readonly req: RangeRequest;
@@ -69,7 +69,7 @@ export class RangePlan {
   more = false;
   /** Whether the walk over the index has ended. */
   isComplete = false;
-  /** Whether some rows of an answer with keys_only are not ready in the plan. */
+  /** Whether some rows of a response with keys_only are not ready in the plan. */
   hasDroppedRows = false;
   readonly #space: Keyspace;
   readonly #limits: ReadLimits;
@@ -87,7 +87,7 @@ export class RangePlan {
   /** Stored bytes of the keys that have passed. */
   #passedBytes = 0;
   #rows = new RowList();
-  /** Has the rows until they are sorted; null if they are in the order of the answer. */
+  /** Has the rows until they are sorted; null if they are in the order of the response. */
   #ranking: Ranking | null = null;
   /** Keys in the last slice, and those among them whose states were read. */
   #sliceCount = 0;
@@ -117,12 +117,12 @@ export class RangePlan {
     return this.#ranking !== null;
   }
 
-  /** Rows of the answer that were not taken yet. Before the sort they may be more. */
+  /** Rows of the response that were not taken yet. Before the sort they may be more. */
   get rows(): RowList {
     return this.#ranking?.rows ?? this.#rows;
   }
 
-  /** Bytes of the answer's rows as fields of a RangeResponse. Before the sort it is an upper bound. */
+  /** Bytes of the response's rows as fields of a RangeResponse. Before the sort it is an upper bound. */
   get bytes(): number {
     const { bytes, length, largestBytes } = this.rows;
     return Math.min(bytes, Math.min(length, this.#limit) * largestBytes);
@@ -229,7 +229,7 @@ export class RangePlan {
     this.isComplete = this.#next === undefined || --this.#slicesLeft === 0 || this.#isPageFull;
   }
 
-  /** Adds a row of a plain range, unless the answer is full. */
+  /** Adds a row of a plain range, unless the response is full. */
   addPlain(main: number, sub: number, storedBytes: number): void {
     if (this.more) return;
     this.#pass(storedBytes);
@@ -261,7 +261,7 @@ export class RangePlan {
     this.#ranking = yield* ranking.rankingOf(order.subarray(0, this.#limit));
   }
 
-  /** Puts the rows into the order of the answer, unless that is by value. */
+  /** Puts the rows into the order of the response, unless that is by value. */
   *sort(): Slices<void> {
     const ranking = this.#ranking;
     if (ranking !== null) yield* this.#endSort(ranking, yield* ranking.order());

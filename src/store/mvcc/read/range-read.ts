@@ -176,7 +176,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return yield* keysOnly?.make(plan.rows.take(ALL, count)) ?? this.source.fetch(plan.rows.takeChunk(ALL, count));
   }
 
-  /** Takes the first rows off a plan. @returns them as the answer has them */
+  /** Takes the first rows off a plan. @returns them as the response has them */
   #fetchFirst(plan: RangePlan, bytesMax: number): ReadTask<Buffer[]> {
     const keysOnly = this.#keysOnly.get(plan);
     if (keysOnly === undefined) return this.source.fetchFirst(plan.rows, bytesMax);
@@ -189,7 +189,7 @@ function rowBytesOf({ bytes, rows, req }: RangePlan): number {
   return bytes + ROW_BYTES * (req.limit > 0 ? Math.min(req.limit, rows.length) : rows.length);
 }
 
-/** Bytes that the answer has at least. A sort with a limit may still drop the large rows. */
+/** Bytes that the response has at least. A sort with a limit may still drop the large rows. */
 function certainBytesOf({ needsSort, req, bytes }: RangePlan): number {
   return needsSort && req.limit > 0 ? 0 : bytes;
 }

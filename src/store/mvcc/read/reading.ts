@@ -7,12 +7,12 @@ import type { ReadLimits } from './chunk.js';
 import type { Fetch } from './fetch.js';
 import { RangePlan } from './plan.js';
 
-/** Read-only transaction. A range is one without comparisons, and so are the rows that the answer to a write needs. */
+/** Read-only transaction. A range is one without comparisons, and so are the rows that the response to a write needs. */
 export interface Reading {
   readonly compare: readonly Compare[];
   readonly success: readonly RangeRequest[];
   readonly failure: readonly RangeRequest[];
-  /** Set for the answer to a write: range `i` sees the first `subs[i]` changes of revision `main`. */
+  /** Set for the response to a write: range `i` sees the first `subs[i]` changes of revision `main`. */
   readonly within: { readonly main: number; readonly subs: readonly number[] } | null;
 }
 

@@ -180,16 +180,16 @@ export class ReadScheduler implements ReadOwner {
     return true;
   }
 
-  /** Before the content is replaced: answers that are being sent go on from a view, and all other reads start again. */
+  /** Before the content is replaced: responses that are being sent go on from a view, and all other reads start again. */
   retire(space: Keyspace): void {
-    for (const read of this.#reads) if (!read.isAnswered) read.end(null, null);
+    for (const read of this.#reads) if (!read.hasResponded) read.end(null, null);
     this.detachBelow(space, Number.POSITIVE_INFINITY);
   }
 
   /** Ends all reads. Only those that are being sent are told. */
   close(): void {
     for (const read of this.#reads) {
-      if (read.isAnswered) read.end(new BackendError('ERR_CLOSED', 'backend: closed'), null);
+      if (read.hasResponded) read.end(new BackendError('ERR_CLOSED', 'backend: closed'), null);
       else read.close();
     }
   }

@@ -17,12 +17,12 @@ export function isInKeyOrder(req: RangeRequest): boolean {
   return req.sortTarget === SortTarget.KEY && req.sortOrder !== SortOrder.DESCEND;
 }
 
-/** Whether the answer is the first rows of the range, as they are stored. */
+/** Whether the response is the first rows of the range, as they are stored. */
 export function isPlain(req: RangeRequest): boolean {
   return isInKeyOrder(req) && !hasFilter(req) && !req.keysOnly;
 }
 
-/** Whether the answer depends on the create revisions, the versions or the leases of the keys. */
+/** Whether the response depends on the create revisions, the versions or the leases of the keys. */
 export function needsDetails(req: RangeRequest): boolean {
   return req.keysOnly || choosesByDetails(req);
 }
@@ -69,7 +69,7 @@ export function withinLimit<T extends KeyValue>(req: RangeRequest, kvs: readonly
   return last === undefined ? kvs : kvs.filter((_, position) => sortKeys[position]! <= last);
 }
 
-/** Makes the answer to a range, within one turn, from the rows that `fetchLimit` asks for. */
+/** Makes the response to a range, within one turn, from the rows that `fetchLimit` asks for. */
 export function assemble(req: RangeRequest, rows: Buffer[], count: number, revision: number): RangeResult {
   const chosen = isInKeyOrder(req) && !hasFilter(req) ? rows : filteredAndSorted(req, rows);
   const more = req.limit > 0 && chosen.length > req.limit;

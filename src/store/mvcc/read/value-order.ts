@@ -36,7 +36,7 @@ interface Group {
  * Rows that agree in all of that form a group of the next pass, unless their values end there. Usual values need one pass.
  */
 export class ValueOrder {
-  /** Positions of the rows. After `sort`, the first `limit` of them are in the order of the answer. */
+  /** Positions of the rows. After `sort`, the first `limit` of them are in the order of the response. */
   readonly order: Uint32Array;
   readonly #ranking: Ranking;
   readonly #sortKeys: Uint32Array;

@@ -33,7 +33,7 @@ export function canceledPart(watchId: WatchId, revision: number, cancelReason = 
   return { ...progressPart(watchId, revision), canceled: true, cancelReason };
 }
 
-/** Answer to a refused create: created and cancelled at once, with id -1. */
+/** Response to a refused create: created and cancelled at once, with id -1. */
 export function refusedPart(revision: number, reason: string): WatchPart {
   return { ...canceledPart(-1, revision, reason), created: true };
 }

@@ -125,7 +125,7 @@ export class H2Stream extends StreamCall implements StreamListener {
   }
 
   override beginChunks(): void {
-    this.#call.isChunkedAnswer = true;
+    this.#call.isChunkedResponse = true;
   }
 
   override get takesParts(): boolean {

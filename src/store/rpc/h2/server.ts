@@ -78,7 +78,7 @@ export class H2GrpcServer {
     this.#server.expectFlush();
   }
 
-  /** Sends the answers made so far. */
+  /** Sends the responses made so far. */
   flush(): void {
     this.#server.flush();
   }

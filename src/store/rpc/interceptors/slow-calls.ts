@@ -23,7 +23,7 @@ export class SlowCalls {
     this.#clock = clock;
   }
 
-  /** @param took ms @param bytes of the answer */
+  /** @param took ms @param bytes of the response */
   note(rpc: Rpc, { request, remote = '' }: TimedCall, took: number, bytes: number): void {
     const level = took > this.#warningMs ? 'warn' : 'debug';
     if (!this.#log.enabled(level)) return;

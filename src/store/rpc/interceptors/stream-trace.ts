@@ -30,7 +30,7 @@ interface TracedCall {
 
 /**
  * Follows a stream for `keelctl top` and for the audit log. The transport reports the messages and the end, so every stream is
- * counted and gets a line: at its first answer, or else at its end. A stream of watches gets a line for each watch, and a
+ * counted and gets a line: at its first response, or else at its end. A stream of watches gets a line for each watch, and a
  * stream of renewals one for each lease.
  */
 export class StreamTrace implements Watching, StreamObserver {
@@ -45,7 +45,7 @@ export class StreamTrace implements Watching, StreamObserver {
   /** Newest request; on a watch stream, the newest one that creates a watch. */
   #request: unknown = null;
   #hasCall = false;
-  /** Key to which the next answers are counted. */
+  /** Key to which the next responses are counted. */
   #key: string | undefined;
   #isNoted = false;
   #hasEnded = false;
@@ -151,7 +151,7 @@ export class StreamTrace implements Watching, StreamObserver {
     if (this.#renewed === null || this.#renewed.size >= RENEWED_MAX) this.#renewed = new Set();
     if (this.#renewed.has(id) && ttl > 0) return;
     this.#renewed.add(id);
-    // Later requests may have arrived before this answer.
+    // Later requests may have arrived before this response.
     this.#request = { id };
     this.served(OK, { revision: header?.revision, ttl });
   }

@@ -56,7 +56,7 @@ function proposed<Req, T, M>(
   const encode = (member: MemberApi, value: T): Buffer =>
     response.encode(fields(headerOf(member, member.revision), value));
   return unary(rpc, ACCESS.get(kind) ?? 'root', (member: MemberApi, _request: Req, call: UnaryCall) =>
-    member.auth.ask<T>(kind, call.request, call, call.answer(encode)),
+    member.auth.ask<T>(kind, call.request, call, call.respondWith(encode)),
   );
 }
 
@@ -120,7 +120,7 @@ export const authRoutes: Route[] = [
 ];
 
 function authenticate(member: MemberApi, { name, password }: AuthenticateRequest, call: UnaryCall): void {
-  member.auth.authenticate(name, password, call, call.answer(encodeToken));
+  member.auth.authenticate(name, password, call, call.respondWith(encodeToken));
 }
 
 function encodeToken(member: MemberApi, token: string): Buffer {
@@ -128,7 +128,7 @@ function encodeToken(member: MemberApi, token: string): Buffer {
 }
 
 function userAdd(member: MemberApi, request: AuthUserAddRequest, call: UnaryCall): void {
-  member.auth.userAdd(request, call, call.answer<void>(encodeUserAdd));
+  member.auth.userAdd(request, call, call.respondWith<void>(encodeUserAdd));
 }
 
 function encodeUserAdd(member: MemberApi): Buffer {
@@ -136,7 +136,7 @@ function encodeUserAdd(member: MemberApi): Buffer {
 }
 
 function userChangePassword(member: MemberApi, request: AuthUserChangePasswordRequest, call: UnaryCall): void {
-  member.auth.userChangePassword(request, call, call.answer<void>(encodeChangePassword));
+  member.auth.userChangePassword(request, call, call.respondWith<void>(encodeChangePassword));
 }
 
 function encodeChangePassword(member: MemberApi): Buffer {

@@ -6,7 +6,7 @@ import type { Route } from './route.js';
 import { unary } from './route.js';
 
 export const backupRoutes: Route[] = [
-  unary(Keel.BackupNow, 'root', (member, _request, call) => member.backupNow(call, call.answer(encodeSnapshot))),
+  unary(Keel.BackupNow, 'root', (member, _request, call) => member.backupNow(call, call.respondWith(encodeSnapshot))),
 ];
 
 function encodeSnapshot(member: MemberApi, { revision, file, size }: BackupSnapshot): Buffer {

@@ -32,7 +32,7 @@ function checkingUrls(route: UnaryRoute): UnaryRoute {
 }
 
 function memberAdd(member: MemberApi, request: MemberAddRequest, call: UnaryCall): void {
-  member.memberAdd(request, call, call.answer(encodeMemberAdd));
+  member.memberAdd(request, call, call.respondWith(encodeMemberAdd));
 }
 
 function encodeMemberAdd(member: MemberApi, added: { member: MemberInfo; members: MemberInfo[] }): Buffer {
@@ -44,19 +44,19 @@ function encodeMemberAdd(member: MemberApi, added: { member: MemberInfo; members
 }
 
 function memberRemove(member: MemberApi, request: MemberRemoveRequest, call: UnaryCall): void {
-  member.memberRemove(request.id, call, call.answer(encodeMembers));
+  member.memberRemove(request.id, call, call.respondWith(encodeMembers));
 }
 
 function memberUpdate(member: MemberApi, request: MemberUpdateRequest, call: UnaryCall): void {
-  member.memberUpdate(request.id, request.peerUrls, call, call.answer(encodeMembers));
+  member.memberUpdate(request.id, request.peerUrls, call, call.respondWith(encodeMembers));
 }
 
 function memberPromote(member: MemberApi, request: MemberPromoteRequest, call: UnaryCall): void {
-  member.memberPromote(request.id, call, call.answer(encodeMembers));
+  member.memberPromote(request.id, call, call.respondWith(encodeMembers));
 }
 
 function memberList(member: MemberApi, request: MemberListRequest, call: UnaryCall): void {
-  member.memberList(request.linearizable, call, call.answer(encodeMembers));
+  member.memberList(request.linearizable, call, call.respondWith(encodeMembers));
 }
 
 /** Encodes the response of every rpc here but MemberAdd: their messages have the same fields. */

@@ -10,7 +10,7 @@ export const downgradeRoute = unary(
   Maintenance.Downgrade,
   'root',
   (member: MemberApi, request: DowngradeRequest, call: UnaryCall) =>
-    member.downgrade(request, call, call.answer(encodeDowngrade)),
+    member.downgrade(request, call, call.respondWith(encodeDowngrade)),
 );
 
 /** @param version of the cluster, major.minor */

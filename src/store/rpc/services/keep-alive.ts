@@ -12,7 +12,7 @@ export const RENEWALS_MAX = 2048;
 /** Number of streams with a renewal in progress, for each member. */
 const BUSY = new WeakMap<MemberApi, { streams: number }>();
 
-/** Place in the order of a stream's answers. */
+/** Place in the order of a stream's responses. */
 interface Slot {
   /** The response, or the status that ends the stream; null while the renewal is in progress. */
   outcome: Buffer | Status | null;
@@ -72,10 +72,10 @@ export class KeepAliveCall implements StreamHandlers {
     const member = this.#member;
     // As in etcd, the header is made before the renewal.
     const header = headerOf(member, member.revision);
-    const answer = (ttl: number): void => this.#settle(slot, LeaseKeepAliveResponse.encode({ header, id, ttl }));
+    const respond = (ttl: number): void => this.#settle(slot, LeaseKeepAliveResponse.encode({ header, id, ttl }));
     member.leaseRenew(id, member.guard.enabled ? withoutDeadline(this.#call) : NO_DEADLINE, {
-      ok: ({ ttl }) => answer(ttl),
-      fail: (err) => (err.code === 'ERR_LEASE_NOT_FOUND' ? answer(0) : this.#settle(slot, statusOf(err))),
+      ok: ({ ttl }) => respond(ttl),
+      fail: (err) => (err.code === 'ERR_LEASE_NOT_FOUND' ? respond(0) : this.#settle(slot, statusOf(err))),
     });
   }
 

@@ -64,7 +64,7 @@ export class KeyRequests {
 
   constructor(member: MemberApi, context: CallContext, refuse: (status: Status) => void) {
     this.#member = member;
-    // The call's `delivery` is left out, since these requests take their answers whole.
+    // The call's `delivery` is left out, since these requests take their responses whole.
     const { deadline, token, certificateName, remote, identity, meter } = context;
     this.#context = {
       deadline,

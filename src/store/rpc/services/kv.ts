@@ -35,7 +35,11 @@ import { stream, unary } from './route.js';
 /** etcdserverpb.KV. */
 export const kvRoutes: Route[] = [
   unary(KV.Range, 'by-request', range, (request) => request.serializable),
-  stream(KV.RangeStream, 'by-request', (member, call, context) => new RangeStreamCall(member, call, context.answerEnv)),
+  stream(
+    KV.RangeStream,
+    'by-request',
+    (member, call, context) => new RangeStreamCall(member, call, context.responseEnv),
+  ),
   unary(KV.Put, 'by-request', put),
   unary(KV.DeleteRange, 'by-request', deleteRange),
   unary(KV.Txn, 'by-request', txn),
@@ -47,7 +51,7 @@ const ONE_EMPTY_ROW = [EMPTY];
 function range(member: MemberApi, request: RangeRequest, call: UnaryCall): void {
   const refused = checkRange(request);
   if (refused !== null) return call.refuse(CHECK_STATUS[refused]);
-  member.range(request, call, call.answer(encodeRange));
+  member.range(request, call, call.respondWith(encodeRange));
 }
 
 function encodeRange(member: MemberApi, result: RangeResult, call: UnaryCall): Buffer | null {
@@ -64,7 +68,7 @@ function put(member: MemberApi, request: PutRequest, call: UnaryCall): void {
   if (!member.admits(putCost(request), call)) return;
   const refused = checkPut(request);
   if (refused !== null) return call.refuse(CHECK_STATUS[refused]);
-  member.put(request, call.request, call, call.answer(encodePut));
+  member.put(request, call.request, call, call.respondWith(encodePut));
 }
 
 function encodePut(member: MemberApi, { revision, prevKv, large }: PutResult, call: UnaryCall): Buffer | null {
@@ -80,7 +84,7 @@ function encodePut(member: MemberApi, { revision, prevKv, large }: PutResult, ca
 function deleteRange(member: MemberApi, request: DeleteRangeRequest, call: UnaryCall): void {
   const refused = checkDeleteRange(request);
   if (refused !== null) return call.refuse(CHECK_STATUS[refused]);
-  member.deleteRange(request, call.request, call, call.answer(encodeDeleteRange));
+  member.deleteRange(request, call.request, call, call.respondWith(encodeDeleteRange));
 }
 
 function encodeDeleteRange(member: MemberApi, result: DeleteRangeResult, call: UnaryCall): Buffer | null {
@@ -98,7 +102,7 @@ function txn(member: MemberApi, request: TxnRequest, call: UnaryCall): void {
   if (!member.admits(txnCost(request), call)) return;
   const refused = checkTxn(request, member.limits.maxTxnOps);
   if (refused !== null) return call.refuse(CHECK_STATUS[refused]);
-  member.txn(request, call.request, call, call.answer(encodeTxn));
+  member.txn(request, call.request, call, call.respondWith(encodeTxn));
 }
 
 function encodeTxn(member: MemberApi, result: TxnResult, call: UnaryCall): Buffer | null {
@@ -114,7 +118,7 @@ function encodeTxn(member: MemberApi, result: TxnResult, call: UnaryCall): Buffe
   });
 }
 
-/** Copies the parts of a transaction's answer, with one empty row in each gap. */
+/** Copies the parts of a transaction's response, with one empty row in each gap. */
 function withEmptyRows(parts: readonly ResponsePart[], gaps: ReadonlyMap<object, number>): ResponsePart[] {
   return parts.map((part) => {
     if (part.kind === OpKind.TXN) return { ...part, parts: withEmptyRows(part.parts, gaps) };
@@ -122,21 +126,21 @@ function withEmptyRows(parts: readonly ResponsePart[], gaps: ReadonlyMap<object,
   });
 }
 
-/** Sends a large answer. @param tags of the field that has the rows, for each of its ranges */
+/** Sends a large response. @param tags of the field that has the rows, for each of its ranges */
 function replyInParts(call: UnaryCall, rows: LargeRows, tags: readonly number[], outline: ResponseOutline): null {
-  const answer = new ChunkedResponse(call.env, call.remote, rows, (chunk, range) =>
+  const response = new ChunkedResponse(call.env, call.remote, rows, (chunk, range) =>
     encodeRows(tags[range] as number, chunk),
   );
   let bytes = 0;
   for (const frame of outline.frames) bytes += frame.length;
   for (const size of rows.sizes) bytes += size;
   if (call.isOver) rows.close();
-  else answer.start(call.replyInParts(outline, bytes, answer));
+  else response.start(call.replyInParts(outline, bytes, response));
   return null;
 }
 
 function compact(member: MemberApi, request: CompactionRequest, call: UnaryCall): void {
-  member.compact(request, call.request, call, call.answer(encodeCompact));
+  member.compact(request, call.request, call, call.respondWith(encodeCompact));
 }
 
 function encodeCompact(member: MemberApi, result: { revision: number }): Buffer {

@@ -25,7 +25,7 @@ export const leaseRoutes: Route[] = [
 
 function grant(member: MemberApi, request: LeaseGrantRequest, call: UnaryCall): void {
   if (!member.admits(GRANT_COST, call)) return;
-  member.leaseGrant(request, call, call.answer(encodeGrant));
+  member.leaseGrant(request, call, call.respondWith(encodeGrant));
 }
 
 function encodeGrant(member: MemberApi, { id, ttl }: { id: bigint; ttl: number }): Buffer {
@@ -33,7 +33,7 @@ function encodeGrant(member: MemberApi, { id, ttl }: { id: bigint; ttl: number }
 }
 
 function revoke(member: MemberApi, request: LeaseRevokeRequest, call: UnaryCall): void {
-  member.leaseRevoke(request.id, call, call.answer<void>(encodeRevoke));
+  member.leaseRevoke(request.id, call, call.respondWith<void>(encodeRevoke));
 }
 
 function encodeRevoke(member: MemberApi): Buffer {
@@ -51,7 +51,7 @@ function timeToLive(member: MemberApi, { id, keys }: LeaseTimeToLiveRequest, cal
       keys: keys ? attached : [],
     });
   };
-  member.leaseTimeToLive(id, keys, call, call.answer(encode));
+  member.leaseTimeToLive(id, keys, call, call.respondWith(encode));
 }
 
 function leases(member: MemberApi, _request: unknown, call: UnaryCall): void {

@@ -22,12 +22,12 @@ function limit(member: MemberApi, request: LimitRequest, call: UnaryCall): void 
   const change = changeOf(request);
   if (typeof change === 'string') return call.refuse({ code: Code.INVALID_ARGUMENT, message: `keel: ${change}` });
   const unknownUsers = unknownUsersOf(change.set, member.guard);
-  const done = call.answer((_, answers: MemberTraffic[]) => encodeMembers(member, answers, unknownUsers));
+  const done = call.respondWith((_, responses: MemberTraffic[]) => encodeMembers(member, responses, unknownUsers));
   member.traffic.limitAll(LimitRequest.encode(request), done);
 }
 
-function encodeMembers(member: MemberApi, answers: MemberTraffic[], unknownUsers: string[]): Buffer {
-  const members = answers.map(({ id, name, report, error }): TopMember => {
+function encodeMembers(member: MemberApi, responses: MemberTraffic[], unknownUsers: string[]): Buffer {
+  const members = responses.map(({ id, name, report, error }): TopMember => {
     try {
       return { ...(report === null ? TopMember.make({ error }) : TopMember.decode(report)), id, name };
     } catch (err) {

@@ -29,7 +29,7 @@ export const maintenanceRoutes: Route[] = [
 ];
 
 function alarm(member: MemberApi, request: AlarmRequest, call: UnaryCall): void {
-  member.alarm(request, call, call.answer(encodeAlarms));
+  member.alarm(request, call, call.respondWith(encodeAlarms));
 }
 
 function encodeAlarms(member: MemberApi, alarms: AlarmMember[]): Buffer {
@@ -46,7 +46,7 @@ function status(member: MemberApi, _request: unknown, call: UnaryCall): void {
 }
 
 function defragment(member: MemberApi, _request: unknown, call: UnaryCall): void {
-  member.defragment(call.answer<void>(encodeDefragment));
+  member.defragment(call.respondWith<void>(encodeDefragment));
 }
 
 /** Has no header, as in etcd. */
@@ -61,7 +61,7 @@ function countWholeStore(member: MemberApi, call: UnaryCall): void {
 
 function hash(member: MemberApi, _request: unknown, call: UnaryCall): void {
   countWholeStore(member, call);
-  member.hash(call.answer(encodeHash));
+  member.hash(call.respondWith(encodeHash));
 }
 
 function encodeHash(member: MemberApi, value: number): Buffer {
@@ -70,7 +70,7 @@ function encodeHash(member: MemberApi, value: number): Buffer {
 
 function hashKv(member: MemberApi, request: HashKVRequest, call: UnaryCall): void {
   countWholeStore(member, call);
-  member.hashKv(request.revision, call.answer(encodeHashKv));
+  member.hashKv(request.revision, call.respondWith(encodeHashKv));
 }
 
 function encodeHashKv(
@@ -82,7 +82,7 @@ function encodeHashKv(
 }
 
 function moveLeader(member: MemberApi, request: MoveLeaderRequest, call: UnaryCall): void {
-  member.moveLeader(request.targetId, call, call.answer<void>(encodeMoveLeader));
+  member.moveLeader(request.targetId, call, call.respondWith<void>(encodeMoveLeader));
 }
 
 /** Has no header, as in etcd. */

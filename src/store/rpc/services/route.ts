@@ -1,12 +1,12 @@
 import type { Rpc } from '../../../base/wire/index.js';
 import type { MemberApi, ServerError } from '../../server/index.js';
-import type { AnswerEnv, StreamCall, StreamHandlers, UnaryCall } from '../call.js';
+import type { ResponseEnv, StreamCall, StreamHandlers, UnaryCall } from '../call.js';
 import { catchUp } from '../catch-up.js';
 import type { Limiter } from '../interceptors/limits/limiter.js';
 
 /**
  * Permission that an rpc requires while auth is enabled. `anybody`, `user` and `root` are checked before the handler runs.
- * With `by-request` the member checks, because the answer depends on the request's keys or names.
+ * With `by-request` the member checks, because the response depends on the request's keys or names.
  */
 export type Access = 'anybody' | 'user' | 'root' | 'by-request';
 
@@ -39,7 +39,7 @@ export interface StreamContext {
   /** --auth-recheck-watches: watchers end when they lose their permission. */
   readonly recheckWatches: boolean;
   readonly limiter: Limiter;
-  readonly answerEnv: AnswerEnv;
+  readonly responseEnv: ResponseEnv;
   /** Calls `fn` at the end of the turn. */
   readonly defer: (fn: () => void) => void;
 }

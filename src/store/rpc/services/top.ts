@@ -18,9 +18,9 @@ function top(member: MemberApi, request: TopRequest, call: UnaryCall): void {
   if (request.limit < 0 || request.limit > TOP_LIMIT_MAX)
     return invalid(`limit must be between 1 and ${TOP_LIMIT_MAX}`);
   if (figureOf(request) === undefined) return invalid(`sort must be one of ${Object.keys(TOP_SORTS).join(', ')}`);
-  const encode = (_: MemberApi, answers: MemberTraffic[]): Buffer => {
+  const encode = (_: MemberApi, responses: MemberTraffic[]): Buffer => {
     const reports: TopResponse[] = [];
-    const members = answers.map(({ id, name, report, error }): TopMember => {
+    const members = responses.map(({ id, name, report, error }): TopMember => {
       try {
         if (report === null) return { id, name, error, limits: [] };
         const decoded = TopResponse.decode(report);
@@ -34,5 +34,5 @@ function top(member: MemberApi, request: TopRequest, call: UnaryCall): void {
     const sum = addReports(reports, { ...request, limit: request.limit || LIMIT_DEFAULT });
     return TopResponse.encode({ ...sum, header: headerOf(member, member.revision), members });
   };
-  member.traffic.askAll(request.sort, call.answer(encode));
+  member.traffic.askAll(request.sort, call.respondWith(encode));
 }

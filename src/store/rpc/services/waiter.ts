@@ -14,14 +14,14 @@ function endOf({ cancelReason }: WatchPart): Status {
 }
 
 /**
- * Unary call that may wait long for its answer: Lock and Campaign. The transport treats it as a stream, since only streams
+ * Unary call that may wait long for its response: Lock and Campaign. The transport treats it as a stream, since only streams
  * learn that their client has disconnected. The key is then removed from the queue.
  */
 export abstract class Waiter<Req> implements StreamHandlers {
   protected readonly member: MemberApi;
   protected readonly call: StreamCall;
   protected readonly requests: KeyRequests;
-  /** The call has ended: later answers of the member are ignored. */
+  /** The call has ended: later responses of the member are ignored. */
   protected over = false;
   readonly #codec: Codec<Req>;
   readonly #context: StreamContext;

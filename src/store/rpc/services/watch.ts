@@ -19,7 +19,7 @@ export const watchRoutes: Route[] = [
  * Watch stream with any number of watchers. Decodes requests for the store's watchers. A failed
  * create does not end the stream, nor does the client's half-close.
  *
- * While the transport is full, the store sends no events and no request is read, so that neither events nor answers pile up
+ * While the transport is full, the store sends no events and no request is read, so that neither events nor responses pile up
  * for a slow client.
  */
 class WatchCall implements StreamHandlers {
@@ -37,7 +37,7 @@ class WatchCall implements StreamHandlers {
     this.#member = member;
     this.#call = call;
     this.#limiter = context.limiter;
-    this.#sender = new WatchSender(member, call, context.answerEnv, () => this.#resume());
+    this.#sender = new WatchSender(member, call, context.responseEnv, () => this.#resume());
     this.#watchers = member.watch.openStream(this.#sender, { progressIntervalMs: context.watchProgressMs() });
     if (call.trace !== null) call.trace.watchers = this.#watchers;
     this.#permits = context.recheckWatches ? new WatchPermits(member.guard, this.#watchers) : null;

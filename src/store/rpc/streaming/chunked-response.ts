@@ -1,6 +1,6 @@
 import type { TimerHandle } from '../../../base/util/env.js';
 import type { LargeRows } from '../../mvcc/index.js';
-import type { AnswerEnv, PartListener, PartSink } from '../call.js';
+import type { PartListener, PartSink, ResponseEnv } from '../call.js';
 import { Code } from '../errors.js';
 
 /**
@@ -20,7 +20,7 @@ type EncodeChunk<Chunk> = (rows: readonly Buffer[], range: number) => Chunk;
  * if others need the memory of an unsent chunk, the transport drops it, and it is read again when the client continues.
  */
 export class ChunkedResponse<Chunk extends { readonly length: number } = Buffer> implements PartListener {
-  readonly #env: AnswerEnv;
+  readonly #env: ResponseEnv;
   readonly #remote: string | undefined;
   readonly #rows: LargeRows;
   readonly #encode: EncodeChunk<Chunk>;
@@ -35,7 +35,7 @@ export class ChunkedResponse<Chunk extends { readonly length: number } = Buffer>
   #holdMs = HOLD_MS;
   #timer: TimerHandle | null = null;
 
-  constructor(env: AnswerEnv, remote: string | undefined, rows: LargeRows, encode: EncodeChunk<Chunk>) {
+  constructor(env: ResponseEnv, remote: string | undefined, rows: LargeRows, encode: EncodeChunk<Chunk>) {
     this.#env = env;
     this.#remote = remote;
     this.#rows = rows;

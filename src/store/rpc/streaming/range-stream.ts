@@ -12,7 +12,7 @@ import {
 import type { RangeResult } from '../../mvcc/index.js';
 import { checkRange, hasFilter } from '../../mvcc/index.js';
 import type { CallContext, MemberApi, ServerError } from '../../server/index.js';
-import type { AnswerEnv, StreamCall, StreamHandlers } from '../call.js';
+import type { ResponseEnv, StreamCall, StreamHandlers } from '../call.js';
 import type { Status } from '../errors.js';
 import { CHECK_STATUS, Code, NO_REQUEST, OK, statusOf, undecodableInStream } from '../errors.js';
 import { headerOf } from '../header.js';
@@ -42,7 +42,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   isOver = false;
   readonly #member: MemberApi;
   readonly #call: StreamCall;
-  readonly #env: AnswerEnv;
+  readonly #env: ResponseEnv;
   /** Rest of the range, with the rest of the limit. */
   #rest!: RangeRequest;
   /** Revision of the store at the first page. */
@@ -60,7 +60,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   /** The next page is read when the transport has room. */
   #awaitsDrain = false;
 
-  constructor(member: MemberApi, call: StreamCall, env: AnswerEnv) {
+  constructor(member: MemberApi, call: StreamCall, env: ResponseEnv) {
     this.#env = env;
     this.#member = member;
     this.#call = call;

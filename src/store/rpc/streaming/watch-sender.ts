@@ -5,7 +5,7 @@ import type { WatchId } from '../../../base/wire/index.js';
 import { encodeWatchResponse } from '../../../base/wire/index.js';
 import type { LargeRows, WatchPart, WatchSink } from '../../mvcc/index.js';
 import type { MemberApi } from '../../server/index.js';
-import type { AnswerEnv, PartSink, StreamCall } from '../call.js';
+import type { PartSink, ResponseEnv, StreamCall } from '../call.js';
 import { Code } from '../errors.js';
 import { headerOf } from '../header.js';
 import { ChunkedResponse } from './chunked-response.js';
@@ -28,7 +28,7 @@ export class WatchSender implements WatchSink {
   readonly delivery = 'streamed';
   readonly #member: MemberApi;
   readonly #call: StreamCall;
-  readonly #env: AnswerEnv;
+  readonly #env: ResponseEnv;
   readonly #onRoom: () => void;
   #hasRoom = true;
   /** Large revision that is being sent, and the responses that must wait for its end. */
@@ -36,7 +36,7 @@ export class WatchSender implements WatchSink {
   #held: WatchPart[] = [];
 
   /** @param onRoom called when the sender is no longer full */
-  constructor(member: MemberApi, call: StreamCall, env: AnswerEnv, onRoom: () => void) {
+  constructor(member: MemberApi, call: StreamCall, env: ResponseEnv, onRoom: () => void) {
     this.#member = member;
     this.#call = call;
     this.#env = env;

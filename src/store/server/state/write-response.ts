@@ -15,5 +15,5 @@ export function respondWithRows(mvcc: MvccStore, applied: WriteResult, { done, c
     else done.ok(result as never);
   };
   done.applied?.(applied as never);
-  mvcc.readAnswer(applied, onRead, ctx ?? undefined);
+  mvcc.readResponseRows(applied, onRead, ctx ?? undefined);
 }

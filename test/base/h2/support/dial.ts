@@ -62,7 +62,7 @@ export class FakeSocket implements Socket {
 }
 
 /**
- * Server with a unary echo, a call that takes 5 ms, one that never answers, an answer of any size, and streams that the
+ * Server with a unary echo, a call that takes 5 ms, one that never answers, a response of any size, and streams that the
  * test holds.
  */
 export class TestServer {

@@ -65,7 +65,7 @@ class Story {
     subject.loop.run(rng.pick([0, 3, 40]));
   }
 
-  /** Checks an answer against the twin as it was at the answer's revision. */
+  /** Checks a response against the twin as it was at the response's revision. */
   judge({ reader: { outcome }, req, caller, revision }: Asked): void {
     if (outcome instanceof Error || outcome === null) throw outcome;
     if (typeof outcome === 'string') {
@@ -164,7 +164,7 @@ function textOf(answer: unknown): string {
   return JSON.stringify(answer, (_, value) => (typeof value === 'bigint' ? `${value}` : value));
 }
 
-test('every read gets the answer of a plain map, whatever its fields, the memory and the changes meanwhile', () => {
+test('every read gets the response of a plain map, whatever its fields, the memory and the changes meanwhile', () => {
   const property = fc.property(fc.nat(), anyKeyCount, anyOptions, (seed, keyCount, options) => {
     const story = new Story(seed, keyCount, options);
     const { subject, asked } = story;

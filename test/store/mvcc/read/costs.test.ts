@@ -143,7 +143,7 @@ test('a sort by value needs no memory for the values', () => {
   expect(read(subject, BY_VALUE).kvs).toHaveLength(KEYS);
 });
 
-test('an answer beyond the largest message is refused before any row is read', () => {
+test('a response beyond the largest message is refused before any row is read', () => {
   const subject = new ObservedStore();
   for (let i = 0; i < 20; i++) subject.write(opPut(`k${i}`, 'x'.repeat(1e6)));
   const reader = new Reader(subject.toDisk().store, txn({ success: new Array(128).fill(opRange(ALL)) }), {});
@@ -270,7 +270,7 @@ describe('an error of the disk', () => {
   });
 });
 
-test('a store that closes tells the answers that are being sent', () => {
+test('a store that closes tells the responses that are being sent', () => {
   const subject = filled();
   const [reader] = freeze(subject, 1);
   subject.store.close();

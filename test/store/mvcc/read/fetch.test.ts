@@ -54,7 +54,7 @@ describe('a fetch of rows', () => {
   it.each([
     ['in memory', 4],
     ['on the disk', 2],
-  ])('stops the member if a row %s has another size than the answer has announced', (_, main) => {
+  ])('stops the member if a row %s has another size than the response has announced', (_, main) => {
     const subject = written();
     expect(() => complete(subject, fetchOf(subject, [main, 0, 97]))).toThrow('a row differs in size');
   });

@@ -90,7 +90,7 @@ export class CheckedStream {
   #created: WatchPart[] = [];
   readonly #twin: () => Twin;
   readonly #store: () => MvccStore;
-  /** Revision of the store at the first progress request since the last answer. */
+  /** Revision of the store at the first progress request since the last response. */
   #askedAt: number | null = null;
   /** Fragments of a response that is not complete. */
   #fragments: Buffer[] = [];

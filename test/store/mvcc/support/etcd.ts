@@ -3,7 +3,7 @@ import type { Codec, WatchCreateRequest } from '../../../../src/base/wire/index.
 import { WatchKind, WatchRequest, WatchResponse } from '../../../../src/base/wire/index.js';
 import { Cluster } from '../../../support/cluster.js';
 
-/** An answer, or the text of the error. */
+/** A response, or the text of the error. */
 export type Answer<T> = T | string;
 
 /** A real etcd of one member, spoken to in our own codecs. */

@@ -93,7 +93,7 @@ export class TestStore {
   answer<T>(applied: T): T {
     if ((applied as WriteResult | null | undefined)?.unread === undefined) return applied;
     let answer: unknown = null;
-    this.store.readAnswer(applied as WriteResult, (err, result) => {
+    this.store.readResponseRows(applied as WriteResult, (err, result) => {
       if (err !== null) throw err;
       answer = result;
     });

@@ -63,7 +63,7 @@ export class GrpcJsServer {
     this.#server.tryShutdown(finish);
   }
 
-  /** These two do nothing: grpc-js holds no answers back. */
+  /** These two do nothing: grpc-js holds no responses back. */
   expectFlush(): void {}
   flush(): void {}
 }

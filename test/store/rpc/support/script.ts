@@ -173,7 +173,7 @@ class Runner {
   }
 }
 
-/** An HTTP answer without its date, its header in the order of the alphabet. */
+/** An HTTP response without its date, its header in the order of the alphabet. */
 function masked(answer: string): string {
   const [head, ...rest] = answer.split('\r\n\r\n');
   const [first, ...fields] = (head as string).split('\r\n').filter((line) => !line.startsWith('Date: '));

@@ -13,7 +13,7 @@ import {
 
 type Branch = Pick<TxnResult, 'succeeded' | 'parts'>;
 
-/** Fields of answers that are logged. */
+/** Fields of responses that are logged. */
 const OUTCOME = ['revision', 'succeeded', 'deleted', 'count', 'id', 'ttl', 'key'];
 
 /** By OpKind. */

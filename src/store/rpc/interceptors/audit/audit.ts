@@ -6,11 +6,11 @@ import type { Status } from '../../errors.js';
 import { Code } from '../../errors.js';
 import { detailsOf, outcomeOf } from './audit-fields.js';
 
-/** A request and its answer, as the audit log is told of them. */
+/** A request and its response, as the audit log is told of them. */
 interface Audited {
   readonly rpc: Rpc;
   readonly request: unknown;
-  /** The member's answer; null if there is none. */
+  /** The member's response; null if there is none. */
   readonly result: unknown;
   readonly status: Status;
   readonly caller: { readonly remote: string | undefined; readonly identity: CallIdentity };
@@ -35,7 +35,7 @@ export class Audit {
   }
 
   note({ rpc, request, result, status, caller }: Audited): void {
-    // The answers of Auth have names and tokens, and a revision that is not the store's.
+    // The responses of Auth have names and tokens, and a revision that is not the store's.
     const outcome = rpc.service === Auth.Authenticate.service ? {} : outcomeOf(result);
     this.#write({
       remote: caller.remote ?? '',

@@ -7,7 +7,7 @@ const CALLS_MAX = 4096;
 const BYTES_MAX = 8 << 20;
 
 /**
- * Holds refusals back for a moment. A client that floods a member calls again as soon as it has an answer, so quick refusals
+ * Holds refusals back for a moment. A client that floods a member calls again as soon as it has a response, so quick refusals
  * would only turn its flood into one of refusals.
  */
 export class SlowRefusals {

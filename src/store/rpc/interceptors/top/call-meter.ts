@@ -12,7 +12,7 @@ const PENDING_NANOS_MAX = 2_000_000;
 export class CallMeter implements CallCost {
   nanos = 0;
   keysRead = 0;
-  /** The call has been counted. Its large answer may still be read, or its write applied. */
+  /** The call has been counted. Its large response may still be read, or its write applied. */
   #hasEnded = false;
   readonly #traffic: Traffic;
   readonly #rpc: Rpc;

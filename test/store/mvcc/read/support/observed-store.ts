@@ -44,7 +44,7 @@ export class ObservedBackend extends MemoryBackend {
     return (this.#failure = new BackendError('ERR_IO', 'backend: the disk has failed'));
   }
 
-  /** Holds the answers to reads back, until `answerOne` or `release`. */
+  /** Holds the responses to reads back, until `answerOne` or `release`. */
   hold(): void {
     this.#held = [];
   }
@@ -177,14 +177,14 @@ export class ObservedStore extends TestStore {
     return asked;
   }
 
-  /** Asks for a range, and waits for its whole answer. */
+  /** Asks for a range, and waits for its whole response. */
   read(init: Partial<RangeRequest> = {}, caller: Caller = {}): RangeResult {
     const asked = this.ask(init, caller);
     this.loop.run();
     return asked.result;
   }
 
-  /** Takes the next chunks of a large answer. */
+  /** Takes the next chunks of a large response. */
   take(large: LargeRows, count: number): (readonly Buffer[])[] {
     const chunks: (readonly Buffer[])[] = [];
     for (let i = 0; i < count; i++) {

@@ -16,9 +16,9 @@ export const SPILL: NonNullable<MvccOptions['spill']> = {
   write: (blocks) => ({ read: (number) => Buffer.from(blocks[number]!), remove: () => {} }),
 };
 
-/** Client of one range or read-only transaction, which takes a large answer only as far as the test tells it to. */
+/** Client of one range or read-only transaction, which takes a large response only as far as the test tells it to. */
 export class Reader {
-  /** The answer with all its rows, a refusal or an error; null until the read is over. */
+  /** The response with all its rows, a refusal or an error; null until the read is over. */
   outcome: Result | string | Error | null = null;
   large: LargeRows | null = null;
   #result: Result | null = null;
@@ -83,7 +83,7 @@ export class Reader {
     });
   }
 
-  /** Leaves in the middle of a large answer. */
+  /** Leaves in the middle of a large response. */
   leave(): void {
     if (this.large !== null && this.outcome === null) this.#end('abandoned');
   }
@@ -100,7 +100,7 @@ export class Reader {
   }
 }
 
-/** Lets the readers take their answers to the end. */
+/** Lets the readers take their responses to the end. */
 export function readAll(subject: { readonly loop: { run(): void } }, readers: readonly Reader[]): void {
   for (let round = 0; readers.some(({ outcome }) => outcome === null); round++) {
     if (round > 100_000) throw new Error('a read never ends');

@@ -2,22 +2,22 @@ import type { Clock } from '../util/env.js';
 import type { DeadlineWheel, Timed } from './deadline-wheel.js';
 import type { Sender } from './sender.js';
 
-/** Approximate delay of ping answers, far shorter than any client's keepalive timeout. */
+/** Approximate delay of ping acks, far shorter than any client's keepalive timeout. */
 const WAIT_MS = 300;
-/** Delay for pings that only measure bandwidth, and the time for which small answers are sent without them. */
+/** Delay for pings that only measure bandwidth, and the time for which small responses are sent without them. */
 const PROBE_WAIT_MS = 1000;
 const PROBE_STAY_MS = 500;
-/** Size of answers for which the bandwidth does not matter: far less than any client's first window. */
+/** Size of responses for which the bandwidth does not matter: far less than any client's first window. */
 const SMALL_BYTES = 4 << 10;
-/** Queued bytes above which ping answers are sent at once. */
+/** Queued bytes above which ping acks are sent at once. */
 const WAITING_BYTES_MAX = 100;
 
-/** Connection as its ping answers see it. */
-export interface PingAnswersOwner {
+/** What PingAcks needs of its connection. */
+export interface PingAcksOwner {
   readonly clock: Clock;
   readonly wheel: DeadlineWheel;
   readonly sender: Sender;
-  /** Bytes of the requests of open unary calls, and of queued answers. */
+  /** Bytes of the requests of open unary calls, and of queued responses. */
   readonly requestBytes: number;
   readonly pendingBytes: number;
   /** Writes at the end of this turn. */
@@ -25,29 +25,29 @@ export interface PingAnswersOwner {
 }
 
 /**
- * Decides when answers to pings are written. gRPC for Go pings with nearly every request to measure the bandwidth. A
- * separate write would cost both ends as much as the call, so the answer to a ping is sent together with the next
- * answer to a call. The client pings again as soon as it has its answer. While answers are small, ping answers
- * therefore skip some of them, so that there is one ping for many calls.
+ * Decides when ping acks are written. gRPC for Go pings with nearly every request to measure the bandwidth. A
+ * separate write would cost both ends as much as the call, so the ack of a ping is sent together with the next
+ * response to a call. The client pings again as soon as it has the ack. So while responses are small, some of
+ * them are sent without the ack, so that there is one ping for many calls.
  */
-export class PingAnswers implements Timed {
+export class PingAcks implements Timed {
   deadline = 0;
   wheelNext: Timed | null = null;
   wheelPrevious: Timed | null = null;
   wheelSlot = -1;
-  readonly #connection: PingAnswersOwner;
+  readonly #connection: PingAcksOwner;
   #isOverdue = false;
 
-  constructor(connection: PingAnswersOwner) {
+  constructor(connection: PingAcksOwner) {
     this.#connection = connection;
   }
 
-  /** Called when there is nothing else to write. @returns false: send the ping answers alone */
+  /** Called when there is nothing else to write. @returns false: send the ping acks alone */
   wait(): boolean {
     const { sender, requestBytes, wheel, clock } = this.#connection;
     if (this.#isOverdue || sender.controlBytes > WAITING_BYTES_MAX) return false;
     const { onlyProbes } = sender;
-    // After a large answer the client sizes its window by the delay of this one.
+    // After a large response, the client sizes its window by the delay of this ack.
     if (onlyProbes && sender.isLastLarge) return false;
     if (requestBytes === 0 && !onlyProbes) return false;
     const now = clock.now();
@@ -56,18 +56,18 @@ export class PingAnswers implements Timed {
       this.deadline = deadline;
       wheel.add(this, now);
     }
-    // A ping answer with a shorter delay may have joined the others.
+    // A ping ack with a shorter delay may have joined the others.
     return this.deadline <= deadline;
   }
 
-  /** Called when there is something else to write. @returns false: send the ping answers with it */
+  /** Called when there is something else to write. @returns false: send the ping acks with it */
   stay(): boolean {
     const { sender, pendingBytes, clock } = this.#connection;
     if (!sender.onlyProbes || pendingBytes > SMALL_BYTES || !this.wait()) return false;
     return this.deadline - clock.now() > PROBE_WAIT_MS - PROBE_STAY_MS;
   }
 
-  /** Called when the ping answers were sent or are not needed any more. */
+  /** Called when the ping acks were sent or are not needed any more. */
   done(): void {
     this.#isOverdue = false;
     this.#connection.wheel.remove(this);

@@ -5,12 +5,12 @@ import type { SmallReads } from './read/single-key.js';
 import { readKey } from './read/single-key.js';
 import type { RangeResult, RowHolder, UnreadRows } from './types.js';
 
-export interface PutAnswer {
+export interface PutResponseFields {
   revision: number;
   prevKv: Buffer | null;
 }
 
-export interface DeleteAnswer {
+export interface DeleteResponseFields {
   revision: number;
   deleted: number;
   prevKvs: readonly Buffer[];
@@ -24,10 +24,10 @@ interface OpenTxn {
 }
 
 /**
- * Collects what the answer to a write needs. A single row that is in memory is taken at once. For all other rows it notes only
+ * Collects what the response to a write needs. A single row that is in memory is taken at once. For all other rows it notes only
  * the range and how far the transaction had come, so an apply neither waits for the disk nor holds values.
  */
-export class AnswerRows {
+export class ResponseRows {
   readonly #smallReads: SmallReads;
   #unread: UnreadRows | null = null;
 
@@ -53,7 +53,7 @@ export class AnswerRows {
     this.add(txn, req, holder);
   }
 
-  /** Ends the transaction. @returns null if its answer is complete */
+  /** Ends the transaction. @returns null if its response is complete */
   take(): UnreadRows | null {
     const unread = this.#unread;
     this.#unread = null;
