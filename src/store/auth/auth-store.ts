@@ -153,7 +153,7 @@ export class AuthStore {
     if (this.enabled && name === ROOT) return 'invalid-management';
     if (!this.#tables.roles.has(name)) return 'role-not-found';
     this.#tables.deleteRole(name);
-    // The running hash depends on the order of writes, and that of the map on whether this member was restarted.
+    // Sort the names: the running hash depends on the order of writes, and the map's order depends on whether this member was restarted.
     for (const userName of sortNames(this.#tables.users.keys())) {
       const user = this.#tables.users.get(userName) as User;
       if (!user.roles.includes(name)) continue;

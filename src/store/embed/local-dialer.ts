@@ -122,7 +122,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
   readonly #done: UnaryDone;
   readonly #open: Set<LocalUnary>;
   readonly #callMetrics: CallMetrics;
-  /** Time at which the member received the call; -1: not yet. */
+  /** When the member received the call, or -1 if it has not received it yet. */
   #startedAt = -1;
   #over = false;
   #cancelled = false;

@@ -42,7 +42,7 @@ interface Request {
 
 /** @throws Error if proto/ is not beside the code, as in a bundle */
 export function loadSchema(): Reflector {
-  // The packed programs and this file lie equally deep.
+  // The relative path is the same from this file and from the bundled programs.
   const folder = fileURLToPath(new URL('../../../proto', import.meta.url));
   if (!existsSync(join(folder, 'reflection.proto')))
     throw new Error("this build has no proto/; give your client Keel's");

@@ -3,7 +3,7 @@ import type { Logger } from '../../base/util/log.js';
 import * as server from '../server/config.js';
 import type { TlsOptions } from './listeners.js';
 
-/** Settings of the ports and of the rpcs. `config` has those of the member itself. */
+/** Settings of the ports and the rpcs. The settings of the member itself are in `config`. */
 export interface StartOptions {
   /**
    * Configuration of the member; absent fields have etcd's defaults. By default the cluster is this member alone. Give at

@@ -25,7 +25,7 @@ export class Access {
     this.#memberUrls = memberUrls;
   }
 
-  /** Refuses a wrong host name; null: allowed. Over TLS the certificate has already proved the name. */
+  /** Returns the refusal for a wrong host name, or null if the name is allowed. Over TLS, the certificate has already proved the name. */
   refusal(request: HttpRequest): HttpResponse | null {
     if (request.secure || this.#hosts.size === 0) return null;
     const host = hostName(request.host);
@@ -33,8 +33,8 @@ export class Access {
   }
 
   /**
-   * Refuses calls of the API by pages of other sites; null: allowed. CORS headers alone only keep such a page from
-   * reading the response, after its request was executed. Programs send no Origin.
+   * Returns the refusal for an API call from another site's page, or null if the call is allowed. CORS headers alone would only
+   * keep the page from reading the response, after its request was executed. Programs send no Origin.
    */
   foreignPage(request: HttpRequest): HttpResponse | null {
     const origin = request.header('origin');
@@ -78,7 +78,7 @@ function isAddress(name: string): boolean {
   return name === 'localhost' || isIP(name.replace(/^\[|\]$/g, '')) !== 0;
 }
 
-/** Scheme, host and port of a URL, with one name for this machine; null: not an address on the network. */
+/** Returns the scheme, host and port of a URL, with a single name for this machine. Returns null if the URL is not a network address. */
 function placeOf(url: string): string | null {
   if (!URL.canParse(url)) return null;
   const { protocol, hostname, port } = new URL(url);

@@ -37,7 +37,10 @@ export interface BodyRules {
 
 /** Request with its body, and a response in chunks. */
 export interface HttpExchange extends HttpRequest {
-  /** Whether the connection has closed. Only for those who keep an exchange waiting: a later listener would not be told. */
+  /**
+   * Whether the connection has closed. Code that keeps an exchange waiting checks this, because a listener that is added later
+   * misses the event.
+   */
   readonly isAbandoned?: boolean;
   readonly reader: ClientReader;
   /** Sets the listener, before anything is read or written. Without one the body is dropped. */

@@ -12,7 +12,7 @@ export interface JsonCall {
   readonly exchange: HttpExchange;
   /** Headers for every response. */
   readonly cors: Headers;
-  /** ms on the monotonic clock; 0: none. */
+  /** The deadline in ms on the monotonic clock, or 0 if there is none. */
   readonly deadline: number;
 }
 

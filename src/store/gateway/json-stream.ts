@@ -260,7 +260,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     this.over();
   }
 
-  /** @returns false: the budget has no room for so many bytes */
+  /** @returns false if the memory budget has no room for these bytes */
   #hold(bytes: number): boolean {
     if (!this.#call.context.bodies.take(bytes - this.#heldBytes)) return false;
     this.#heldBytes = bytes;

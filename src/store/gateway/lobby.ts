@@ -56,7 +56,7 @@ export class Lobby implements Pages {
     };
   }
 
-  /** Serves those that have waited, and all later ones at once. */
+  /** Serves the waiting clients, and from now on serves new clients at once. */
   open(): void {
     const waiting = this.#waiting ?? [];
     this.#waiting = null;

@@ -25,7 +25,7 @@ export function metadataOf(request: HttpRequest, name: string): string | undefin
 
 const UNITS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
 
-/** Timeout from `Grpc-Timeout` in ms; null: none; a string: the reason why it is invalid. */
+/** Returns the timeout from `Grpc-Timeout` in ms, null if there is none, or an error text if the header is invalid. */
 export function timeoutOf(request: HttpRequest): number | string | null {
   const text = request.header('grpc-timeout');
   if (text === undefined || text === '') return null;

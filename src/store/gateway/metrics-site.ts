@@ -1,7 +1,7 @@
 import { notFound } from './http.js';
 import type { Pages } from './site.js';
 
-/** Paths served at --listen-metrics-urls: those of etcd, and others for operators. */
+/** The paths served at --listen-metrics-urls: etcd's paths, and further paths for operators. */
 const PATHS = /^\/(?:metrics|health|(?:livez|readyz)(?:\/.*)?|debug\/.*)$/;
 
 /** Restricts a site to its pages for operators. */

@@ -14,7 +14,7 @@ import { PROFILES, profileHandlers } from './profiles.js';
 import { cleanPath, encodePath } from './target.js';
 
 export interface SiteOptions {
-  /** --cors: origins whose pages may use the API. Default: those of the cluster. */
+  /** --cors: the origins whose pages may use the API. The default is the cluster's own origins. */
   readonly corsOrigins?: readonly string[];
   /** --host-whitelist; default every name. */
   readonly hostWhitelist?: readonly string[];
@@ -65,7 +65,7 @@ export class Site {
     if (this.#hasPage) for (const [path, handler] of pageHandlers(member)) this.#paths.set(path, handler);
   }
 
-  /** Paths that are served besides those of the gateway. */
+  /** The paths that are served in addition to the gateway's. */
   get paths(): Iterable<string> {
     return this.#paths.keys();
   }

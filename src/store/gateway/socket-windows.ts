@@ -7,7 +7,7 @@ import { endsOf, resetConnection } from '../../base/util/tcp-reset.js';
 /** Bounds of the time for which a blocked socket waits for the next poll. */
 const POLL_MS_MIN = 2;
 const POLL_MS_MAX = 1000;
-/** A poll is followed by a pause of so many times its duration, which grows with the sockets of the machine. */
+/** The pause after a poll is the poll's duration times this factor. A poll takes longer the more sockets the machine has. */
 const PAUSE_FACTOR = 2;
 /** The kernel of a stalled client may acknowledge half a megabyte. Hundreds of such clients must not earn all the room. */
 const GROWTH = 1 / 8;
@@ -45,7 +45,7 @@ export class SocketWindows {
     this.#read = read;
   }
 
-  /** Takes room for at most so many bytes. If it returns 0, it calls `resume` when there may be room again. */
+  /** Reserves at most `bytesMax` bytes of the send window. If it returns 0, it calls `resume` when there may be room again. */
   take(socket: Socket, bytesMax: number, resume: () => void): number {
     if (this.#read === null || socket.destroyed || socket.localPort === undefined) return bytesMax;
     const polled = this.#sockets.get(socket) ?? this.#open(socket);

@@ -8,7 +8,7 @@ export class Lease {
   readonly id: bigint;
   /** Granted time to live in seconds, at least the minimum. */
   readonly ttl: number;
-  /** Seconds left at the last checkpoint; 0: no checkpoint, the full ttl counts. */
+  /** Seconds left at the last checkpoint. It is 0 without a checkpoint, and the full TTL then applies. */
   remainingTtl: number;
   readonly #keys = new Set<string>();
   /** Length of all keys together. */
@@ -21,7 +21,7 @@ export class Lease {
   due = Number.POSITIVE_INFINITY;
   /** A checkpoint that this leader proposed may not be applied yet. */
   checkpointing = false;
-  /** Position in the heap; -1: not in it. */
+  /** The position in the heap, or -1 if the lease is not in the heap. */
   heapIndex = -1;
 
   constructor(id: bigint, ttl: number, remainingTtl: number) {

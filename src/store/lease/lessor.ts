@@ -33,7 +33,7 @@ export class Lessor {
   #backend: Backend;
   #leases = new Map<bigint, Lease>();
   #keys = new Map<string, Lease>();
-  /** Length of all attached keys. They are strings of their own, beside the bytes in the index. */
+  /** The total length of all attached keys. The lessor holds them as strings, in addition to their bytes in the index. */
   #keyBytes = 0;
   readonly #heap = new Heap(isDueBefore);
   #primary = false;

@@ -24,11 +24,14 @@ export interface LessorOptions {
   readonly retryMs?: number;
   /** Leases that a new leader lets expire per second, where more would expire together. Default 750. */
   readonly promotedExpiriesPerSecond?: number;
-  /** Interval of checkpoints in ms, for leases with more time left than that; 0: none. Default 0. */
+  /**
+   * The interval between checkpoints in ms. Only leases with more time left than one interval get a checkpoint. The default, 0,
+   * turns checkpoints off.
+   */
   readonly checkpointMs?: number;
 }
 
-/** Seconds left of a lease as the leader reports them; 0: its full TTL. */
+/** The seconds that a lease has left, as the leader reports them. 0 means the full TTL. */
 export interface Checkpoint {
   readonly id: bigint;
   readonly remainingTtl: number;

@@ -11,10 +11,7 @@ import type { Slices, Turn } from './slices.js';
 import type { LeaseAttachments, TxnResult, WriteRefusal } from './types.js';
 import type { WriteTxn } from './write-txn.js';
 
-/**
- * The branch that a transaction takes, and those of the transactions nested in it. All comparisons see the state before
- * the first change.
- */
+/** The branches taken by a transaction and by the transactions nested in it. All comparisons see the state before the first change. */
 export interface TxnPath {
   readonly succeeded: boolean;
   readonly ops: readonly RequestOp[];

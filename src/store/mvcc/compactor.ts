@@ -94,7 +94,8 @@ export class Compactor {
 
   /**
    * Does one slice.
-   * @param detachBelow makes the readers below a revision independent of index and rows; false: not yet
+   * @param detachBelow makes the readers below a revision independent of the index and the rows, and returns false while they are
+   * not
    * @returns whether there is more to do at once
    */
   step(detachBelow: (revision: number) => boolean): boolean {

@@ -6,7 +6,7 @@ import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
 import type { Slices, Turn } from './slices.js';
 
-/** Reading a row counts as looking at one more key for so many of its bytes. */
+/** Reading this many bytes of a row costs as much as looking at one more key. */
 const BYTES_AS_A_KEY = 2048;
 /** Rows that the comparisons of one transaction may read without slices. */
 const QUICK_ROWS_MAX = 4;

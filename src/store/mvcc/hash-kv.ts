@@ -37,7 +37,7 @@ export class HashKvJob {
   #main = 0;
   /** Copy of these states, in small sets (`shardOf`), since a large one blocks when it grows. */
   readonly #kept = new Map<number, Set<number>>();
-  /** Key at which the copy continues; undefined: it is complete, and stands in for the index. */
+  /** The key at which copying continues. It is undefined once the copy is complete, and the copy is then read instead of the index. */
   #copyFrom: string | undefined = '';
 
   /** Starts the hash. @param revision from `hashRevision` */

@@ -7,8 +7,8 @@ import { RowCache } from './row-cache.js';
 import type { LeaseAttachments } from './types.js';
 
 /**
- * Content of a store: the rows, and their index and cache in memory. A snapshot replaces the whole object, so work in
- * slices keeps the one that it began with and checks whether it is still the store's.
+ * The content of a store: the rows, with their index and cache in memory. A snapshot replaces the whole object. So a task that
+ * runs in slices keeps the Keyspace that it began with, and checks whether the store still uses it.
  */
 export class Keyspace {
   readonly backend: Backend;
@@ -18,7 +18,7 @@ export class Keyspace {
   leases: LeaseAttachments | null = null;
   /** 1 in a fresh store; never below compactRev. */
   currentRev = 1;
-  /** Reads below this revision are refused; -1: never compacted. Changes at apply. */
+  /** Reads below this revision are refused. It changes when a compaction is applied, and is -1 before the first compaction. */
   compactRev = -1;
   /** Rows below this revision are deleted; <= compactRev. Local progress, on which nothing replicated may depend. */
   finishedCompactRev = -1;
@@ -35,8 +35,8 @@ export class Keyspace {
   rowsMayBeGone = false;
 
   /**
-   * Revision of the index checkpoint that a restart would use; Infinity: none. A tombstone above it keeps its row when
-   * it is compacted: nothing else would tell the restart that the key is deleted.
+   * The revision of the index checkpoint that a restart would use, or Infinity if there is none. A tombstone above it keeps its
+   * row when it is compacted, because nothing else would tell the restart that the key is deleted.
    */
   checkpointRev = Number.POSITIVE_INFINITY;
   /** Whether compactions have kept such tombstones. */

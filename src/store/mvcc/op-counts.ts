@@ -38,7 +38,7 @@ export class OpCounts {
     const ops = this.#branch(request, result);
     const compares = this.#compares;
     this.ranges += compares;
-    // If the request may write, etcd compares in a transaction of its own.
+    // If the request may write, etcd evaluates the comparisons in a separate transaction.
     if (isTxnReadonly(request)) return this.#endGroup(compares + ops);
     this.#endGroup(compares);
     this.#endGroup(ops);

@@ -5,7 +5,7 @@ const OVERHEAD_BYTES = 128;
 /** Slots that a row may use. */
 const WAYS = 4;
 const PLACES_MIN = 256;
-/** Bytes of slabs, beyond twice those of the rows, above which rows are repacked. */
+/** The rows are repacked when the slabs take this many bytes more than twice the rows' size. */
 const SLACK_BYTES = 1 << 20;
 /** Slots that repacking looks at for each new row. */
 const REPACK_PLACES = 16;

@@ -100,7 +100,7 @@ export class MvccStore {
   #resting = false;
   #stepping = false;
   #closed = false;
-  /** Reads that wait for new content or for the open transaction; null: the store is readable. */
+  /** Reads that wait for new content or for the open transaction. It is null while the store is readable. */
   #waiting: (() => void)[] | null = null;
 
   /** Called by openMvcc only. */
@@ -127,7 +127,7 @@ export class MvccStore {
     return this.#space.currentRev;
   }
 
-  /** Reads below this revision are refused; -1: never compacted. */
+  /** Reads below this revision are refused. It is -1 before the first compaction. */
   get compactRev(): number {
     return this.#space.compactRev;
   }
@@ -360,7 +360,7 @@ export class MvccStore {
     return this.goOn();
   }
 
-  /** Continues the open transaction for one slice. @returns its result; null: not done yet */
+  /** Continues the open transaction for one slice. @returns the transaction's result, or null if it is not done yet */
   goOn<T extends Applied>(): T | null {
     this.#turn.keys = this.#options.txnSliceKeys;
     const { done, value } = (this.#open as Slices<Applied>).next();
@@ -439,7 +439,7 @@ export class MvccStore {
     this.#reads.tick();
   }
 
-  /** A compaction begins once the readers below its revision have copied their part of the index. No client delays that. */
+  /** A compaction begins once the readers below its revision have copied their part of the index. The copying never waits for a client. */
   readonly #detachBelow = (revision: number): boolean => {
     for (const hash of this.#hashes) {
       if (hash.detachBelow(revision)) continue;

@@ -25,8 +25,8 @@ export interface Caller {
   /** Set by a caller that takes a large response as `LargeRows`, and passes each chunk on before it asks for the next. */
   readonly delivery?: 'streamed' | undefined;
   /**
-   * Set by a caller that wants only the first page of a range in key order: at most so many slices of the index, and as many chunks
-   * of their rows. `count` and `more` then speak of these slices, and `next` of what follows them.
+   * Set by a caller that wants only the first page of a range in key order. A page has at most this many slices of the index, and
+   * this many chunks of rows. `count` and `more` then refer to these slices, and `next` is the first key after them.
    */
   readonly pageSize?: number | undefined;
 }
@@ -41,7 +41,7 @@ export interface LargeRows {
   readonly isWanted: boolean;
   /** Whether it may keep rows on the disk that a compaction has deleted. */
   readonly pinsRows: boolean;
-  /** Set by a receiver that holds each chunk for long. Its chunks then leave memory to those of quicker clients. */
+  /** Set by a receiver that holds each chunk for a long time. Its chunks then leave memory free for faster clients. */
   isSlow?: boolean;
   /** Reads the next rows, all of one range. They may share a large buffer: copy a row to keep it. One call at a time, and none after the last row. */
   next(cb: RowsCallback): void;
@@ -55,13 +55,13 @@ export interface LargeRows {
 
 /** Response to a range. Rows are marshalled KeyValues, to be spliced into a response; their bytes must not be changed. */
 export interface RangeResult {
-  /** Revision of the store for the header, not the one that was read. */
+  /** The store's current revision, for the header. It may differ from the revision that was read. */
   readonly revision: number;
   readonly kvs: readonly Buffer[];
   readonly more: boolean;
   /** Number of keys in the range at that revision, whatever limit and filters say. */
   readonly count: number;
-  /** First key behind the slices of a page, if the range goes on. See `Caller.pageSize`. */
+  /** The first key of the next page, if the range continues. See `Caller.pageSize`. */
   readonly next?: string;
   /** Rows of a large response, in place of `kvs`. See `Caller.delivery`. */
   readonly large?: LargeRows;
@@ -137,13 +137,13 @@ export interface LeaseAttachments {
 export interface CheckpointFacts {
   /** Rows above this main revision are not included. */
   readonly revision: number;
-  /** Rows below this compact revision were deleted; -1: never compacted. */
+  /** Rows below this compact revision were deleted. It is -1 before the first compaction. */
   readonly compacted: number;
 }
 
 /** Index checkpoint, to be read once. The caller has checked that it belongs to this store. */
 export interface CheckpointSource extends CheckpointFacts {
-  /** Calls back in a later turn with the next block; undefined: the end, null: damaged. */
+  /** Calls back in a later turn with the next block, with undefined at the end, or with null if the block is damaged. */
   next(cb: (block: Buffer | null | undefined) => void): void;
   /** Called with the reason if the checkpoint cannot be used. */
   refuse(why: string): void;
@@ -210,7 +210,10 @@ export interface WatchPart {
   readonly events: readonly Buffer[];
   /** Bytes of all `events`. */
   readonly eventBytes: number;
-  /** Events of a large revision, in place of `events`. `fragment` then says whether each chunk may be a response of its own. */
+  /**
+   * The events of a large revision, which replace `events`. `fragment` then says whether each chunk may be sent as a separate
+   * response.
+   */
   readonly large: LargeRows | null;
 }
 

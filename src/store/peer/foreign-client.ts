@@ -21,7 +21,7 @@ export function detectForeignClient(first: Buffer): ForeignClient | null {
   return null;
 }
 
-/** Whether a connection begins with a request of HTTP/1.1, as that of an etcd member does. */
+/** Whether a connection begins with an HTTP/1.1 request, as connections from etcd members do. */
 export function isHttp(first: Buffer): boolean {
   return /^[A-Z]{3,7} \//.test(first.toString('latin1', 0, 16));
 }

@@ -18,11 +18,11 @@ export interface LinkTimes {
   readonly retryMs: number;
   readonly retryMaxMs: number;
   readonly pingMs: number;
-  /** A connection that receives nothing for so long is closed. */
+  /** A connection that receives nothing for this long is closed. */
   readonly silenceMs: number;
   /** Unsent bytes of a connection beyond which raft messages are dropped; raft retries where needed. */
   readonly pendingBytesMax: number;
-  /** Unacknowledged bytes of a snapshot from which its sender waits; the default is in snapshot-stream.ts. */
+  /** A snapshot's sender waits while this many bytes are unacknowledged. The default is in snapshot-stream.ts. */
   readonly snapshotWindowBytes?: number;
 }
 
@@ -39,7 +39,7 @@ export function linkTimesFor(electionMs: number): LinkTimes {
   return { ...linkTimes, silenceMs: Math.max(linkTimes.silenceMs, linkTimes.pingMs + 2 * electionMs) };
 }
 
-/** What a link needs of the hub beside its events. */
+/** The services that a link needs from the hub, in addition to the event handlers. */
 export interface LinkOwner extends LinkEvents {
   readonly dialEnv: DialEnv;
   /** Returns the addresses that a peer has named in its hello, for as long as it is connected to us. */

@@ -14,7 +14,7 @@ export interface PeerLink {
   readonly activeSince: number;
   /** etcd version that the peer announced; null before the first connection. */
   readonly version: string | null;
-  /** Addresses of the peer, the one that is connected first. */
+  /** The peer's addresses, with the connected address first. */
   readonly addresses: readonly string[];
   /** Sets the URLs for the next dial. A link that works stays open, since the peer may not listen at them yet. */
   setUrls(urls: readonly string[]): void;
@@ -49,8 +49,8 @@ export class LinkMetrics {
   readonly roundTrips = exponential(0.0001, 2, 16);
 }
 
-// After a restart, the start script of Bitnami's chart reads the log until one of these lines, or that of a removal, tells whether
-// the member still belongs to its cluster. It waits without a time limit, so these are etcd's words.
+// These are etcd's exact log messages. After a restart, the start script of Bitnami's chart reads the log until it finds one of
+// them or the message of a removal, to learn whether the member still belongs to its cluster. The script has no timeout.
 export const CONNECTED = 'established TCP streaming connection with remote peer';
 const OTHER_MEMBER_EXPECTED = 'ignored streaming request; ID mismatch';
 const OTHER_CLUSTER = 'cluster ID mismatch';

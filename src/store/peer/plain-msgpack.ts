@@ -1,4 +1,4 @@
-/** Bytes that follow the types 0xc0 to 0xdf: those of a number, or of a count or length. -1: an extension. */
+/** For each type from 0xc0 to 0xdf, the size of the number, count or length that follows it. -1 marks an extension. */
 const FOLLOWING = [
   0, -1, 0, 0, 1, 2, 4, -1, -1, -1, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, -1, -1, -1, -1, -1, 1, 2, 4, 2, 4, 2, 4,
 ];

@@ -18,7 +18,7 @@ export function reverseAddressOf(id: bigint): string {
   return `${SCHEME}${hex(id)}`;
 }
 
-/** Opens the connection that a peer has asked for. The caller treats it as one that it has accepted. */
+/** Opens the connection that a peer has asked for. The caller treats it as an accepted connection. */
 export function dialBack(env: Env, identity: PeerIdentity, to: bigint, address: string): Conn {
   const conn = new Dial(env, [address]);
   const hello = encodeHello(identity, to, 'reverse');

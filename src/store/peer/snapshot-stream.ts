@@ -6,7 +6,7 @@ import { unpack } from './envelope.js';
 import { FrameType } from './frame.js';
 import { peerError } from './pending-requests.js';
 
-/** Bytes of unacknowledged chunks from which the sender waits: 160 MB/s at a round trip of 100 ms. */
+/** The sender waits while this many bytes are unacknowledged. That allows 160 MB/s at a round trip of 100 ms. */
 const WINDOW_BYTES = 16 << 20;
 /** Time without progress after which sender and receiver give a snapshot up, ms. */
 export const SNAPSHOT_STALL_MS = 30_000;

@@ -9,7 +9,7 @@ export interface RaftRng {
   below(n: number): number;
 }
 
-/** State to start from: the disk's, or that of the bootstrap. */
+/** The state to start from, as read from the disk or made by the bootstrap. */
 export interface InitialState {
   readonly hardState: HardState;
   /** Configuration as of `applied`, not of the last entry: later changes are applied again. */
@@ -57,9 +57,7 @@ export interface RaftConfig {
   /** Bytes of committed entries handed out and not yet applied; one entry always fits. Default 16 MiB. */
   readonly maxCommittedBytesPerReady?: number;
   readonly initial: InitialState;
-  /**
-   * Returns the newest snapshot that can be sent now, or null. Its index is at least that of the last compact().
-   */
+  /** Returns the newest snapshot that can be sent now, or null. Its index must be at least the index of the last compact(). */
   readonly snapshotSource: () => SnapshotMeta | null;
   /** Receives each decision as text. Null costs nothing. Default null. */
   readonly tracer?: ((text: string) => void) | null;

@@ -50,8 +50,8 @@ export class Core {
   /** Leader: target of a leadership transfer, or NONE. Proposals are refused during a transfer. */
   leadTransferee: NodeId = NONE;
   /**
-   * Leader: index of the change that took our vote away; 0 while we are a voter. We go on leading, without counting
-   * ourselves or accepting proposals, until a voter with our whole log knows that change to be committed.
+   * Leader: the index of the change that took our vote away, or 0 while we are a voter. We keep leading, without counting
+   * ourselves or accepting proposals, until a voter with our whole log knows that the change is committed.
    */
   leavingIndex = 0;
   /** Leader: no configuration change may be proposed before this index is applied. */

@@ -31,7 +31,7 @@ export class Inflights {
     return this.#count >= this.#maxCount || this.#bytes >= this.#maxBytes;
   }
 
-  /** @param last above that of the previous append */
+  /** @param last the index of the append's last entry, which must be higher than in the previous append */
   add(last: number, bytes: number): void {
     assert(!this.full, 'raft: an append to a member whose window is full');
     if (this.#count === this.#last.length) this.#grow();

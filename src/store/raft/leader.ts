@@ -37,7 +37,7 @@ export function handleAppendResp(r: Core, m: Message): void {
       p.inflights.freeTo(m.index);
       break;
     case ProgressState.Snapshot:
-      // Entries may have caught it up instead of the snapshot. It only matters that our log continues its own.
+      // The member may have caught up by entries instead of the snapshot. It only matters that our log continues the member's log.
       if (p.match + 1 >= r.log.firstIndex) {
         r.trace?.(`replicates to ${name(p.id)} again, snapshot ${p.pendingSnapshot} or not`);
         p.becomeReplicate();

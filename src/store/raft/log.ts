@@ -50,7 +50,7 @@ export class RaftLog {
   #applyingBytes = 0;
   /** Bytes of the entries after `stable`, up to `applying`. */
   #aheadBytes = 0;
-  /** From so many of these bytes on, entries wait until they are stable. */
+  /** Once `#aheadBytes` reaches this limit, further entries are applied only when they are stable. */
   aheadBytesMax = 0;
   /** Snapshot that was received and is not durable yet. */
   #snapshot: SnapshotMeta | null = null;

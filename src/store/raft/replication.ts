@@ -76,7 +76,7 @@ function lacksLittle(r: Core, p: Progress): boolean {
   return bytes <= SMALL_PROBE_BYTES;
 }
 
-/** Whether a commit is worth an append of its own, instead of waiting for the next entries. */
+/** Whether a new commit index is worth a separate append, instead of waiting for the next entries. */
 function isTold(r: Core, p: Progress): boolean {
   return !r.holdsNotices || r.heldIsDue || p.waiting > 0;
 }

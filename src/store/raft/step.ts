@@ -9,8 +9,8 @@ import { leadRead } from './read-index.js';
 import { NONE, Role } from './types.js';
 
 /**
- * Handles a message: first the rules of terms, which hold for all kinds (paper 5.1), then those of its kind. An etcd member sends
- * its reads without a term.
+ * Handles a message. The rules for terms come first, since they hold for all kinds (paper 5.1), and then the rules for the
+ * message's kind. An etcd member sends its reads without a term.
  */
 export function step(r: Core, m: Message): void {
   if (m.to !== r.id || m.from === r.id || m.from === NONE) {

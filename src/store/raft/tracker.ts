@@ -21,7 +21,7 @@ export class Tracker {
     this.restore(conf);
   }
 
-  /** Replaces the configuration by that of a snapshot, and forgets all progress. */
+  /** Replaces the configuration with a snapshot's configuration, and forgets all progress. */
   restore(conf: ConfState): void {
     const peers = [
       ...conf.voters.map((id) => this.#make(id, false)),

@@ -21,7 +21,7 @@ export interface ResponseEnv {
 export interface ResponseOutline {
   /** Encoded parts before, between and after the rows of its ranges. */
   readonly frames: readonly Buffer[];
-  /** Encodes it with one empty row in each range, for a transport that has an encoding of its own. */
+  /** Encodes the response with one empty row in each range, for a transport that converts it to another encoding. */
   sample(): Buffer;
 }
 
@@ -54,7 +54,7 @@ export interface PartListener {
 export abstract class UnaryCall implements CallContext {
   /** Bytes of the request. The transport must not reuse the buffer. */
   abstract readonly request: Buffer;
-  /** ms on the monotonic clock; 0: the client set none. */
+  /** The deadline in ms on the monotonic clock, or 0 if the client has set none. */
   abstract readonly deadline: number;
   /** Set by the router. */
   member!: MemberApi;
@@ -255,7 +255,10 @@ export abstract class StreamCall implements CallContext {
     this.end(status);
   }
 
-  /** Ends the call, and its work at once. After `end` alone, the work goes on until the client has read all that was sent. */
+  /**
+   * Ends the call and stops its handler at once. After a plain `end`, the handler keeps running until the client has read all
+   * that was sent.
+   */
   cutOff(status: Status): void {
     this.end(status);
     this.over();

@@ -4,8 +4,8 @@ import type { MemberApi } from '../server/index.js';
 
 /**
  * Makes a response header.
- * @param revision as in etcd: that of the operation for KV, the store's current one for Lease, Maintenance and Auth, 0 for
- *   Cluster
+ * @param revision as in etcd: the operation's revision for KV, the store's current revision for Lease, Maintenance and Auth, and
+ * 0 for Cluster
  */
 export function headerOf(member: MemberApi, revision: number): ResponseHeader {
   return makeResponseHeader(member.clusterId, member.memberId, revision, member.raftTerm);

@@ -1,4 +1,4 @@
-/** What the router attaches to each call, for `keelctl top` and the audit log. interceptors/ implements it. */
+/** The observers that the router attaches to each call, for `keelctl top` and the audit log. interceptors/ implements them. */
 import type { CostMeter } from '../../base/util/cost-meter.js';
 import type { WatchId } from '../../base/wire/index.js';
 import type { WatchStream } from '../mvcc/index.js';
@@ -20,7 +20,7 @@ export interface StreamObserver extends CostMeter {
   /** Says that the next response is for this watch. */
   sendsTo(id: WatchId): void;
   sent(message: Buffer): void;
-  /** Counts a response of so many bytes. */
+  /** Counts a response of this size that is sent in parts. */
   sentInParts(bytes: number): void;
   /** Writes the audit line of the newest request. A handler calls it if its first response would not show the outcome. */
   served(status: Status, result?: object | null): void;

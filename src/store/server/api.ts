@@ -90,7 +90,7 @@ export interface MemberApi {
   onLeaseEnded: ((id: bigint, result: LeaseEnd) => void) | null;
 }
 
-/** What the end of a lease has done to the store. */
+/** The effect of a lease's end on the store. */
 export interface LeaseEnd {
   readonly revision: number;
   readonly deleted: number;
@@ -168,7 +168,7 @@ export interface AuthApi {
 export interface SnapshotFile {
   /** Bytes of the whole file. */
   readonly size: number;
-  /** Version of the schema, e.g. 3.7.0; empty for that of etcd 3.5. */
+  /** The schema's version, such as 3.7.0. It is empty for the schema of etcd 3.5. */
   readonly version: string;
   /** Applied index of the exported state. */
   readonly index: number;
@@ -180,7 +180,7 @@ export interface SnapshotFile {
 
 /** Facts about a call besides its request. The caller's identity is used only while auth is enabled (requests/auth-gate.ts). */
 export interface CallContext {
-  /** ms, monotonic; 0: none but the member's own request timeout. */
+  /** The deadline in ms on the monotonic clock. If it is 0, only the member's own request timeout applies. */
   readonly deadline: number;
   /** The client has cancelled, or was told that its deadline has passed. */
   readonly isOver?: boolean | undefined;
@@ -204,7 +204,7 @@ export interface CallContext {
 export interface Completion<T> {
   ok(value: T): void;
   fail(err: ServerError): void;
-  /** Called for a write that stands, but whose response may still be an error: above the quota, or if its rows cannot be read. */
+  /** Called once a write has taken effect. Its response may still be an error, if the quota is exceeded or its rows cannot be read. */
   applied?(value: T): void;
 }
 

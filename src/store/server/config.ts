@@ -90,7 +90,10 @@ export interface MemberConfig {
    * `stop`: leaves everything in place and does not start. Default repair
    */
   readonly onDiskDamage: 'repair' | 'stop';
-  /** Highest cluster version this member proposes, so that an older etcd can read the log; null: its own. */
+  /**
+   * The highest cluster version that this member proposes, so that an older etcd can read the log. If null, it proposes up to its
+   * own version.
+   */
   readonly clusterVersionMax: string | null;
   /** `simple`, or `jwt,...` (auth/token-options.ts) */
   readonly authToken: string;
@@ -121,7 +124,7 @@ export interface MemberTuning {
   /** Age and size at which unflushed rows of the backend are written. */
   readonly flushIntervalMs: number;
   readonly flushBytes: number;
-  /** Bytes from which a row goes to a value file, and from which the next such file is begun. */
+  /** A row of at least `largeRowBytes` goes to a value file, and a new value file is begun at `valueFileBytes`. */
   readonly largeRowBytes: number;
   readonly valueFileBytes: number;
   readonly maxAppendBytes: number;

@@ -64,8 +64,8 @@ export interface MemberMetrics {
   /** Bytes of the backend that are not flushed yet. */
   readonly overlayBytes: number;
   /**
-   * The memory budget (0: none), the memory of the keys and the size of their pool, in bytes; and the caches' size as a fraction
-   * of their full size.
+   * The memory budget (0 if there is none), the memory of the keys and the size of their pool, all in bytes. Also the fraction of
+   * their full size that the caches may use.
    */
   readonly memory: Readonly<Record<'budget' | 'keys' | 'keysMax' | 'scale', number>>;
   /** Rows of the backend. */

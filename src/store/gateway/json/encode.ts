@@ -18,7 +18,7 @@ export function toJson(codec: AnyCodec, message: unknown): string {
   return `{${out}}`;
 }
 
-/** Writes a field; undefined: it is left out. */
+/** Returns the JSON of a field, or undefined if the field is left out. */
 function written(f: JsonField, from: Loose): string | undefined {
   if (f.oneof !== null) {
     // A field of a oneof is written whenever it is set, even if zero.

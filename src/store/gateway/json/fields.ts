@@ -6,9 +6,9 @@ export interface JsonField extends NamedField {
   readonly json: string;
   /** Type as Go's protobuf prints it. */
   readonly type: string;
-  /** Names of an enum's values by number; null: no enum. */
+  /** The names of an enum's values by their numbers, or null if the field is not an enum. */
   readonly names: ReadonlyMap<number, string> | null;
-  /** The same by name. */
+  /** The numbers of an enum's values by their names. */
   readonly numbers: ReadonlyMap<string, number> | null;
 }
 

@@ -1,4 +1,4 @@
-/** Invalid JSON for a message. The text is that of Go's protojson, which etcd's gateway passes on. */
+/** Invalid JSON for a message. The error text matches Go's protojson, whose errors etcd's gateway passes on. */
 export class JsonError extends Error {
   override readonly name = 'JsonError';
   readonly code = 'ERR_JSON';

@@ -48,7 +48,7 @@ export class JsonSplitter {
   #bytes: Buffer = Buffer.alloc(0);
   /** Bytes of our own memory that are free behind #bytes, so that a value in many chunks is not copied for each. */
   #spareBytes = 0;
-  /** Position of the scanner, and start of the current value; -1: between values. */
+  /** The scanner's position, and the start of the current value, which is -1 between values. */
   #at = 0;
   #start = -1;
   #state: State = State.BEGIN;

@@ -45,7 +45,7 @@ interface GcEntry {
   readonly detail?: { readonly kind?: number };
 }
 
-/** Metrics of the event loop, garbage collector and heap. They have names of their own, since etcd's are Go's. */
+/** Metrics of the event loop, the garbage collector and the heap. Their names differ from etcd's, which describe Go's runtime. */
 export function runtimeMetrics(metrics: Metrics, member: MemberApi): void {
   metrics.gauges(
     'keel_eventloop_lag_seconds',

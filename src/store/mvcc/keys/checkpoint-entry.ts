@@ -19,7 +19,7 @@ export const HAS_OLDER = 32;
 
 /** Reads entries one after the other into its fields. */
 export class EntryReader {
-  /** Place of the next entry; after `next`, that of its older revisions. */
+  /** The offset of the next entry. After `next`, it is the offset of that entry's older revisions. */
   at: number;
   keyAt = 0;
   keyLength = 0;

@@ -9,8 +9,8 @@ const VARINT_BYTES_MAX = 8;
 const ENTRY_BYTES_MAX = 1 + 6 * VARINT_BYTES_MAX + 8;
 
 /**
- * Writes the index as it is at one revision, in slices, while writes go on. Newer revisions are left out, and the owner
- * pauses compaction until `close`.
+ * Writes the index as of one revision, in slices, while writes continue. Newer revisions are left out, and the owner pauses
+ * compaction until `close`.
  */
 export class CheckpointWalk implements CheckpointFacts {
   readonly revision: number;
@@ -18,7 +18,7 @@ export class CheckpointWalk implements CheckpointFacts {
   readonly #space: Keyspace;
   readonly #leases: LeaseAttachments | null;
   #onClose: (() => void) | null;
-  /** Last key that was written; null: none yet. */
+  /** The last key that was written, or null before the first. */
   #after: string | null = null;
   #buf: Buffer = Buffer.allocUnsafeSlow(1 << 16);
   #at = 0;
@@ -39,8 +39,9 @@ export class CheckpointWalk implements CheckpointFacts {
   }
 
   /**
-   * Encodes about so many bytes. A block has whole entries, so a key with a long history takes several calls.
-   * @returns the next block, valid until the next call; an empty one if it is not complete yet; null at the end
+   * Encodes roughly `bytes` bytes. A block holds whole entries, so a key with a long history takes several calls.
+   * @returns the next block, which is valid until the next call; an empty buffer if the block is not complete yet; null at the
+   * end
    */
   next(bytes: number): Buffer | null {
     if (this.#older.length === 0) this.#at = 0;

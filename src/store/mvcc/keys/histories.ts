@@ -76,9 +76,9 @@ export class Histories {
   }
 
   /**
-   * Finds the last revision with main <= `revision`, tombstone or not.
-   * @param subs number of the changes of `revision` itself that count
-   * @returns its unit; 0: there is none
+   * Finds the last revision with main <= `revision`, even if it is a tombstone.
+   * @param subs how many changes of `revision` itself count
+   * @returns the revision's unit, or 0 if there is no such revision
    */
   find(history: number, revision: number, subs = Number.POSITIVE_INFINITY): number {
     for (let block = history; block !== 0; block = this.#word(block, NEXT)) {
@@ -102,7 +102,7 @@ export class Histories {
 
   /**
    * Lists the units of a history block by block, the newest block first. They stay valid until the history is cut.
-   * @param before only revisions older than this one; 0: all
+   * @param before lists only older revisions, or all revisions if it is 0
    */
   spans(history: number, before = 0): Span[] {
     const spans: Span[] = [];
@@ -171,7 +171,7 @@ export class Histories {
     return new Cut(this, newer === 0 ? 0 : history, older, rest);
   }
 
-  /** Removes the oldest revision of a block. @returns its unit; 0: the block was empty and is free now */
+  /** Removes the oldest revision of a block. @returns the revision's unit, or 0 if the block was empty and has now been freed */
   shift(block: number): number {
     const from = this.#word(block, FROM);
     if (from < this.#word(block, TO)) {

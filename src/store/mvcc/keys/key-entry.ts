@@ -27,7 +27,7 @@ export class KeyEntry implements State {
   readonly main: number;
   readonly sub: number;
   readonly size: number;
-  /** Version at the newest revision; 0: it is a tombstone. */
+  /** The key's version at the newest revision, or 0 if that revision is a tombstone. */
   readonly version: number;
   /** create_revision of the newest generation; meaningless on a tombstone. */
   readonly created: number;

@@ -53,7 +53,7 @@ export class KeyIndex {
   readonly histories = new Histories();
   #size = 0;
   readonly #leaves: (Leaf | PackedLeaf)[] = [new Leaf()];
-  /** #bounds[i] <= every key of #leaves[i] < #bounds[i + 1]. An array of its own, so that a search stays within it. */
+  /** #bounds[i] <= every key of #leaves[i] < #bounds[i + 1]. The bounds are a separate array, so that a search touches no leaf. */
   readonly #bounds: string[] = [''];
   /** Leaf of the last search: a missing key is inserted next, and neighbours are looked up together. */
   #near = 0;
@@ -299,7 +299,10 @@ export class KeyIndex {
     return false;
   }
 
-  /** Leaf with the first key > `key`; undefined: none. For walks in slices, between which keys come and go. */
+  /**
+   * Returns the leaf with the first key > `key`, if there is one. A walk in slices resumes with this, because keys may change
+   * between slices.
+   */
   leafAfter(key: string): Leaf | PackedLeaf | undefined {
     const index = this.#leafIndex(key);
     const packed = this.#leaves[index];

@@ -258,7 +258,7 @@ export class Leaf {
     this.#keysDead = 0;
   }
 
-  /** Length of the prefix that all keys share: that of the first and the last one. */
+  /** Returns the length of the prefix that all keys share, which is the common prefix of the first and the last key. */
   #sharedByAll(): number {
     if (this.count === 0) return 0;
     const keys = this.#keys;

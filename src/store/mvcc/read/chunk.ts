@@ -16,7 +16,7 @@ export interface ReadLimits {
   readonly oneReadBytesMax: number;
   /** Approximate number of keys that one turn looks at, and so of rows in a chunk. */
   readonly readSliceKeys: number;
-  /** Bytes of rows in a chunk, unless it has only one. A read of at most so many bytes is small. */
+  /** The maximum size of a chunk's rows, which only a single row may exceed. A read of at most this size counts as small. */
   readonly readChunkBytes: number;
   readonly spill: Pick<SpillFolder, 'write'> | null;
 }

@@ -9,7 +9,7 @@ import { hasFilter, isInKeyOrder } from './select.js';
 export class KeysOnlyRows {
   readonly #plan: RangePlan;
   readonly #source: RowSource;
-  /** Key from which the index is walked for the next rows. */
+  /** The key at which the walk of the index continues. */
   #from: string;
   #previousFrom = '';
 
@@ -60,7 +60,7 @@ export class KeysOnlyRows {
     }
   }
 
-  /** @returns the position of the first row that lies behind this slice */
+  /** @returns the position of the first row after this slice */
   #fillFromSlice(planned: readonly PlannedRow[], rows: (Buffer | null)[], first: number): number {
     const statesMax = hasFilter(this.#plan.req) ? Number.POSITIVE_INFINITY : planned.length - first;
     const { found, next } = this.#plan.walkFrom(this.#from, statesMax);
@@ -79,7 +79,7 @@ export class KeysOnlyRows {
   }
 }
 
-/** Imported data may name a lease that does not exist. The plan has then counted the row without it, as the lessor knows none. */
+/** An imported row may name a lease that does not exist. The plan has sized such a row without the lease, so the lease is removed here. */
 function withoutValue(row: Buffer, plannedBytes: number): Buffer {
   const stripped = stripValue(row);
   if (stripped.length === plannedBytes) return stripped;

@@ -7,11 +7,11 @@ import type { FetchOwner, ReadTask } from './row-source.js';
 import { RowSource, WAIT } from './row-source.js';
 import type { SmallReads } from './single-key.js';
 
-/** A plan of at most so many bytes needs no reservation. It is no larger than the objects of its call. */
+/** A plan of at most this size needs no reservation, since it is no larger than the objects of its call. */
 const FREE_PLAN_BYTES = 2 << 10;
 /** Long plans that are made at the same time while memory is short. */
 const PLANNERS_MAX = 8;
-/** A response of at most so many full chunks, such as a page, does not queue behind longer ones. */
+/** A response of at most this many full chunks, such as a page, does not queue behind longer responses. */
 const SHORT_RESPONSE_CHUNKS = 16;
 
 /** The scheduler as its reads see it. */
@@ -43,7 +43,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   protected readonly space: Keyspace;
   protected readonly caller: Caller;
   protected readonly owner: ReadOwner;
-  /** Gets the result. Its type is that of the subclass, which a set of mixed reads need not know. */
+  /** Receives the result. The subclass knows the result's type, so a set of mixed reads need not know it. */
   readonly #cb: ReadCallback<never>;
   #task: ReadTask<void> | null = null;
   protected planMemory: Reservation | null = null;
@@ -65,7 +65,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   protected abstract pin(): number;
   /** Walks the index, and calls `maybeReserve` as the plan grows. @returns null as soon as that fails */
   protected abstract plan(): ReadTask<Plan | ReadRefusal | ReadAbortReason | null>;
-  /** Fetches the rows, and ends with `end`, or goes on with `stream`. */
+  /** Fetches the rows, and then either finishes with `end` or continues with `stream`. */
   protected abstract deliver(plan: Plan): ReadTask<void>;
 
   begin(): void {
@@ -112,7 +112,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     }
   }
 
-  /** Ends the read and tells its caller. Once the read has answered, only an error can be told. */
+  /** Ends the read and calls back. If the read has already responded, the caller learns only of an error. */
   end(err: BackendError | null, result: Result | ReadRefusal | ReadAbortReason | null): void {
     if (this.#task === null) return;
     this.close();

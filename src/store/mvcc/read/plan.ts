@@ -81,7 +81,7 @@ export class RangePlan {
   #slicesLeft: number;
   /** Key at which the walk continues. In a complete plan it is the first key of the next page, if there is one. */
   #next: string | undefined;
-  /** Number of the keys that have passed the filters, and of those that the walk may still look at. */
+  /** The number of keys that have passed the filters, and the number of keys that the walk may still look at. */
   #passed = 0;
   #wanted: number;
   /** Stored bytes of the keys that have passed. */
@@ -128,7 +128,7 @@ export class RangePlan {
     return Math.min(bytes, Math.min(length, this.#limit) * largestBytes);
   }
 
-  /** Estimates the memory of the range's stored rows, with those of its later pages. */
+  /** Estimates the memory of the range's stored rows, including the rows of its later pages. */
   get rangeBytes(): number {
     return this.#passed === 0 ? 0 : (this.#passedBytes / this.#passed) * this.count;
   }

@@ -15,7 +15,7 @@ import { memoryOfState } from './states.js';
 
 /** A read of more than this part of the cache, or a page of such a list, adds nothing to it. It would evict the rows that are read often. */
 const CACHE_PART = 1 / 8;
-/** The same for a sort by value, which reads most of its rows a second time. */
+/** The limit for a sort by value is higher, because such a sort reads most of its rows a second time. */
 const SORTED_CACHE_PART = 3 / 4;
 const ALL = Number.POSITIVE_INFINITY;
 

@@ -18,7 +18,7 @@ export class Ranking {
   readonly rows = new RowList();
   readonly #tables: Float64Array[] = [];
   readonly #limit: number;
-  /** Sort key from which a new row cannot be among the first. */
+  /** A new row whose sort key reaches this value cannot be within the limit. */
   #cutOff = Number.POSITIVE_INFINITY;
   /** Whether each row belongs before all earlier ones, as in a descending order of keys. */
   #isReversed = true;
@@ -27,7 +27,7 @@ export class Ranking {
     this.#limit = limit;
   }
 
-  /** Memory with that of the sort, which makes a second list. */
+  /** The memory needed, including the second list that the sort creates. */
   get memoryBytes(): number {
     return 2 * this.rows.memoryBytes + this.rows.length * RANKED_ROW_BYTES;
   }

@@ -18,7 +18,7 @@ const RUN_ROWS = 32;
 /**
  * Decides how much to read ahead.
  * @param chunk rows that were just taken off the list
- * @returns the memory for it; 0 unless the list is long, and its rows are small and lie far apart
+ * @returns the bytes to read ahead; 0 unless the list is long, and its rows are small and far apart
  */
 export function bytesToReadAhead(chunk: RowChunk, rest: RowList, limits: ReadLimits): number {
   const { readChunkBytes, readSliceKeys, readMemoryBytes } = limits;
@@ -41,7 +41,7 @@ function isScattered(chunk: RowChunk): boolean {
   }
   const rows = chunk.length / STRIDE;
   if ((high - low) * (subMax + 1) <= SPREAD * rows) return false;
-  // A few keys that were written again widen the span, although nearly all rows lie together.
+  // A few rewritten keys widen the span of revisions even if nearly all rows are adjacent, so count the jumps too.
   let jumps = 0;
   for (let at = STRIDE; at < chunk.length; at += STRIDE)
     if (Math.abs(chunk[at]! - chunk[at - STRIDE]!) * (subMax + 1) > SPREAD) jumps++;

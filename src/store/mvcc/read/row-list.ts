@@ -54,7 +54,7 @@ export class RowList {
     return last * BLOCK_BYTES + start;
   }
 
-  /** Counts a row of so many bytes. A list whose rows were only counted cannot be read. */
+  /** Counts a row of this size without storing it. A list whose rows were only counted cannot be read. */
   count(bytes: number): void {
     const fieldBytes = rowFieldBytes(bytes);
     this.length++;
@@ -178,7 +178,7 @@ export class RowList {
     this.#loaded = null;
   }
 
-  /** @returns the number of the last block, which then has room for so many bytes */
+  /** @returns the number of the last block, which then has room for `bytes` */
   #makeRoom(bytes: number): number {
     const last = this.#blocks.length - 1;
     const size = last < 0 ? 0 : Math.min(this.#blocks[last]!.length, BLOCK_BYTES);

@@ -180,13 +180,16 @@ export class ReadScheduler implements ReadOwner {
     return true;
   }
 
-  /** Before the content is replaced: responses that are being sent go on from a view, and all other reads start again. */
+  /**
+   * Called before the store's content is replaced. Responses that are being sent continue from a view, and all other reads start
+   * again.
+   */
   retire(space: Keyspace): void {
     for (const read of this.#reads) if (!read.hasResponded) read.end(null, null);
     this.detachBelow(space, Number.POSITIVE_INFINITY);
   }
 
-  /** Ends all reads. Only those that are being sent are told. */
+  /** Ends all reads. Only reads whose response is being sent get an error. */
   close(): void {
     for (const read of this.#reads) {
       if (read.hasResponded) read.end(new BackendError('ERR_CLOSED', 'backend: closed'), null);
@@ -212,7 +215,7 @@ function rowsOf({ req, rows }: RangePlan, count: number, fetched: Buffer[]): Buf
   return req.keysOnly ? rows.take(ALL, ALL).map(({ ready }) => ready!) : fetched.splice(0, count);
 }
 
-/** Opens one view for those of the reads that have none. The last of them closes it. */
+/** Opens one shared view for all reads that have no view yet. The last of these reads closes it. */
 function giveView(space: Keyspace, reads: readonly LargeRead[]): void {
   const lacking = reads.filter(({ source }) => source.view === null);
   let readers = lacking.length;

@@ -1,4 +1,4 @@
-/** What the fields of a RangeRequest mean for the choice and the order of its rows. */
+/** Applies the fields of a RangeRequest that select and order its rows. */
 import type { KeyValue } from '../../../base/wire/key-value.js';
 import { decodeKeyValue, stripValue } from '../../../base/wire/key-value.js';
 import type { RangeRequest } from '../../../base/wire/range.js';
@@ -52,7 +52,7 @@ export function signOf({ sortOrder }: RangeRequest): 1 | -1 {
   return sortOrder === SortOrder.DESCEND ? -1 : 1;
 }
 
-/** Number by which a key is sorted, for any target but the value. @param position of the key in its range */
+/** Returns the number by which a key is sorted. A sort by value does not use it. @param position the key's position in its range */
 export function sortKeyOf({ sortTarget }: RangeRequest, kv: KeyValue, position: number): number {
   if (sortTarget === SortTarget.VERSION) return kv.version;
   if (sortTarget === SortTarget.CREATE) return kv.createRevision;
@@ -60,8 +60,8 @@ export function sortKeyOf({ sortTarget }: RangeRequest, kv: KeyValue, position: 
 }
 
 /**
- * Keeps the keys that a sort puts within the request's limit, and those that tie with the last of them. They stay in key order.
- * The sort must not be by value.
+ * Keeps the keys that a sort puts within the request's limit, and any keys that tie with the last of them. The result stays in
+ * key order. The sort must not be by value.
  */
 export function withinLimit<T extends KeyValue>(req: RangeRequest, kvs: readonly T[]): readonly T[] {
   const sortKeys = new Float64Array(kvs.map((kv, position) => signOf(req) * sortKeyOf(req, kv, position)));

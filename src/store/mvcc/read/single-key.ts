@@ -4,7 +4,7 @@ import type { Caller, RangeResult } from '../types.js';
 import { assemble } from './select.js';
 
 export interface SmallReads {
-  /** Decides whether rows of so many bytes may be answered whole, and counts them if so. */
+  /** Decides whether rows of this total size may be sent in one response, and if so counts them against the limit. */
   admitSmall(bytes: number): boolean;
 }
 

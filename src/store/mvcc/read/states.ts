@@ -6,7 +6,7 @@ import type { Leaf } from '../keys/leaf.js';
 import type { Keyspace } from '../keyspace.js';
 import type { StoredRow } from './chunk.js';
 
-/** What is known of a key at a revision without its value. It encodes as the key's row in a response with keys_only. */
+/** A key at one revision, without its value. It is encoded as the key's row in a response with keys_only. */
 export class KeyState implements KeyValue, StoredRow {
   key = '';
   createRevision = 0;

@@ -53,7 +53,7 @@ export class CatchUp implements LargeRevisionOwner {
   readonly #largeLimits: ChunkLimits;
   /** Bytes that a queue may read in one step. They must fit among the changes that the history keeps. */
   readonly #stepBytes: number;
-  /** Large revisions that are being sent, and the queue of those whose clients are ready for more. */
+  /** The large revisions that are being sent, and the queue of large revisions whose clients are ready for more. */
   readonly #large = new Set<LargeRevision>();
   readonly #asking = new Set<LargeRevision>();
   #readBytesAtSweep = 0;
@@ -105,7 +105,7 @@ export class CatchUp implements LargeRevisionOwner {
     const { readBytes, readRows } = this.#history;
     const events = turn();
     const meter = watcher.stream.sink.meterFor?.(watcher.id);
-    // A turn that stands for a whole step has walked one slice of the index.
+    // A turn that reports a whole step's events has only walked one slice of the index, so its cost is capped.
     meter?.add('event-replayed', Math.min(events, this.#responseLimits.events));
     if (this.#history.readRows === readRows) return events;
     meter?.add('replay-read', 1);
@@ -132,7 +132,7 @@ export class CatchUp implements LargeRevisionOwner {
     return plan === undefined ? STEP_EVENTS : this.#readChunk(watcher, plan);
   }
 
-  /** Reads whole revisions until they fill a response. A large one has a response of its own. */
+  /** Reads whole revisions until they fill a response. A large revision gets a separate response. */
   #readChunk(watcher: Watcher, plan: EventPlan): number {
     assert(plan.scope.from <= watcher.next && watcher.next <= plan.scope.to, 'watch: a plan of other revisions');
     const start = plan.firstFrom(watcher.next);

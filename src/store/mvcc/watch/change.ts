@@ -29,7 +29,7 @@ export function previousOf(
   return !change.isDelete && change.isCreatedInRevision ? null : stateBeforeRevision;
 }
 
-/** Bytes of an event as a field of a WatchResponse. @param previousBytes size of its previous row; 0: it has none */
+/** Returns the size of an event as a field of a WatchResponse. @param previousBytes the size of the previous row, or 0 if there is none */
 export function eventFieldBytes({ main, size, isDelete }: KeyChange, previousBytes: number): number {
   if (isDelete) return rowFieldBytes(eventBytes(EventType.DELETE, size + modRevisionBytes(main), previousBytes));
   return rowFieldBytes(eventBytes(EventType.PUT, size, previousBytes));
@@ -119,7 +119,10 @@ export class Change implements KeyChange {
   }
 }
 
-/** Change that a transaction has recorded. Unlike one that is read for a certain range, it needs its key to find its watchers. */
+/**
+ * A change that a transaction has recorded. It carries its key, by which its watchers are found. A change that is read for a
+ * known range needs no key.
+ */
 export class RecordedChange extends Change {
   readonly key: string;
 

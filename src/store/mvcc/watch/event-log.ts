@@ -47,7 +47,7 @@ export class EventLog {
     this.trim(bytesMax);
   }
 
-  /** Drops the oldest revisions until the rest fits into so many bytes. */
+  /** Drops the oldest revisions until the rest fits into `bytesMax`. */
   trim(bytesMax: number): void {
     const isTooLarge = (): boolean => this.#revisions.length > this.#revisionsMax || this.#bytes > bytesMax;
     while (this.#revisions.length > 0 && isTooLarge()) {

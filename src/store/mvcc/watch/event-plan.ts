@@ -28,7 +28,10 @@ export interface Pin {
   plans: number;
 }
 
-/** Events `start` to `end` of a plan, without `end`. The count and the bytes are of those that one watcher accepts. */
+/**
+ * The events of a plan from `start` up to but not including `end`. The count and the bytes cover only the events that one watcher
+ * accepts.
+ */
 export interface Stretch {
   readonly start: number;
   readonly end: number;
@@ -50,7 +53,7 @@ export class EventPlan {
   readonly #table: EventTable;
   readonly #order: readonly number[] | null;
 
-  /** @param order positions in the table, in the order of their events; null: the table is in order */
+  /** @param order positions in the table, in the order of their events, or null if the table is already in that order */
   constructor(space: Keyspace, scope: PlanScope, table: EventTable, order: readonly number[] | null) {
     this.space = space;
     this.scope = scope;

@@ -13,7 +13,7 @@ interface Applied {
 export interface LiveReceiver {
   /** Takes the next revision. Its changes have the previous rows that were wanted at its apply. */
   sendLive(main: number, changes: Changes): void;
-  /** Called after a fetch, when the revisions that waited for it were passed on. */
+  /** Called after a fetch, once the revisions that waited for the fetch have been passed to `sendLive`. */
   fetched(): void;
   failed(err: BackendError): void;
 }

@@ -57,7 +57,7 @@ export class Plans {
     return this.#byWatcher.get(watcher) ?? NO_PLANS;
   }
 
-  /** Last revision that a watcher was sent, or has a plan for. */
+  /** Returns the last revision that the watcher's plans cover. Without a plan, that is the last revision that the watcher was sent. */
   reach(watcher: Watcher): number {
     return this.of(watcher).at(-1)?.scope.to ?? watcher.next - 1;
   }

@@ -27,7 +27,7 @@ export class Retention {
   readonly #hub: RetentionHub;
   readonly #wake: () => void;
   #now = 0;
-  /** Time at which the pending compaction first found no memory for a plan; null: it has not. */
+  /** When the pending compaction first found no memory for a plan, or null if that has not happened. */
   #shortSince: number | null = null;
 
   constructor(hub: RetentionHub, wake: () => void) {
@@ -48,7 +48,7 @@ export class Retention {
     const { roster, plans, space } = this.#hub;
     if (this.#shortSince !== null && this.#mayWaitForMemory && plans.isUsedUp) return false;
     const unplanned = [...roster.late].filter((watcher) => this.#lacksPlan(watcher, revision));
-    // Those that are nearly up to date get the memory first.
+    // The watchers that have nearly caught up get the memory first.
     unplanned.sort((a, b) => b.next - a.next);
     let plansLeft = STEP_PLANS;
     for (const watcher of unplanned) {

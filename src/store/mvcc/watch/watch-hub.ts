@@ -21,7 +21,10 @@ import type { Watcher } from './watcher.js';
 const RECORDED_CHUNKS_MAX = 12;
 /** Events of one revision, over all watchers, that are sent in the turn of its apply. The others follow in steps. */
 const LIVE_EVENTS_MAX = 100_000;
-/** Events of one turn after which further revisions follow in steps. It is lower, since each may be a response of its own. */
+/**
+ * After this many events in one turn, further revisions are sent in steps. The limit is lower, since each event may be a separate
+ * response.
+ */
 const TURN_EVENTS_MAX = 10_000;
 /** Bytes of the event log while no watcher is late. Events that are dropped this soon cost no full garbage collection. */
 const SYNCED_LOG_BYTES = 512 << 10;
@@ -116,7 +119,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
 
   // --- live events ---
 
-  /** Takes the recorded changes as those of the store's newest revision. */
+  /** Publishes the recorded changes as the store's newest revision. */
   notify(): void {
     const changes = this.recorded.take();
     if (this.#queue.bytes > this.#options.eventLogBytes) return this.#dropQueue();
@@ -249,7 +252,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     if (this.#isCompactionWaiting) this.#options.wake();
   }
 
-  /** Stops reading rows before they are replaced. Large revisions that are being sent go on from a view of the old ones. */
+  /** Stops reading rows before they are replaced. Large revisions that are being sent continue from a view of the old rows. */
   suspend(): void {
     this.#stopReading();
     this.plans.pinUpTo(Number.POSITIVE_INFINITY, 0);

@@ -56,8 +56,8 @@ export class WatchStream implements WatcherStream {
   }
 
   /**
-   * Creates a watcher and answers with a created response, or refuses. The caller has checked permission (W1, W2).
-   * @returns the watcher's id; null: refused
+   * Creates a watcher and sends a created response, or refuses. The caller has checked permission (W1, W2).
+   * @returns the watcher's id, or null if it was refused
    */
   create(req: WatchCreateRequest): WatchId | null {
     if (this.closed) return null;

@@ -31,7 +31,7 @@ export class Watcher {
   readonly key: string;
   /** Range end as in the index: undefined for a single key, '' for no end. */
   readonly end: string | undefined;
-  /** Requested start revision; 0: the next one. No progress notification may be below it. */
+  /** The requested start revision, or 0 for the next revision. No progress notification may be below it. */
   readonly startRev: number;
   readonly noPut: boolean;
   readonly noDelete: boolean;

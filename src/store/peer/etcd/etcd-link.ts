@@ -40,8 +40,8 @@ export interface EtcdLinkParts {
 }
 
 /**
- * Connections with an etcd member (its package rafthttp). Each side dials two streams and reads them, so we write to those that
- * the peer has dialed. Until it has, messages are posted one by one.
+ * The connections with an etcd member, in the protocol of its package rafthttp. Each side dials two streams and reads from them,
+ * so we write to the streams that the peer has dialed. Until the peer has dialed them, we post each message separately.
  */
 export class EtcdLink implements PeerLink {
   readonly id: bigint;
@@ -166,7 +166,7 @@ export class EtcdLink implements PeerLink {
     if (wasUp) this.metrics.disconnects++;
     else this.#framesRefused = false;
     logFailure(this.#parts.log, this, wasUp, message);
-    // The member may have been replaced by one that speaks frames.
+    // The peer may have been replaced by a Keel member, which speaks frames.
     this.#retry(type, isForeign ? () => this.#events.onOtherProtocol(this) : undefined);
     if (status === 410) this.#events.onRemoved(this.id);
     else if (!this.#isStranger) this.#events.onDown(this.id, GONE.has(code) && (wasUp || code === 'ECONNREFUSED'));

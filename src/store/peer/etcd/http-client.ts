@@ -25,7 +25,10 @@ export type HttpCallback = (err: PeerError | null, response: HttpResponse | null
 
 /** Time for which an unused connection is kept, ms. etcd closes it after 5 s. */
 const IDLE_MS = 2000;
-/** Calls in progress, each with a connection of its own. A burst of lease renewals must not use up the open files. */
+/**
+ * The maximum number of concurrent calls. Each has its own connection, and a burst of lease renewals must not use up the file
+ * descriptors.
+ */
 export const CONNECTIONS_MAX = 128;
 
 /** Calls one etcd member over as many connections as calls are open, and keeps them for the next ones. */

@@ -252,7 +252,7 @@ export class InboundHttp {
   }
 }
 
-/** Whether a browser sent the request for a page. It names the page's site with every POST; members never do. */
+/** Whether a web page has sent the request. A browser adds an Origin header to every POST, and members never send that header. */
 function isOfPage({ headers }: HttpHead): boolean {
   return headers.has('origin');
 }

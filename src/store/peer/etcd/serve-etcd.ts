@@ -38,7 +38,7 @@ interface Asked {
   ask<T>(kind: string, body: unknown, statuses: Statuses, done: (value: T) => EndpointResponse): void;
 }
 
-/** HTTP status by error code. `other` is that of all others; default 500. */
+/** The HTTP status for each error code. `other` applies to all codes that are not listed, and is 500 by default. */
 type Statuses = Readonly<Record<string, number>>;
 
 const NO_STATUSES: Statuses = {};
@@ -57,7 +57,7 @@ interface Cluster {
 
 const PROMOTE = '/members/promote/';
 
-/** etcd's requests between members, apart from those of raft, as `METHOD path`. */
+/** etcd's requests between members, except raft's messages, keyed by `METHOD path`. */
 const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
   'GET /members': ({ ask }) => ask('members', {}, NO_STATUSES, ({ members }: Cluster) => list(members)),
   'GET /version': ({ ask, identity }) =>

@@ -10,8 +10,9 @@ import { identityHeaders } from './headers.js';
 import { HttpReader, httpMessage } from './http.js';
 
 /**
- * A snapshot without progress for so long fails. Progress shows only as room in the socket, whose last megabytes take minutes on a
- * slow link, and the receiver stores the database before it answers. A receiver that is gone is noticed by its `EtcdLink`.
+ * A snapshot fails after this time without progress. The time is long because progress shows only as room in the socket, whose
+ * last megabytes take minutes on a slow link, and because the receiver stores the database before it responds. `EtcdLink` notices
+ * a receiver that is gone.
  */
 const STALL_MS = 600_000;
 
@@ -23,7 +24,7 @@ export interface DatabasePost {
   readonly source: SnapshotSource;
 }
 
-/** Posts a snapshot to an etcd member, on a connection of its own. @returns a function that gives it up */
+/** Posts a snapshot to an etcd member, on a separate connection. @returns a function that cancels the transfer */
 export function postSnapshot(
   env: Env,
   identity: PeerIdentity,

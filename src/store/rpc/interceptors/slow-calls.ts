@@ -14,7 +14,7 @@ export class SlowCalls {
   readonly #warningMs: number;
   readonly #log: Logger;
   readonly #clock: Pick<Clock, 'wall'>;
-  /** One for each level, so that a flood of quick calls hides no slow one. */
+  /** Each log level has its own sampler, so that a flood of quick calls does not hide a slow call. */
   readonly #samplers = { warn: new Sampler(), debug: new Sampler() };
 
   constructor(warningMs: number, log: Logger, clock: Pick<Clock, 'wall'>) {

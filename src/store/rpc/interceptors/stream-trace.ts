@@ -19,7 +19,7 @@ import type { Source } from './top/period.js';
 import { keyOf } from './top/prefix.js';
 import type { Run, Traffic, Watching } from './top/traffic.js';
 
-/** Leases whose renewal a stream remembers to have logged. */
+/** A stream logs only the first renewal of each lease, and remembers at most this many leases for that purpose. */
 const RENEWED_MAX = 10_000;
 
 interface TracedCall {
@@ -42,7 +42,7 @@ export class StreamTrace implements Watching, StreamObserver {
   readonly #audit: Audit | null;
   /** Null while the caller's token is not known here. */
   #source: Source | null = null;
-  /** Newest request; on a watch stream, the newest one that creates a watch. */
+  /** The newest request. On a watch stream, it is the newest request that creates a watch. */
   #request: unknown = null;
   #hasCall = false;
   /** Key to which the next responses are counted. */

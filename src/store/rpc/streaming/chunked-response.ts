@@ -9,7 +9,7 @@ import { Code } from '../errors.js';
  */
 const HOLD_MS = 50;
 const HOLD_MS_MAX = 32 * HOLD_MS;
-/** Hold time from which a client counts as slow. */
+/** A client counts as slow if it holds a chunk for this long. */
 const SLOW_HOLD_MS = 8 * HOLD_MS;
 
 /** Encodes rows as fields of the response. @param range position of their range in the response */

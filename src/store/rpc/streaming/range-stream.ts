@@ -22,7 +22,7 @@ const SORTED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does no
 const FILTERED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support revision filters' };
 /** Chunks in a page, at most. The store reads scattered rows the cheaper, the more of them it is asked for. */
 const PAGE_CHUNKS_MAX = 100;
-/** Rows in a chunk from which they are small enough for that. */
+/** Pages grow in this way only for small rows: at least this many must fit into a chunk. */
 const SMALL_ROWS_MIN = 128;
 
 interface Chunk {

@@ -13,7 +13,7 @@ import { partsOf } from './event-parts.js';
 
 /** Bytes that the copies of a response would take if all streams got it, up to which it is copied and may be compressed. */
 const COPIES_BYTES_MAX = 4 << 20;
-/** Bytes of events from which a copy costs more than sending them as a part of their own. */
+/** Events of at least this size are sent as a separate part, because copying them would cost more. */
 const PART_BYTES_MIN = 4 << 10;
 const NO_EVENTS: readonly Buffer[] = [];
 
@@ -89,7 +89,7 @@ export class WatchSender implements WatchSink {
     for (const buffer of partsOf(events)) this.#note(this.#call.sendPart(buffer));
   }
 
-  /** Sends a revision as the client reads it: as one message, or as a fragment for each chunk. */
+  /** Sends a large revision at the client's pace, either as one message or as one fragment per chunk. */
   #sendLarge(part: WatchPart, large: LargeRows): void {
     const call = this.#call;
     const bytes = large.sizes[0] as number;

@@ -25,7 +25,7 @@ export function isHistory(value: unknown): value is History {
   return typeof name === 'string' && NAME.test(name) && Number.isSafeInteger(epoch);
 }
 
-/** Whether a member gives up its history for one that a peer has: for a later epoch, or else for the older name. */
+/** Whether a member gives up its own history for a peer's. The later epoch wins, and with equal epochs the older name wins. */
 export function supersedes(other: History, own: History | null): boolean {
   return own === null || other.epoch > own.epoch || (other.epoch === own.epoch && other.name < own.name);
 }
@@ -51,7 +51,7 @@ export function writeHistory(disk: Disk, dataDir: string, history: History, done
   replace(disk, historyFile(dataDir), lineOf(history), done);
 }
 
-/** What a member knows of the files at one --backup-url. Keel 0.4.0 notes only the ages. */
+/** A member's knowledge of the files at one --backup-url. Keel 0.4.0 stores only the ages. */
 export interface Knowledge {
   readonly url?: string;
   readonly ages: readonly Age[];
@@ -59,7 +59,7 @@ export interface Knowledge {
   readonly readAgeMs?: number | null;
 }
 
-/** What a member notes while its cluster owns the history. */
+/** The state that a member stores while its cluster owns the history. */
 interface Noted extends Knowledge {
   readonly name: string;
   /** Identity of the file backup.history, which a copy of the data directory does not share. */
@@ -69,7 +69,7 @@ interface Noted extends Knowledge {
 /** How the data directory relates to the one that last owned the history. `unknown`: a reboot and a clone of the disk look alike. */
 export type Origin = 'same' | 'copy' | 'unknown';
 
-/** A file of its own, since Keel 0.3.0 takes no further field in backup.history. */
+/** The state is in a separate file, because Keel 0.3.0 rejects further fields in backup.history. */
 function stateFile(dataDir: string): string {
   return `${memberFolder(dataDir)}/backup.state`;
 }
@@ -117,7 +117,7 @@ function replace(disk: Disk, path: string, text: string, done: IoCallback): void
   file.close();
 }
 
-/** After --force-new-cluster, the members that were left out may go on with the old history. */
+/** Called at --force-new-cluster, because the members that were left out may keep writing to the old history. */
 export function forgetHistory(disk: Disk, dataDir: string): void {
   if (disk.size(historyFile(dataDir)) < 0) return;
   disk.unlink(historyFile(dataDir));

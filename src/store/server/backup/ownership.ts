@@ -62,7 +62,7 @@ export class Ownership {
   #cancel: (() => void) | null = null;
   #retryAt = 0;
   #savedAt = 0;
-  /** What the data directory has been told of: a snapshot, and a successful read. */
+  /** Whether the data directory already records a snapshot, and a successful read. */
   #saved = { hasSnapshot: false, hasRead: false };
 
   constructor(parts: OwnershipParts) {
@@ -110,7 +110,10 @@ export class Ownership {
     return now - this.#savedAt >= Math.min(SAVE_EVERY_MS, this.#parts.config.backupRetentionMs / 4);
   }
 
-  /** Finds out whether the cluster may go on with the history that this member knows. A peer's response may end this at any step. */
+  /**
+   * Finds out whether the cluster may keep writing to the history that this member knows. A peer's response may cancel this task
+   * at any step.
+   */
   *#mayKeep(): Task<boolean> {
     const { env, log, store, heartbeatMs, askAll } = this.#parts;
     const claim = this.#claim;

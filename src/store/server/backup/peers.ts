@@ -6,7 +6,7 @@ import type { Progress } from './plan/coverage.js';
 import type { Encryption, NewestFile, PeerKeys } from './plan/encryption.js';
 import type { Clocks } from './write/clocks.js';
 
-/** What members tell each other in the peer request `backup`, and in its response. Earlier releases lack optional fields. */
+/** The status that members exchange in the peer request `backup` and in its response. Earlier releases omit the optional fields. */
 export interface Status {
   readonly history: History | null;
   readonly url: string;
@@ -27,7 +27,7 @@ export interface Status {
 
 export function keysIn({ keys, doubt }: Status): PeerKeys {
   if (Array.isArray(keys) && keys.every((key) => typeof key === 'string')) return keys;
-  // Keel 0.3.0, which tells no doubt, cannot encrypt.
+  // A status without `doubt` comes from Keel 0.3.0, which cannot encrypt.
   return doubt === undefined ? [] : 'untold';
 }
 

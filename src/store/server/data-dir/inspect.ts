@@ -14,7 +14,7 @@ import { readFounders, readMarker, readNote } from './markers.js';
 import type { Folders } from './paths.js';
 import * as paths from './paths.js';
 
-/** What can be read without a lock, and without opening the store or the log. */
+/** The facts that can be read without a lock, and without opening the store or the log. */
 export interface Files {
   readonly marker: Marker | null;
   /** etcd's files in `member/snap`. An etcd that failed to start leaves a database that is `unused`. */
@@ -146,7 +146,7 @@ export function unfinishedTask(disk: Disk, dataDir: string): Files['unfinished']
   return readNote(disk, dataDir, 'wal.replacing') === null ? null : 'repair';
 }
 
-/** What a damaged directory still tells. These facts take a pass over the whole log, so they are read only for a repair. */
+/** The facts that can still be read from a damaged directory. They take a pass over the whole log, so they are read only for a repair. */
 export interface Remains {
   /** The log is intact and has every entry, so that it can rebuild the store. */
   readonly isLogComplete: boolean;

@@ -7,7 +7,7 @@ import { Lineage } from '../../peer/index.js';
 import { bestEffort } from './damage.js';
 import { readNote, setNote } from './markers.js';
 
-/** Gives a data directory that was just restored or forced a new stamp, and forgets those of its former peers. */
+/** Gives a new stamp to a data directory that was just restored or forced, and forgets the stamps of its former peers. */
 export function stampAnew({ disk, crypto }: Env, dataDir: string, memberId: bigint): void {
   writeStamps(disk, dataDir, [[hex(memberId), crypto.randomBytes(8).toString('hex')]]);
 }

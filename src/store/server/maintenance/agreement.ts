@@ -48,8 +48,8 @@ const MISSES_MAX = 10;
 const SECOND_LEARNER: Dispute = { what: 'a second learner, allowed by --max-learners', agreedSince: ['3.6.0'] };
 
 /**
- * Stops a member whose state may differ from its peers' after the same entries (DESIGN.md, "The log alone"). The outcome of an
- * entry never depends on the peers; only whether this member goes on does.
+ * Stops a member whose state may differ from its peers' after the same entries (DESIGN.md, "The log alone"). The peers never
+ * affect the outcome of an entry. They affect only whether this member keeps running.
  */
 export class Agreement {
   /** The kinds of disputed entries that the member of a trial has met. It serves no client, so it goes on. */

@@ -37,7 +37,7 @@ export function partPath(dir: string): string {
   return `${dir}/index.part`;
 }
 
-/** Bytes that stand before a block of this length and CRC. */
+/** Returns the header of a block with this length and CRC. */
 export function frameHead(length: number, crc: number): Buffer {
   const head = Buffer.allocUnsafe(FRAME_BYTES);
   head.writeUInt32BE(length, 0);

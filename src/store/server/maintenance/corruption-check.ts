@@ -26,9 +26,9 @@ export interface CorruptionView {
 
 export interface CorruptionOptions {
   readonly initial: boolean;
-  /** ms; 0: never */
+  /** The interval between checks in ms, or 0 to turn them off. */
   readonly everyMs: number;
-  /** ms; 0: never */
+  /** The interval between checks of the compaction hashes in ms, or 0 to turn them off. */
   readonly compactEveryMs: number;
 }
 

@@ -12,7 +12,7 @@ const REST_MS = 5000;
 const IDLE_ROWS = 200;
 /** Idle checks in a row before a checkpoint is written. */
 const IDLE_CHECKS = 2;
-/** A busy member writes a checkpoint ahead of its interval from so many times `checkpointRows`, a second of a restart. */
+/** A busy member writes a checkpoint early after this many times `checkpointRows` rows, which would add about a second to a restart. */
 const MANY_ROWS = 10;
 /** Bytes of checkpoint that a new row pays for then: a large index is written less often, at a fixed part of the CPU time. */
 const BYTES_PER_ROW = 160;

@@ -1,7 +1,7 @@
 import type { Logger } from '../../../base/util/log.js';
 import type { Quota } from '../state/quota.js';
 
-/** Percentages of the quota at which a warning is due at once. The first is also that of the alert KeelQuotaNearlyFull. */
+/** Percentages of the quota at which a warning is logged at once. The first is also the threshold of the alert KeelQuotaNearlyFull. */
 const THRESHOLDS = [80, 90, 95] as const;
 const REPEAT_MS = 3_600_000;
 

@@ -14,7 +14,7 @@ interface StatusParts {
   readonly clusterVersion: ClusterVersion;
 }
 
-/** Builds the response to Maintenance.Status. @param quota bytes; Infinity: no quota, reported as 0 */
+/** Builds the response to Maintenance.Status. @param quota in bytes; Infinity means no quota, and is reported as 0 */
 export function memberStatus(parts: StatusParts, quota: number): StatusInfo {
   const { raft, backend, installer, alarms, clusterVersion } = parts;
   const errors: string[] = [];

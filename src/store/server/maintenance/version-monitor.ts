@@ -159,7 +159,7 @@ export class VersionMonitor {
     return this.#versions().some((version) => version !== null && compareVersions(version, downgradeTo) === 0);
   }
 
-  /** Versions of the members; null for those that are not connected. */
+  /** The members' versions, with null for each member that is not connected. */
   #versions(): (string | null)[] {
     const { raft, hub, membership } = this.#parts;
     return membership.all().map(({ id }) => {

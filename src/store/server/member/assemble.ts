@@ -54,7 +54,7 @@ import { Publisher } from './publisher.js';
 import { storeSizesOf } from './store-sizes.js';
 
 /**
- * Makes a member of its opened parts. Each object is handed the earlier ones that it needs; nothing runs before
+ * Assembles a member from its opened parts. Each object is given the earlier objects that it needs. Nothing runs before
  * `Member.start`.
  */
 export function makeMember(opened: MemberParts): Member {

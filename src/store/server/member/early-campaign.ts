@@ -10,7 +10,7 @@ export class EarlyCampaign {
   readonly #hub: PeerHub;
   #ticks: number | null;
 
-  /** @param ticks to wait with a quorum reachable; null: never campaign early */
+  /** @param ticks how long to wait once a quorum is reachable, or null never to campaign early */
   constructor({ raft, hub }: { readonly raft: Raft; readonly hub: PeerHub }, ticks: number | null) {
     this.#raft = raft;
     this.#hub = hub;

@@ -42,7 +42,7 @@ export class InitialAuth {
     this.#hash = readNote(parts.env.disk, parts.config.dataDir, 'root.hash');
   }
 
-  /** Returns the entries with which this member begins its term as the leader: those of `user add root` and `auth enable`. */
+  /** Returns the entries for `user add root` and `auth enable`, with which this member begins its term as the leader. */
   firstEntries(): Buffer[] {
     if (this.#hash === null || this.#isDecided()) return [];
     const { ids, log } = this.#parts;

@@ -22,7 +22,7 @@ import { makeMember } from './assemble.js';
 import type { Member } from './member.js';
 import { storeSizesOf } from './store-sizes.js';
 
-/** What a start hands over once it has decided to serve: a store and a log that belong together. */
+/** The result of a start that has decided to serve: a store and a log that belong together. */
 export interface Opened {
   readonly backend: StoredBackend;
   readonly log: WalOpened<Wal>;
@@ -64,7 +64,7 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
       unlock,
     });
   } catch (err) {
-    // The store may have resumed a compaction, which must not go on when the backend is closed.
+    // The store may have resumed a compaction, which must stop before the backend is closed.
     state.mvcc.close();
     throw err;
   }

@@ -177,7 +177,7 @@ function findSeat({ list, members }: Facts, key: string, knownSeat: Seat | undef
   return { seat: { ...entry, isVoter: true }, old: memberOf(entry, list.entries, members) };
 }
 
-/** Whether a member that is stopping must go on voting, because those that stay would lose their quorum without it. */
+/** Whether a stopping member must keep voting, because the remaining members would lose their quorum without it. */
 export function isNeeded({ members }: Pick<Facts, 'members'>): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner);
   if (!voters.some(stays)) return false;

@@ -1,4 +1,4 @@
-/** What a member knows of its cluster's members, and what a leader can do about them. `decide.ts` leads from the one to the other. */
+/** A member's facts about its cluster's members, and the actions that a leader can take. `decide.ts` turns the facts into an action. */
 import type { Mismatch } from '../metrics.js';
 import type { ListReport, MembersResponse } from '../replication/peer-request-shapes.js';
 import type { MemberList } from './members-file.js';

@@ -58,7 +58,7 @@ export function listKey(entries: readonly InitialMember[]): string {
     .join(' ');
 }
 
-/** Finds the member that an entry stands for: by its name, or else by its peer URLs if the list lacks that member's name. */
+/** Finds the member for an entry of the list. It matches by name, or by peer URLs if the member's name is not in the list. */
 export function memberOf<M extends InitialMember>(
   entry: InitialMember,
   entries: readonly InitialMember[],

@@ -8,7 +8,7 @@ export class DelayedAction {
   readonly #env: Env;
   readonly #ms: number;
   readonly #act: () => void;
-  /** Time of schedule(), ms, monotonic; -1: not scheduled. */
+  /** When schedule() was called, in ms on the monotonic clock, or -1 if the action is not scheduled. */
   #since = -1;
   #armed = false;
 

@@ -8,9 +8,9 @@ export interface LeadershipParts {
   readonly raft: Raft;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Told when this member gains and loses leadership. */
+  /** Notified when this member gains or loses leadership. */
   readonly leases: { leadershipGained(term: number): void; leadershipLost(): void };
-  /** Told when any member becomes leader. */
+  /** Notified when any member becomes the leader. */
   readonly proposer: { leaderChanged(now: number): void };
   readonly calls: { leaderChanged(): void };
   readonly reads: { leaderChanged(now: number): void };

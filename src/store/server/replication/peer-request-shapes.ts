@@ -59,7 +59,7 @@ export function isMembersResponse(body: unknown): body is MembersResponse {
 type Check = (value: unknown) => boolean;
 
 const isInteger: Check = Number.isSafeInteger;
-/** Ids travel as decimal strings, since msgpack has no u64. Those of leases have a sign. */
+/** Ids are sent as decimal strings, since msgpack has no u64. Lease ids are signed. */
 const isLeaseId: Check = (value) => isDecimal(value) && BigInt.asIntN(64, BigInt(value)) === BigInt(value);
 const isId: Check = (value) => isDecimal(value) && BigInt.asUintN(64, BigInt(value)) === BigInt(value);
 const isHexId: Check = (value) => typeof value === 'string' && /^[0-9a-f]{1,16}$/.test(value);

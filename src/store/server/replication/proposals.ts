@@ -262,7 +262,7 @@ export class Proposals {
     }
   }
 
-  /** Fails this member's own proposals. Those of other members stay queued, since their clients cannot be told. */
+  /** Fails this member's own proposals. Other members' proposals stay queued, because their clients cannot be notified from here. */
   failAll(err: ServerError): void {
     const all = [...this.#table.values()];
     this.#table.clear();

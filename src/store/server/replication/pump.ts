@@ -49,7 +49,10 @@ export interface PumpParts {
   readonly turnEnded: (now: number) => void;
 }
 
-/** What is left to do for a Ready once it is durable. The Ready itself would keep sent entries alive while the disk hangs. */
+/**
+ * The steps that remain for a Ready once it is durable. Keeping the Ready itself would keep sent entries in memory while the disk
+ * hangs.
+ */
 interface InFlight {
   readonly token: number;
   readonly messagesAfterPersist: readonly Message[];

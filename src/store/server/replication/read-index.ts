@@ -43,7 +43,7 @@ export class ReadIndexer {
   #ctx: number;
   #attemptedAt = 0;
   #appliedIndex = 0;
-  /** Rounds that were given up without a response. etcd has one round at a time, so those of one tick count once. */
+  /** The number of rounds that were given up without a response. etcd has one round at a time, so all rounds of one tick count as one. */
   slowCount = 0;
   /** Changes of the leader during a round. etcd then fails the reads; here they are tried again. */
   failedCount = 0;

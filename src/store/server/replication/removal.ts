@@ -56,8 +56,8 @@ export class Removal {
   }
 
   /**
-   * Called when a peer refuses us as removed, perhaps before we have applied the change. A learner's refusal is no proof that
-   * the voters can do without us.
+   * Called when a peer rejects this member as removed, which may happen before this member has applied the removal. A rejection
+   * by a learner does not prove that the voters have a quorum without this member.
    */
   refused(by: bigint): void {
     if (this.#state === 'ending') return;

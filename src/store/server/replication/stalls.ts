@@ -15,7 +15,7 @@ export interface StallsParts {
 
 /** Interval of the checks, ms. */
 const CHECK_MS = 5000;
-/** A stall with an unchanged cause is logged again after so many checks. */
+/** A stall whose cause has not changed is logged again after this many checks. */
 const REPEAT_CHECKS = 12;
 
 /** Logs why this member does not serve yet or has no leader, and on a leader, why another member makes no progress. */

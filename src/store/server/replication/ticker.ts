@@ -7,7 +7,10 @@ export interface Tickable {
   tick(now: number): void;
 }
 
-/** Longest sleep of the timer, in heartbeats, while those of a leader arrive. Below any election timeout, which is at least 5. */
+/**
+ * The timer's longest sleep while a leader's heartbeats arrive, in heartbeat intervals. It is below any election timeout, which
+ * is at least 5 intervals.
+ */
 const SLEEP = 3;
 
 /**

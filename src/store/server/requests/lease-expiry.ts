@@ -48,7 +48,7 @@ export class LeaseExpiry {
   readonly #parts: LeaseExpiryParts;
   readonly #options: LeaseExpiryOptions;
   readonly #perCheck: number;
-  /** Term in which this member was told that it leads; 0 if it does not. */
+  /** The term in which this member became the leader, or 0 if it does not lead. */
   #term = 0;
   /** Last term in which all entries of earlier leaders, with their revokes, were seen applied. */
   #settledTerm = 0;
@@ -199,7 +199,7 @@ export class LeaseExpiry {
 }
 
 const CHECKPOINTS_AT_ONCE = 1000;
-/** Election timeouts from which a gap is a stall; ticks come at least five times in one. */
+/** A gap between ticks counts as a stall if it lasts this many election timeouts. Ticks normally come at least five times per timeout. */
 const STALL_TIMEOUTS = 0.5;
 /** Election timeouts after a stall until which leases are postponed at most. */
 const GRACE_TIMEOUTS = 2;

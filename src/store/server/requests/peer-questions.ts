@@ -24,7 +24,7 @@ export interface PeerQuestionsParts {
   readonly reconciler: { onRequest(peerUrls: readonly string[], reply: PeerResponder): void };
 }
 
-/** Answers the requests of other members, and of one that wants to join, that are not raft messages. */
+/** Handles all requests from other members, and from a member that wants to join, except raft messages. */
 export class PeerQuestions {
   readonly #parts: PeerQuestionsParts;
 

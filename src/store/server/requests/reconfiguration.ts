@@ -118,7 +118,7 @@ export class Reconfiguration implements ClusterHealth {
     });
   }
 
-  /** Answers those who asked this member to remove itself. The leader may drop it before it learns of the commit. */
+  /** Responds to the clients that asked this member to remove itself. The leader may drop this member before it learns of the commit. */
   removed(): void {
     const others = this.membership.list().filter(({ id }) => id !== this.memberId);
     for (const low48 of this.#leaving) this.#proposals.applied(low48)?.done.ok(others as never);

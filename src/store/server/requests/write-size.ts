@@ -29,7 +29,10 @@ const KEY_COPIES = 4;
 /** A value that is kept is also read first. */
 const VALUE_COPIES = 5;
 
-/** Memory of the writes that every member takes, however small its budget is: twice that of the largest request. */
+/**
+ * Every member accepts a write that needs at most this much memory, however small its budget is. It is twice the memory of the
+ * largest request.
+ */
 export function alwaysFittingBytes(maxRequestBytes: number): number {
   return 2 * VALUE_COPIES * maxRequestBytes;
 }

@@ -16,12 +16,12 @@ export const SLICE_BYTES = 1 << 20;
 
 export interface StorePlan {
   readonly database: BboltReader;
-  /** Buckets that are not copied, beside those that etcd does not have. */
+  /** Buckets that are not copied, in addition to the buckets that etcd does not have. */
   readonly skipped: readonly Bucket[];
   /** Start of the running hash of the writes. */
   readonly stateHash: number;
   onBucket?(name: string): void;
-  /** Called for every row, also for one that is not copied. */
+  /** Called for every row, even if the row is not copied. */
   onRow(bucket: number, bytes: number, crc: number): void;
   /** Puts the owner, the members and the applied index. */
   finish(backend: StoredBackend): void;

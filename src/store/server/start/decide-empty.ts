@@ -21,7 +21,7 @@ export function foundingOf(flags: Flags, founders: readonly string[] = []): Meta
   return { nodeId: memberIdOf(listedUrls(flags), token), clusterId, ids };
 }
 
-/** The cluster's ID differs from that of an empty cluster on the same volumes, which tells the other founders what to do. */
+/** The ID differs from the ID of an empty cluster on the same volumes. The other founders see from it that the cluster was restored. */
 export function restoredClusterId(memberIds: readonly bigint[], founders: readonly string[]): bigint {
   return clusterIdOf([foundedClusterId(memberIds, founders)]);
 }

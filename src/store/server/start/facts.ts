@@ -1,4 +1,4 @@
-/** What a start knows, and what it can do. `decide.ts` leads from the one to the other. */
+/** The facts that a start knows, and the actions that it can take. `decide.ts` turns the facts into an action. */
 import type { Metadata } from '../../../base/wire/index.js';
 import type { MemberConfig } from '../config.js';
 import type { Damage, DamagedPart } from '../data-dir/damage.js';

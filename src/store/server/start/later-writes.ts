@@ -11,7 +11,7 @@ import type { BackupFile } from '../backup/layout/layout.js';
 import { linkOf, linksDiffer } from '../backup/layout/layout.js';
 import { LogListing, listHistories, listSnapshots } from '../backup/layout/listing.js';
 
-/** What the member had before it was forced. */
+/** The member's state before --force-new-cluster. */
 export interface Survivor {
   readonly clusterId: bigint;
   /** Name of the history that its cluster wrote to; null if it does not know one. */
@@ -21,7 +21,7 @@ export interface Survivor {
   readonly entries: readonly Entry[];
 }
 
-/** What the names of a history's files have shown so far. */
+/** The result so far of comparing a history with the survivor's log, by the names of the history's files. */
 interface Comparison {
   readonly history: string;
   /** The highest revision that the survivor is known to have; 0 if no file tells. */

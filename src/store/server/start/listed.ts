@@ -1,11 +1,11 @@
-/** What --members-file means for a start. */
+/** Applies --members-file to a start. */
 import { hex } from '../../../base/util/hex.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import type { MemberList } from '../reconcile/members-file.js';
 import { urlsKey } from '../requests/peer-urls.js';
 import type { Decision, Facts, Flags } from './facts.js';
 
-/** Returns the flags that the list stands for. A member that was removed knows that its cluster exists, and never founds one. */
+/** Returns the flags that the list implies. A member that was removed knows that its cluster exists, and never founds a new cluster. */
 export function withList(flags: Flags, { list, files }: Pick<Facts, 'list' | 'files'>): Flags {
   if (list === null) return flags;
   const initialClusterState = files.hasRemovedData ? 'existing' : flags.initialClusterState;

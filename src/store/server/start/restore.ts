@@ -116,7 +116,7 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
     disk.fsyncDir(dataDir);
     return { ...plan, clusterId };
   } catch (err) {
-    // What was written would block the next try. The empty folder stays, so that no member starts here.
+    // The files written so far would block the next attempt. The empty folder stays, so that no member starts here.
     if (unfinishedTask(disk, dataDir) === 'restore') bestEffort(empty);
     throw err;
   } finally {

@@ -56,7 +56,7 @@ class Start {
   readonly #repaired: DamagedPart[] = [];
   #unlock: Unlock | null = null;
   #survey: Survey | null = null;
-  /** What the survey had heard when the list last changed. */
+  /** The survey's results at the time when the list last changed. */
   #heardEarlier: Heard | null = null;
   /** The last reason for waiting that was logged. */
   #awaited = '';

@@ -21,7 +21,7 @@ const LISTEN_MS = 2000;
 const POLL_MS = 200;
 /** Interval between log lines that say what the member waits for, ms. */
 const REPORT_MS = 10_000;
-/** Maximum number of peers that are asked beyond those of --initial-cluster, and of clusters that are remembered. */
+/** The maximum number of peers that are asked in addition to --initial-cluster, and the maximum number of clusters that are remembered. */
 const LEARNED_MAX = 16;
 
 /** The request `give-up-id`. Only a leader with --members-file sends a name. */
@@ -178,7 +178,7 @@ export class Survey implements WaitingHandlers {
     reply(null, this.#nonce);
   }
 
-  /** @returns the URLs in a list if they are those of a new peer, and otherwise an empty list */
+  /** @returns a list with `urls` as its only item if they belong to a new peer, and otherwise an empty list */
   #add(urls: readonly string[]): (readonly string[])[] {
     const key = urlsKey(urls);
     if (urls.length === 0 || this.#own.includes(key) || this.#peers.has(key)) return [];

@@ -62,12 +62,12 @@ export interface ApplierParts {
   readonly quota: Quota;
   /** Applies a configuration change to raft and the members, and completes its proposal. */
   readonly confChanges: { apply(entry: Entry): void };
-  /** Told after each entry, before the whole batch is applied. */
+  /** Notified after each entry, before the whole batch is applied. */
   readonly divergence: { applied(index: number): void };
-  /** Told after each whole batch; absent without --backup-url. */
+  /** Notified after each batch of entries is applied. It is absent without --backup-url. */
   readonly backup?: { applied(entries: readonly Entry[]): void } | null;
   readonly slowApplies: SlowApplies;
-  /** Told of the end of a lease for which no call waits here. */
+  /** Called when a lease ends and no call on this member is waiting for that. */
   readonly leaseEnded?: (id: bigint, result: LeaseEnd) => void;
   /** Throws if a peer may have applied what this member has refused. */
   readonly agreement: { check(request: InternalRequest, index: number): void };
@@ -283,7 +283,10 @@ export class Applier {
     return alarmRefusal(this.#state.alarms, kind, cost);
   }
 
-  /** Returns the response of an applied write. Above the quota the write stands, but its client gets an error with the alarm. */
+  /**
+   * Returns the response to an applied write. Above the quota the write still takes effect, but its client gets an error with the
+   * alarm.
+   */
   #responseWithinQuota(fits: boolean, outcome: unknown, pending: PendingProposal | undefined): unknown {
     if (fits || outcome instanceof ServerError) return outcome;
     pending?.done.applied?.(outcome as never);

@@ -7,7 +7,7 @@ import { Bucket } from '../../storage/backend/index.js';
 export interface ClusterVersion {
   /** null: not decided yet. */
   decided: string | null;
-  /** Target of the downgrade that is enabled; null: none is. */
+  /** The target version of the enabled downgrade, or null if no downgrade is enabled. */
   downgradeTo: string | null;
   /** This process has applied an entry that lowered the version. */
   wasLowered?: true;

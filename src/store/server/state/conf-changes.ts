@@ -27,7 +27,7 @@ export class ConfChanges {
   readonly #parts: ConfChangesParts;
   readonly #maxLearners: number;
 
-  /** @param maxLearners for entries that name no limit: those of etcd and of older versions of Keel */
+  /** @param maxLearners the limit for entries that name none, as written by etcd and by older versions of Keel */
   constructor(parts: ConfChangesParts, maxLearners: number) {
     this.#parts = parts;
     this.#maxLearners = maxLearners;

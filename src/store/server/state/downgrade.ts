@@ -6,8 +6,8 @@ import { readClusterVersion } from './cluster-version.js';
 export const DowngradeAction = { VALIDATE: 0, ENABLE: 1, CANCEL: 2 } as const;
 
 /**
- * Validates a downgrade as etcd does: to exactly one minor version below.
- * @param cluster the cluster's version; null: not decided yet
+ * Validates a downgrade as etcd does: the target must be exactly one minor version lower.
+ * @param cluster the cluster's version, or null if it is not decided yet
  * @returns the reason to refuse, or null
  */
 export function downgradeRefusal(target: string, cluster: string | null): ServerErrorCode | null {

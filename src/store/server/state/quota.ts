@@ -46,11 +46,11 @@ export interface QuotaView {
  * the response to a client and whether to raise NOSPACE. Writes are refused cluster-wide by that alarm, which is replicated.
  */
 export class Quota {
-  /** Bytes; Infinity: no quota. */
+  /** The quota in bytes, or Infinity if there is none. */
   readonly limit: number;
   readonly #view: QuotaView;
   readonly #alarms: Alarms;
-  /** Calls to refuse once the proposed alarm is raised; null: no alarm is proposed. */
+  /** The calls to refuse once the proposed alarm is raised. It is null while no alarm is proposed. */
   #waiting: Completion<never>[] | null = null;
 
   constructor(limit: number, view: QuotaView, alarms: Alarms) {

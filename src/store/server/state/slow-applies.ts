@@ -14,7 +14,7 @@ import {
 } from '../../../base/wire/index.js';
 import type { Entry } from '../../raft/index.js';
 
-/** Times applies, and counts and logs those that take longer than --warning-apply-duration. Only those are decoded again. */
+/** Times each apply, and counts and logs the applies that exceed --warning-apply-duration. Only their entries are decoded again. */
 export class SlowApplies {
   /** Number of slow applies and reads since the start. */
   count = 0;

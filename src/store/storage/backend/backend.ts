@@ -93,8 +93,8 @@ export interface Backend {
   /** Lets the store reclaim the space of deleted rows in a range, in the background. */
   reclaim(bucket: Bucket, gte: Buffer, lt: Buffer): void;
   /**
-   * Sets `size` to `sizeInUse` at once, and calls back when the store's files have no row that was deleted before. Reads and
-   * writes go on. Rows that a slow reader can still read go when it ends.
+   * Sets `size` to `sizeInUse` at once, and calls back when all rows that were deleted before the call are gone from the store's
+   * files. Reads and writes continue. Rows that a slow reader can still read are removed when that reader ends.
    */
   defragment(cb?: (err: BackendError | null) => void): void;
 

@@ -17,8 +17,8 @@ import { rowCrc } from './row.js';
 const REST_BYTES = 4 << 20;
 const REST_MS = 2000;
 /**
- * Bytes of rows from which a flush waits for only a tenth of its time. Its fixed costs no longer matter then, and rows that
- * stay in memory for long are freed only by a full garbage collection.
+ * Once this many bytes of rows are waiting, a flush waits only a tenth of its usual time. Its fixed costs no longer matter then,
+ * and rows that stay in memory for long are freed only by a full garbage collection.
  */
 const HURRY_BYTES = 256 << 10;
 const HURRY_PART = 1 / 10;

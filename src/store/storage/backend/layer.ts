@@ -148,7 +148,7 @@ class Rest implements RowList {
 
 /** Finds a key's position, or -1. */
 function positionIn(run: Run, key: Buffer): number {
-  // Most keys are new revisions, after the whole run, or old ones before it: skip the search.
+  // Skip the search for a key outside the run. Most keys are outside: new revisions come after the run, and old revisions before it.
   if (run.count === 0 || run.compare(run.count - 1, key) < 0 || run.compare(0, key) > 0) return -1;
   const position = run.lowerBound(key);
   return run.compare(position, key) === 0 ? position : -1;

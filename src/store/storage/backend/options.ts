@@ -6,7 +6,7 @@ export interface BackendOptions extends ValueOptions {
   readonly flushMs: number;
   /** Bytes in memory that start a flush earlier. Default 4 MiB. */
   readonly flushBytes: number;
-  /** Bytes in memory from which `full` is true. Default 32 MiB, at least 2 * flushBytes. */
+  /** `full` is true once this many bytes are in memory. The default is 32 MiB, and the minimum is 2 * flushBytes. */
   readonly overlayBytesMax: number;
   /** Rows added to a batch in one turn of the event loop. Default 1000, about one millisecond. */
   readonly sliceRows: number;

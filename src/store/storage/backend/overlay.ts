@@ -2,7 +2,7 @@ import { assert } from '../../../base/util/assert.js';
 import type { LayerRow } from './layer.js';
 import { Layer, mergeRuns } from './layer.js';
 
-/** Rows that are not in the store yet: those of the flush in flight, and newer writes over them. */
+/** The rows that are not in the store yet: the flush in flight, and on top of it the newer writes. */
 export class Overlay {
   #active = new Layer();
   #flushing: Layer | null = null;

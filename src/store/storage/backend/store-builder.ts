@@ -82,7 +82,7 @@ export class StoreBuilder {
       putCounters(batch, counters, 1);
       batch.write({ sync: true }, (err) => cb(err, counters));
     };
-    // These batches have no numbers, so one that LevelDB skips in a damaged log would not be missed: they go to a table.
+    // These batches are not numbered, so nobody would notice if LevelDB skipped one in a damaged log. Move them from the log to a table.
     const leaveLog = (): void => this.store.compactRange(NOWHERE_GTE, NOWHERE_LT, then(writeCounters));
     this.#write(then(() => this.#write(then(leaveLog))));
   }

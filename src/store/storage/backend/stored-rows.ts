@@ -14,7 +14,7 @@ export type StoredRows = (gte: Buffer, lt: Buffer) => Iterable<KvRow>;
 /** Reads of a closed store, which write nothing. */
 export type ReadOnlyStore = BackendPin & Pick<Backend, 'get' | 'getMany'>;
 
-/** Bytes from which one step of a scan takes no further row. */
+/** One step of a scan stops once it has read this many bytes. */
 const SCAN_BYTES = 512 << 10;
 
 /**

@@ -93,9 +93,9 @@ class Leaf {
 const CHILDREN_MIN = 2;
 
 /**
- * Writes one B+ tree from rows in key order. Pages are filled and written as rows arrive, a branch after its last
- * child, so that only one page per level is in memory. Page ids depend on the rows' lengths alone: a first pass without
- * writing finds those of the second.
+ * Writes one B+ tree from rows in key order. Pages are filled and written as rows arrive, each branch after its last child, so
+ * that only one page per level is in memory. Page ids depend only on the rows' lengths, so a first pass that writes nothing finds
+ * the ids that the second pass will use.
  */
 export class TreeWriter {
   readonly #sink: PageSink;

@@ -22,7 +22,7 @@ const SLICE_BYTES = 512 << 10;
 const ROWS_MIN = 4;
 const ROWS_MAX = 512;
 const ROWS_FIRST = 32;
-/** Size of a store from which the first pass does not read the revisions. */
+/** If the store has at least this size, the first pass does not read the revisions. */
 const ESTIMATE_BYTES = 1 << 20;
 /** Size of the leaves of those revisions. Each wastes less than a page, which makes the estimate close. */
 const LEAF_BYTES = 256 << 10;

@@ -110,7 +110,10 @@ export function fsyncUpwards(disk: Disk, dir: string): void {
   }
 }
 
-/** Fsyncs a folder above a member's own. Skips one that this process may not open, as no process like it has made that one. */
+/**
+ * Fsyncs a parent of the member's folder. It skips a folder that this process may not open, because no process with the same
+ * rights can have created it.
+ */
 export function fsyncIfAllowed(disk: Disk, dir: string): void {
   try {
     disk.fsyncDir(dir);

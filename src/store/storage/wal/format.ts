@@ -33,8 +33,8 @@ export function segmentsAmong(names: readonly string[]): SegmentName[] {
 }
 
 /**
- * Whether a name is that of a segment prepared ahead, which gets its real name once it is used. Readers skip it, as
- * etcd's do.
+ * Whether a name belongs to a preallocated segment, which gets its real name once it is used. Readers skip such a segment, as
+ * etcd's readers do.
  */
 export function isTemporary(name: string): boolean {
   return /^\d+\.tmp$/.test(name);

@@ -324,8 +324,8 @@ export class Wal {
   }
 
   /**
-   * Keeps a hard state whose commit index alone is new for the next write, or for `saveDeferred`. It promises nothing,
-   * so it needs no write of its own.
+   * Defers a hard state in which only the commit index is new, until the next write or `saveDeferred`. It promises nothing, so it
+   * needs no separate write.
    */
   defer(hardState: HardState): void {
     this.#deferred = { term: hardState.term, vote: hardState.vote, commit: hardState.commit };
@@ -377,7 +377,7 @@ export class Wal {
     return this.#segments.filter((segment) => segment.index > index + 1).length * this.#segmentBytes;
   }
 
-  /** Whether so many more segments fit on the disk. */
+  /** Whether this many further segments fit on the disk. */
   hasRoomFor(segments: number): boolean {
     return this.#disk.free(this.#dir) >= segments * this.#segmentBytes;
   }

@@ -1,4 +1,7 @@
-/** What the audit log shows of each request. The compiler demands a rule for every rpc, and for every field of its request. */
+/**
+ * Defines which fields of each request the audit log shows. The compiler demands a rule for every rpc, and for every field of its
+ * request.
+ */
 import type {
   Compare,
   DeleteRangeRequest,
@@ -51,7 +54,7 @@ const hexId: Rule<bigint> = (line, name, id) => {
 /** For values, passwords and their hashes. */
 const secret: Rule<unknown> = () => {};
 
-/** For a field that other fields of the line stand for. */
+/** The rule for a field that is left out, because other fields of the line imply it. */
 const implied: Rule<unknown> = () => {};
 
 function nameIn(names: EnumTable, value: number): string | number {
@@ -188,7 +191,7 @@ export const DESCRIBERS: ReadonlyMap<unknown, Describe<never>> = new Map([
     MemberList: { linearizable: plain },
     MemberPromote: { id: hexId },
   }),
-  // The names in camel case, and the actions and alarms as numbers, are those of earlier releases.
+  // The names are in camel case, and actions and alarms are numbers, because earlier releases logged them that way.
   ...service(Maintenance, {
     Alarm: { memberId: renamed('memberId', hexId), action: plain, alarm: plain },
     Status: {},

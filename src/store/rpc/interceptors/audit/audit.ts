@@ -6,7 +6,7 @@ import type { Status } from '../../errors.js';
 import { Code } from '../../errors.js';
 import { detailsOf, outcomeOf } from './audit-fields.js';
 
-/** A request and its response, as the audit log is told of them. */
+/** A request and its response, as they are passed to the audit log. */
 interface Audited {
   readonly rpc: Rpc;
   readonly request: unknown;

@@ -81,7 +81,7 @@ export class Limiter {
     this.#awaitTurn(call, () => this.#limitsOn(user, call).map(({ buckets }) => buckets.login), go);
   }
 
-  /** The same for a new stream. A stream of watches is no call by itself, since each of its watches is one. */
+  /** Admits a new stream. A watch stream does not count as a call, because each of its watches does. */
   admitStream(route: Route, call: StreamCall, go: () => void): void {
     if (isExempt(route.rpc, null, this.#member.guard)) return go();
     const refuse = (status: Status): void => call.end(status);

@@ -9,7 +9,7 @@ import type { CostKind } from '../../../../base/util/cost-meter.js';
 export const NANOS = {
   /** A small call, or a request on a stream, that has a turn and its system calls to itself. It is the unit of a row's `load`. */
   call: 100_000,
-  /** The same in a batch of calls. */
+  /** A small call that is handled in a batch with other calls. */
   batchedCall: 15_000,
   /** A response on a stream. */
   response: 5000,

@@ -15,7 +15,7 @@ export function figureOf({ sort }: TopRequest): (typeof TOP_SORTS)[keyof typeof 
   return Object.hasOwn(TOP_SORTS, name) ? TOP_SORTS[name as keyof typeof TOP_SORTS] : undefined;
 }
 
-/** Adds up reports, which are those of several periods or of several members. Keeps the rows that the request asks for. */
+/** Adds up the reports of several periods or of several members. Keeps the rows that the request asks for. */
 export function addReports(reports: readonly TopResponse[], request: TopRequest): TopResponse {
   const total = newRow();
   const sum = TopResponse.make({ total, callsPerSecond: new Array<number>(CHART_SECONDS).fill(0) });

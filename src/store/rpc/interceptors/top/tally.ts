@@ -8,7 +8,10 @@ export const NAME_BYTES_MAX = 128;
 /** Once a tally has been full, a new name gets a row for each so much of its load, on average. */
 const ADMISSION_LOAD = 64;
 
-/** Makes a row without counts. V8 adds to the fields of a literal faster than to those of the codec's messages. */
+/**
+ * Makes a row with all counts at zero. It is an object literal, whose fields V8 updates faster than the fields of the codec's
+ * messages.
+ */
 export function newRow(name = '', estimated = false): TopRow {
   return {
     name,

@@ -15,8 +15,8 @@ import { NAME_BYTES_MAX, newRow } from './tally.js';
 const PERIODS = 7;
 
 /**
- * Beyond so many calls in a second, only a sample of the small ones is counted. In such a flood the calls share their syncs and
- * system calls, and counting each would take some 4 % of the CPU time.
+ * Above this many calls in a second, only a sample of the small calls is counted. In such a flood the calls share their syncs and
+ * system calls, and counting each call would take some 4 % of the CPU time.
  */
 const EXACT_CALLS_PER_SECOND = 1000;
 const SAMPLED_ONE_IN = 8;

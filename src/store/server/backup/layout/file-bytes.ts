@@ -12,16 +12,16 @@ export interface Archive {
   readonly packer: Packer;
   /** Secret keys in the age format. A running member has none. */
   readonly identities: readonly string[];
-  /** Default: those of keelutl. */
+  /** The flag names for error messages. The default is keelutl's flags. */
   readonly flagNames?: FlagNames;
 }
 
 /** The flags that errors name as the way out. */
 export interface FlagNames {
   readonly identity: string;
-  /** What chooses a state. */
+  /** The flags that choose the state to restore. */
   readonly target: string;
-  /** What chooses a state when the times of the writes are not known exactly. */
+  /** The flags that choose the state when the times of the writes are not known exactly. */
   readonly exactTarget: string;
 }
 

@@ -30,7 +30,7 @@ export interface Bounds {
  */
 export const PRECISION_MS = 2000;
 
-/** A point of a history: the state after the entry at `index`. The bounds are those of that entry. */
+/** A point in a history: the state after the entry at `index`, with that entry's time bounds. */
 export interface HistoryMark extends Bounds {
   readonly index: number;
   readonly revision: number;

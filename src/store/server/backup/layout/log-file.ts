@@ -105,7 +105,7 @@ export function decodeLogFile(
   if (linksDiffer(after?.link ?? 0, shared === undefined ? bytes.readUInt32BE(MAGIC.length) : linkOf(shared))) {
     throw new DamagedFile(file, 'does not continue the files before it: a copy of the cluster has written it');
   }
-  // In layout 1, entries from before a restart got the time of the restart. Only the new term after them shows that.
+  // Layout 1 stamped the entries from before a restart with the time of the restart. Such entries are recognized by their older term.
   const isUndated = (record: LogRecord): boolean => file.layout === 1 && record.entries[0]?.term !== last.term;
   return records
     .map((record) => ({

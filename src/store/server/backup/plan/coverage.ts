@@ -1,7 +1,7 @@
 import type { BackupFile, HistoryMark } from '../layout/layout.js';
 import { markOf } from '../layout/layout.js';
 
-/** A state that can be restored. Keel 0.3.0 tells no lower bound of its time. */
+/** A state that can be restored. It has no lower bound for its time, because Keel 0.3.0 does not send that bound. */
 export type SafeMark = Omit<HistoryMark, 'earliest'>;
 
 /**

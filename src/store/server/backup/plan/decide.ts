@@ -27,7 +27,7 @@ export interface Decision {
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
-/** Time after which a cluster that could read its files counts as one that never will again. */
+/** If a cluster could once read its files and has been denied for this long, its reads are assumed never to work again. */
 const READS_EXPECTED_MS = 7 * DAY_MS;
 /** The backup counts as behind if no member has verified the destination for this many heartbeat intervals. */
 const VERIFIED_HEARTBEATS = 3;

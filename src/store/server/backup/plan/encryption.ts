@@ -16,7 +16,7 @@ export class Encryption {
   /** The keys of --backup-encrypt-to. */
   readonly ownKeys: readonly string[];
   readonly #raft: Pick<Raft, 'id' | 'confState'>;
-  /** What each peer has said last. */
+  /** The keys that each peer has last reported. */
   readonly #said = new Map<bigint, PeerKeys>();
 
   constructor(raft: Pick<Raft, 'id' | 'confState'>, ownKeys: readonly string[]) {
@@ -32,7 +32,7 @@ export class Encryption {
     // A new or vanished history says nothing about the members.
     if (newestFile === 'none' && this.newestFile !== 'unknown') return;
     if (newestFile === 'encrypted' && this.newestFile !== 'encrypted') {
-      // One of those that had no key may have got one since.
+      // A peer that had no key may have been given a key since.
       for (const [peer, keys] of this.#said) if (isKeyless(keys)) this.#said.delete(peer);
     }
     this.newestFile = newestFile;

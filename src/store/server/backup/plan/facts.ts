@@ -1,7 +1,7 @@
 import type { BackupFile } from '../layout/layout.js';
 import type { Coverage } from './coverage.js';
 
-/* What decide.ts decides on. All times are monotonic, in ms. */
+/* The input of decide.ts. All times are monotonic, in ms. */
 
 /**
  * - `intact`: the file was read back, and has its checksum.
@@ -79,7 +79,7 @@ export interface Facts {
   readonly appliedIndex: number;
   /** Time of the apply of the oldest entry that waits in the tail; null if none does. */
   readonly oldestUnsentAt: number | null;
-  /** That of the last decision. Writes that were uploaded and then lost are no longer in the tail. */
+  /** The value of `waiting` in the last decision. It is kept because writes that were uploaded and then lost are no longer in the tail. */
   readonly waiting: Waiting | null;
   /** Last time at which this member or the leader could write to the destination and inspect it. */
   readonly verifiedAt: number;

@@ -5,7 +5,7 @@ import type { BackupFile } from '../layout/layout.js';
 import { continues, wrongSize } from '../layout/layout.js';
 import { LogListing, listHistories, listSnapshots } from '../layout/listing.js';
 
-/** Every state from the mark of `from`, which is a snapshot, to that of `to` can be restored. */
+/** Every state from the snapshot `from` up to `to` can be restored. */
 export interface Range {
   readonly from: BackupFile;
   to: BackupFile;
@@ -22,7 +22,7 @@ interface Stretch {
 /** Damaged files that are named. The others are counted. */
 const NAMED_FILES_MAX = 100;
 
-/** What one history has. It is given the files in the order of the log, and keeps no list of the log's files. */
+/** A summary of one history. It is given the files in the order of the log, and does not keep a list of the log's files. */
 export class Catalog {
   readonly history: string;
   readonly snapshots: BackupFile[] = [];

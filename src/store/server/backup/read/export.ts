@@ -107,7 +107,7 @@ class Rebuild {
       this.#events.onProgress('log', at.index - log.start, Math.max(at.index, index) - log.start);
     }
     cut.checkRecords(at, log.end.index);
-    // The very time at which a range ends stands for its last state.
+    // The exact time at which a range ends selects the range's last state.
     if (cut.isSettled(log.end.index) || (at.index >= index && at.time === time)) return at;
     if (log.end.index < (newest as BackupFile).index) yield* this.#giveUp();
     if (log.end.time < time) {
@@ -181,7 +181,7 @@ class Rebuild {
   }
 }
 
-/** The records that follow a state without a hole. Files that repeat entries stand in for a damaged one. */
+/** The records that follow a state without a gap. If a file is damaged, other files with the same entries replace it. */
 class LogChain {
   readonly start: number;
   /** The state after the records that were handed out. */

@@ -7,14 +7,14 @@ import type { Moment } from './tail.js';
 interface Reading {
   readonly low: number;
   readonly high: number;
-  /** The same for this member's wall clock, when the reading was taken. */
+  /** The offset of this member's own wall clock from its monotonic time, when the reading was taken. */
   readonly own: number;
 }
 
 /** A peer's id, or the destination. */
 type Witness = bigint | 'destination';
 
-/** The clocks that this member has read besides its own. They keep one wrong clock from giving a write a wrong time. */
+/** This member's readings of other clocks. They prevent a single wrong clock from giving a write a wrong time. */
 export class Clocks {
   readonly #clock: Clock;
   #readings = new Map<Witness, Reading>();
@@ -33,7 +33,7 @@ export class Clocks {
     const now = this.#clock.now();
     const reading = { low: earliest - now, high: latest - since, own: this.#clock.wall() - now };
     const known = this.#readings.get(witness);
-    // A slow response tells little, so it does not replace a reading that it agrees with.
+    // A slow response gives an imprecise reading, which must not replace a more precise reading that it agrees with.
     const isVague = reading.high - reading.low > PRECISION_MS;
     if (isVague && known !== undefined && reading.low <= known.low && known.high <= reading.high) return;
     this.#readings.set(witness, reading);

@@ -42,7 +42,7 @@ export class CommitFloor {
     this.#read();
   }
 
-  /** Has a timer of its own, since ticks may be seconds apart. */
+  /** This uses a separate timer, because ticks may be seconds apart. */
   #read(): void {
     const { clock, timers } = this.#env;
     const start = clock.now();

@@ -115,7 +115,7 @@ export function* isInUse(env: Env, store: ObjectStore, history: string, heartbea
       heartbeats.countdown < last.countdown || (heartbeats.singleAt ?? last.singleAt) !== last.singleAt;
     last = heartbeats;
     if (hasChanged) {
-      // One change may be a write of this cluster's former process that was still on its way.
+      // A single change may be a late write from this cluster's previous process, so wait for a second change.
       if (++changes === 2) return true;
       changedAt = clock.now();
     } else if (askedAt - changedAt >= QUIET_HEARTBEATS * heartbeatMs) break;

@@ -19,13 +19,13 @@ export interface FolderInspectorParts {
   readonly readAccess: ReadAccess;
 }
 
-/** What the names of the log's files show, from the newest snapshot on. */
+/** The facts that the names of the log's files give, from the newest snapshot on. */
 export interface LogSurvey {
   /** The last file that the snapshot and the log reach without a hole; null without a snapshot. */
   readonly end: BackupFile | null;
   /** The newest files, whether or not they follow a hole. */
   readonly latest: readonly BackupFile[];
-  /** Files to read back: those that were changed since the last check, and the newest of those that were added. */
+  /** The files to read back: all files that have changed since the last check, and the newest added files. */
   readonly samples: readonly BackupFile[];
   readonly bytes: number;
   readonly seen: Seen;
@@ -74,7 +74,7 @@ export class FolderInspector {
     this.#surveyed = null;
   }
 
-  /** Lists the snapshots. A verdict stands for as long as its file is unchanged. */
+  /** Lists the snapshots. A verdict stays valid while its file is unchanged. */
   *listSnapshots(): Task<BackupFile[]> {
     const { store } = this.#parts;
     // Most histories have no files of layout 1, which saves half of the lists.
@@ -118,7 +118,7 @@ export class FolderInspector {
     return 'damaged';
   }
 
-  /** Whether the last survey of the log may stand, because the log is long and was listed lately. */
+  /** Whether the last survey of the log may be reused, because the log is long and was listed recently. */
   isSurveyRecent(newest: BackupFile | undefined, inspectEveryMs: number): boolean {
     const surveyed = this.#surveyed;
     if (surveyed === null || surveyed.snapshot !== newest?.name) return false;

@@ -167,7 +167,7 @@ export class FolderMaintenance {
     const { env, config, ages, watermark, report } = this.#parts;
     const inspector = this.#inspector;
     const listedAt = env.clock.now();
-    // What the cluster learns from now on may be newer than the lists.
+    // Note the watermark before listing, because later uploads may be missing from the lists.
     const promised = watermark.coverage?.shipped ?? 0;
     const knownIndex = ages.appliedBefore(0);
     const newest = (yield* inspector.listSnapshots()).at(-1);
@@ -199,7 +199,7 @@ export class FolderMaintenance {
     const foreign = yield* this.#findForeign(latest);
     if (foreign !== undefined) return foreign;
 
-    // The log goes on at once, while the files are still being read.
+    // Uploads of the log resume at once, while the files are still being checked.
     if (watermark.coverage === null) {
       watermark.set(startingAt(end?.index ?? tail.last.index, { isResumed: end === null || end.first === 0 }));
     }

@@ -79,7 +79,7 @@ export class Report {
     this.#warnEvery(MINUTE_MS, text, { 'restorable-revision': restorableRevision });
   }
 
-  /** Logs what the facts of a tick show. A member that only follows leaves most warnings to those that upload. */
+  /** Logs the warnings for this tick. A standby leaves most warnings to the members that upload. */
   ticked({ role, history }: Facts, decision: Decision, failure: Error | null): void {
     const { log, clocks } = this.#parts;
     const isLate = decision.lagMs >= LATE_MS;

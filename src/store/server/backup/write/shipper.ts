@@ -18,7 +18,7 @@ export interface ShipperParts {
   readonly clocks: Clocks;
   readonly store: ObjectStore;
   readonly tail: Tail;
-  /** Size from which a file is written without a wait. */
+  /** A file is uploaded without waiting once it would reach this size. */
   readonly fileBytes: number;
 }
 

@@ -18,7 +18,7 @@ export interface Moment {
   readonly wall: number;
 }
 
-/** Entries that were applied together, as a record of a log file. Its moment is that of the last entry. */
+/** Entries that were applied together, as a record of a log file. The batch has the moment of its last entry. */
 export interface TailBatch extends Moment {
   readonly first: number;
   readonly linkBefore: number;

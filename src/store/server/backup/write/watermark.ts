@@ -4,7 +4,7 @@ import type { Tail } from './tail.js';
 
 /** Tracks how far the backup reaches. Uploads, inspections and the leader's reports advance it, and the tail drops the entries below it. */
 export class Watermark {
-  /** Bytes of log since the newest snapshot. Those of this member count before their compression. */
+  /** The size of the log since the newest snapshot. This member's own uploads count with their uncompressed size. */
   logBytes = 0;
   readonly #tail: Tail;
   #coverage: Coverage | null = null;

@@ -17,7 +17,7 @@ export interface WriterParts extends Omit<MaintenanceParts, 'watermark' | 'heart
   readonly onVerified: () => void;
 }
 
-/** Duration from which an upload counts as hanging. */
+/** An upload that takes this long counts as hanging. */
 const HANGS_MS = 3000;
 const HEARTBEAT_RETRY_MS = 1000;
 

@@ -69,7 +69,7 @@ export class SnapshotTransfer {
   send(message: Message): void {
     const { to, term } = message;
     const leads = (): boolean => this.#raft.isLeader && this.#raft.term === term;
-    // The report of a snapshot that is under way stands for this one too.
+    // A snapshot is already being sent, and its outcome is reported for this request too.
     if (!leads() || this.#sending.get(to) === term) return;
     this.#sending.set(to, term);
     this.#kept.hold(to, this.#raft.appliedIndex);
@@ -113,8 +113,8 @@ export class SnapshotTransfer {
   // --- the receiver ---
 
   /**
-   * Takes the leader's snapshot in place of one that is being received, whose sender may have vanished without a word. Refuses
-   * it during an install: it would replace the rows under that.
+   * Accepts the leader's snapshot, and drops a snapshot that is still being received, whose sender may have died silently. It
+   * refuses during an installation, because the new snapshot would replace the rows that are being installed.
    */
   readonly receive = (from: bigint): SnapshotSink | null => {
     if (this.#installing || this.#arrived !== null) return null;
@@ -199,7 +199,7 @@ export class SnapshotTransfer {
     for (const read of readers) read();
   }
 
-  /** Runs a read of the local state now, or after an install in progress. */
+  /** Runs a read of the local state at once. If a snapshot is being installed, the read waits until the installation has ended. */
   whenReadable(read: () => void): void {
     if (this.#installing) this.#readers.push(read);
     else read();

@@ -19,7 +19,7 @@ import type { EtcdData } from './etcd-data.js';
 /** Room beyond the rows' own bytes: LevelDB has them twice while it merges tables. */
 const STORE_FACTOR = 1.2;
 
-/** @throws ConfigError if the copy would not fit beside etcd's files, with one more segment of the log to go on with */
+/** @throws ConfigError if the disk has no room for the copy beside etcd's files, plus one new segment of the log */
 export function mustHaveRoom(disk: Disk, config: MemberConfig, { bytes, log }: EtcdData): void {
   const forLog = log.entries.reduce((sum, entry) => sum + entryWire(entry).length, config.tuning.walSegmentBytes);
   // The log's folder may be on the same disk, whatever its path.

@@ -4,7 +4,7 @@ import { entryWire } from '../../../../base/wire/index.js';
 import type { WalPoint } from '../../../storage/wal/index.js';
 import { scanForeignLog, WalError } from '../../../storage/wal/index.js';
 
-/** What etcd's log says besides its entries. */
+/** The contents of etcd's log other than its entries. */
 export interface LogOutline {
   readonly metadata: Metadata;
   readonly hardState: HardState;
@@ -26,7 +26,7 @@ export function readOutline(disk: Disk, dir: string): LogOutline {
   return { metadata, hardState, snapshots: committed.sort((a, b) => a.index - b.index) };
 }
 
-/** The end of etcd's log, which the member goes on with. */
+/** The end of etcd's log, from which the member continues. */
 export interface LogEnd {
   /** Position that the first of `entries` follows. */
   readonly base: WalPoint;
@@ -35,7 +35,7 @@ export interface LogEnd {
   readonly entries: readonly Entry[];
   /** The entries that `isWanted` has picked, from the whole log. */
   readonly picked: readonly Entry[];
-  /** Lowest index from which no entry is missing up to the end. */
+  /** The log has no gap from this index to its end. */
   readonly firstIndex: number;
 }
 

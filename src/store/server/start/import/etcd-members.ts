@@ -164,7 +164,7 @@ export function v2Keys({ store }: V2Snapshot, entries: readonly Entry[], now: nu
     } else if (method === 'PUT' || method === 'POST') {
       // The key of a POST gets its name when it is applied.
       const name = `${key}${method === 'POST' ? `/${index}` : ''}${dir ? '/' : ''}`;
-      // Only an update changes the TTL of a directory that exists. It may be one that a key below it has made.
+      // Only an update changes the TTL of an existing directory. The directory may have been created implicitly by a key below it.
       const isUnchanged = dir && (prevExist ? pathsIn(name).length === 0 : pathsIn(name).length > 0);
       const end = expiration === 0n ? Number.POSITIVE_INFINITY : Number(expiration) / 1e6;
       // A write with a condition may have failed, so no write shortens a life.

@@ -42,12 +42,12 @@ export class Collector {
   #hasWarned = false;
   /** Callers that wait for the end of the run. */
   #waiting: IoCallback[] = [];
-  /** Defragmentations that begin with the next step, and those that have begun. */
+  /** The defragmentations that begin with the next step, and the defragmentations in progress. */
   #nextPurges: IoCallback[] = [];
   #purges: IoCallback[] = [];
   /** Files in which a defragmentation may still find deleted values. */
   readonly #doubted = new Set<number>();
-  /** Files for whose copy the disk has had no room since space was last freed. */
+  /** Files that could not be rewritten for lack of disk space, since space was last freed. */
   readonly #stuck = new Set<number>();
   /** Bytes that the catalog has given up, and that the folder still has. */
   #cuts: Cut[] = [];
@@ -77,7 +77,7 @@ export class Collector {
     this.#timers.defer(() => this.#step());
   }
 
-  /** Calls back when the files have no value that was deleted before this call, except those that late readers keep. */
+  /** Calls back when all values that were deleted before this call are gone from the files, except values that slow readers still hold. */
   purge(cb: IoCallback): void {
     this.#nextPurges.push(cb);
     this.run();

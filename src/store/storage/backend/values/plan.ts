@@ -9,7 +9,7 @@ export interface PlanInput {
   readonly fileBytes: number;
   /** Files that must lose every deleted byte, for a defragmentation. */
   readonly doubted: ReadonlySet<number>;
-  /** Files for whose copy the disk has no room. */
+  /** Files that cannot be rewritten, because the disk has no room for a copy. */
   readonly stuck: ReadonlySet<number>;
   isHeld(number: number): boolean;
 }

@@ -1,6 +1,6 @@
 import type { Timers } from '../../../../base/util/env.js';
 
-/** Time for which the freeing of space waits for a reader, before it goes on without the files that this reader keeps. */
+/** How long the freeing of space waits for a reader. After that, it skips the files that this reader holds. */
 const READER_WAIT_MS = 1000;
 
 /** Readers that began while the store had the same value files. */

@@ -27,14 +27,14 @@ export interface Cut {
   readonly number: number;
   /** Bytes that stay. */
   readonly size: number;
-  /** Mark of the readers from which on none has a pointer to the rest. */
+  /** Readers that began at or after this mark have no pointer to the part that is cut off. */
   readonly until: number;
 }
 
 interface FileState {
   /** Bytes that are durable, and were not cut off. */
   size: number;
-  /** Mark of the readers from which on they may have pointers to the file. */
+  /** Readers that began at or after this mark may have pointers to the file. */
   since: number;
   /** Open while the file takes values. */
   writer: BulkFile | null;
@@ -51,7 +51,7 @@ export class ValueFolder {
   readonly #open: OpenFiles;
   readonly #files = new Map<number, FileState>();
   #lastNumber: number;
-  /** Cuts that wait for readers, or for the one that is running. Two cuts of a file must not overtake each other. */
+  /** Cuts that wait for readers, or for the cut in progress. Two cuts of a file must not overtake each other. */
   readonly #cuts = new Set<Cut>();
   #isCutting = false;
   #onCut: (() => void)[] = [];
@@ -128,7 +128,7 @@ export class ValueFolder {
   }
 
   /**
-   * Reads the values of at least one pointer, those that follow each other in a file at once. The caller holds an epoch.
+   * Reads the values of one or more pointers. Values that are adjacent in a file take a single read. The caller holds an epoch.
    * @param memory room for all values; by default each read gets a new buffer
    */
   read(pointers: readonly Pointer[], cb: (err: Error | null, values: Buffer[]) => void, memory?: Buffer): void {

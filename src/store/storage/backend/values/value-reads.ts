@@ -4,13 +4,13 @@ import { decodePointer } from './pointer.js';
 import type { Epoch } from './readers.js';
 import type { ValueFolder } from './value-folder.js';
 
-/** Bytes of values from which one step of a scan takes no further row. */
+/** One step of a scan stops once it has read this many bytes of values. */
 const SCAN_BYTES = 512 << 10;
 const ROWS_AHEAD = 256;
 
 type ValuesCallback = Parameters<KvStore['getMany']>[1];
 
-/** Reads rows of a store or snapshot, with the values of those that are pointers. @param memory takes those values if they fit */
+/** Reads rows from a store or snapshot, and replaces pointers with their values. @param memory receives these values if they fit */
 export function getValues(
   folder: ValueFolder,
   epoch: Epoch | undefined,

@@ -27,7 +27,7 @@ import { getValues, ValueScan } from './value-reads.js';
 export interface ValueOptions {
   /** Bytes of a revision's row from which it goes to a value file. Default 2 KiB. */
   readonly largeRowBytes: number;
-  /** Size of a value file from which the next is begun. Default 64 MiB. */
+  /** A new value file is begun when the current file reaches this size. The default is 64 MiB. */
   readonly valueFileBytes: number;
 }
 
