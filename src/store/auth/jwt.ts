@@ -42,7 +42,7 @@ export class JwtTokens implements TokenProvider {
     return signature === null ? null : `${head}.${signature.toString('base64url')}`;
   }
 
-  /** Returns the revision in the token, not the current one: any later change of users outdates the token. */
+  /** Returns the auth revision that is in the token, not the current revision, so any later change of users makes the token outdated. */
   identify(token: string): Identity | null {
     let verified = this.#verified.get(token) ?? null;
     if (verified === null) {

@@ -39,7 +39,7 @@ export interface TokenEvents {
 
 /** Makes and checks tokens: simple ones or JSON Web Tokens. */
 export interface TokenProvider extends TokenEvents {
-  /** Returns the index that must be applied here before the token is known; null if it is no valid token. */
+  /** Returns the index that this member must apply before it knows the token, or null if the token is not valid. */
   indexOf(token: string): number | null;
   /**
    * Returns the token's user and auth revision; null if the token is invalid or expired.

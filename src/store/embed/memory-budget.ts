@@ -3,8 +3,8 @@ import { MEMORY_BUDGET_MIN } from '../../base/memory/index.js';
 import { ConfigError } from '../server/index.js';
 
 /**
- * Returns the budget of a member in bytes: the given one, else the limit of its container, else 0 for none.
- * @throws ConfigError if the given one is too small
+ * Returns a member's budget in bytes: the configured value, or else the container's limit, or else 0 for no budget.
+ * @throws ConfigError if the configured value is too small
  */
 export function memoryBudgetOf(given = 0): number {
   if (given === 0) return memoryLimit();

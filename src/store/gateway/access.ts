@@ -54,7 +54,7 @@ export class Access {
     };
   }
 
-  /** Whether a page comes from this member, or from another one of the cluster. */
+  /** Whether a page comes from this member or from another member of the cluster. */
   #isOwn(origin: string, { secure, host }: HttpRequest): boolean {
     const place = placeOf(origin);
     if (place === null) return false;

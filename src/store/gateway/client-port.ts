@@ -93,8 +93,8 @@ export class ClientPort {
   }
 
   /**
-   * Opens a second port at the same address: with TLS if this one is plain, and plain if this one has TLS. The first
-   * byte of a connection shows which one it belongs to.
+   * Opens a second port at the same address: a TLS port beside a plain port, or the reverse. The first byte of a connection shows
+   * which port it belongs to.
    */
   openBeside(tls: TlsAcceptor | null): ClientPort {
     this.#beside = new ClientPort(this.#server, tls);

@@ -24,7 +24,7 @@ export interface ExchangeListener {
   onEnd(): void;
   /** Called when there is room again after a `write` that returned false. */
   onDrain(): void;
-  /** Called once, as the last one: the response is complete, or the client has gone. */
+  /** Called once, after all other events: the response is complete, or the client has gone. */
   onClose(): void;
 }
 
@@ -50,7 +50,7 @@ export interface HttpExchange extends HttpRequest {
   respond(status: number, headers: Readonly<Record<string, string>>): void;
   /** Always takes the bytes. Returns false when full: then wait for `onDrain`. */
   write(bytes: string | Buffer): boolean;
-  /** @param last last chunk. If it is the only one, the response has a Content-Length */
+  /** @param last the last chunk. If it is also the first, the response gets a Content-Length */
   end(last?: string | Buffer): void;
   /** Closes the connection after the response, without reading the rest of the body. */
   hangUp(): void;

@@ -3,7 +3,7 @@ import type { HttpExchange } from './http.js';
 import type { OnError } from './node-http.js';
 import type { Pages } from './site.js';
 
-/** Requests and connections that may wait. Beyond that the oldest one is refused: its client has probably left. */
+/** The maximum number of waiting requests and connections. Beyond it the oldest is refused, because its client has probably left. */
 const WAITING_MAX = 1024;
 
 interface Waiting {

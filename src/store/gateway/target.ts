@@ -18,8 +18,8 @@ export function parseTarget(target: string): Target | null {
 }
 
 /**
- * Removes empty, `.` and `..` elements from a path. Requests for any other form are redirected to this one, like by
- * Go's multiplexer.
+ * Removes empty, `.` and `..` elements from a path. A request for an unclean path is redirected to the clean path, as in Go's
+ * multiplexer.
  */
 export function cleanPath(path: string): string {
   const kept: string[] = [];

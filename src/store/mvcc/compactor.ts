@@ -85,7 +85,7 @@ export class Compactor {
     else this.#waiting.push({ revision: this.#space.compactRev, cb });
   }
 
-  /** Hands its waiters to the compactor of the content that replaces this one. */
+  /** Passes this compactor's waiters to the compactor of the store's new content. */
   moveTo(other: Compactor): void {
     other.removed = this.removed;
     for (const { cb } of this.#waiting) other.whenFinished(cb);

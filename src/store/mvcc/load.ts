@@ -11,7 +11,7 @@ import type { CheckpointSource } from './types.js';
 /** Content of a store as read from its rows. */
 export interface Loaded {
   readonly space: Keyspace;
-  /** Lease of each live key that has one. */
+  /** The lease of each live key that is attached to a lease. */
   readonly attachments: Map<string, bigint>;
   /** Number of rows that were read; a checkpoint replaces the others. */
   readonly rows: number;
@@ -43,8 +43,8 @@ export class Preload implements Loaded {
 }
 
 /**
- * Builds the index from the rows, in slices. The compact revision is the scheduled one, whether or not its rows are
- * deleted. The store's revision is never below it: the newest row may have been compacted away.
+ * Builds the index from the rows, in slices. The compact revision is taken from the scheduled compaction, whether or not its rows
+ * are deleted yet. The store's revision is never below the compact revision, even if the newest row was compacted away.
  */
 export function loadKeyspace(
   backend: Backend,

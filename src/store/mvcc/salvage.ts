@@ -21,7 +21,10 @@ export interface LostWrite {
 }
 
 export interface Salvage {
-  /** The intact rows. A key whose newest write is lost is deleted there, since its older value would pass for the current one. */
+  /**
+   * The intact rows. A key whose newest write is lost is deleted in them, because its older value would be mistaken for the
+   * current value.
+   */
   readonly rows: StoredRows;
   /** Number of rows in the store's files, intact or not. */
   readonly foundRows: number;

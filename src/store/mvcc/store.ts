@@ -170,8 +170,8 @@ export class MvccStore {
   }
 
   /**
-   * Lease of each live key that has one, as `openMvcc` or `restore` read them. The lessor takes them once, before
-   * anything is applied, and keeps them up to date from then on.
+   * Returns the lease of each attached live key, as `openMvcc` or `restore` has read it. The lessor takes this map once, before
+   * anything is applied, and keeps it up to date from then on.
    */
   attachments(): Attachments {
     const attachments = this.#attachments;

@@ -10,7 +10,7 @@ export type ReadRefusal = 'compacted' | 'future';
 /** Reason why an applied write changes nothing. */
 export type WriteRefusal = ReadRefusal | 'lease-not-found' | 'key-not-found';
 
-/** Reason why a large read was given up: its caller left, the response would not fit into a message, or the read into memory. */
+/** Why a large read was given up: its caller has left, the response is too large for a message, or the read does not fit into memory. */
 export type ReadAbortReason = 'abandoned' | 'too-large' | 'no-memory';
 
 /** Gets an error or a result; with neither, the content was replaced: read again. */
@@ -222,7 +222,7 @@ export interface WatchPart {
  * takes `large` parts, and is full until it has sent such a part.
  */
 export interface WatchSink extends Pick<Caller, 'delivery'> {
-  /** The transport's verdict on the client. Without one, the client counts as reading. */
+  /** The transport's verdict on the client. If it is absent, the client counts as reading. */
   readonly reader?: Pick<ClientReader, 'mustYield'> | null;
   /**
    * Takes any part. Returns false when full: until `WatchStream.resume` it then gets no events, only responses to create,

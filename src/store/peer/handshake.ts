@@ -5,7 +5,7 @@ import { packr, unpack } from './envelope.js';
 import type { Stamp } from './lineage.js';
 import { isStamp } from './lineage.js';
 
-/** Version of the frame protocol. A peer with another one is refused. */
+/** The version of the frame protocol. A peer with a different version is refused. */
 export const PEER_PROTOCOL = 1;
 
 export interface Hello {

@@ -141,7 +141,7 @@ export class Link implements PeerLink {
     return [...new Set([...addressesOf(this.#urls), ...this.#events.announcedBy(this.id)])];
   }
 
-  /** A connection that we dial proves nothing about the peer's client certificate, so only peers without TLS get one. */
+  /** Only peers without TLS are dialed back, because a connection that we dial proves nothing about the peer's client certificate. */
   #dialsBack(address: string): boolean {
     const hasTls = this.#identity.peerUrls?.some((url) => url.startsWith('https:')) ?? false;
     return hasTls && this.#urls.some((url) => url.startsWith('http:') && addressOf(url) === address);

@@ -3,7 +3,7 @@ import { RaftError } from './errors.js';
 import type { ConfState, HardState, NodeId, SnapshotMeta } from './types.js';
 import { NONE } from './types.js';
 
-/** Random numbers for raft, one for each election timeout. util's Rng is one. */
+/** The source of random numbers for raft, which draws one number for each election timeout. util's Rng implements it. */
 export interface RaftRng {
   /** @returns an integer, 0 <= k < n */
   below(n: number): number;

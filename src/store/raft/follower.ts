@@ -67,7 +67,7 @@ export function handleSnapshot(r: Core, m: Message): void {
   const s = m.snapshot;
   if (s === null) return;
   if (r.log.hasPendingSnapshot) {
-    // The leader learns our position when the pending one is installed.
+    // The leader learns our position when the pending snapshot is installed.
     r.trace?.(`ignores snapshot ${s.index}: another is being installed`);
     return;
   }
@@ -108,7 +108,7 @@ export function handleTimeoutNow(r: Core, m: Message): void {
 }
 
 export function tickElection(r: Core): void {
-  // Our vote requests still wait for the disk. A slow disk must delay an election, not begin a new one.
+  // Our vote requests are still waiting for the disk. A slow disk must delay the election, not start another election.
   if (r.role === Role.Candidate && !r.tracker.hasVoted(r.id)) return;
   r.electionElapsed++;
   if (r.electionElapsed < r.electionTimeout || !r.promotable) return;

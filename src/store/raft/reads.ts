@@ -20,7 +20,7 @@ const READS_MAX = 16_384;
  * and none that arrived later, however late the response is.
  */
 export class ReadRounds {
-  /** Last round sent. Never reset: responses from an earlier term must not count in a later one. */
+  /** The last round that was sent. It is never reset, because responses from an earlier term must not count in a later term. */
   round = 0;
   readonly #pending = new RingBuffer<PendingRead>(16);
   /** Reads that wait for the first committed entry of this leader's term. */

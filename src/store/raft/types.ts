@@ -1,6 +1,6 @@
 import type { Entry } from './entry.js';
 
-/** Identity of a member. 0n is no member at all ("no leader", "no vote"). */
+/** The identity of a member. 0n means no member, as in "no leader" and "no vote". */
 export type NodeId = bigint;
 export const NONE: NodeId = 0n;
 
@@ -22,7 +22,7 @@ export type ProposeResult =
   | 'dropped-too-much'
   /** Leadership is being handed over, by request or because we are no longer a voter. */
   | 'dropped-transferring'
-  /** Configuration changes only: another one is not applied yet. */
+  /** Only for configuration changes: an earlier change is not applied yet. */
   | 'dropped-conf-pending'
   /** Configuration changes only: no entry of this leader's term is committed yet. */
   | 'dropped-term-not-committed';

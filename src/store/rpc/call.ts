@@ -61,7 +61,7 @@ export abstract class UnaryCall implements CallContext {
   env!: ResponseEnv;
   identity: CallIdentity = ANONYMOUS;
   meter: CallCost | undefined = undefined;
-  /** The decoded request, and the member's response for the audit log; null until there is one. */
+  /** The decoded request and the member's response, for the audit log. Each is null until it exists. */
   decoded: unknown = null;
   result: unknown = null;
   #encode: Encode<never> | null = null;
@@ -128,7 +128,7 @@ export abstract class UnaryCall implements CallContext {
 
   ok(value: unknown): void {
     this.result = value ?? null;
-    // A response that cannot be encoded, such as JSON beyond the longest string, must not end the apply that called.
+    // Encoding can fail, for example if the JSON exceeds V8's longest string. That must not throw into the apply that called this method.
     try {
       const response = (this.#encode as Encode<unknown>)(this.member, value, this);
       if (response !== null) this.reply(response);

@@ -160,7 +160,7 @@ export interface MemberTuning {
   readonly readPieceBytes: number;
   /** Maximum size of a watch response for watchers with `fragment`. */
   readonly watchFragmentBytes: number;
-  /** Rows written since the last index checkpoint before a new one is due. */
+  /** A new index checkpoint is due after this many rows were written. */
   readonly checkpointRows: number;
   /** Longest delay of a due index checkpoint on a busy member, ms. */
   readonly checkpointIntervalMs: number;

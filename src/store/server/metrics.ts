@@ -26,7 +26,7 @@ export interface MemberMetrics {
   readonly appliesSlow: number;
   /** By InternalKind. */
   readonly applies: ReadonlyMap<number, Durations>;
-  /** From a proposal of this member until it is applied, by InternalKind. */
+  /** The time from each of this member's proposals until its apply, by InternalKind. */
   readonly proposalTimes: ReadonlyMap<number, Durations>;
   /** A Range with its wait for a quorum, a Range without that wait, and a transaction that only reads. */
   readonly readTimes: Readonly<Record<'rangeRequests' | 'ranges' | 'txns', Durations>>;

@@ -124,7 +124,7 @@ export class Histories {
   }
 
   /**
-   * Visits the revisions of a history in their order. It begins with the last one below `main`, if there is one.
+   * Visits the revisions of a history in order, beginning with the last revision below `main` if that exists.
    * @returns false if `visit` has ended the walk by returning false
    */
   forEachFrom(history: number, main: number, visit: (change: KeyChange) => boolean): boolean {
@@ -150,7 +150,10 @@ export class Histories {
     return new Cut(this, 0, blocks, []);
   }
 
-  /** Removes the revisions older than `unit`, and that one too unless `keeps`. The `history` of the cut is the rest. */
+  /**
+   * Removes the revisions older than `unit`, and also `unit` itself unless `keeps` is set. The result's `history` has the
+   * remaining revisions.
+   */
   cut(history: number, unit: number, keeps: boolean): Cut {
     let newer = 0;
     let block = history;

@@ -229,7 +229,7 @@ export class KeyIndex {
   }
 
   /**
-   * Visits the changes of a key in their order. It begins with the last one below revision `main`, if there is one.
+   * Visits the changes of a key in order, beginning with the last change below revision `main` if that exists.
    * @param visit returns false to end the walk
    */
   forEachChange(leaf: Leaf, position: number, main: number, visit: (change: KeyChange) => boolean): void {

@@ -102,7 +102,7 @@ export class Leaf {
     return this.#keys.copy(target, targetAt, at, at + this.#word(position, KEY_LENGTH));
   }
 
-  /** Sets the newest revision. The caller keeps the one before. */
+  /** Sets the key's newest revision. The caller is responsible for saving the previous revision. */
   set(
     position: number,
     main: number,

@@ -156,7 +156,7 @@ export class ReadScheduler implements ReadOwner {
     return !this.#ready.isEmpty;
   }
 
-  /** Every second turn is last in, first out, so that a backlog of long reads does not multiply the time of a new one. */
+  /** Every second turn goes to the newest read, so that a backlog of long reads does not multiply a new read's latency. */
   #takeNext(): LargeRead | undefined {
     const newest = this.#turns++ % 2 === 0 ? this.#newest : null;
     return newest !== null && this.#ready.delete(newest) ? newest : this.#ready.take();
@@ -210,7 +210,10 @@ function maybePlanAtOnce(plan: RangePlan): boolean {
   return true;
 }
 
-/** Gives a range of a small read its rows. @param fetched the rows of this range and the later ones, which it takes off */
+/**
+ * Returns the rows of one range of a small read.
+ * @param fetched the rows of this range and of later ranges; this range's rows are removed from it
+ */
 function rowsOf({ req, rows }: RangePlan, count: number, fetched: Buffer[]): Buffer[] {
   return req.keysOnly ? rows.take(ALL, ALL).map(({ ready }) => ready!) : fetched.splice(0, count);
 }

@@ -88,7 +88,7 @@ function filteredAndSorted(req: RangeRequest, rows: readonly Buffer[]): Buffer[]
   return passed.map(({ row }) => row);
 }
 
-/** A bound of 0 is no bound. */
+/** A bound of 0 means unbounded. */
 function isWithin(revision: number, min: number, max: number): boolean {
   return (min === 0 || revision >= min) && (max === 0 || revision <= max);
 }

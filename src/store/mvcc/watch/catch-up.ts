@@ -172,7 +172,7 @@ export class CatchUp implements LargeRevisionOwner {
   }
 
   #deliver(watcher: Watcher, chunk: EventChunk): void {
-    // During a fetch the watcher may have been cancelled, or another one may have filled its stream.
+    // During a fetch, the watcher may have been cancelled, or another watcher may have filled its stream.
     if (watcher.state !== 'behind' || watcher.stream.full) return;
     const { delivery, plans, roster, revision } = this.#hub;
     delivery.deliver(watcher, chunk);

@@ -59,7 +59,7 @@ export class Delivery {
     const { stream, id } = watcher;
     assert(watcher.state === 'live' || watcher.state === 'behind', 'watch: events for a watcher that takes none');
     assert(!stream.full, 'watch: events for a full stream');
-    // An array that grows has room for 17 events, and most responses have one.
+    // Preallocate: V8 reserves 17 slots at the first push, and most responses have one event.
     const events = new Array<Buffer>(changes.length);
     let length = 0;
     let bytes = 0;

@@ -69,7 +69,7 @@ export class EventLog {
    * @returns the chunk, and the number of changes that were looked at; null if the history must serve the watcher
    */
   chunkFor(watcher: Watcher, limits: ChunkLimits): (EventChunk & { readonly looked: number }) | null {
-    // Of the compact revision a watcher gets only what the compaction leaves, and the history knows what that is.
+    // The history must serve the compact revision, because only it knows which of that revision's events the compaction has kept.
     if (watcher.next < this.#first || watcher.next === watcher.compactRev) return null;
     const { prevKv } = watcher;
     const changes: Change[] = [];

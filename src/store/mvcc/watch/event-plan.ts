@@ -92,7 +92,7 @@ export class EventPlan {
     return watcher.accepts(change.isDelete) ? eventFieldBytes(change, this.previous(event, watcher)?.size ?? 0) : 0;
   }
 
-  /** Finds the first event of a revision or of a later one. */
+  /** Finds the first event at or after a revision. */
   firstFrom(main: number): number {
     let low = 0;
     let high = this.length;

@@ -20,7 +20,7 @@ export class History {
   readonly #onFetched: () => void;
   /** Among the events of the event log, those from here would live as long as these. */
   readonly #slabs = new EventSlabs();
-  /** Changes by `slotOf`, in two generations. When the young one is full, it takes the place of the old one. */
+  /** Cached changes by `slotOf`, in two generations. When the young generation is full, it replaces the old generation. */
   #young = new Map<number, Change>();
   #old = new Map<number, Change>();
   #youngBytes = 0;

@@ -72,7 +72,7 @@ export class PlanWalk {
     let last: KeyChange | null = null;
     let stateBeforeRevision: State | null = null;
     let isCreatedInRevision = false;
-    /** Last change in the compact revision. A compaction keeps only that one of the revision, and no earlier state. */
+    /** The key's last change in the compact revision. A compaction keeps only this change, and drops all earlier states. */
     let kept: KeyChange | null = null;
     this.#space.index.forEachChange(leaf, position, from, (change) => {
       this.#looked++;

@@ -11,7 +11,7 @@ import type { Watcher } from './watcher.js';
 const PLAN_EVENTS_MAX = 1 << 16;
 /** Part of the free memory that a new plan may fill. */
 const PLAN_PART = 1 / 4;
-/** A walk only compares numbers, so one turn looks at this many times as many keys as it would read rows. */
+/** Looking at a key only compares numbers, so it is cheap: in a turn's budget, this many keys count as one row read. */
 const KEYS_PER_ROW = 20;
 
 const NO_PLANS: readonly EventPlan[] = [];

@@ -170,7 +170,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     for (const { key } of changes) for (const watcher of this.roster.liveOf(key)) this.#offer(watcher, main, null);
   }
 
-  /** Lets the live watchers catch up on the revisions from this one on, if any of their keys has changed since. */
+  /** Makes live watchers catch up from revision `main`, if any of their keys has changed since then. */
   #leaveBehind(main: number): void {
     for (const watcher of this.#allLive()) {
       const from = Math.max(main, watcher.next);

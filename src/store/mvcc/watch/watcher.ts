@@ -42,7 +42,7 @@ export class Watcher {
   state: WatcherState = 'behind';
   /** No event below this revision is still to be sent. */
   next: number;
-  /** Last compaction that this watcher was not kept through. At first that is the last one before its creation. */
+  /** The last compaction that this watcher was not kept through. It starts as the last compaction before the watcher was created. */
   compactRev: number;
   /** Nothing was sent since the last progress tick. */
   idle = true;

@@ -31,7 +31,7 @@ const IDLE_MS = 2000;
  */
 export const CONNECTIONS_MAX = 128;
 
-/** Calls one etcd member over as many connections as calls are open, and keeps them for the next ones. */
+/** An HTTP client for one etcd member. It opens a connection for each concurrent call, and keeps the connections for later calls. */
 export class HttpClient {
   readonly #env: Env;
   readonly #addresses: () => readonly string[];

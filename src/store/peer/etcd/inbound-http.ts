@@ -169,7 +169,7 @@ export class InboundHttp {
   #stream(type: StreamType, from: bigint, caller: Caller, headers: ReadonlyMap<string, string>): void {
     const { identity } = this.#owner;
     if (headers.has(KEEL) && !headers.has(FRAMES_REFUSED)) {
-      // Without our cluster's id, the dialer knows that this is no etcd any more, and returns to frames.
+      // The response lacks our cluster's id. From that the dialer learns that this member is no longer an etcd, and returns to frames.
       return this.#respond(text(400, 'this member speaks frames'), {});
     }
     const refused = refusalOf(headers, identity);

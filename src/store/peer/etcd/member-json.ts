@@ -22,7 +22,7 @@ export function memberJson({ id, name, peerUrls, clientUrls, isLearner }: Listed
   return `{"id":${parseHex(id)},${JSON.stringify(rest).slice(1)}`;
 }
 
-/** @throws if it is no list of members */
+/** @throws if the JSON is not a list of members */
 export function parseMembers(json: string): ListedMember[] {
   const members: unknown = JSON.parse(json.replace(/"id":\s*(\d+)/g, '"id":"$1"'));
   if (!Array.isArray(members)) throw new RangeError('not a list of members');

@@ -78,7 +78,7 @@ export class RaftCodec {
         Object.assign(out, { index: 0, context: m.context === 0 ? EMPTY : this.#contexts.take(m.context) });
         break;
       case MessageKind.ReadIndex:
-        // As proposals, reads are forwarded without a term.
+        // Reads are forwarded without a term, as proposals are.
         Object.assign(out, { term: 0, entries: [contextEntry(pair(this.#process, BigInt(m.context)))] });
         break;
       case MessageKind.ReadIndexResp: {

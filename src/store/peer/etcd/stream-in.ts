@@ -29,7 +29,7 @@ export interface StreamEnd {
   readonly code: string;
   /** Status of a refusal; 0 without a response. */
   readonly status: number;
-  /** The response does not come from an etcd: its version has changed, or this is no member. */
+  /** The response does not come from an etcd member: the peer now runs another program, or is not a member. */
   readonly isForeign: boolean;
 }
 

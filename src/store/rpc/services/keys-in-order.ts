@@ -31,7 +31,7 @@ import { WatchPermits } from './watch-permits.js';
  * below `<name>/`; the session with the oldest key holds the lock, or leads.
  */
 
-/** TTL of the lease for a session without one, seconds. */
+/** The TTL in seconds of the lease that is granted to a session without a lease. */
 const SESSION_TTL = 60;
 
 /** @param name latin1 */

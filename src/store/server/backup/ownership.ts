@@ -144,7 +144,7 @@ export class Ownership {
     this.#cancel = null;
   }
 
-  /** Leaves the history, if there is one, for a new one. */
+  /** Begins a new history, and leaves the current history if the member has any. */
   beginHistory(): void {
     const { env, clusterId, askAll } = this.#parts;
     const epoch = this.#claim.state === 'none' ? 1 : this.#claim.history.epoch + 1;

@@ -7,8 +7,8 @@ import type { Folders, Note } from './paths.js';
 import { hasSeparateLog, lockFile, logFolder, memberFolder, notePath, snapFolder } from './paths.js';
 
 /**
- * Creates `member/`, and syncs it and the folders above it. A folder's name is stored in its parent, so without that fsync a power
- * cut can take the whole log. Every start syncs them, since an earlier one may have crashed between mkdir and fsync.
+ * Creates `member/`, and syncs it and the folders above it. A folder's name is stored in its parent, so without that fsync a
+ * power cut can lose the whole log. Every start syncs them, since an earlier start may have crashed between mkdir and fsync.
  */
 export function makeMemberFolder(disk: Disk, dataDir: string): void {
   const parents = [dataDir, dirname(dataDir)];

@@ -25,7 +25,7 @@ export const snapFolder = (dataDir: string): string => `${dataDir}/member/snap`;
 /** A restore builds its store here. No member starts beside this folder until that store is in its place. */
 export const restoreFolder = (dataDir: string): string => `${dataDir}/member.restoring`;
 
-/** --restore-from builds its store here. The folder is no part of the member's data, and any start may delete it. */
+/** --restore-from builds its store here. The folder is not part of the member's data, and any start may delete it. */
 export const downloadFolder = (dataDir: string): string => `${dataDir}/member/from-backup`;
 
 /** An import makes Keel's files in these folders, each on the disk where they will stay. */

@@ -7,7 +7,7 @@ import { BLOCKS_AT, FRAME_BYTES, frameHead } from './checkpoint-file.js';
 
 /** Bytes encoded, written and synced at a time. Small, since writes of the log wait in the same disk queue. */
 const SLICE_BYTES = 64 << 10;
-/** A slice grows with the rows written since the last one, so that the walk outruns any load. */
+/** A slice grows with the number of rows written since the previous slice, so that the walk outruns any load. */
 const SLICE_BYTES_PER_ROW = 512;
 const SLICE_BYTES_MAX = 512 << 10;
 const SLICE_PAUSE_MS = 5;

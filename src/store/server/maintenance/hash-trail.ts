@@ -7,8 +7,8 @@ const STEP = 64;
 const LEVELS = 3;
 
 /**
- * State hashes at past indexes, the same ones on every member: dense for recent entries, sparse for older ones. So a member
- * that lags still has some indexes in common with the others.
+ * State hashes at past indexes. Every member picks the same indexes: dense for recent entries, and sparse for older entries. So a
+ * member that lags still has some indexes in common with the others.
  */
 export class HashTrail {
   readonly #every: number;

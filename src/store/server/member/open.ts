@@ -27,7 +27,7 @@ export interface Opened {
   readonly backend: StoredBackend;
   readonly log: WalOpened<Wal>;
   readonly tokens: TokenProvider;
-  /** The vote is withheld, and the member has followed another one. It must not elect itself while it replays old entries. */
+  /** The vote is withheld, and this member has followed a leader before. It must not elect itself while it replays old entries. */
   readonly hasPeers: boolean;
   readonly wasImported: boolean;
   readonly unlock: () => void;
@@ -106,7 +106,7 @@ function* loadState(env: Env, config: MemberConfig, backend: StoredBackend): Tas
   return state;
 }
 
-/** Makes the pause between slices of a compaction; null without one. */
+/** Returns a function that pauses between the slices of a compaction, or null if no pause is configured. */
 function pauseOf(timers: Env['timers'], ms: number): ((resume: () => void) => void) | null {
   return ms > 0 ? (resume) => timers.set(ms, resume) : null;
 }

@@ -72,7 +72,7 @@ export class PeerFinder {
     const question = { kind: 'members', body: {}, timeoutMs: this.#timeoutMs };
     ask(this.#env, nobody, [url], question, (err, body) => {
       if (this.#stopped) return;
-      // A question takes several round trips and the look-up of a name.
+      // Double the timeout, because a request needs a DNS lookup and several round trips, which may be slow.
       if (err?.code === 'ERR_PEER_TIMEOUT')
         this.#timeoutMs = Math.min(2 * this.#timeoutMs, joinTimeoutMs(this.#config));
       const peers = err === null ? this.#peersOf(body as MembersResponse) : [];

@@ -81,7 +81,10 @@ function serves(member: MemberFacts): boolean {
   return member.isConnected && stateOf(member) === 'serving';
 }
 
-/** Finds a voter that stays, and has not confirmed the list. Nothing tells which of two lists is the newer one. */
+/**
+ * Finds a remaining voter that has not confirmed the list. Its confirmation is needed because nothing shows which of two lists is
+ * newer.
+ */
 function dissenter({ members }: Facts, { entries }: Comparison): MemberFacts | undefined {
   return members.find((member) => !member.isLearner && stays(member) && member.report?.list?.key !== listKey(entries));
 }

@@ -24,7 +24,7 @@ export function depart(parts: DepartureParts, cb: () => void): void {
 }
 
 function* keepVoting({ env, log, raft, inspector, removal, wake }: DepartureParts): Task<void> {
-  // This comes before the first question. So of two members that stop together, at least one learns of the other.
+  // Set this before asking the peers. If two members stop together, at least one of them then learns of the other.
   inspector.isStopping = true;
   const until = env.clock.now() + VOTING_MS;
   for (let polls = 0; env.clock.now() < until; polls++) {

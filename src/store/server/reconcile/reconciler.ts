@@ -137,7 +137,7 @@ export class Reconciler {
     const admission = decideAdmission(yield* inspector.ask(), peerUrls, inspector.knownSeat(peerUrls));
     if (typeof admission === 'string') return refused(admission);
     const { seat, old } = admission;
-    // `old` was read before this question, so a response that comes late cannot cost a newer member its ID.
+    // `old` was read before this request, so a late response cannot make a newer member lose its ID.
     const nonce = yield* this.#askSeat(seat, old?.id ?? 0n);
     if (typeof nonce === 'string') {
       return refused(`the leader found no member without data at ${seat.peerUrls.join()}: ${nonce}`);

@@ -14,9 +14,9 @@ export interface DiskWatchParts {
 /** Election timeouts for which the log, and the store, may hang. LevelDB also stops writes for a while to compact. */
 const LOG_TIMEOUTS = 0.5;
 const STORE_TIMEOUTS = 3;
-/** Election timeouts between attempts to hand over. An attempt that fails holds proposals up for one. */
+/** The number of election timeouts between attempts to transfer leadership. A failed attempt blocks proposals for one timeout. */
 const RETRY_TIMEOUTS = 3;
-/** A shorter election timeout counts as this one: it says that the network is fast, not the disk. */
+/** A shorter election timeout is raised to this value here, because it shows only that the network is fast, not that the disk is. */
 const ELECTION_MS_MIN = 1000;
 
 /**

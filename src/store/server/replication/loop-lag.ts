@@ -3,7 +3,7 @@ import type { Logger } from '../../../base/util/log.js';
 
 /** Delays are kept in periods of this length, ms. */
 const PERIOD_MS = 10_000;
-/** Periods that make up the last minute, with the current one. */
+/** The number of periods that cover the last minute, including the current period. */
 const PERIODS = 7;
 /** A delay from this length on is a stall, ms. */
 const STALL_MS = 50;

@@ -14,7 +14,7 @@ export interface PeerListParts {
  */
 export class PeerList {
   readonly #parts: PeerListParts;
-  /** The last valid content of --members-file; null without one. */
+  /** The last valid content of --members-file, or null if there has been none. */
   listed: readonly InitialMember[] | null = null;
   #found: readonly PeerAddress[] = [];
 

@@ -34,7 +34,7 @@ export class ClusterTraffic implements TrafficApi {
     this.#askAll('limit', { request }, done);
   }
 
-  /** Answers another member. Anybody may reach the peer port, so a sender that is no member learns and changes nothing. */
+  /** Handles another member's request. Anybody may reach the peer port, so a sender that is not a member learns and changes nothing. */
   onRequest(from: bigint, kind: keyof typeof SINCE, body: unknown, reply: PeerResponder): void {
     if (this.#membership.get(from) === undefined)
       reply({ code: 'ERR_BAD_REQUEST', message: 'only members may ask' }, null);

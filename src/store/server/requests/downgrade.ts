@@ -18,8 +18,9 @@ export interface DowngradeParts {
 }
 
 /**
- * Answers Maintenance.Downgrade with the cluster's version before it, as major.minor. Unlike etcd it answers when the version
- * has changed, so that a snapshot taken next has the new one. If this member ends in between, the leader lowers it.
+ * Handles Maintenance.Downgrade, and responds with the cluster's previous version as major.minor. Unlike etcd, it responds only
+ * once the version has changed, so that the next snapshot has the new version. If this member stops before that, the leader
+ * lowers the version.
  */
 export function downgrade(
   parts: DowngradeParts,

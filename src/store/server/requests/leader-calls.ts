@@ -50,7 +50,7 @@ export class LeaderCalls {
     this.#parts = parts;
   }
 
-  /** Asks the new leader at once: the old one may have vanished, or wait for its disk, for longer than a lease lasts. */
+  /** Asks the new leader at once. The old leader may be gone, or blocked on its disk, for longer than a lease lasts. */
   leaderChanged(): void {
     const open = [...this.#open.values()];
     this.#open.clear();

@@ -23,7 +23,7 @@ export interface LeaseExpiryOptions {
   readonly checkMs: number;
   /** Leases revoked per second. */
   readonly revokeRate: number;
-  /** Added to every TTL by a new leader, since the old one may have renewed the lease just before; ms. */
+  /** The time in ms that a new leader adds to every TTL, because the old leader may have just renewed the lease. */
   readonly extendMs: number;
   /** FastLeaseKeepAlive: a lease that is known is renewed without a wait for entries that are not applied yet. */
   readonly renewsEarly?: boolean;
@@ -50,7 +50,7 @@ export class LeaseExpiry {
   readonly #perCheck: number;
   /** The term in which this member became the leader, or 0 if it does not lead. */
   #term = 0;
-  /** Last term in which all entries of earlier leaders, with their revokes, were seen applied. */
+  /** The last term in which this member has seen that all entries of earlier leaders, including their revokes, are applied. */
   #settledTerm = 0;
   #nextCheck = 0;
   #checking = false;

@@ -62,7 +62,7 @@ export class Proposer {
     gate.identify(ctx, done, (who) => this.#proposeAs(who ?? NOBODY, kind, body, done, ctx));
   }
 
-  /** Proposes a request unless it is disputed. A refusal counts only on the current state, as one at apply does. */
+  /** Proposes a request unless it is disputed. A refusal is final only if it is based on the current state, like a refusal at apply. */
   #screen(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext, isCurrent: boolean): void {
     const { gate, agreement, reads } = this.#parts;
     gate.identify(ctx, done, (named) => {

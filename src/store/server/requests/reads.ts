@@ -16,7 +16,7 @@ export interface ReadsLimits {
   readonly requestTimeoutMs: number;
 }
 
-/** Time after a serializable read in which the next one is expected. */
+/** For this long after a serializable read, another serializable read is expected. */
 const EXPECTED_MS = 1000;
 
 /** Runs reads when they may see the local state. */

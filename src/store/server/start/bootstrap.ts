@@ -141,7 +141,7 @@ export function* forceNewCluster(env: Env, config: MemberConfig, storage: Storag
     added.push(new Entry(EntryType.CONF_CHANGE, term, last + 1 + added.length, data));
   };
   const members = membersAt(parseConfState(confState), entries);
-  // First make ourselves a voter, so that the cluster always has one.
+  // First make this member a voter, so that the cluster is never without a voter.
   if (!members.has(own)) change(ConfChangeType.ADD_NODE, own, new MemberRecord(own, config.advertisePeerUrls).json());
   else if (members.get(own)?.isLearner) change(ConfChangeType.ADD_NODE, own, new MemberRecord(own, []).json(true));
   for (const id of members.keys()) if (id !== own) change(ConfChangeType.REMOVE_NODE, id, '');

@@ -69,7 +69,7 @@ export interface Peer {
   readonly urls: readonly string[];
   /** It has neither answered nor failed yet. */
   readonly isPending: boolean;
-  /** Its response to the last question; null if that failed. */
+  /** The peer's response to the last request, or null if that request failed. */
   readonly response: MembersResponse | null;
   /** The member in that response that has this member's peer URLs. */
   readonly own: Listed | undefined;

@@ -64,7 +64,7 @@ function* buildState(env: Env, log: Logger, config: MemberConfig, archive: Archi
   const { backend } = replica;
   try {
     const reached = yield* rebuild(replica, archive, catalog, restoreTargetOf(config), loggedEvents(env, log));
-    // Clients may have seen revisions after the restored one, also in a cluster that an earlier restore has made.
+    // Clients may have seen later revisions than the restored revision, even in a cluster that an earlier restore has created.
     const bumped = REVISION_BUMP + Math.max(...catalogs.map(({ newest }) => newest?.revision ?? 0));
     bumpRevisionTo(backend, bumped);
     backend.endLocal();
@@ -80,7 +80,7 @@ function* buildState(env: Env, log: Logger, config: MemberConfig, archive: Archi
   }
 }
 
-/** The newest history is no safe guess: members that came back empty without --restore-from have begun one too. */
+/** It is not safe to pick the newest history: members that came back empty without --restore-from have also begun a history. */
 function chooseHistory(catalogs: readonly Catalog[], name = ''): Catalog {
   if (catalogs.length === 0) {
     throw new Error('there is no backup; give --restore-from the --backup-url of the lost cluster');

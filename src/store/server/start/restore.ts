@@ -264,7 +264,7 @@ export function putMembers(backend: StoredBackend, members: readonly MemberRecor
 
 /** Raises the store's revision, and marks all before it as compacted. */
 export function bumpRevisionTo(backend: StoredBackend, revision: number): void {
-  // As etcdutl does: an empty row makes the bumped revision the newest one, and hashes equal etcd's.
+  // Write an empty row, as etcdutl does. It makes the bumped revision the newest revision, and keeps the hashes equal to etcd's.
   const key = encodeRevision(revision, 0);
   backend.put(Bucket.key, key, Buffer.alloc(0), -1);
   backend.put(Bucket.meta, SCHEDULED_COMPACT, key);

@@ -11,7 +11,7 @@ import { hasRun } from './decide-empty.js';
 import type { Heard } from './facts.js';
 
 const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z\d]{53}$/;
-/** Taken as a password, a truncated hash or a whole line of htpasswd would lock the operator out. */
+/** Detects a truncated hash or a whole line of htpasswd. Using such a text as the password would lock the operator out. */
 const PART_OF_A_HASH = /\$2[a-z]?\$\d\d\$/;
 const READ_BYTES_MAX = 4096;
 

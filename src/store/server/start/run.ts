@@ -89,7 +89,7 @@ class Start {
             return yield* openParts(env, config, { ...this.#handOver(facts, action), tokens });
           yield* this.#act(action, facts);
         } catch (err) {
-          // Only these actions read. Damage that another one meets would come again at every turn of the loop.
+          // Only these actions read the data. If another action met damage, it would meet it again at every turn of the loop.
           const reads = action.kind === 'open-store' || action.kind === 'open-log' || action.kind === 'serve';
           this.#damage = reads ? damageOf(err as Error, config) : null;
           if (this.#damage === null) throw err;
@@ -231,7 +231,7 @@ class Start {
     // Wrong flags are reported before any wait.
     if (isNew)
       findOwn(yield* wait<MemberConfig>((done) => asListed(env.net, config, (listed, err) => done(err, listed), env)));
-    // The members of a new cluster start together and may not answer yet, so their time is short.
+    // Use a short timeout for a new cluster: its members start together, and may not be able to answer yet.
     if (!config.autoRejoin)
       return survey.askOnce(initialCluster, isNew ? Math.max(500, electionMs / 2) : joinTimeoutMs(config), !isNew);
     const noted = readNote(env.disk, dataDir, 'volume.id') ?? '';

@@ -90,7 +90,7 @@ export class Storage {
       throw new BackendError('ERR_CORRUPT', `the store is gone, and cannot be made of the log: ${err.reason}`, err);
     }
     const { hardState, entries, cut, uncertain } = this.log;
-    // An intact log needs no mark: Wal.open has written a new one.
+    // An intact log needs no mark, and Wal.open has now written a mark for it.
     if (!hadMark && hardState !== null) log.warn('there was no readable mark beside the write-ahead log', { dir });
     log.info('opened the write-ahead log', {
       'applied-index': from.index,

@@ -17,7 +17,7 @@ import { listFlag } from './listed.js';
 
 /** Time for which a member listens before it may found a cluster, ms. Members of a live one dial it twice a second. */
 const LISTEN_MS = 2000;
-/** Pause between two questions to one peer, ms. */
+/** The pause between two requests to one peer, ms. */
 const POLL_MS = 200;
 /** Interval between log lines that say what the member waits for, ms. */
 const REPORT_MS = 10_000;
@@ -149,7 +149,7 @@ export class Survey implements WaitingHandlers {
     reply(null, { clusterId, clusterVersion: null, members: [], rejoin } satisfies MembersResponse);
   }
 
-  /** Members that were added after the first start are in no --initial-cluster, but they dial this one. */
+  /** Members that were added after the first start are missing from --initial-cluster, but they dial this member. */
   onDialed({ clusterId, peerUrls }: Parameters<WaitingHandlers['onDialed']>[0]): void {
     if (clusterId === 0n) return;
     if (this.#clusters.size < LEARNED_MAX) this.#clusters.add(hex(clusterId));

@@ -127,7 +127,7 @@ function only(txn: TxnRequest, keep: (op: RequestOp) => RequestOp[]): TxnRequest
   return { compare: txn.compare, success: txn.success.flatMap(keep), failure: txn.failure.flatMap(keep) };
 }
 
-/** The part of an operation that an older etcd looks at. */
+/** Reduces an operation to the parts that an older etcd looks at. */
 function plainOp(op: RequestOp): RequestOp[] {
   if (op.kind === OpKind.PUT) return [{ ...op, request: { ...op.request, prevKv: false, lease: 0n } }];
   return op.kind === OpKind.TXN ? [] : [op];

@@ -30,7 +30,10 @@ export class MemberRecord implements MemberInfo {
     return new MemberRecord(this.id, this.peerUrls, false, this.name, this.clientUrls);
   }
 
-  /** Takes the role from raft's configuration. Rows that came from an etcd may lack a promotion, or have one too many. */
+  /**
+   * Takes the role from raft's configuration. A row that came from an etcd may miss a promotion, or show a promotion that raft
+   * has not made.
+   */
   withRoleIn({ voters, learners }: ConfState): MemberRecord {
     const isLearner = this.isLearner ? !voters.includes(this.id) : learners.includes(this.id);
     return new MemberRecord(this.id, this.peerUrls, isLearner, this.name, this.clientUrls);

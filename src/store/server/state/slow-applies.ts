@@ -48,7 +48,7 @@ export class SlowApplies {
     };
   }
 
-  /** Measures from `begin` or the previous entry to now. @param kind NONE for an entry that is no request */
+  /** Measures the time since `begin` or since the previous entry. @param kind NONE for an entry that is not a request */
   applied(entry: Entry, kind: number, isSuccess: boolean): void {
     const now = this.#clock.now();
     const took = now - this.#at;

@@ -3,11 +3,11 @@
  * The numbers are part of the disk format: never renumber.
  */
 export const Bucket = {
-  /** From a 17-byte revision (main, `_`, sub; a tombstone has one more byte `t`) to an encoded KeyValue. */
+  /** Maps a revision to an encoded KeyValue. The revision has 17 bytes (main, `_`, sub), and a tombstone has an extra byte `t`. */
   key: 1,
   /** consistent_index, term and confState, all written by the backend itself; scheduledCompactRev and others. */
   meta: 2,
-  /** From an 8-byte big-endian id to an encoded leasepb.Lease. */
+  /** Maps an 8-byte big-endian id to an encoded leasepb.Lease. */
   lease: 3,
   /** authEnabled, authRevision. */
   auth: 4,

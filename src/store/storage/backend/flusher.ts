@@ -114,7 +114,7 @@ export class Flusher {
     return this.#failed;
   }
 
-  /** Called when an apply is closed, or the counters have changed without one. */
+  /** Called when an apply is closed, or when the counters have changed outside an apply. */
   applied(): void {
     this.#dirty = true;
     if (this.#overlay.activeBytes >= this.#options.flushBytes) this.#wanted = true;

@@ -11,7 +11,7 @@ import { BackendError } from './errors.js';
  *   {"keel":2,"store":"db-3","member":"8e9e05c52164694d","cluster":"cdf818194e3a8c32"} 5d41402a
  */
 export interface KeelFile {
-  /** As read; a file is always written with KEEL_FORMAT. */
+  /** The format that was read. A file is always written with KEEL_FORMAT. */
   readonly format?: number;
   readonly store: string;
   /** Undefined until the member has its ids. */
@@ -23,7 +23,7 @@ export interface Owner {
   readonly clusterId: bigint;
 }
 
-/** Format 2 has value files. A folder of format 1 is one of format 2 without any. */
+/** Format 2 adds value files. A folder of format 1 is a valid folder of format 2 that has no value files. */
 export const KEEL_FORMAT = 2;
 /** JSON, a space and the checksum. */
 const LINE = /^(\{.*\}) ([0-9a-f]{8})\n$/;

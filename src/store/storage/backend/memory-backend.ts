@@ -56,9 +56,7 @@ export class MemoryBackend implements Backend {
     this.#flushed = start;
   }
 
-  /**
-   * Returns the backend that a crash now would leave: the state at the last flush. This one must not be used any more.
-   */
+  /** Simulates a crash: returns a new backend with the state of the last flush. The old backend must not be used any more. */
   reopen(): MemoryBackend {
     this.#closed = true;
     return new MemoryBackend(this.#defer, this.#flushed);

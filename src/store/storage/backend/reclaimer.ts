@@ -35,7 +35,7 @@ export class Reclaimer {
     this.#checkRoom = checkRoom;
   }
 
-  /** @param options a range that is not worth rewriting yet becomes part of the next one that is. Value files never wait */
+  /** @param options a range that is not worth rewriting yet is merged into the next range that is rewritten. Value files never wait */
   reclaim(store: ValueStore, gte: Buffer, lt: Buffer, deadBytes: number, options = { isWorthRewriting: true }): void {
     const range = merged(this.#deferred, { store, gte, lt, deadBytes, purges: [] });
     this.#deferred = options.isWorthRewriting ? null : range;

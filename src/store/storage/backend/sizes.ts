@@ -16,7 +16,7 @@ export class Sizes {
     this.rowCount = c.rowCount;
   }
 
-  /** Records that a row's value changed from `old` to `now` bytes; -1 is no row. */
+  /** Records that a row's value changed from `old` to `now` bytes. A size of -1 means that the row does not exist. */
   row(keyBytes: number, old: number, now: number): void {
     if (old >= 0) {
       this.inUse -= rowBytes(keyBytes, old);

@@ -1,7 +1,7 @@
 import { combine, crc32c } from '../../../base/util/crc32c.js';
 import { Bucket } from './bucket.js';
 
-/** Hash of stores from versions without one. It compares with nothing. */
+/** The hash of a store from a version that kept no hash. It is never compared with another hash. */
 export const UNKNOWN_HASH = -1;
 
 const HEADS = heads(0);

@@ -200,8 +200,8 @@ export class TreeWriter {
 }
 
 /**
- * Returns the most pages that a tree can take whose keys have at most 200 bytes, such as revisions.
- * @param bytes of its keys, values and elements
+ * Returns an upper bound for the pages of a tree. It holds for keys of at most 200 bytes, such as revisions.
+ * @param bytes the total size of the tree's keys, values and elements
  */
 export function treePagesMax(bytes: number, leafBytesMin: number): number {
   const leaves = Math.floor(bytes / (leafBytesMin - HEADER_BYTES)) + 1;

@@ -11,7 +11,7 @@ import { Replay } from './replay.js';
 import { SegmentReader } from './segment-reader.js';
 import type { WalCut, WalPoint } from './types.js';
 
-/** Bytes of older segments after which no further one is read for lagging members: a member keeps no more in memory. */
+/** Older segments are read for lagging members only up to this many bytes, because a member keeps no more in memory. */
 const EARLIER_BYTES = 64_000_000;
 
 /** Bytes behind the end of a log with a mark that are searched for a torn write. Reading a whole empty segment takes 70 ms. */
@@ -75,7 +75,7 @@ export function readLogWith(
   const log = new LogReader(disk, dir, mark, replay);
   if (keepBytes !== undefined) replay.keepBytes = keepBytes;
   for (let i = start; i < segments.length - 1; i++) {
-    // The next segment got its name only after this one was synced to its end, so no damage here can be a torn write.
+    // The next segment got its name only after this segment was fully synced, so damage here cannot be a torn write.
     const reader = log.read(segments[i]!);
     if (reader.reason !== '') throw rot(reader, reader.reason);
   }

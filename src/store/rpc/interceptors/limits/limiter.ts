@@ -94,8 +94,9 @@ export class Limiter {
   }
 
   /**
-   * Calls `go` when it is the turn of a new watch. Clients do not recover from a refusal: clientv3 and jetcd give the watch up,
-   * and the package etcd3 never creates another one. Call `cancelWait` when the stream ends.
+   * Calls `go` when a new watch may start. A watch is delayed instead of refused, because clients do not recover from a refusal:
+   * clientv3 and jetcd give the watch up, and the package etcd3 never creates another watch. Call `cancelWait` when the stream
+   * ends.
    */
   admitWatch(call: StreamCall, go: () => void): void {
     if (this.table.size === 0) return go();

@@ -81,7 +81,7 @@ export class Tally {
   }
 }
 
-/** An open watch is no load while nothing happens, but a name with many of them must keep its row. */
+/** An idle watch causes no load, but a name with many open watches must keep its row. */
 export function weightOf({ load, watches }: TopRow): number {
   return load + watches;
 }

@@ -11,7 +11,7 @@ import { keyOf } from './prefix.js';
 import { addReports, CHART_SECONDS } from './report.js';
 import { NAME_BYTES_MAX, newRow } from './tally.js';
 
-/** Periods that make up the last minute, with the current one. */
+/** The number of periods that cover the last minute, including the current period. */
 const PERIODS = 7;
 
 /**
@@ -217,7 +217,7 @@ export class Traffic {
     if (period.callsBySecond[secondInPeriod(now)]! < EXACT_CALLS_PER_SECOND) return 1;
     period.isSampled = true;
     if (--this.#untilSample > 0) return 0;
-    // Even gaps could hit the same one of several clients each time.
+    // The gaps are random, because fixed gaps could sample the same client each time.
     this.#untilSample = 1 + this.#rng.below(2 * SAMPLED_ONE_IN - 1);
     return SAMPLED_ONE_IN;
   }

@@ -25,8 +25,8 @@ export interface Bounds {
 }
 
 /**
- * Precision of times. Bounds that are no wider count as one moment, their end: otherwise a cluster under steady load would always
- * have a write whose time is in doubt. Clocks that differ by no more count as equal.
+ * The precision of times. Bounds that are at most this far apart count as a single moment, namely their end. Otherwise a cluster
+ * under steady load would always have a write whose time is in doubt. Clocks that differ by at most this much count as equal.
  */
 export const PRECISION_MS = 2000;
 

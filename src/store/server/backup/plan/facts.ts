@@ -32,7 +32,7 @@ export type TaskKind = 'inspection' | 'snapshot' | 'retention' | 'sweep';
 export interface HistoryFacts {
   /** Null until the destination or the leader has told where the log ends. */
   readonly coverage: Coverage | null;
-  /** Null before the first inspection, and whenever the last one may no longer hold. */
+  /** It is null before the first inspection, and whenever the last inspection may be outdated. */
   readonly folder: FolderFacts | null;
   /** Whether this member knows to which keys it must encrypt, or knows that no member encrypts. */
   readonly knowsKeys: boolean;
@@ -40,7 +40,7 @@ export interface HistoryFacts {
   readonly knowsClock: boolean;
   /** Last time at which any member has read a file of the history; -Infinity if none ever has. */
   readonly readAt: number;
-  /** Time since which all reads of this member were denied; null if the last one was not. */
+  /** The time since which all of this member's reads were denied, or null if its last read was not denied. */
   readonly deniedSince: number | null;
   /** Whether the log since the newest snapshot would take longer to apply than a snapshot to write. */
   readonly isLogLong: boolean;

@@ -81,7 +81,7 @@ export class Catalog {
     this.#stretches.push({ from, to: file, resumesAt });
   }
 
-  /** Returns a sentence for each damaged file and each hole. A gap that a member has left on purpose is no hole. */
+  /** Returns a sentence for each damaged file and each hole. A gap that a member has left on purpose does not count as a hole. */
   get problems(): string[] {
     const unnamed = this.damagedFiles - this.#damage.length;
     return [...this.#damage, ...(unnamed > 0 ? [`${unnamed} more files cannot be used`] : []), ...this.#missing()];

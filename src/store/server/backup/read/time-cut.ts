@@ -60,7 +60,7 @@ export class TimeCut {
     if (file.index > (this.#previous?.index ?? 0)) this.#previous = file;
   }
 
-  /** @throws Error if the names put an earlier entry after the time, and a later one before it */
+  /** @throws Error if the file names put an earlier entry after the requested time, and a later entry before it */
   checkNames(): void {
     const { before } = this;
     if (before === null || this.#after === null || this.#after.index >= before.index) return;

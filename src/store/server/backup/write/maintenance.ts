@@ -220,7 +220,7 @@ export class FolderMaintenance {
   /** Finds a file with an entry that this cluster does not have, as after a start from an old copy of its data directories. */
   *#findForeign(files: readonly BackupFile[]): Task<BackupFile | undefined> {
     const { backend, reads, tail } = this.#parts;
-    // Another member may be ahead of this one. After a round of ReadIndex, all that it can have uploaded is applied here.
+    // Another member may be ahead of this member. After a round of ReadIndex, every entry that it can have uploaded is applied here.
     if (files.some(({ index }) => index > backend.appliedIndex)) {
       yield* wait((done) => reads.whenCurrent({ fail: done }, () => done(null)));
     }

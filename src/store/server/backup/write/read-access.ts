@@ -4,7 +4,7 @@ import type { Clock } from '../../../../base/util/env.js';
 export class ReadAccess {
   /** Last monotonic time at which any member has read a file; -Infinity if none ever has. */
   readAt = Number.NEGATIVE_INFINITY;
-  /** Time since which all reads of this member were denied; null if the last one was not. */
+  /** The time since which all of this member's reads were denied, or null if its last read was not denied. */
   deniedSince: number | null = null;
   readonly #clock: Clock;
 

@@ -13,8 +13,8 @@ type DatabaseMeta = SnapshotMeta & { readonly v2Store: string };
 const READ_BYTES = 256 << 10;
 
 /**
- * Receives an etcd database. bbolt's pages are in no order of use, so they are written to a file first. Its rows are then passed on
- * as one of our own snapshots, which checks and installs them.
+ * Receives an etcd database. bbolt's pages do not arrive in a usable order, so they are written to a file first. The rows are
+ * then passed on as a Keel snapshot, whose import checks and installs them.
  */
 export class DatabaseSink implements SnapshotSink {
   readonly #env: Env;

@@ -29,7 +29,7 @@ interface Hold {
   /** Terms of the entries from the snapshot on, each with the first index that has it. */
   readonly terms: readonly { readonly index: number; readonly term: number }[];
   readonly cursor: WalCursor;
-  /** The member needs the entries after this one. */
+  /** The member needs the entries after this index. */
   index: number;
   /** Commit index at the last check. A member that reaches it by the next check has caught up. */
   target: number;

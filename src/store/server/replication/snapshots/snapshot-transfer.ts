@@ -43,7 +43,7 @@ export class SnapshotTransfer {
   readonly #hub: PeerHub;
   readonly #wake: () => void;
   readonly #kept: KeptLog;
-  /** Term in which a snapshot was begun, for each member that one is being sent to. */
+  /** For each member that is being sent a snapshot, the term in which the transfer began. */
   readonly #sending = new Map<bigint, number>();
   #receiving: SnapshotImport | null = null;
   #arrived: ReceivedSnapshot | null = null;

@@ -44,7 +44,8 @@ const KEPT_ENTRIES = 5000;
 const KEPT_BYTES = 8 << 20;
 
 /**
- * Reads the entries after the database's index, and the last ones before it. Memory does not grow with the applied part of the log.
+ * Reads the entries after the database's index, and the last few entries before it. Memory does not grow with the applied part of
+ * the log.
  * @throws WalError if the log does not continue the database
  */
 export function readEnd(

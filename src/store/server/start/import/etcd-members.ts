@@ -33,7 +33,7 @@ export interface V2Snapshot extends Configured {
   readonly store: string;
 }
 
-/** Reads the newest *.snap file that the log knows and that is intact, as etcd does. Without one, the store is empty at index 0. */
+/** Reads the newest intact *.snap file that the log knows, as etcd does. Without such a file, the store is empty at index 0. */
 export function readV2Snapshot(disk: Disk, dir: string, snapshots: readonly WalSnapshot[]): V2Snapshot {
   for (const { index, term } of snapshots.toReversed()) {
     const path = `${dir}/${hex16(term)}-${hex16(index)}.snap`;

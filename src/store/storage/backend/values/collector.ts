@@ -67,7 +67,7 @@ export class Collector {
     this.#owner = owner;
   }
 
-  /** Begins a run, unless there is one. Calls back at its end. */
+  /** Begins a run unless a run is in progress, and calls back when the run ends. */
   run(cb?: IoCallback): void {
     if (cb !== undefined) this.#waiting.push(cb);
     this.#isAsked = true;
@@ -190,7 +190,7 @@ export class Collector {
   #free(cb: IoCallback): void {
     const cuts = this.#cuts;
     if (cuts.length === 0) return cb(null);
-    // The new pointers go to a table first: a damaged end of LevelDB's log would bring back the old ones.
+    // Move the new pointers to a table first, because damage at the end of LevelDB's log would bring back the old pointers.
     this.#db.compactRange(NOWHERE_GTE, NOWHERE_LT, (err) => {
       if (err !== null) return cb(err);
       this.#cuts = [];

@@ -56,7 +56,7 @@ export function plan(input: PlanInput): Plan | null {
   return { sources: files.slice(at, to), worst, isMerge: false };
 }
 
-/** With more files than the bound allows, some two neighbours are together smaller than half a full file. */
+/** If there are more files than the bound allows, there must be two neighbours that are together smaller than half a full file. */
 function planMerge(input: PlanInput): Plan | null {
   const { files, fileBytes, stuck } = input;
   const bytes = files.reduce((sum, { size }) => sum + size, 0);

@@ -10,7 +10,7 @@ import { Readers } from './readers.js';
 
 const NAME = /^(\d+)\.val$/;
 
-/** Removes the folder of a closed store. Its value files go off the main thread, as gigabytes take seconds. */
+/** Removes the folder of a closed store. The value files are deleted off the main thread, because deleting gigabytes takes seconds. */
 export function discardStore(disk: Disk, dir: string, cb: () => void = () => {}): void {
   const names = disk.list(dir).filter((name) => NAME.test(name));
   const next = (): void => {
@@ -160,7 +160,7 @@ export class ValueFolder {
     return new BackendError('ERR_CORRUPT', `backend: a row points to ${what}, which the store does not have`);
   }
 
-  /** Whether a reader that may stay for long keeps a file, so that a copy of the file would only take more space. */
+  /** Whether a long-lived reader holds the file. Rewriting such a file would free nothing, and the copy would take more space. */
   isHeld(number: number): boolean {
     return this.readers.between(this.#files.get(number)!.since, Number.POSITIVE_INFINITY).some(isLasting);
   }

@@ -228,7 +228,7 @@ export class ValueStore implements KvStore {
     this.#collector.run(cb);
   }
 
-  /** Frees the space of every deleted value. Waits a short while for the readers that may still read some. */
+  /** Frees the space of every deleted value. It first waits briefly for readers that may still read such values. */
   purgeValues(cb: IoCallback): void {
     const { readers } = this.#folder;
     readers.wait(readers.mark(), () => this.#collector.purge(cb));
