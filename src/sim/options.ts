@@ -26,7 +26,7 @@ export interface SimOptions {
   readonly loadMs: number;
   readonly clients: number;
   readonly opsPerSecond: number;
-  /** Whether the clients of keys send their calls to the leader in quick series, in which it spares the followers. */
+  /** Whether the clients of keys send their calls to the leader in quick series, in which it replicates lazily. */
   readonly inSeries: boolean;
   readonly watchers: number;
   readonly leaseHolders: number;

@@ -60,12 +60,12 @@ export class Core {
   mustReplicate = false;
   /** Leader: commit indexes travel with the next entries, unless a member waits or `heldIsDue`. */
   holdsNotices = false;
-  /** Leader: unattended members get only the entries that the quorum needs from them, unless `heldIsDue`. */
-  sparesUnattended = false;
+  /** Leader: members without local clients get only the entries that the quorum needs from them, unless `heldIsDue`. */
+  replicatesLazily = false;
   /** Leader: the next appends carry all that was held back. */
   heldIsDue = false;
   /** No client watches or reads at this member. Its acknowledgements say so. */
-  isUnattended = false;
+  hasNoLocalClients = false;
 
   messages: Message[] = [];
   messagesAfterPersist: Message[] = [];

@@ -2,7 +2,7 @@ import type { Core } from './core.js';
 import { name } from './core.js';
 import { maybeCampaign } from './election.js';
 import type { Message } from './message.js';
-import { MessageKind, NEEDS_NO_RESPONSE, UNATTENDED } from './message.js';
+import { MessageKind, NEEDS_NO_RESPONSE, NO_LOCAL_CLIENTS } from './message.js';
 import type { SnapshotMeta } from './types.js';
 import { NONE, Role } from './types.js';
 
@@ -33,14 +33,14 @@ function acknowledge(r: Core, index: number): void {
   resp.session = r.session;
   resp.index = index;
   resp.commit = r.log.committed;
-  if (r.isUnattended) resp.context = UNATTENDED;
+  if (r.hasNoLocalClients) resp.context = NO_LOCAL_CLIENTS;
   r.send(resp);
 }
 
-/** Notes whether clients watch or read here. The leader hears of the first one at once, since it may be holding entries back. */
-export function setAttended(r: Core, isAttended: boolean): void {
-  const isNews = isAttended && r.isUnattended;
-  r.isUnattended = !isAttended;
+/** Notes whether clients watch or read here. The leader hears of the first client at once, since it may be holding entries back. */
+export function setHasLocalClients(r: Core, hasLocalClients: boolean): void {
+  const isNews = hasLocalClients && r.hasNoLocalClients;
+  r.hasNoLocalClients = !hasLocalClients;
   if (isNews && r.role === Role.Follower && r.leader !== NONE) acknowledge(r, r.log.committed);
 }
 

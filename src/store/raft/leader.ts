@@ -2,7 +2,7 @@ import { assert } from '../../base/util/assert.js';
 import type { Core } from './core.js';
 import { name } from './core.js';
 import type { Message } from './message.js';
-import { UNATTENDED } from './message.js';
+import { NO_LOCAL_CLIENTS } from './message.js';
 import type { Progress } from './progress.js';
 import { confirmReads, leadPostponedReads } from './read-index.js';
 import { nudge, sendHeartbeat, sendTimeoutNow } from './replication.js';
@@ -21,8 +21,8 @@ export function handleAppendResp(r: Core, m: Message): void {
   // An acknowledgement from before that member lost entries no longer holds.
   if (p.session !== 0 && m.session !== p.session) return;
   assert(m.index <= r.log.lastIndex, () => `raft: ${name(m.from)} has ${m.index}, we lead with ${r.log.lastIndex}`);
-  if (p.isUnattended && m.context !== UNATTENDED) r.mustReplicate = true;
-  p.isUnattended = m.context === UNATTENDED;
+  if (p.hasNoLocalClients && m.context !== NO_LOCAL_CLIENTS) r.mustReplicate = true;
+  p.hasNoLocalClients = m.context === NO_LOCAL_CLIENTS;
   p.hasLostEntries = m.session !== 0;
   const moved = p.maybeUpdate(m.index);
   if (!moved && !(p.state === ProgressState.Probe && p.match === m.index)) {

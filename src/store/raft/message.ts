@@ -44,7 +44,7 @@ export const MESSAGE_NAMES: readonly string[] = [
 /** Message.context of an append that only announces the commit index. etcd and Keel 0.2 ignore it, and answer. */
 export const NEEDS_NO_RESPONSE = 1;
 /** Message.context of an acknowledgement from a member at which no client watches or reads. etcd and Keel 0.2 never send it. */
-export const UNATTENDED = 1;
+export const NO_LOCAL_CLIENTS = 1;
 
 export const NO_ENTRIES: readonly Entry[] = Object.freeze([]) as readonly Entry[];
 
@@ -54,7 +54,7 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]) as readonly Entry[
  * | kind | logTerm, index | commit | other |
  * |---|---|---|---|
  * | App | the entry before `entries` | the leader's | entries; context: NEEDS_NO_RESPONSE |
- * | AppResp | index: the last entry known to match; if rejected, the refused `index` | the sender's | reject, rejectHint (where to try next), logTerm (term there); if not rejected, session, and context: UNATTENDED |
+ * | AppResp | index: the last entry known to match; if rejected, the refused `index` | the sender's | reject, rejectHint (where to try next), logTerm (term there); if not rejected, session, and context: NO_LOCAL_CLIENTS |
  * | Vote, PreVote | the candidate's last entry | the candidate's | commitTerm: term of that commit; context 1: a transfer of leadership, leases do not count |
  * | VoteResp, PreVoteResp | logTerm: term of commit | the sender's | reject |
  * | Snap | | | snapshot; the data travels beside |

@@ -37,7 +37,7 @@ export class Progress {
   /** Ticks left in which commits are sent at once, even without entries. */
   waiting = 0;
   /** The member reported that no client watches or reads there. */
-  isUnattended = false;
+  hasNoLocalClients = false;
   /** The member was part of the quorum that committed last, so the next commit is expected to need it. */
   isInQuorum = true;
   /** Commit index that the member reported. */
@@ -71,7 +71,7 @@ export class Progress {
     this.recentActive = false;
     this.sentCommit = 0;
     this.waiting = 0;
-    this.isUnattended = false;
+    this.hasNoLocalClients = false;
     this.isInQuorum = true;
     this.commit = 0;
     this.readRound = 0;

@@ -4,7 +4,7 @@ import { validate } from './config.js';
 import { Core, name } from './core.js';
 import { countVotes, maybeCampaign } from './election.js';
 import { ConfChange, Entry, EntryType } from './entry.js';
-import { setAttended, tickElection } from './follower.js';
+import { setHasLocalClients, tickElection } from './follower.js';
 import { afterMatch, tickLeader } from './leader.js';
 import { entryBytes } from './log.js';
 import { applyConfChange } from './membership.js';
@@ -307,12 +307,12 @@ export class Raft {
   }
 
   /**
-   * Leader: holds back the commit index from unattended members, and also the entries from those that the last commit did not
-   * need. Call `sendHeld` soon: if a member of the quorum stalls, nothing is committed before that or the next heartbeat.
+   * Leader: holds back the commit index from members without local clients, and also the entries if the last commit did not
+   * need that member. Call `sendHeld` soon: if a member of the quorum stalls, nothing is committed before that or the next heartbeat.
    */
-  spareUnattended(spare: boolean): void {
-    if (spare === this.#core.sparesUnattended) return;
-    this.#core.sparesUnattended = spare;
+  replicateLazily(isLazy: boolean): void {
+    if (isLazy === this.#core.replicatesLazily) return;
+    this.#core.replicatesLazily = isLazy;
     this.#core.mustReplicate = true;
   }
 
@@ -328,8 +328,8 @@ export class Raft {
   }
 
   /** Reports whether clients watch or read at this member, so that it needs every commit without delay. At first they do. */
-  setAttended(isAttended: boolean): void {
-    setAttended(this.#core, isAttended);
+  setHasLocalClients(hasLocalClients: boolean): void {
+    setHasLocalClients(this.#core, hasLocalClients);
   }
 
   /** Leader: notes that `id` forwarded a proposal and waits for its commit. */

@@ -50,8 +50,8 @@ function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): bo
   }
   if (evenIfEmpty) return sendAppend(r, p);
   const hasEntries = p.next <= r.log.lastIndex;
-  // A spared member learns the commit index later, and then applies many entries in one turn.
-  if (isSpared(r, p)) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
+  // A member that is replicated lazily learns the commit index later, and then applies many entries in one turn.
+  if (isReplicatedLazily(r, p)) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
   if (hasEntries) return sendAppend(r, p);
   if (p.sentCommit >= r.log.committed || !isTold(r, p)) return false;
   // A probe needs its response, and a leader that leaves must learn who knows of the change.
@@ -82,8 +82,8 @@ function isTold(r: Core, p: Progress): boolean {
 }
 
 /** Whether `p` gets only what the quorum needs from it, since no client waits there. */
-function isSpared(r: Core, p: Progress): boolean {
-  if (!r.sparesUnattended || r.heldIsDue || !p.isUnattended || p.waiting > 0 || r.isChanging) return false;
+function isReplicatedLazily(r: Core, p: Progress): boolean {
+  if (!r.replicatesLazily || r.heldIsDue || !p.hasNoLocalClients || p.waiting > 0 || r.isChanging) return false;
   return p.state === ProgressState.Replicate && r.log.lastIndex - p.sentCommit <= HELD_ENTRIES_MAX;
 }
 

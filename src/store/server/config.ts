@@ -138,7 +138,7 @@ export interface MemberTuning {
   readonly maxPendingProposals: number;
   readonly maxPendingBytes: number;
   readonly readIndexRetryMs: number;
-  /** Mean time between a leader's rounds below which it spares followers without clients. */
+  /** Mean time between a leader's rounds below which it replicates lazily to followers without local clients. */
   readonly spareGapMs: number;
   readonly leaseCheckMs: number;
   /** Maximum number of leases revoked per second (etcd: 1,000) */

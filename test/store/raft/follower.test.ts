@@ -79,29 +79,30 @@ describe('a follower that gets a snapshot', () => {
 });
 
 describe('a follower without clients', () => {
-  const attend = (d: Driver, isAttended: boolean) => d.input((raft) => raft.setAttended(isAttended));
+  const setClients = (d: Driver, hasLocalClients: boolean) =>
+    d.input((raft) => raft.setHasLocalClients(hasLocalClients));
   const append = { entries: entries([1]), commit: 1 };
 
   it('says so in its acknowledgements', () => {
     const d = follower();
-    expect(attend(d, false)).toEqual([]);
-    expect(attend(d, false)).toEqual([]);
-    expect(d.step(K.App, 2, append)).toEqual(['1->2 MsgAppResp term=1 index=1 commit=1 unattended']);
+    expect(setClients(d, false)).toEqual([]);
+    expect(setClients(d, false)).toEqual([]);
+    expect(d.step(K.App, 2, append)).toEqual(['1->2 MsgAppResp term=1 index=1 commit=1 no-clients']);
   });
 
   it('tells the leader at once of the first client, and only once', () => {
     const d = follower({ log: entries([1, 1]), commit: 1 });
-    attend(d, false);
-    expect(attend(d, true)).toEqual(['1->2 MsgAppResp term=1 index=1 commit=1']);
-    expect(attend(d, true)).toEqual([]);
+    setClients(d, false);
+    expect(setClients(d, true)).toEqual(['1->2 MsgAppResp term=1 index=1 commit=1']);
+    expect(setClients(d, true)).toEqual([]);
   });
 
   it('tells nobody of a client while it knows no leader or leads itself', () => {
     const orphan = follower();
     orphan.step(K.AppResp, 3, { term: 2 });
     for (const d of [orphan, leader()]) {
-      attend(d, false);
-      expect(attend(d, true)).toEqual([]);
+      setClients(d, false);
+      expect(setClients(d, true)).toEqual([]);
     }
   });
 });

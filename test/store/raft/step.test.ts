@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MessageKind } from '../../../src/store/raft/index.js';
 import { MessageKind as K, MESSAGE_NAMES, NONE, Role } from '../../../src/store/raft/index.js';
-import { NEEDS_NO_RESPONSE, UNATTENDED } from '../../../src/store/raft/message.js';
+import { NEEDS_NO_RESPONSE, NO_LOCAL_CLIENTS } from '../../../src/store/raft/message.js';
 import { candidate, Driver, follower, leader, snapshotAt } from './support/driver.js';
 
 describe('the kinds of messages', () => {
@@ -18,7 +18,7 @@ describe('the kinds of messages', () => {
   });
 
   it('have the contexts that released members send', () => {
-    expect([NEEDS_NO_RESPONSE, UNATTENDED]).toEqual([1, 1]);
+    expect([NEEDS_NO_RESPONSE, NO_LOCAL_CLIENTS]).toEqual([1, 1]);
   });
 });
 

@@ -173,9 +173,9 @@ export function makeMember(opened: MemberParts): Member {
   };
   const answering = (): void => member.onAnswering?.();
   const answered = (): void => member.onAnswered?.();
-  const isAttended = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
+  const hasLocalClients = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
   mvcc.watch.onWatched = waker.wake;
-  const pacing = { isAttended, answering, answered, turnEnded, spareGapMs: tuning.spareGapMs };
+  const pacing = { hasLocalClients, answering, answered, turnEnded, lazyGapMs: tuning.spareGapMs };
   const disk = new DiskWatch({ ...base, memory });
   const pump = new Pump(
     { ...opened, ...pacing, disk, waker, proposals, reads: indexer, applier, leadership, transfer, installer },

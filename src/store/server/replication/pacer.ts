@@ -12,7 +12,7 @@ const CLOSE_MS = 2;
 /** Longest wait for the next round, before what was held back is sent alone. */
 const HOLD_MS = 5;
 /** Time after which a round goes to all members again, which also shows which of them are the fastest now. */
-const SPARE_MS = 10;
+const FULL_ROUND_MS = 10;
 /** Time after which the commit index is written to our log alone, in the next turn. A flush may be ahead of it, which a start allows. */
 const SAVE_MS = 100;
 /** Upper bound of one gap in the mean. */
@@ -28,7 +28,7 @@ export class Pacer {
   readonly #raft: Raft;
   readonly #env: Env;
   readonly #wake: () => void;
-  readonly #spareGapMs: number;
+  readonly #lazyGapMs: number;
   /** Start of this leader's last round. */
   #roundAt = Number.NEGATIVE_INFINITY;
   /** Start of the last round that went to all members. */
@@ -45,10 +45,10 @@ export class Pacer {
 
   /**
    * @param saveCommit writes the current commit index to the log
-   * @param spareGapMs mean gap between rounds below which unattended members are spared
+   * @param lazyGapMs mean gap between rounds below which members without local clients are replicated lazily
    */
-  constructor(env: Env, raft: Raft, wake: () => void, saveCommit: () => void, spareGapMs: number) {
-    this.#spareGapMs = spareGapMs;
+  constructor(env: Env, raft: Raft, wake: () => void, saveCommit: () => void, lazyGapMs: number) {
+    this.#lazyGapMs = lazyGapMs;
     this.#raft = raft;
     this.#env = env;
     this.#wake = wake;
@@ -81,9 +81,9 @@ export class Pacer {
     this.#release.cancel();
     const raft = this.#raft;
     raft.holdNotices(this.#gap < CLOSE_MS);
-    raft.spareUnattended(this.#gap < this.#spareGapMs);
+    raft.replicateLazily(this.#gap < this.#lazyGapMs);
     // If the last round is still in flight, a member of its quorum may have stalled.
-    if (raft.lastIndex === raft.commitIndex && now - this.#fullRoundAt < SPARE_MS) return;
+    if (raft.lastIndex === raft.commitIndex && now - this.#fullRoundAt < FULL_ROUND_MS) return;
     this.#fullRoundAt = now;
     raft.sendHeld();
   }
@@ -100,7 +100,7 @@ export class Pacer {
     this.#commitMovedAt = Math.min(this.#commitMovedAt, now);
   }
 
-  /** Leader: whether it has sent entries within the last so many ms. */
+  /** Leader: whether it has sent entries within the last `ms` milliseconds. */
   hasSentWithin(ms: number, now: number): boolean {
     return now - this.#roundAt < ms;
   }

@@ -31,7 +31,7 @@ export interface PumpParts {
   readonly backend: { readonly full: boolean };
   readonly disk: { readonly logHangs: boolean };
   readonly waker: Waker;
-  readonly spareGapMs: number;
+  readonly lazyGapMs: number;
   readonly proposals: Proposals;
   readonly reads: ReadIndexer;
   readonly applier: Applier;
@@ -41,7 +41,7 @@ export interface PumpParts {
   /** Installs the snapshot of a Ready. The pump pauses until `done`. */
   readonly installer: { install(ready: Ready, done: () => void): void };
   /** Whether clients watch or read at this member. */
-  readonly isAttended: (now: number) => boolean;
+  readonly hasLocalClients: (now: number) => boolean;
   /** Called before and after entries are applied and reads confirmed. */
   readonly answering: () => void;
   readonly answered: () => void;
@@ -100,7 +100,7 @@ export class Pump {
     this.#proposals = parts.proposals;
     this.#reads = parts.reads;
     this.#applier = parts.applier;
-    this.#pacer = new Pacer(parts.env, parts.raft, parts.waker.wake, () => this.#saveCommit(), parts.spareGapMs);
+    this.#pacer = new Pacer(parts.env, parts.raft, parts.waker.wake, () => this.#saveCommit(), parts.lazyGapMs);
     this.#commitWritten = commit;
     parts.waker.run = () => this.#run();
   }
@@ -123,7 +123,7 @@ export class Pump {
   #run(): void {
     if (this.#installing) return;
     const now = this.#env.clock.now();
-    this.#raft.setAttended(this.#parts.isAttended(now));
+    this.#raft.setHasLocalClients(this.#parts.hasLocalClients(now));
     this.#submit(now);
     this.#reads.startRound(now);
     while (!this.#installing && this.#raft.hasReady()) this.#handle(this.#raft.ready());

@@ -34,7 +34,7 @@ export const ACTIONS = [
   'confChange',
   'transfer',
   'notices',
-  'spare',
+  'lazy',
   'peerDown',
   'unreachable',
   'cut',
@@ -59,7 +59,7 @@ export const BASE_WEIGHTS: [Action, number][] = [
   ['applyAll', 8],
   ['read', 5],
   ['notices', 3],
-  ['spare', 4],
+  ['lazy', 4],
   ['flush', 1],
 ];
 export const FAULTS: [Action, number][] = [
@@ -201,9 +201,9 @@ export class Chaos {
         else raft?.holdNotices(step.b % 2 === 0);
         break;
       }
-      case 'spare':
-        member.raft?.setAttended(step.b % 4 === 0);
-        this.cluster.leader()?.up.spareUnattended(step.b % 5 !== 0);
+      case 'lazy':
+        member.raft?.setHasLocalClients(step.b % 4 === 0);
+        this.cluster.leader()?.up.replicateLazily(step.b % 5 !== 0);
         break;
       case 'peerDown':
         member.raft?.peerDown(BigInt((step.b % all.length) + 1));

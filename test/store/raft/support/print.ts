@@ -31,7 +31,7 @@ export function printMessage(m: Message): string {
       if (m.reject) words.push(`hint=${m.logTerm}/${m.rejectHint}`);
       else add('session', m.session === 0 ? 0 : 'yes');
       add('commit', m.commit);
-      if (m.context !== 0) words.push('unattended');
+      if (m.context !== 0) words.push('no-clients');
       break;
     case MessageKind.Vote:
     case MessageKind.PreVote:

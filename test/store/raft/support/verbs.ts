@@ -17,8 +17,8 @@ type Verb = (s: Script, c: Command) => void;
  *   conf N add=M | learner=M | remove=M | update=M
  *   read N ctx=C
  *   notices N hold | free | now
- *   spare N on | off            N spares unattended members; `notices N now` sends them everything
- *   attended N yes | no
+ *   lazy N on | off             N replicates lazily; `notices N now` sends them everything
+ *   clients N yes | no
  *   waits N of=M
  *   transfer N to=M
  *   peerdown N of=M, unreachable N of=M
@@ -112,13 +112,13 @@ export const VERBS: Record<string, Verb> = {
     s.pump();
   },
 
-  spare(s, c) {
-    s.cluster.get(c.id()).up.spareUnattended(c.words[1] === 'on');
+  lazy(s, c) {
+    s.cluster.get(c.id()).up.replicateLazily(c.words[1] === 'on');
     s.pump();
   },
 
-  attended(s, c) {
-    s.cluster.get(c.id()).up.setAttended(c.words[1] === 'yes');
+  clients(s, c) {
+    s.cluster.get(c.id()).up.setHasLocalClients(c.words[1] === 'yes');
     s.pump();
   },
 

@@ -11,9 +11,9 @@ function setUp() {
     commitIndex: 10,
     hasUnsent: false,
     holdNotices: (hold: boolean) => calls.push(hold ? 'hold' : 'free'),
-    spares: false,
-    spareUnattended(spare: boolean) {
-      raft.spares = spare;
+    isLazy: false,
+    replicateLazily(isLazy: boolean) {
+      raft.isLazy = isLazy;
     },
     fullRounds: 0,
     sendHeld: () => (isStarting ? raft.fullRounds++ : calls.push('notices')),
@@ -129,13 +129,13 @@ describe('the commit index for followers', () => {
   });
 });
 
-describe('unattended members', () => {
-  it('are spared from 200 rounds a second on', () => {
+describe('members without local clients', () => {
+  it('are replicated lazily from 200 rounds a second on', () => {
     const { raft, pass } = setUp();
     pass(200, 6);
-    expect(raft.spares).toBe(false);
+    expect(raft.isLazy).toBe(false);
     pass(200, 4);
-    expect(raft.spares).toBe(true);
+    expect(raft.isLazy).toBe(true);
   });
 
   it('get a round every 10 ms', () => {

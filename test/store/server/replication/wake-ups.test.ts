@@ -86,13 +86,13 @@ test.each<[string, (node: SimNode, cluster: Counting) => unknown]>([
         member.range({ ...makeRangeRequest(), key: 'k', serializable }, NO_DEADLINE, done),
       ),
   ]),
-])('after %s, a follower gets every put at once', (_name, attend) => {
+])('after %s, a follower gets every put at once', (_name, addClient) => {
   const cluster = busy();
-  const spared = cluster.byAppends[1]!;
-  attend(spared, cluster);
+  const follower = cluster.byAppends[1]!;
+  addClient(follower, cluster);
   cluster.messagesPerPut(3);
   cluster.messagesPerPut(50);
-  expect(cluster.received.get(spared)).toBeGreaterThanOrEqual(48);
+  expect(cluster.received.get(follower)).toBeGreaterThanOrEqual(48);
 });
 
 test('if the follower of the quorum is cut off, the other one takes its place within 10 ms', () => {
