@@ -167,14 +167,15 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     const { plans } = this.owner;
     if (bytes <= (this.planMemory?.bytes ?? FREE_PLAN_BYTES)) return true;
     if (this.planMemory !== null && plans.maybeResize(this.planMemory, bytes)) return true;
-    const acquire = (wanted: number): boolean => {
+    const acquire = (wanted: number, asBulk: boolean): boolean => {
       plans.release(this.planMemory);
-      this.planMemory = plans.acquire(this.client, wanted, isBulk ? { isBulk } : undefined);
+      this.planMemory = plans.acquire(this.client, wanted, asBulk ? { isBulk: true } : undefined);
       return this.planMemory.isGranted;
     };
-    if (acquire(bytes)) return true;
-    // The plan is made again after each wait, so a read that must wait asks for ample room.
-    return !isComplete && acquire(Math.max(2 * bytes, plans.capacity / PLANNERS_MAX));
+    if (acquire(bytes, isBulk)) return true;
+    // The plan is made again after each wait, so a read that must wait asks for ample room. It waits as bulk, so
+    // that a backlog of long lists leaves the reserve to new reads.
+    return !isComplete && acquire(Math.max(2 * bytes, plans.capacity / PLANNERS_MAX), true);
   }
 
   /** Waits for the memory of the next chunk. */

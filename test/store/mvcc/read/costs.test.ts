@@ -226,6 +226,15 @@ test('a new list does not wait behind a backlog of older ones, which go on meanw
   expect(served).toBeLessThan(100);
 });
 
+test('a new list does not queue behind long lists that wait for the memory of their plans', () => {
+  const subject = filled({ readMemoryBytes: 600_000, spill: SPILL });
+  const older = Array.from({ length: 90 }, (_, i) => ask(subject, {}, streamed(`older-${i}`)));
+  while (answered(older) < 15) subject.loop.run(1);
+  const newer = ask(subject, { rangeEnd: 'k11000' }, streamed('newer'));
+  while (!newer.isAnswered) subject.loop.run(1);
+  expect(answered(older)).toBeLessThan(30);
+});
+
 describe('the many reads of one connection', () => {
   test('leave memory for the list of another', () => {
     const subject = filled({ readMemoryBytes: 600_000, spill: SPILL });
