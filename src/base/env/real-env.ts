@@ -14,7 +14,6 @@ import { openS3 } from './backup/s3/index.js';
 import type { LevelOptions } from './disk/level-store.js';
 import { LevelStores } from './disk/level-store.js';
 import { RealDisk } from './disk/real-disk.js';
-import { InlinePolicy } from './inline-policy.js';
 import { JsonLogger } from './logs/json-logger.js';
 import { RealNet } from './real-net.js';
 
@@ -26,8 +25,6 @@ export interface RealEnvOptions {
   readonly level?: Partial<LevelOptions>;
   /** Default: whether KEEL_TEST_LOSSY_DISK is 1. */
   readonly lossyDisk?: boolean;
-  /** Whether the main thread may wait for a fast disk (inline-policy.ts). Default false. */
-  readonly inlineSync?: boolean;
   /** Seed of `rng`. Default: random. */
   readonly seed?: number;
 }
@@ -87,10 +84,7 @@ export class RealEnv implements Env {
       tokenSigner: makeTokenSigner,
     };
     this.rng = new Rng(options.seed ?? randomInt(2 ** 48 - 1));
-    this.disk = new RealDisk({
-      ...(options.lossyDisk === undefined ? {} : { lossy: options.lossyDisk }),
-      inline: options.inlineSync ? new InlinePolicy() : null,
-    });
+    this.disk = new RealDisk(options.lossyDisk === undefined ? {} : { lossy: options.lossyDisk });
     const log = options.log ?? new JsonLogger();
     this.log = log;
     this.stores = new LevelStores(options.level, log);

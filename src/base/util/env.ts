@@ -95,8 +95,6 @@ export interface Disk {
    * @returns null if somebody else has the lock
    */
   lock(path: string, mode: LockMode): Unlock | null;
-  /** Says that clients depend on this thread even if the disk hangs: for a while it syncs nothing by itself. */
-  keepThreadFree?(): void;
   identify?(path: string): FileIdentity;
 }
 
@@ -127,9 +125,8 @@ export interface DiskFile {
    * Queued. Calls back when all earlier operations of this file are durable (fdatasync), or with the first error. After a
    * success the note is written before the callback, without its own sync. If one fdatasync serves several syncs, only
    * the last note may be written, and only the first callback gets the time.
-   * @param requests number of requests that wait for this sync, default 1: a hint of the load
    */
-  sync(cb: SyncCallback, note?: SyncNote, requests?: number): void;
+  sync(cb: SyncCallback, note?: SyncNote): void;
   /** Queued. Calls back when earlier writes have reached the system, not necessarily the disk. */
   flushed(cb: IoCallback): void;
   /** Queued. Renames the file within its directory. */

@@ -5,8 +5,6 @@ import { nullLogger } from '../../base/util/log.js';
 export async function withEnv<T>(work: (env: RealEnv) => Promise<T>): Promise<T> {
   const env = new RealEnv({
     log: nullLogger,
-    // A command has nothing else to do while it waits for the disk, and a thread takes long to start.
-    inlineSync: true,
     fatal: (err) => {
       throw err;
     },

@@ -84,7 +84,6 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
   const levelBytes = Math.min(buffer, LEVEL_BUFFER_BYTES_MAX);
   const env = new RealEnv({
     level: { writeBufferSize: levelBytes, cacheSize: levelBytes, scanBytesMax: Math.ceil(buffer / 4) },
-    inlineSync: options.inlineSync ?? false,
     ...(options.logger === undefined ? {} : { log: options.logger }),
     ...(options.onFatal === undefined ? {} : { fatal: options.onFatal }),
   });

@@ -65,10 +65,7 @@ export interface StartOptions {
   readonly clientLimits?: string;
   /** Unary calls that take longer are logged, ms. Default 300. */
   readonly warningUnaryMs?: number;
-  /**
-   * --inline-sync: under light load on a fast disk, the main thread syncs the log itself. Writes get faster, but the whole
-   * program waits for the disk meanwhile. Default false; true in `keel server`.
-   */
+  /** --inline-sync: has no effect, since a thread of its own always syncs the log. */
   readonly inlineSync?: boolean;
   /** File of the audit log. Default '': none. */
   readonly auditLogPath?: string;

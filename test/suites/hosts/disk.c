@@ -22,7 +22,6 @@
 #define SYNC_WAKE_UP 1UL
 
 static int calls, setting;
-static pid_t program;
 
 /** @returns milliseconds, or -1 while the disk hangs */
 static int sync_ms(void) {
@@ -33,7 +32,6 @@ static int sync_ms(void) {
 static void *answer(void *argument) {
   struct seccomp_notif *call = argument;
   int ms = sync_ms();
-  if (ms < 0 && (pid_t)call->pid == program) fputs("disk: a sync of the main thread hangs\n", stderr);
   for (; ms < 0; ms = sync_ms()) usleep(10000);
   if (ms > 0) usleep(1000 * ms);
   ioctl(calls, SECCOMP_IOCTL_NOTIF_SEND, &(struct seccomp_notif_resp){.id = call->id});
@@ -55,7 +53,6 @@ int main(int argc, char **argv) {
   calls = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER | KILLABLE, &filter);
   if (calls < 0) err(1, "seccomp (Linux 5.19 or newer is needed)");
   ioctl(calls, SET_FLAGS, SYNC_WAKE_UP);
-  program = getpid();
   // The parent becomes the program, so that signals for the member reach it.
   if (fork() != 0) {
     execvp(argv[2], argv + 2);

@@ -39,7 +39,7 @@ export interface Fault {
   /** Runs before the load starts. */
   prepare?(scene: Scene): Promise<void>;
   /** Causes the fault and ends it. */
-  run(scene: Scene): Promise<Pick<Round, 'levelMs' | 'startMs' | 'snapshots' | 'readMs' | 'mainThreadHung'>>;
+  run(scene: Scene): Promise<Pick<Round, 'levelMs' | 'startMs' | 'snapshots' | 'readMs'>>;
 }
 
 /** Longest wait for something that takes seconds when all is well. */
@@ -76,12 +76,10 @@ function diskHangs(role: 'leader' | 'follower', syncMs: number): Pick<Fault, 'sy
     syncMs,
     async run(scene) {
       const member = scene[role];
-      const logged = member.process.log().length;
       member.setDisk('hang');
       await sleep(OUTAGE_MS);
       member.setDisk(syncMs);
-      const mainThreadHung = member.process.log().includes('a sync of the main thread hangs', logged);
-      return { levelMs: await scene.level(member), mainThreadHung };
+      return { levelMs: await scene.level(member) };
     },
   };
 }

@@ -30,7 +30,7 @@ export function median(values: readonly number[]): number {
   return (sorted[(sorted.length - 1) >> 1]! + sorted[sorted.length >> 1]!) / 2;
 }
 
-type Field = Exclude<keyof Round, 'mainThreadHung'>;
+type Field = keyof Round;
 const values = (rounds: Round[], field: Field): number[] => rounds.flatMap((round) => round[field] ?? []);
 const sum = (rounds: Round[], field: Field): number => values(rounds, field).reduce((a, b) => a + b, 0);
 const most = (rounds: Round[], field: Field): number => Math.max(0, ...values(rounds, field));
@@ -75,13 +75,10 @@ function cells(row: Row): string[] {
     (etcd.length > 0 ? [keel, etcd] : [keel]).map(cell).join(' / ');
   const time = (field: Field): string => both((rounds) => seconds(median(values(rounds, field))));
   const has = (field: Field): boolean => values(keel, field).length > 0;
-  const inMainThread = keel.filter((round) => round.mainThreadHung).length;
   const also = [
     has('startMs') && `start of the process: ${time('startMs')} s`,
     most([...keel, ...etcd], 'snapshots') > 0 && `snapshots: ${both((rounds) => most(rounds, 'snapshots'))}`,
     has('readMs') && `read at a follower: ${time('readMs')} s`,
-    keel.some((round) => round.mainThreadHung !== undefined) &&
-      `Keel's main thread hung in ${inMainThread} of ${keel.length}`,
   ];
   const { problems, doubts } = judge(row);
   return [

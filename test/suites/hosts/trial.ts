@@ -27,7 +27,6 @@ export interface Round {
   /** Median of linearizable reads at the followers. */
   readMs?: number;
   snapshots?: number;
-  mainThreadHung?: boolean;
   renewals: number;
   failedRenewals: number;
   leasesLost: number;

@@ -1,31 +1,16 @@
-import fs from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import type { SyncCallback } from '../../util/env.js';
 import { fileNames } from '../../util/file-names.js';
 import { RingBuffer } from '../../util/ring-buffer.js';
-import type { InlinePolicy } from '../inline-policy.js';
 import { threadProgram } from '../thread-program.js';
-import type { DiskReport, DiskRunner, DiskShared } from './disk-runner.js';
-import {
-  diskRunner,
-  FAILED,
-  HEAD,
-  OP_FAIL,
-  OP_STOP,
-  OP_WRITE,
-  SLOT_COUNT,
-  SLOT_WIDTH,
-  TAIL,
-  WANT,
-} from './disk-runner.js';
+import type { DiskReport, DiskShared } from './disk-runner.js';
+import { diskRunner, HEAD, OP_STOP, OP_WRITE, SLOT_COUNT, SLOT_WIDTH, TAIL, WANT } from './disk-runner.js';
 import { diskWorker } from './disk-worker.js';
 
 /** Bytes of the shared data ring. */
 const DATA_BYTES = 1 << 20;
 /** Longer writes are split into parts of this size, so that the worker writes one part while the next is copied. */
 const WRITE_BYTES_MAX = 256 << 10;
-/** Most bytes that the main thread writes or syncs by itself, once the worker runs. */
-const INLINE_BYTES = 32 << 10;
 
 /** An operation that waits for room in the rings. */
 interface Waiting {
@@ -38,8 +23,8 @@ interface Waiting {
 
 /**
  * Passes operations from the main thread to a disk's worker through shared memory, and calls back in the order of the
- * calls. With an InlinePolicy, the main thread runs small batches itself while the worker has none, and the worker starts
- * only when it is needed.
+ * calls. The worker starts with the first operation. The main thread never waits for these operations, so a disk that hangs
+ * does not stop it.
  *
  * Shared memory costs a copy, a few stores and a futex call for each operation, and less CPU than messages: for a write
  * and fdatasync of 400 bytes (Node 20, two cores) 65 us against 72 to 75. The latency is 0.102 ms, against 0.051 ms in
@@ -47,16 +32,9 @@ interface Waiting {
  */
 export class DiskQueue {
   #worker: Worker | null = null;
-  #workerIsOnline = false;
-  readonly #policy: InlinePolicy | null;
-  /** Runner of the main thread. */
-  readonly #runner: DiskRunner;
-  /** Whether #runInline is scheduled, or is calling back. */
-  #inlineIsDue = false;
-  #inlineCallsBack = false;
   readonly #shared: DiskShared;
   readonly #data = Buffer.from(new SharedArrayBuffer(DATA_BYTES));
-  /** Operations put into the ring, as an int32. `#handOver` copies it to `control[TAIL]`. */
+  /** Operations put into the ring, as an int32. `publish` copies it to `control[TAIL]`. */
   #tail = 0;
   /** Total bytes put into the data ring, including gaps at its end. */
   #dataTail = 0;
@@ -64,22 +42,17 @@ export class DiskQueue {
   readonly #dataEnds = new Float64Array(SLOT_COUNT);
   readonly #waiting = new RingBuffer<Waiting>();
   readonly #callbacks = new RingBuffer<SyncCallback>();
-  /** Number of #callbacks up to the last one that the worker has to report. */
-  #handedOver = 0;
   /** Error that ended the worker. All operations fail with it. */
   #dead: Error | null = null;
   #onStopped: (() => void) | null = null;
 
-  constructor(options: { lossy: boolean; policy: InlinePolicy | null }) {
+  constructor(options: { lossy: boolean }) {
     this.#shared = {
       control: new Int32Array(new SharedArrayBuffer(64)),
       slots: new Float64Array(new SharedArrayBuffer(SLOT_COUNT * SLOT_WIDTH * 8)),
       data: new Uint8Array(this.#data.buffer),
       lossy: options.lossy,
     };
-    // The writes that a lossy disk holds back are in one thread's memory.
-    this.#policy = options.lossy ? null : options.policy;
-    this.#runner = diskRunner(fs, fileNames(fs), this.#shared);
   }
 
   /**
@@ -123,24 +96,14 @@ export class DiskQueue {
     }
   }
 
-  /**
-   * Starts the queued operations. Without a callback they can wait for the next publish().
-   * @param bytes unsynced bytes of the file, if the last operation is a sync
-   * @param requests requests that wait for that sync
-   */
-  publish(bytes = 0, requests = 0): void {
-    if (requests > 0) this.#policy?.queued(requests);
-    if (!this.#mayRunInline(bytes)) return this.#handOver();
-    if (bytes > INLINE_BYTES || !this.#policy!.loadIsLight) {
-      if (this.#workerIsOnline) return this.#handOver();
-      // The worker takes some 40 ms to start, far longer than this write.
-      this.#worker ??= this.#start();
-    }
-    if (this.#inlineIsDue) return;
-    this.#inlineIsDue = true;
-    // The caller sends its messages and responses first. A chain of callbacks must let the event loop turn.
-    if (this.#inlineCallsBack) setImmediate(this.#runInline);
-    else process.nextTick(this.#runInline);
+  /** Starts the queued operations. Without a callback they can wait for the next publish(). */
+  publish(): void {
+    this.#worker ??= this.#start();
+    // A pending callback keeps the process alive.
+    this.#worker.ref();
+    if (this.#dead !== null) setImmediate(() => this.#failAll());
+    this.#wakeWorker();
+    if (this.#waiting.length > 0) this.#drain();
   }
 
   /** Ends the worker after all queued operations. */
@@ -152,48 +115,7 @@ export class DiskQueue {
     }
     this.#onStopped = cb;
     this.push(OP_STOP, 0, 0, 0, null, null);
-    this.#handOver();
-  }
-
-  /** Whether the worker has finished and reported everything, and the rest is quickly done. */
-  #mayRunInline(unsynced = 0): boolean {
-    const isBusy = this.#handedOver > 0 || this.#waiting.length > 0;
-    if (this.#policy === null || isBusy || this.#dead !== null) return false;
-    const { control } = this.#shared;
-    const head = Atomics.load(control, HEAD);
-    // Only the worker knows which files have failed.
-    if (head !== control[TAIL] || Atomics.load(control, FAILED) === 1) return false;
-    // In a full ring, #dataStart of the first operation is overwritten.
-    if (((this.#tail - head) | 0) === SLOT_COUNT) return false;
-    const bytes = Math.max(unsynced, this.#dataTail - this.#dataStart(head));
-    return bytes <= (this.#workerIsOnline ? INLINE_BYTES : WRITE_BYTES_MAX) && this.#policy.diskIsFast;
-  }
-
-  readonly #runInline = (): void => {
-    this.#inlineIsDue = false;
-    // A later publish() may have handed everything over, and a later write may be large.
-    if (this.#handedOver === this.#callbacks.length) return;
-    if (!this.#mayRunInline()) return this.#handOver();
-    const head = this.#shared.control[TAIL]!;
-    for (let at = head; at !== this.#tail; at = (at + 1) | 0) this.#runner.run(at);
-    const reports = this.#runner.finish();
-    // The worker never sees these operations, so their places are used again.
-    this.#tail = head;
-    this.#dataTail = this.#dataStart(head);
-    for (const [file, failure] of this.#runner.failures) this.pushJson(OP_FAIL, file, failure);
-    this.#inlineCallsBack = true;
-    for (const report of reports) this.#complete(report);
-    this.#inlineCallsBack = false;
-  };
-
-  #handOver(): void {
-    this.#worker ??= this.#start();
-    // A pending callback keeps the process alive.
-    this.#worker.ref();
-    this.#handedOver = this.#callbacks.length;
-    if (this.#dead !== null) setImmediate(() => this.#failAll());
-    this.#wakeWorker();
-    if (this.#waiting.length > 0) this.#drain();
+    this.publish();
   }
 
   #wakeWorker(): void {
@@ -211,9 +133,6 @@ export class DiskQueue {
       env: {},
       trackUnmanagedFds: false,
       resourceLimits: { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64, stackSizeMb: 1 },
-    });
-    worker.on('online', () => {
-      this.#workerIsOnline = true;
     });
     worker.on('message', (report: DiskReport | DiskReport[]) => this.#onReport(report));
     worker.on('error', (err: Error) => this.#onDeath(err));
@@ -289,15 +208,14 @@ export class DiskQueue {
   }
 
   #onReport(report: DiskReport | DiskReport[]): void {
-    if (this.#waiting.length > 0) this.#handOver();
+    if (this.#waiting.length > 0) this.publish();
     if (Array.isArray(report)) for (const one of report) this.#complete(one);
     else this.#complete(report);
-    if (this.#handedOver === 0 && this.#waiting.length === 0 && this.#onStopped === null) this.#worker?.unref();
+    if (this.#callbacks.length === 0 && this.#waiting.length === 0 && this.#onStopped === null) this.#worker?.unref();
   }
 
   #complete(report: DiskReport): void {
     if (typeof report === 'number' && report < 0) {
-      this.#policy?.synced(-report, this.#inlineCallsBack);
       this.#callBack(null, -report);
     } else if (typeof report === 'number') {
       for (let i = 0; i < report; i++) this.#callBack(null);
@@ -308,7 +226,6 @@ export class DiskQueue {
   }
 
   #callBack(err: Error | null, diskMs?: number): void {
-    if (this.#handedOver > 0) this.#handedOver--;
     this.#callbacks.shift()!(err, diskMs);
   }
 

@@ -8,7 +8,6 @@ import type { FileNames } from '../../util/file-names.js';
  *   control[TAIL]     operations published, modulo 2^32   written by main, waited on by the worker
  *   control[HEAD]     operations run                      written by the worker
  *   control[WANT]     1: main has more operations, and waits for a report when there is room
- *   control[FAILED]   1: an operation has failed
  *
  *   slot: op | file descriptor | a | b | position in data | bytes of data
  */
@@ -34,12 +33,9 @@ export interface DiskFailure {
 export const TAIL = 0;
 export const HEAD = 1;
 export const WANT = 2;
-export const FAILED = 3;
 export const SLOT_COUNT = 512;
 export const SLOT_WIDTH = 6;
 
-/** data = JSON of the DiskFailure that the file has met in the other thread */
-export const OP_FAIL = 1;
 /** a = offset in the file */
 export const OP_WRITE = 2;
 /** a = length */
@@ -59,8 +55,6 @@ export const OP_AFTER = 9;
 export const OP_STOP = 10;
 
 export interface DiskRunner {
-  /** First error of each open file that has one. */
-  readonly failures: ReadonlyMap<number, DiskFailure>;
   /** Runs the operation with this number. @returns false for OP_STOP */
   run(at: number): boolean;
   /** Ends a batch: does the sync that still waits. @returns the batch's reports */
@@ -68,13 +62,14 @@ export interface DiskRunner {
 }
 
 /**
- * Runs operations of the ring by synchronous calls, in either thread. Syncs wait while the next operation is for the same
+ * Runs operations of the ring by synchronous calls. Syncs wait while the next operation is for the same
  * file, so that one fdatasync serves several.
  *
  * The worker gets this function as source text: it may use nothing from outside but types.
  */
-export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, data, lossy }: DiskShared): DiskRunner {
+export function diskRunner(fs: typeof Fs, names: FileNames, { slots, data, lossy }: DiskShared): DiskRunner {
   const slotCount = slots.length / 6;
+  /** First error of each open file that has one. */
   const failures = new Map<number, DiskFailure>();
   /** Changes of each file that a lossy disk keeps until its sync. */
   const held = new Map<number, (() => void)[]>();
@@ -103,7 +98,6 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, da
     } catch (err) {
       const { message, code = 'EIO', syscall = '' } = err as Partial<DiskFailure>;
       failures.set(fd, { message: String(message), code, syscall });
-      Atomics.store(control, 3, 1);
     }
   };
   const change = (fd: number, body: () => void): void => {
@@ -146,9 +140,6 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, da
     // Only writes, truncations and syncs of the same file can share its fdatasync.
     if (fd !== waitingFile || op < 2 || op > 4) settle();
     switch (op) {
-      case 1:
-        failures.set(fd, json(start, length) as DiskFailure);
-        return true;
       case 2:
         write(fd, a, data, start, length);
         return true;
@@ -193,5 +184,5 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, da
     reports = [];
     return all;
   };
-  return { failures, run, finish };
+  return { run, finish };
 }

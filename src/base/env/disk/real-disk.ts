@@ -3,7 +3,6 @@ import { hostname, uptime } from 'node:os';
 import { dirname } from 'node:path';
 import type { BulkFile, Disk, DiskFile, FileIdentity, IoCallback, LockMode, Unlock } from '../../util/env.js';
 import { fileNames } from '../../util/file-names.js';
-import type { InlinePolicy } from '../inline-policy.js';
 import { RealBulkFile } from './bulk-file.js';
 import { DiskQueue } from './disk-queue.js';
 import { lockFile } from './file-lock.js';
@@ -17,20 +16,16 @@ export interface RealDiskOptions {
    * names, nor writes to closed files. Default: whether KEEL_TEST_LOSSY_DISK is 1.
    */
   readonly lossy?: boolean;
-  /** Lets the main thread run small queued operations itself, when this policy agrees. Default: never. */
-  readonly inline?: InlinePolicy | null;
 }
 
 /** The machine's file system. Queued operations of all files share one DiskQueue, whose thread stop() ends. */
 export class RealDisk implements Disk {
   readonly #queue: DiskQueue;
   readonly #lossy: boolean;
-  readonly #inline: InlinePolicy | null;
 
   constructor(options: RealDiskOptions = {}) {
     this.#lossy = options.lossy ?? process.env.KEEL_TEST_LOSSY_DISK === '1';
-    this.#inline = options.inline ?? null;
-    this.#queue = new DiskQueue({ lossy: this.#lossy, policy: this.#inline });
+    this.#queue = new DiskQueue({ lossy: this.#lossy });
   }
 
   mkdirp(dir: string): void {
@@ -128,10 +123,6 @@ export class RealDisk implements Disk {
 
   lock(path: string, mode: LockMode): Unlock | null {
     return lockFile(path, mode);
-  }
-
-  keepThreadFree(): void {
-    this.#inline?.pause();
   }
 
   /** Ends the worker thread after all queued operations. Close all files before. */

@@ -19,8 +19,6 @@ export class RealFile implements DiskFile {
   #path: string;
   #size: number;
   #closed = false;
-  /** Bytes written since the last sync. */
-  #unsynced = 0;
   #held: Held[] = [];
   /** Whether the queue has had an operation of this file. */
   #wasQueued = false;
@@ -46,7 +44,6 @@ export class RealFile implements DiskFile {
     this.#queue.write(this.#fd, offset, chunks);
     let end = offset;
     for (const chunk of chunks) end += chunk.length;
-    this.#unsynced += end - offset;
     if (end > this.#size && end > offset) this.#size = end;
   }
 
@@ -56,7 +53,7 @@ export class RealFile implements DiskFile {
     this.#size = length;
   }
 
-  sync(cb: SyncCallback, note?: SyncNote, requests = 1): void {
+  sync(cb: SyncCallback, note?: SyncNote): void {
     this.#ready();
     if (note === undefined) {
       this.#queue.push(OP_SYNC, this.#fd, -1, 0, null, cb);
@@ -67,8 +64,7 @@ export class RealFile implements DiskFile {
       this.#queue.push(OP_SYNC, this.#fd, file.#fd, note.offset, note.bytes, cb);
       file.#size = Math.max(file.#size, note.offset + note.bytes.length);
     }
-    this.#queue.publish(this.#unsynced, requests);
-    this.#unsynced = 0;
+    this.#queue.publish();
   }
 
   flushed(cb: IoCallback): void {

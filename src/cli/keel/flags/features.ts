@@ -160,8 +160,8 @@ export const OWN = group('Keel', [
     'inline-sync',
     'bool',
     'true',
-    'Under light load on a fast disk, sync the log in the main thread: faster writes, but reads wait if the disk hangs.',
-    { option: 'inlineSync' },
+    'Sync the log in the main thread.',
+    { inert: 'a thread of its own always syncs the log' },
   ],
   [
     'memory-budget',

@@ -242,8 +242,6 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   leaseRenew(id: bigint, ctx: CallContext, done: Completion<{ ttl: number }>): void {
-    // A renewal needs no disk here, and its client would not move to another member if this one froze in a sync.
-    this.inside.env.disk.keepThreadFree?.();
     this.#gate.toRenew(id, ctx, done, () => this.#renew(id, ctx, done));
   }
 

@@ -310,7 +310,7 @@ export class Wal {
       }
       this.#append();
     }
-    this.#finish(sync, cb, promised, entries.length);
+    this.#finish(sync, cb, promised);
   }
 
   /** Calls back after all saves so far have called back, which may be at once. It works during and after a close too. */
@@ -456,7 +456,7 @@ export class Wal {
   }
 
   /** @param promised term or vote changed: both slots of the mark must be durable before the callback */
-  #finish(sync: boolean, cb: IoCallback, promised = false, entries = 0): void {
+  #finish(sync: boolean, cb: IoCallback, promised = false): void {
     if (sync && promised) {
       this.#expect(null);
       this.#file.sync(this.#onDone, this.#noteTwice());
@@ -464,7 +464,7 @@ export class Wal {
       this.#mark.sync(this.#onDone);
     } else {
       this.#expect(cb);
-      if (sync) this.#file.sync(this.#onDone, this.#note(), entries);
+      if (sync) this.#file.sync(this.#onDone, this.#note());
       else this.#file.flushed(this.#onDone);
     }
     if (this.#offset >= this.#segmentBytes) this.#cut();

@@ -1,14 +1,13 @@
 // @module-tag extended
 import { spawn } from 'node:child_process';
-import fs, { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { diskRunner } from '../../../../src/base/env/disk/disk-runner.js';
 import { diskWorker } from '../../../../src/base/env/disk/disk-worker.js';
 import { RealDisk } from '../../../../src/base/env/disk/real-disk.js';
-import { InlinePolicy } from '../../../../src/base/env/inline-policy.js';
 import { threadProgram } from '../../../../src/base/env/thread-program.js';
 import type { DiskFile } from '../../../../src/base/util/env.js';
 import { fileNames } from '../../../../src/base/util/file-names.js';
@@ -24,19 +23,13 @@ beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'keel-disk-'));
 });
 afterEach(async () => {
-  vi.restoreAllMocks();
   for (const disk of disks.splice(0)) await new Promise<void>((done) => disk.stop(done));
   // Some tests leave files open, whose folder Windows does not remove.
   await rm(dir, { recursive: true }).catch((err) => expect(isWindows, err.message).toBe(true));
 });
 
-/** A policy that does not depend on this machine's disk and load. */
-function inlineIf(agrees: () => boolean): InlinePolicy {
-  return Object.defineProperties(new InlinePolicy(), { diskIsFast: { get: agrees }, loadIsLight: { value: true } });
-}
-
-function makeDisk(lossy = false, inline: InlinePolicy | null = null): RealDisk {
-  const disk = new RealDisk({ lossy, inline });
+function makeDisk(lossy = false): RealDisk {
+  const disk = new RealDisk({ lossy });
   disks.push(disk);
   return disk;
 }
@@ -103,15 +96,9 @@ describe('synchronous calls of the disk', () => {
   });
 });
 
-const coin = new Rng(3);
-
-describe.each([
-  ['the worker', null],
-  ['the main thread', inlineIf(() => true)],
-  ['either thread', inlineIf(() => coin.chance(3, 4))],
-])('queued calls of a file, in %s,', (_, policy) => {
+describe('queued calls of a file', () => {
   test('call back later and in order, with the bytes written', async () => {
-    const disk = makeDisk(false, policy);
+    const disk = makeDisk();
     const file = disk.open(join(dir, 'f'), { create: true });
     const order: number[] = [];
     file.write(0, [Buffer.from('ab'), Buffer.from('cd')]);
@@ -130,7 +117,7 @@ describe.each([
   });
 
   test('rename, sync the folder and write a note in order', async () => {
-    const disk = makeDisk(false, policy);
+    const disk = makeDisk();
     const mark = disk.open(join(dir, 'mark'), { create: true });
     const file = disk.open(join(dir, '0.tmp'), { create: true });
     file.write(0, [Buffer.from('x')]);
@@ -155,7 +142,7 @@ describe.each([
 
   test('replace a file by a rename', async () => {
     writeFileSync(join(dir, 'final'), 'old');
-    const file = makeDisk(false, policy).open(join(dir, 'part'), { create: true });
+    const file = makeDisk().open(join(dir, 'part'), { create: true });
     file.write(0, [Buffer.from('new')]);
     file.rename(join(dir, 'final'));
     await closed(file);
@@ -163,7 +150,7 @@ describe.each([
   });
 
   test('may exceed the size of the rings, in number and in bytes', async () => {
-    const disk = makeDisk(false, policy);
+    const disk = makeDisk();
     const file = disk.open(join(dir, 'f'), { create: true });
     const rng = new Rng(7);
     const want = Buffer.alloc(12_000_000);
@@ -197,7 +184,7 @@ describe.each([
   });
 
   test('all fail after a failed operation of the file, but not those of other files', async () => {
-    const disk = makeDisk(false, policy);
+    const disk = makeDisk();
     const file = disk.open(join(dir, 'f'), { create: true });
     const other = disk.open(join(dir, 'g'), { create: true });
     file.write(0, [Buffer.from('x')]);
@@ -215,7 +202,7 @@ describe.each([
   });
 
   test('fail after another file, if told so by after()', async () => {
-    const disk = makeDisk(false, policy);
+    const disk = makeDisk();
     const file = disk.open(join(dir, 'f'), { create: true });
     const next = disk.open(join(dir, '1.tmp'), { create: true });
     next.after(file);
@@ -228,7 +215,7 @@ describe.each([
   });
 
   test('write no note after a failed sync', async () => {
-    const disk = makeDisk(false, policy);
+    const disk = makeDisk();
     const mark = disk.open(join(dir, 'mark'), { create: true });
     const file = disk.open(join(dir, 'f'), { create: true });
     file.rename(`${dir}/${'n'.repeat(300)}`);
@@ -241,7 +228,7 @@ describe.each([
   });
 
   test('keep their order over many turns, also if callbacks queue more', async () => {
-    const disk = makeDisk(false, policy);
+    const disk = makeDisk();
     const file = disk.open(join(dir, 'f'), { create: true });
     const rng = new Rng(11);
     const want = Buffer.alloc(100_000);
@@ -272,7 +259,7 @@ describe.each([
   });
 
   test('do not fail for a closed file that had the same descriptor', async () => {
-    const disk = makeDisk(false, policy);
+    const disk = makeDisk();
     const file = disk.open(join(dir, 'f'), { create: true });
     file.rename(`${dir}/${'n'.repeat(300)}`);
     await expect(synced(file)).rejects.toMatchObject({ code: TOO_LONG });
@@ -281,50 +268,10 @@ describe.each([
   });
 });
 
-describe('disk writes on the main thread', () => {
-  const open = (): DiskFile =>
-    makeDisk(
-      false,
-      inlineIf(() => true),
-    ).open(join(dir, 'f'), { create: true });
-
-  test('syncs a small write before its callback, and leaves a large one to the worker', async () => {
-    const sync = vi.spyOn(fs, 'fdatasyncSync');
-    const file = open();
-    file.write(0, [Buffer.alloc(100)]);
-    expect(await new Promise((done) => file.sync(() => done(sync.mock.calls.length)))).toBe(1);
-    file.write(0, [Buffer.alloc(300_000)]);
-    await flushed(file);
-    await synced(file);
-    expect(sync).toHaveBeenCalledTimes(1);
-    await synced(file);
-    expect(sync).toHaveBeenCalledTimes(2);
-  });
-
-  test('tells the worker of a failed fdatasync, so that none is retried', async () => {
-    vi.spyOn(fs, 'fdatasyncSync').mockImplementationOnce(() => {
-      throw Object.assign(new Error('i/o error'), { code: 'EIO' });
-    });
-    const file = open();
-    await expect(synced(file)).rejects.toMatchObject({ code: 'EIO' });
-    file.write(0, [Buffer.alloc(300_000)]);
-    await expect(synced(file)).rejects.toMatchObject({ code: 'EIO' });
-    expect(statSync(file.path).size).toBe(0);
-  });
-
-  test('lets the event loop turn during a chain of syncs', async () => {
-    const file = open();
-    let turned = false;
-    setImmediate(() => (turned = true));
-    await new Promise<void>((done) => file.sync(() => file.sync(() => done())));
-    expect(turned).toBe(true);
-  });
-});
-
 test('the disk thread uses nothing from outside its functions', () => {
   // The thread gets only the text of these functions, so names from their modules would be undefined there.
   const text = `${diskWorker}${diskRunner}`;
-  for (const name of ['OP_', 'SLOT_', 'TAIL', 'HEAD', 'WANT', 'FAILED', '__vite', '__name', 'import'])
+  for (const name of ['OP_', 'SLOT_', 'TAIL', 'HEAD', 'WANT', '__vite', '__name', 'import'])
     expect(text).not.toContain(name);
 });
 

@@ -78,12 +78,6 @@ describe('a save', () => {
     ]);
   });
 
-  test('tells the disk how many entries wait for its sync', () => {
-    const { disk, save } = votedLog();
-    save(null, [entry(2, 2), entry(3, 2), entry(4, 2)]);
-    expect(disk.loads.at(-1)).toBe(3);
-  });
-
   test('records the duration of its sync in seconds, if the disk reports one', () => {
     const disk = new WatchedDisk();
     const wal = Wal.create(disk, DIR, IDENTITY);

@@ -11,8 +11,6 @@ export class WatchedDisk extends SimDisk {
   readonly reads: number[] = [];
   /** Changes that are not queued, such as `write 0.tmp 0+88`, `sync wal.synced` or `fsync /data`. */
   readonly steps: string[] = [];
-  /** Number of requests that each queued sync named. */
-  readonly loads: (number | undefined)[] = [];
   readonly openFiles = new Set<DiskFile>();
   /** Runs before each step, and may throw in its place. */
   beforeStep: (step: string) => void = () => {};
@@ -59,10 +57,6 @@ export class WatchedDisk extends SimDisk {
     file.syncSync = () => {
       this.#step(`sync ${name}`);
       plain.syncSync.call(file);
-    };
-    file.sync = (cb, note, requests) => {
-      this.loads.push(requests);
-      plain.sync.call(file, cb, note, requests);
     };
     file.close = (cb) => {
       this.openFiles.delete(file);
