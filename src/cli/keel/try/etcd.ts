@@ -15,10 +15,10 @@ export interface EndpointStatus extends StatusResult {
 
 const PAGE_TIMEOUT_MS = 5000;
 
-/** A hash delays the writes of the member that computes it, so a follower is preferred. @returns its endpoint */
-export function referenceAmong(statuses: readonly EndpointStatus[]): string {
+/** A hash delays the writes of the member that computes it, so a follower is preferred. */
+export function referenceAmong(statuses: readonly EndpointStatus[]): EndpointStatus {
   const follower = statuses.find(({ header, leader }) => header.memberId !== leader);
-  return (follower ?? (statuses[0] as EndpointStatus)).endpoint;
+  return follower ?? (statuses[0] as EndpointStatus);
 }
 
 /** The cluster under trial, as its endpoints show it. */
@@ -38,8 +38,8 @@ export class Etcd {
     return { ...(await this.client.maintenance.status(endpoint)), endpoint };
   }
 
-  /** Picks the endpoint to compare with among those that answer now. @throws the error of an endpoint if none does */
-  async referenceEndpoint(): Promise<string> {
+  /** Picks the member to compare with among those that answer now. @throws the error of an endpoint if none does */
+  async referenceMember(): Promise<EndpointStatus> {
     const results = await Promise.allSettled(this.endpoints.map((endpoint) => this.status(endpoint)));
     const statuses = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     if (statuses.length === 0) throw (results[0] as PromiseRejectedResult).reason;

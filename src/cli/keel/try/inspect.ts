@@ -56,7 +56,7 @@ export async function inspect(etcd: Etcd, directory: TrialDirectory): Promise<Fa
     clusterId: header.clusterId,
     members,
     statuses,
-    referenceEndpoint: referenceAmong(statuses),
+    referenceEndpoint: referenceAmong(statuses).endpoint,
     raftIndex: Math.max(...statuses.map(({ raftIndex }) => raftIndex)),
     dbSize: Math.max(...statuses.map(({ dbSize }) => dbSize)),
     dbSizeInUse: Math.max(...statuses.map(({ dbSizeInUse }) => dbSizeInUse)),

@@ -1,6 +1,7 @@
 import { formatDurationMs } from '../../../base/go/duration.js';
 import { hex } from '../../../base/util/hex.js';
 import { formatBytes } from '../../ctl/format-bytes.js';
+import { PREFETCH_FROM_BYTES } from './comparisons.js';
 import type { Plan } from './events.js';
 import type { Facts } from './inspect.js';
 import { LEARNER_NAME, needsOf } from './inspect.js';
@@ -12,6 +13,8 @@ export interface PlanOptions {
   readonly durationMs: number;
   readonly compareIntervalMs: number;
 }
+
+const PREFETCH = ' To keep that short, it first sends a snapshot, which brings the database into its memory.';
 
 export function versionsOf({ statuses }: Facts): string[] {
   return [...new Set(statuses.map(({ version }) => version))];
@@ -41,7 +44,8 @@ export function planOf(facts: Facts, { dataDir, advertisePeerUrls, durationMs, c
     ],
     costs: [
       `The leader sends its log or its database of ${formatBytes(dbSize)} once, and then every write.`,
-      'For each comparison one member reads its whole database, which delays its writes. The pauses are 50 times as long or more.',
+      'For each comparison one member, preferably a follower, reads its whole database. The pauses are 50 times as long or more.',
+      `That member's writes wait meanwhile, as for etcdctl endpoint hashkv.${dbSize > PREFETCH_FROM_BYTES ? PREFETCH : ''}`,
       "The learner takes the cluster's room for a learner, which by default is one.",
       "If etcd's corruption check is on, it logs that the learner gives it no hash.",
     ],

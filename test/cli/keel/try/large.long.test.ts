@@ -12,7 +12,8 @@ test("keel try agrees with a database above Keel's default quota", {
 }, async () => {
   const { cluster, traffic, trial, moveLeader, expectNoTrace } = await busyCluster('etcd-3.7', 3, [
     ...[`--quota-backend-bytes=${2 * DEFAULT_QUOTA_BYTES}`, '--snapshot-count=100', '--snapshot-catchup-entries=50'],
-    ...['--corrupt-check-time=20s', '--compact-hash-check-time=20s'],
+    // etcd's own periodic hashes and compactions would otherwise stall its writes, with or without a trial.
+    ...['--corrupt-check-time=1h', '--compaction-batch-limit=10', '--compaction-sleep-interval=100ms'],
   ]);
   await traffic.pause();
   const root = cluster.connect(cluster.endpoints[0] as string);
