@@ -1,13 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Kv, LogRevision, ModelState, OpRecord, Violation } from '../../../src/sim/checkers/index.js';
-import {
-  applyEvents,
-  checkHistory,
-  checkSameLogs,
-  checkWatch,
-  emptyModel,
-} from '../../../src/sim/checkers/index.js';
+import { applyEvents, checkHistory, checkSameLogs, checkWatch, emptyModel } from '../../../src/sim/checkers/index.js';
 import type { Served } from '../chaos/served.js';
 import { upTo } from '../chaos/up-to.js';
 import { Watchers } from '../chaos/watchers.js';
