@@ -15,6 +15,11 @@ let handle: (request: IncomingMessage, response: ServerResponse, peer: Peer) => 
 let listener: Listener;
 let client: HttpApiClient;
 
+function clientWith(timeoutMs: number): HttpApiClient {
+  const connect = () => listener.connect({ certificate: USER });
+  return new HttpApiClient({ server: 'https://127.0.0.1', connect, timeoutMs });
+}
+
 beforeEach(async () => {
   const own = makeCertificate({ commonName: 'kube', hosts: ['127.0.0.1'] });
   const api = {
@@ -33,8 +38,7 @@ beforeEach(async () => {
     maxConnections: 0,
   });
   await listener.listen();
-  const connect = () => listener.connect({ certificate: USER });
-  client = new HttpApiClient({ server: 'https://127.0.0.1', connect, timeoutMs: 300 });
+  client = clientWith(60_000);
 });
 afterEach(async () => {
   client.close();
@@ -90,6 +94,8 @@ describe('an in-process client', () => {
 
   it('gives up on a server that does not answer', async () => {
     handle = () => {};
+    client.close();
+    client = clientWith(300);
     await expect(client.raw('GET', '/slow')).rejects.toThrow('no answer to GET /slow in time');
   });
 });
