@@ -29,7 +29,7 @@ export function needsSystem(need: Need): TestOptions {
 const FILES: Readonly<Record<Need, readonly string[]>> = {
   linux: ['kube/node/process/', 'kube/node/network/service-proxy', 'cli/keel/journal', 'e2e/soak', 'interop/patroni'],
   posix: [
-    'storage/wal/kill',
+    'store/storage/wal/kill',
     'docs/',
     'cluster/supervisor',
     'cluster/left-behind',
