@@ -16,7 +16,12 @@ import { runTrial } from './trial.js';
 import { messageOf } from './trial-error.js';
 
 const OWN_FLAGS: readonly FlagSpec[] = [
-  flag('for', 'duration', '0', 'leave this long after the learner has caught up (default: at Ctrl-C)'),
+  flag(
+    'for',
+    'duration',
+    '0',
+    'leave this long after catching up, but not before the first comparison (default: at Ctrl-C)',
+  ),
   flag('yes', 'bool', 'false', 'do not ask for a confirmation', 'y'),
   flag('data-dir', 'string', 'keel-try.etcd', 'directory for the copy of the data; give a later run the same one'),
   flag('compare-interval', 'duration', '1m', 'shortest pause between two comparisons of the hashes'),

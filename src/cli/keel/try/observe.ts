@@ -67,7 +67,9 @@ export async function observe(parts: ObserveParts, { referenceEndpoint }: Facts)
     }
   };
   let isOver = false;
+  let hasCompared = false;
   const comparing = comparisons.run(options.compareIntervalMs, end.signal, (result) => {
+    hasCompared = true;
     if (!isOver) output.emit({ type: 'comparison', ...result });
   });
   const finished = Promise.all([keepMeasuring(), comparing]);
@@ -79,7 +81,8 @@ export async function observe(parts: ObserveParts, { referenceEndpoint }: Facts)
     ending = endingOf(parts);
     if (learner.votes)
       ending ??= 'Somebody has promoted the learner. It leaves, so that the quorum does not depend on it.';
-    if (performance.now() >= deadline) ending ??= 'The time of --for is over.';
+    // The first comparison of a large database can take longer than the whole trial was meant to.
+    if (hasCompared && performance.now() >= deadline) ending ??= 'The time of --for is over.';
   }
   output.step(ending);
   end.abort();

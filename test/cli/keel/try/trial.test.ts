@@ -11,7 +11,10 @@ import { AGREED, busyCluster, startTrial } from '../../../support/trial/fixture.
 import { LONG_TIMEOUTS } from '../../../support/trial/secure-etcd.js';
 import { until } from '../../../support/until.js';
 
-describe('keel try', needs('etcd', 'etcd-3.6', 'etcd-3.7'), () => {
+/** The pause after a comparison is 50 times as long as that comparison, which a busy machine can delay by seconds. */
+const NEXT_COMPARISONS_MS = 400_000;
+
+describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_000 }, () => {
   // With a short log the learner gets a snapshot. etcd 3.5 always keeps 5,000 entries, so there it replays the log.
   const SHORT_LOG = ['--snapshot-count=5', '--snapshot-catchup-entries=2'];
 
@@ -25,7 +28,7 @@ describe('keel try', needs('etcd', 'etcd-3.6', 'etcd-3.7'), () => {
     await running.printed(AGREED);
     expect((await cluster.members()).filter(({ isLearner }) => isLearner)).toMatchObject([{ name: 'keel-try' }]);
     await moveLeader();
-    await running.printed(AGREED, running.stdout.split(AGREED).length + 2);
+    await running.printed(AGREED, running.stdout.split(AGREED).length + 1, NEXT_COMPARISONS_MS);
     const wasAskedForHash = () => cluster.processes.some((member) => member.log().includes('keel try gives no hash'));
     await until(wasAskedForHash);
 
