@@ -68,12 +68,13 @@ function differencesOf(facts: Facts, { disputes }: Findings): string[] {
 function stepsOf({ members, statuses, isOfKubernetes }: Facts, memoryBudget: number): string[] {
   const leader = statuses[0]?.leader;
   const names = members.toSorted((a, b) => Number(a.id === leader) - Number(b.id === leader)).map(({ name }) => name);
+  const compare = names.length > 1 ? ' && keelctl endpoint hashkv --cluster --compare' : '';
   const order = names.length > 1 ? `one at a time, in the order ${names.join(', ')}` : `which is only ${names[0]}`;
   return [
     `Read docs/store/migrating.md${isOfKubernetes ? ', and docs/deploy/kubeadm.md if kubeadm has made this cluster' : ''}.`,
     'Update etcd to its newest patch release, and save a snapshot: etcdctl snapshot save before.db',
     `Stop a member, and start it again as: keel server ITS-FLAGS --import-etcd-data --memory-budget=${memoryBudget / 2 ** 20}MiB`,
-    'Check the cluster: keelctl endpoint health --cluster && keelctl endpoint hashkv --cluster --compare',
+    `Check the cluster: keelctl endpoint health --cluster${compare}`,
     `Do steps 3 and 4 for each member, ${order}.${members.length < 3 ? ' The cluster is down during each restart.' : ''}`,
   ];
 }
