@@ -1,5 +1,5 @@
 /**
- * Files of a backup, built by hand as docs/internals/backup-layout.md describes them. Unless a test says otherwise, the entry at
+ * Files of a backup, built by hand as docs/internals/backup.md describes them. Unless a test says otherwise, the entry at
  * index N is a put that makes the revision 100 + N, at the Unix time of 10 N seconds.
  */
 import { crc32c } from '../../../../src/base/util/crc32c.js';

@@ -3,7 +3,7 @@ import type { StoredObject } from '../../../../base/util/object-store.js';
 import type { Entry } from '../../../raft/index.js';
 
 /*
- * Names of the files in a destination. docs/internals/backup-layout.md describes them and their bytes.
+ * Names of the files in a destination. docs/internals/backup.md describes them and their bytes.
  *
  *   v2/HISTORY/log/MARK-FIRST-SIZE-CRC[.resumed].log[.age]      MARK is INDEX-REVISION-EARLIEST-TIME-LINK
  *   v2/HISTORY/snapshots/MARK-RANDOM.snap[.age]
