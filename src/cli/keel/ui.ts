@@ -1,15 +1,11 @@
 /** `keel ui URL...`: the page of a member, for an etcd, which has none. */
 
-import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
-import { createServer, request } from 'node:http';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { trustIn } from '../../base/pki/authorities.js';
-import { connectTls } from '../../base/pki/x509/connect.js';
 import { PageFile } from '../../base/util/page-file.js';
 import { outliveReaders } from '../closed-pipes.js';
+import { requestMember } from '../member-request.js';
 
 const USAGE = `Usage:
 
@@ -58,7 +54,10 @@ async function membersOf(urls: readonly string[]): Promise<readonly string[]> {
   const reasons: string[] = [];
   for (const url of urls) {
     try {
-      const response = await askForMembers(new URL('/v3/cluster/member/list', url));
+      const response = await requestMember(new URL('/v3/cluster/member/list', url), {
+        timeoutMs: ANSWER_MS,
+        body: '{}',
+      });
       // With authentication on, only users may see the members; the given URLs do then.
       const answer = (await json(response).catch(() => null)) as { members?: { clientURLs?: string[] }[] } | null;
       const advertised = (answer?.members ?? []).flatMap(({ clientURLs = [] }) => clientURLs);
@@ -69,20 +68,6 @@ async function membersOf(urls: readonly string[]): Promise<readonly string[]> {
     }
   }
   throw new Error(reasons.join('\n'));
-}
-
-/** `fetch` would verify the certificate by Node's rules, which are not those of Keel's other commands. */
-async function askForMembers(url: URL): Promise<IncomingMessage> {
-  const isTls = url.protocol === 'https:';
-  const to = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || (isTls ? 443 : 80)) };
-  const call = request({
-    method: 'POST',
-    path: url.pathname,
-    headers: { host: url.host },
-    signal: AbortSignal.timeout(ANSWER_MS),
-    createConnection: () => (isTls ? connectTls(to, trustIn(undefined)) : connect(to)),
-  });
-  return (await once(call.end('{}'), 'response'))[0];
 }
 
 function whyNot(url: string, { code = '', message }: NodeJS.ErrnoException): string {

@@ -1,13 +1,8 @@
-import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
-import { request } from 'node:http';
-import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { trustIn } from '../../../base/pki/authorities.js';
-import { connectTls } from '../../../base/pki/x509/connect.js';
 import { parseEndpoint } from '../../../client/endpoint.js';
 import type { KeelClient, StatusResult, TlsOptions } from '../../../client/index.js';
 import type { Context } from '../../ctl/context.js';
+import { requestMember } from '../../member-request.js';
 
 export interface EndpointStatus extends StatusResult {
   readonly endpoint: string;
@@ -60,19 +55,10 @@ export class Etcd {
   async page(endpoint: string, path: string): Promise<string | null> {
     const { target, secure } = parseEndpoint(endpoint, this.#tls !== undefined);
     if (!target.startsWith('dns:')) return null;
-    const { ca, insecureSkipVerify, ...identity } = this.#tls ?? {};
+    const scheme = (secure ?? this.#tls !== undefined) ? 'https' : 'http';
     try {
-      const url = new URL(`https://${target.slice('dns:'.length)}`);
-      const to = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || 443) };
-      const isTls = secure ?? this.#tls !== undefined;
-      const call = request({
-        path,
-        headers: { host: url.host },
-        signal: AbortSignal.timeout(PAGE_TIMEOUT_MS),
-        createConnection: () =>
-          isTls ? connectTls({ ...to, ...identity }, insecureSkipVerify ? null : trustIn(ca)) : connect(to),
-      });
-      const [response] = (await once(call.on('error', () => {}).end(), 'response')) as [IncomingMessage];
+      const url = new URL(`${scheme}://${target.slice('dns:'.length)}${path}`);
+      const response = await requestMember(url, { timeoutMs: PAGE_TIMEOUT_MS, tls: this.#tls });
       const body = await text(response);
       return response.statusCode === 200 ? body : null;
     } catch {

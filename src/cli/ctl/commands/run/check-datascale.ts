@@ -1,11 +1,6 @@
-import type { IncomingMessage } from 'node:http';
-import { get } from 'node:http';
-import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { Names } from '../../../../base/dns/name-lookup.js';
-import { trustIn } from '../../../../base/pki/authorities.js';
-import { connectTls } from '../../../../base/pki/x509/connect.js';
-import { canonicalHost } from '../../../../base/util/addresses.js';
+import { requestMember } from '../../../member-request.js';
 import { PROGRAM } from '../../about.js';
 import type { Context } from '../../context.js';
 import { Exit, Fail } from '../../fail.js';
@@ -69,17 +64,7 @@ async function residentBytes(context: Context, endpoint: string): Promise<number
   const secure = /^https:/.test(endpoint) || (tls !== undefined && !/^http:/.test(endpoint));
   const url = new URL(`${secure ? 'https' : 'http'}://${endpoint.replace(/^https?:\/\//, '')}/metrics`);
   const names = new Names();
-  const host = canonicalHost(url.hostname);
-  const to = { host, port: Number(url.port || (secure ? 443 : 80)), lookup: names.forSockets };
-  const { insecureSkipVerify, ...pem } = tls ?? {};
-  const socket = secure ? connectTls({ ...to, ...pem }, insecureSkipVerify ? null : trustIn(pem.ca)) : connect(to);
-  socket.setTimeout(context.timeoutMs, () => socket.destroy(new Error('i/o timeout')));
-  const response = new Promise<IncomingMessage>((resolve, reject) => {
-    get({ path: url.pathname, headers: { host: url.host }, createConnection: () => socket }, resolve).on(
-      'error',
-      reject,
-    );
-  });
+  const response = requestMember(url, { timeoutMs: context.timeoutMs, tls, lookup: names.forSockets });
   const metrics = await response.then(text).finally(() => names.close());
   return Number(MEMORY.exec(metrics)?.[1] ?? 0);
 }
