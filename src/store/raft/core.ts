@@ -58,8 +58,6 @@ export class Core {
   pendingConfIndex = 0;
   /** Leader: some member may need an append. Sent when the next Ready is taken. */
   mustReplicate = false;
-  /** Leader: commit indexes travel with the next entries, unless a member waits or `heldIsDue`. */
-  holdsNotices = false;
   /** Leader: members without local clients get only the entries that the quorum needs from them, unless `heldIsDue`. */
   replicatesLazily = false;
   /** Leader: the next appends carry all that was held back. */
@@ -204,7 +202,7 @@ export class Core {
     return this.tracker.isVoter(this.id) && !this.log.hasPendingSnapshot && !this.withheld;
   }
 
-  /** Leader: tells `id` of commits at once for an election timeout, since a client waits there. */
+  /** Leader: sends `id` everything at once for an election timeout, since a client waits there. */
   waits(id: NodeId): void {
     const p = this.tracker.get(id);
     if (p === undefined) return;

@@ -34,7 +34,7 @@ export class Progress {
   recentActive = false;
   /** Highest commit index sent. */
   sentCommit = 0;
-  /** Ticks left in which commits are sent at once, even without entries. */
+  /** Ticks left in which the member is not replicated lazily, since a client waits there. */
   waiting = 0;
   /** The member reported that no client watches or reads there. */
   hasNoLocalClients = false;

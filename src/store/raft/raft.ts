@@ -297,16 +297,6 @@ export class Raft {
   // --- holding back what nobody waits for ---
 
   /**
-   * Leader: holds back notices, the empty appends that only carry the commit index, while further entries are expected.
-   * Members with waiting clients (`waits`) still get them at once.
-   */
-  holdNotices(hold: boolean): void {
-    if (hold === this.#core.holdsNotices) return;
-    this.#core.holdsNotices = hold;
-    this.#core.mustReplicate = true;
-  }
-
-  /**
    * Leader: holds back the commit index from members without local clients, and also the entries if the last commit did not
    * need that member. Call `sendHeld` soon: if a member of the quorum stalls, nothing is committed before that or the next heartbeat.
    */

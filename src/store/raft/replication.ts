@@ -53,7 +53,7 @@ function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): bo
   // A member that is replicated lazily learns the commit index later, and then applies many entries in one turn.
   if (isReplicatedLazily(r, p)) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
   if (hasEntries) return sendAppend(r, p);
-  if (p.sentCommit >= r.log.committed || !isTold(r, p)) return false;
+  if (p.sentCommit >= r.log.committed) return false;
   // A probe needs its response, and a leader that leaves must learn who knows of the change.
   return sendAppend(r, p, { isNotice: p.state === ProgressState.Replicate && !r.isChanging });
 }
@@ -74,11 +74,6 @@ function lacksLittle(r: Core, p: Progress): boolean {
   let bytes = 0;
   for (let i = p.next; i <= r.log.lastIndex && bytes <= SMALL_PROBE_BYTES; i++) bytes += entryBytes(r.log.at(i));
   return bytes <= SMALL_PROBE_BYTES;
-}
-
-/** Whether a new commit index is worth a separate append, instead of waiting for the next entries. */
-function isTold(r: Core, p: Progress): boolean {
-  return !r.holdsNotices || r.heldIsDue || p.waiting > 0;
 }
 
 /** Whether `p` gets only what the quorum needs from it, since no client waits there. */

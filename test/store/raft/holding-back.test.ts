@@ -7,56 +7,6 @@ import { entries } from './support/solo.js';
 
 const waits = (d: Driver, id: bigint) => d.input((raft) => raft.waits(id));
 const sendHeld = (d: Driver) => d.input((raft) => raft.sendHeld());
-const notice = (id: number, index: number) => `1->${id} MsgApp term=1 prev=1/${index} commit=${index} needs-no-answer`;
-
-describe('a leader that holds notices back', () => {
-  /** Commits one more entry. @returns the messages that follow the commit */
-  function commit(d: Driver): string[] {
-    d.propose('a');
-    return d.ack(2, d.raft.lastIndex);
-  }
-
-  /** Entry 2 is committed, and nobody has been told. */
-  function holding(): Driver {
-    const d = leader();
-    d.input((raft) => raft.holdNotices(true));
-    expect(d.raft.hasUnsent).toBe(false);
-    expect(commit(d)).toEqual([]);
-    expect(d.raft.hasUnsent).toBe(true);
-    return d;
-  }
-
-  it('sends the commit index with the next entries', () => {
-    const d = holding();
-    expect(to(3, d.propose('b'))).toEqual(['1->3 MsgApp term=1 prev=1/2 commit=2 [1/3 b]']);
-    expect(d.raft.hasUnsent).toBe(false);
-  });
-
-  it('sends the notices when it stops holding them', () => {
-    expect(holding().input((raft) => raft.holdNotices(false))).toEqual([notice(2, 2), notice(3, 2)]);
-  });
-
-  it('sends them on request, and then holds the next ones', () => {
-    const d = holding();
-    expect(sendHeld(d)).toEqual([notice(2, 2), notice(3, 2)]);
-    expect(commit(d)).toEqual([]);
-  });
-
-  it('tells a member at which a client waits of each commit, for one election timeout', () => {
-    const d = holding();
-    expect(waits(d, 3n)).toEqual([notice(3, 2)]);
-    d.tick(9);
-    expect(commit(d)).toEqual([notice(3, 3)]);
-    d.tick();
-    expect(commit(d)).toEqual([]);
-  });
-
-  it('takes a read of a member for a client that waits there', () => {
-    expect(holding().step(K.ReadIndex, 3, { context: 5 })).toContain(notice(3, 2));
-  });
-
-  it('ignores that a client waits at a stranger', () => expect(waits(holding(), 9n)).toEqual([]));
-});
 
 describe('nothing counts as held back', () => {
   it('from members whose probes are not answered', () => expect(newLeader().raft.hasUnsent).toBe(false));
@@ -129,6 +79,27 @@ describe('a leader that replicates lazily', () => {
     const d = lazyLeader();
     d.propose('a');
     expect(act(d)).toEqual([`1->3 ${A}`]);
+  });
+
+  it('replicates lazily again one election timeout after a client has waited there', () => {
+    const d = lazyLeader();
+    waits(d, 3n);
+    d.tick(9);
+    expect(to(3, d.propose('a'))).toEqual([`1->3 ${A}`]);
+    d.tick();
+    expect(to(3, d.propose('b'))).toEqual([]);
+  });
+
+  it('takes a read of a member for a client that waits there', () => {
+    const d = lazyLeader();
+    d.propose('a');
+    expect(d.step(K.ReadIndex, 3, { context: 5 })).toContain(`1->3 ${A}`);
+  });
+
+  it('ignores that a client waits at a stranger', () => {
+    const d = lazyLeader();
+    d.propose('a');
+    expect(waits(d, 9n)).toEqual([]);
   });
 
   it('sends a change of the configuration to all', () => {

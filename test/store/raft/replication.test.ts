@@ -101,17 +101,11 @@ describe('a probe', () => {
   });
 
   it('asks for a response even if it carries only the commit index', () => {
-    const d = leader();
+    const d = leader({ voters: [1, 2, 3, 4, 5] });
     d.propose('a');
-    d.input((raft) => raft.holdNotices(true));
     d.ack(3, 2);
     unreachable(d);
-    expect(
-      to(
-        3,
-        d.input((raft) => raft.holdNotices(false)),
-      ),
-    ).toEqual(['1->3 MsgApp term=1 prev=1/2 commit=2']);
+    expect(to(3, d.ack(2, 2))).toEqual(['1->3 MsgApp term=1 prev=1/2 commit=2']);
   });
 
   it.each([

@@ -7,8 +7,6 @@ const GATHER_MS = 2;
 /** Number and bytes of queued proposals from which the next round does not wait either. */
 const GATHER_COUNT = 64;
 const GATHER_BYTES = 64 << 10;
-/** Mean gap between rounds, ms, below which the commit index is sent with the next round. */
-const CLOSE_MS = 2;
 /** Longest wait for the next round, before what was held back is sent alone. */
 const HOLD_MS = 5;
 /** Time after which a round goes to all members again, which also shows which of them are the fastest now. */
@@ -80,7 +78,6 @@ export class Pacer {
     this.#roundAt = now;
     this.#release.cancel();
     const raft = this.#raft;
-    raft.holdNotices(this.#gap < CLOSE_MS);
     raft.replicateLazily(this.#gap < this.#lazyGapMs);
     // If the last round is still in flight, a member of its quorum may have stalled.
     if (raft.lastIndex === raft.commitIndex && now - this.#fullRoundAt < FULL_ROUND_MS) return;

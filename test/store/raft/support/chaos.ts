@@ -33,7 +33,7 @@ export const ACTIONS = [
   'compact',
   'confChange',
   'transfer',
-  'notices',
+  'release',
   'lazy',
   'peerDown',
   'unreachable',
@@ -58,7 +58,7 @@ export const BASE_WEIGHTS: [Action, number][] = [
   ['apply', 5],
   ['applyAll', 8],
   ['read', 5],
-  ['notices', 3],
+  ['release', 3],
   ['lazy', 4],
   ['flush', 1],
 ];
@@ -194,11 +194,10 @@ export class Chaos {
       case 'transfer':
         this.cluster.leader()?.up.transferLeadership(member.id);
         break;
-      case 'notices': {
+      case 'release': {
         const raft = this.cluster.leader()?.up;
-        if (step.b % 4 === 0) raft?.sendHeld();
-        else if (step.b % 4 === 1) raft?.waits(member.id);
-        else raft?.holdNotices(step.b % 2 === 0);
+        if (step.b % 2 === 0) raft?.sendHeld();
+        else raft?.waits(member.id);
         break;
       }
       case 'lazy':

@@ -16,8 +16,8 @@ type Verb = (s: Script, c: Command) => void;
  *   propose N DATA...
  *   conf N add=M | learner=M | remove=M | update=M
  *   read N ctx=C
- *   notices N hold | free | now
- *   lazy N on | off             N replicates lazily; `notices N now` sends them everything
+ *   lazy N on | off             N replicates lazily
+ *   release N                   N sends all that it has held back
  *   clients N yes | no
  *   waits N of=M
  *   transfer N to=M
@@ -104,11 +104,8 @@ export const VERBS: Record<string, Verb> = {
     s.pump();
   },
 
-  notices(s, c) {
-    const raft = s.cluster.get(c.id()).up;
-    const what = c.words[1];
-    if (what === 'now') raft.sendHeld();
-    else raft.holdNotices(what === 'hold');
+  release(s, c) {
+    s.cluster.get(c.id()).up.sendHeld();
     s.pump();
   },
 

@@ -10,13 +10,12 @@ function setUp() {
     lastIndex: 10,
     commitIndex: 10,
     hasUnsent: false,
-    holdNotices: (hold: boolean) => calls.push(hold ? 'hold' : 'free'),
     isLazy: false,
     replicateLazily(isLazy: boolean) {
       raft.isLazy = isLazy;
     },
     fullRounds: 0,
-    sendHeld: () => (isStarting ? raft.fullRounds++ : calls.push('notices')),
+    sendHeld: () => (isStarting ? raft.fullRounds++ : calls.push('release')),
   };
   const time = new VirtualTime({ startMs: 1000 });
   const pacer = new Pacer(
@@ -85,24 +84,17 @@ describe('a round of the log', () => {
   });
 });
 
-describe('the commit index for followers', () => {
-  it('is sent at once while rounds are rare', () => {
-    const { calls, pass } = setUp();
-    pass(100, 5);
-    expect(new Set(calls)).toEqual(new Set(['free']));
-  });
-
+describe('what was held back from lazily replicated members', () => {
   it('waits for the next round under load, and is sent alone if none follows', () => {
     const { pacer, raft, calls, now, pass } = setUp();
     pass(20, 1);
-    expect(calls.at(-1)).toBe('hold');
     calls.length = 0;
     raft.hasUnsent = true;
     pacer.turnEnded(now());
     pass(4);
     expect(calls).toEqual([]);
     pass(2);
-    expect(calls).toEqual(['notices', 'wake']);
+    expect(calls).toEqual(['release', 'wake']);
   });
 
   it('is never sent alone while rounds follow each other, and needs one timer in 5 ms', () => {
@@ -114,18 +106,11 @@ describe('the commit index for followers', () => {
       pacer.turnEnded(now());
       expect(timers()).toBeLessThanOrEqual(1);
     }
-    expect(calls).not.toContain('notices');
+    expect(calls).not.toContain('release');
     raft.hasUnsent = false;
     pass(20);
     expect(timers()).toBe(0);
-    expect(calls).not.toContain('notices');
-  });
-
-  it('is sent at once again soon after a burst', () => {
-    const { calls, pass } = setUp();
-    pass(100, 1);
-    pass(20, 10);
-    expect(calls.at(-1)).toBe('free');
+    expect(calls).not.toContain('release');
   });
 });
 
@@ -136,6 +121,13 @@ describe('members without local clients', () => {
     expect(raft.isLazy).toBe(false);
     pass(200, 4);
     expect(raft.isLazy).toBe(true);
+  });
+
+  it('get everything again soon after a burst', () => {
+    const { raft, pass } = setUp();
+    pass(100, 1);
+    pass(100, 10);
+    expect(raft.isLazy).toBe(false);
   });
 
   it('get a round every 10 ms', () => {
