@@ -100,6 +100,6 @@ jobs:
       options: --privileged --init --tmpfs /dev/shm:exec,size=5g
     steps:
       - uses: actions/checkout@v5
-      - run: apt-get update && apt-get install --yes --no-install-recommends mmdebstrap user-mode-linux qemu-user buildah iproute2
+      - run: apt-get update && apt-get install --yes --no-install-recommends mmdebstrap user-mode-linux qemu-user buildah iproute2 gcc libc6-dev
       # buildah needs a folder that is not on the container's own overlay file system.
       - run: XDG_CACHE_HOME="$RUNNER_TEMP" npm run test:guest

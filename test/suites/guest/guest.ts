@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { REPO_ROOT } from '../../support/binaries.js';
 import { until } from '../../support/until.js';
-import { copySparse, say } from './host.js';
+import { cached, copySparse, runProgram, say } from './host.js';
 
 /** A command that takes longer than this counts as hanging. */
 const PATIENCE_MS = 30 * 60_000;
@@ -115,6 +115,7 @@ export class Guest {
     this.#commands = 0;
     const init = 'mount -t hostfs none /mnt; cp /mnt/keel/test/suites/guest/init.sh /init; umount /mnt; exec sh /init';
     const kernel = [
+      ...['env', `LD_PRELOAD=${await xsaveLibrary()}`],
       ...['linux.uml', 'mem=4G', 'ubd0=disk', 'root=/dev/ubda', 'rw', `hostfs=${this.share}`, 'uml_dir=.'],
       ...['con=null', 'con0=null,fd:1', 'ssl=null', 'console=tty', 'quiet', 'lsm=capability', 'systemd.ssh_auto=no'],
       ...['init=/bin/sh', '--', '-c', `"${init}"`],
@@ -131,6 +132,15 @@ export class Guest {
   async #cutPower(): Promise<void> {
     if (this.#kernel?.kill('SIGKILL')) await once(this.#kernel, 'exit');
   }
+}
+
+/** Compiles the library that lets the guest boot on a processor with AMX. @returns its path */
+async function xsaveLibrary(): Promise<string> {
+  const source = join(REPO_ROOT, 'test/suites/guest/whole-xsave.c');
+  const dir = await cached('xsave', [readFileSync(source, 'utf8')], async (dir) => {
+    await runProgram('gcc', ['-shared', '-fPIC', '-O2', '-o', join(dir, 'whole-xsave.so'), source]);
+  });
+  return join(dir, 'whole-xsave.so');
 }
 
 function lastCpu(): string {

@@ -17,6 +17,7 @@ const PACKAGES = {
   buildah: 'buildah',
   'mkfs.ext4': 'e2fsprogs',
   ip: 'iproute2',
+  gcc: 'gcc libc6-dev',
 };
 
 /** Why the suite cannot run here and what to do about it, or undefined if it can. */
