@@ -2,11 +2,6 @@ import type { Env } from '../../../base/util/env.js';
 import type { Raft } from '../../raft/index.js';
 import { DelayedAction } from './delayed-action.js';
 
-/** Longest time that proposals wait for the round in flight; then the next one overlaps it. */
-const GATHER_MS = 2;
-/** Number and bytes of queued proposals from which the next round does not wait either. */
-const GATHER_COUNT = 64;
-const GATHER_BYTES = 64 << 10;
 /** Longest wait for the next round, before what was held back is sent alone. */
 const HOLD_MS = 5;
 /** Time after which a round goes to all members again, which also shows which of them are the fastest now. */
@@ -18,14 +13,11 @@ const GAP_MS_MAX = 50;
 const GAP_WEIGHT = 0.25;
 
 /**
- * Decides when a leader starts a round (append, replicate, commit), and what is held back for a later one. Each
- * round wakes several threads on every member, however little it carries: under load, fewer and larger rounds cost less
- * and take no longer.
+ * Decides what is held back for a later round (append, replicate, commit): the entries for followers without local clients, and
+ * the commit index for our own log. Each write wakes several threads of its member, however little it carries.
  */
 export class Pacer {
   readonly #raft: Raft;
-  readonly #env: Env;
-  readonly #wake: () => void;
   readonly #lazyGapMs: number;
   /** Start of this leader's last round. */
   #roundAt = Number.NEGATIVE_INFINITY;
@@ -34,7 +26,6 @@ export class Pacer {
   #writtenAt = Number.NEGATIVE_INFINITY;
   /** Moving average of the time between writes of entries to our log, ms. */
   #gap = GAP_MS_MAX;
-  #gathering = false;
   /** Sends the followers what was held back. */
   readonly #release: DelayedAction;
   readonly #saveCommit: () => void;
@@ -48,29 +39,12 @@ export class Pacer {
   constructor(env: Env, raft: Raft, wake: () => void, saveCommit: () => void, lazyGapMs: number) {
     this.#lazyGapMs = lazyGapMs;
     this.#raft = raft;
-    this.#env = env;
-    this.#wake = wake;
     this.#saveCommit = saveCommit;
     this.#release = new DelayedAction(env, HOLD_MS, () => {
       if (!raft.hasUnsent) return;
       raft.sendHeld();
       wake();
     });
-  }
-
-  /** Leader: whether queued proposals should wait for the round in flight. Wakes the pump when that time is over. */
-  shouldGather(now: number, count: number, bytes: number): boolean {
-    if (this.#raft.lastIndex === this.#raft.commitIndex || count >= GATHER_COUNT || bytes >= GATHER_BYTES) return false;
-    const left = this.#roundAt + GATHER_MS - now;
-    if (left <= 0) return false;
-    if (!this.#gathering) {
-      this.#gathering = true;
-      this.#env.timers.set(left, () => {
-        this.#gathering = false;
-        this.#wake();
-      });
-    }
-    return true;
   }
 
   /** Leader: called before the entries of a round are appended. */

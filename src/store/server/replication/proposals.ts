@@ -61,7 +61,6 @@ export class Proposals {
   /** Urgent proposals, submitted before those in `#queue`. */
   readonly #urgent = new RingBuffer<Queued>(4);
   readonly #bounds: ProposalBounds;
-  #queuedBytes = 0;
   #pendingBytes = 0;
   #appliedTerm = 0;
   /** Own proposals that failed without being applied. */
@@ -93,10 +92,6 @@ export class Proposals {
     return this.#queue.length + this.#urgent.length;
   }
 
-  get queuedBytes(): number {
-    return this.#queuedBytes;
-  }
-
   add(
     id: number,
     data: Buffer,
@@ -109,7 +104,6 @@ export class Proposals {
     const queued = { id, data, until: Number.POSITIVE_INFINITY, isUrgent, term: 0 };
     this.#table.set(id, { done, ctx, start: now, kind, queued, submitted: false, term: 0 });
     (isUrgent ? this.#urgent : this.#queue).push(queued);
-    this.#queuedBytes += data.length;
     this.#pendingBytes += data.length;
   }
 
@@ -140,7 +134,6 @@ export class Proposals {
   /** Queues a proposal forwarded by another member, and drops it at `until`. */
   addForeign(data: Buffer, until: number, term = 0): void {
     this.#queue.push({ id: -1, data, until, isUrgent: false, term });
-    this.#queuedBytes += data.length;
   }
 
   /**
@@ -158,7 +151,6 @@ export class Proposals {
       if (head === undefined) break;
       if (out.length > 0 && bytes + head.data.length > maxBytes) break;
       queue.shift();
-      this.#queuedBytes -= head.data.length;
       if (head.id < 0) {
         if (head.until <= now) continue;
         if (head.term !== 0 && !(leads && head.term === term)) continue;
@@ -184,7 +176,6 @@ export class Proposals {
     for (let i = taken.length - 1; i >= 0; i--) {
       const queued = taken[i] as Queued;
       (queued.isUrgent ? this.#urgent : this.#queue).unshift(queued);
-      this.#queuedBytes += queued.data.length;
       const pending = queued.id < 0 ? undefined : this.#table.get(queued.id);
       if (pending === undefined) continue;
       pending.submitted = false;
@@ -258,7 +249,6 @@ export class Proposals {
       const gone = head.id < 0 ? head.until <= now : !this.#table.has(head.id);
       if (!gone) break;
       queue.shift();
-      this.#queuedBytes -= head.data.length;
     }
   }
 
@@ -267,7 +257,6 @@ export class Proposals {
     const all = [...this.#table.values()];
     this.#table.clear();
     this.#urgent.clear();
-    this.#queuedBytes = 0;
     for (let left = this.#queue.length; left > 0; left--) {
       const { id, data, until, term } = this.#queue.shift() as Queued;
       if (id < 0) this.addForeign(data, until, term);

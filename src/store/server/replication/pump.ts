@@ -142,10 +142,8 @@ export class Pump {
 
   #submit(now: number): void {
     const { leader } = this.#raft;
-    const { queuedCount, queuedBytes } = this.#proposals;
-    if (leader === 0n || queuedCount === 0) return;
+    if (leader === 0n || this.#proposals.queuedCount === 0) return;
     const leads = leader === this.#raft.id;
-    if (leads && this.#pacer.shouldGather(now, queuedCount, queuedBytes)) return;
     if (leads) this.#pacer.roundStarted(now);
     const term = leads || this.#hub.keepsTerms(leader) ? this.#raft.term : 0;
     while (this.#proposals.queuedCount > 0) {

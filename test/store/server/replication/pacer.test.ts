@@ -45,45 +45,6 @@ function setUp() {
   };
 }
 
-describe('a round of the log', () => {
-  it('starts at once if none is in flight', () => {
-    const { pacer, now } = setUp();
-    expect(pacer.shouldGather(now(), 1, 100)).toBe(false);
-  });
-
-  it('waits for the one in flight', () => {
-    const { pacer, raft, now, pass } = setUp();
-    pacer.roundStarted(now());
-    raft.lastIndex++;
-    expect(pacer.shouldGather(now(), 1, 100)).toBe(true);
-    pass(1);
-    expect(pacer.shouldGather(now(), 1, 100)).toBe(true);
-    raft.commitIndex++;
-    expect(pacer.shouldGather(now(), 1, 100)).toBe(false);
-  });
-
-  it('waits at most 2 ms, with a single timer', () => {
-    const { pacer, raft, calls, now, pass } = setUp();
-    pacer.roundStarted(now());
-    raft.lastIndex++;
-    pacer.shouldGather(now(), 1, 100);
-    pass(0.5);
-    pacer.shouldGather(now(), 2, 200);
-    calls.length = 0;
-    pass(3);
-    expect(calls).toEqual(['wake']);
-    expect(pacer.shouldGather(now(), 2, 200)).toBe(false);
-  });
-
-  it('does not wait if it is large', () => {
-    const { pacer, raft, now } = setUp();
-    pacer.roundStarted(now());
-    raft.lastIndex++;
-    expect(pacer.shouldGather(now(), 64, 100)).toBe(false);
-    expect(pacer.shouldGather(now(), 2, 64 << 10)).toBe(false);
-  });
-});
-
 describe('what was held back from lazily replicated members', () => {
   it('waits for the next round under load, and is sent alone if none follows', () => {
     const { pacer, raft, calls, now, pass } = setUp();

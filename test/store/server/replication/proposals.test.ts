@@ -17,7 +17,6 @@ describe('proposals', () => {
     for (let i = 0; i < 4; i++) p.add(i, Buffer.alloc(10, i), outcome(log, String(i)), 0);
     expect(p.take(25, 0).map((q) => q.id)).toEqual([0, 1]);
     expect(p.take(5, 0).map((q) => q.id)).toEqual([2]);
-    expect(p.queuedBytes).toBe(10);
     expect(p.take(25, 0).map((q) => q.id)).toEqual([3]);
     expect(p.take(25, 0)).toEqual([]);
   });
@@ -93,7 +92,6 @@ describe('proposals', () => {
     p.putBack(taken);
     expect(p.queuedCount).toBe(4);
     expect(p.take(10, 0).map((q) => q.id)).toEqual([9, 0, 1, 2]);
-    expect(p.queuedBytes).toBe(0);
   });
 
   test('are limited in number and bytes until applied, and urgent ones may exceed the limit by half', () => {
