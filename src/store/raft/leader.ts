@@ -23,7 +23,6 @@ export function handleAppendResp(r: Core, m: Message): void {
   assert(m.index <= r.log.lastIndex, () => `raft: ${name(m.from)} has ${m.index}, we lead with ${r.log.lastIndex}`);
   if (p.hasNoLocalClients && m.context !== NO_LOCAL_CLIENTS) r.mustReplicate = true;
   p.hasNoLocalClients = m.context === NO_LOCAL_CLIENTS;
-  p.hasLostEntries = m.session !== 0;
   const moved = p.maybeUpdate(m.index);
   if (!moved && !(p.state === ProgressState.Probe && p.match === m.index)) {
     if (r.leavingIndex > 0) maybeLeave(r, p);
@@ -91,7 +90,7 @@ export function handleHeartbeatResp(r: Core, m: Message): void {
   if (r.leavingIndex > 0) maybeLeave(r, p);
 }
 
-export function tickLeader(r: Core, { hasJustSent }: { hasJustSent: boolean }): void {
+export function tickLeader(r: Core): void {
   r.heartbeatElapsed++;
   r.electionElapsed++;
   if (r.electionElapsed >= r.config.electionTicks) {
@@ -112,15 +111,9 @@ export function tickLeader(r: Core, { hasJustSent }: { hasJustSent: boolean }): 
     for (const p of r.tracker.peers) {
       p.nudge = true;
       if (p.waiting > 0) p.waiting--;
-      if (p.id !== r.id && !(hasJustSent && knowsAll(r, p))) sendHeartbeat(r, p, round);
+      if (p.id !== r.id) sendHeartbeat(r, p, round);
     }
   }
-}
-
-/** Whether a heartbeat and its response would tell neither side anything. Only they can end a withheld vote. */
-function knowsAll(r: Core, p: Progress): boolean {
-  const hasAll = p.state === ProgressState.Replicate && p.match === r.log.lastIndex;
-  return hasAll && !p.hasLostEntries && !r.reads.hasPending && !r.isChanging;
 }
 
 /**

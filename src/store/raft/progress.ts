@@ -46,8 +46,6 @@ export class Progress {
   readRound = 0;
   /** Nonzero after a restart that lost entries. Acknowledgements of other sessions do not count. */
   session = 0;
-  /** The member's last acknowledgement had a session, so its vote may still be withheld. */
-  hasLostEntries = false;
   /** Index that the member must reach before it votes again, after it lost entries. */
   owed = 0;
   /** The next heartbeat response may trigger one append, in case earlier ones were lost. */
@@ -76,7 +74,6 @@ export class Progress {
     this.commit = 0;
     this.readRound = 0;
     this.session = 0;
-    this.hasLostEntries = false;
     this.owed = 0;
     this.nudge = false;
     this.vote = Vote.None;

@@ -113,12 +113,9 @@ export class Raft {
 
   // --- inputs ---
 
-  /**
-   * Advances the logical clock by one tick.
-   * @param hasJustSent our last entries left a moment ago, so the members that have acknowledged them need no heartbeat
-   */
-  tick({ hasJustSent = false } = {}): void {
-    if (this.#core.role === Role.Leader) tickLeader(this.#core, { hasJustSent });
+  /** Advances the logical clock by one tick. */
+  tick(): void {
+    if (this.#core.role === Role.Leader) tickLeader(this.#core);
     else tickElection(this.#core);
   }
 

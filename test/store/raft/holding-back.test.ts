@@ -117,29 +117,3 @@ describe('a leader that replicates lazily', () => {
     ]);
   });
 });
-
-describe('a leader that has just sent entries', () => {
-  const heartbeatsTo = (d: Driver): string[] =>
-    d.input((raft) => raft.tick({ hasJustSent: true })).map((message) => message.split(' ')[0]!);
-
-  it('sends a heartbeat only to the members that have not acknowledged them', () => {
-    const d = leader();
-    d.propose('a');
-    d.ack(2, d.raft.lastIndex);
-    expect(heartbeatsTo(d)).toEqual(['1->3']);
-    d.ack(3, d.raft.lastIndex);
-    expect(heartbeatsTo(d)).toEqual([]);
-  });
-
-  it('sends one to a member that has lost entries before, which may wait for it to vote again', () => {
-    const d = leader();
-    d.ack(3, d.raft.lastIndex, { session: 7 });
-    expect(heartbeatsTo(d)).toEqual(['1->3']);
-  });
-
-  it('sends one to all while a read waits for them', () => {
-    const d = leader();
-    d.input((raft) => raft.readIndex(1));
-    expect(heartbeatsTo(d)).toEqual(['1->2', '1->3']);
-  });
-});

@@ -210,13 +210,7 @@ export function makeMember(opened: MemberParts): Member {
     disk,
     ...(backup === null ? [] : [backup]),
   ];
-  const clocked = {
-    tick: (now: number) => pump.tickRaft(now, heartbeatMs),
-    get isLeader() {
-      return raft.isLeader;
-    },
-  };
-  const ticker = new Ticker(env, clocked, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
+  const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers
   const questions = new PeerQuestions({ ...opened, leases, changes, inspector, reconciler });

@@ -19,8 +19,6 @@ const GAP_WEIGHT = 0.25;
 export class Pacer {
   readonly #raft: Raft;
   readonly #lazyGapMs: number;
-  /** Start of this leader's last round. */
-  #roundAt = Number.NEGATIVE_INFINITY;
   /** Start of the last round that went to all members. */
   #fullRoundAt = Number.NEGATIVE_INFINITY;
   #writtenAt = Number.NEGATIVE_INFINITY;
@@ -49,7 +47,6 @@ export class Pacer {
 
   /** Leader: called before the entries of a round are appended. */
   roundStarted(now: number): void {
-    this.#roundAt = now;
     this.#release.cancel();
     const raft = this.#raft;
     raft.replicateLazily(this.#gap < this.#lazyGapMs);
@@ -69,11 +66,6 @@ export class Pacer {
   /** Called when only the commit index has to be written. That wakes two threads, so it waits for the next entries. */
   commitMoved(now: number): void {
     this.#commitMovedAt = Math.min(this.#commitMovedAt, now);
-  }
-
-  /** Leader: whether it has sent entries within the last `ms` milliseconds. */
-  hasSentWithin(ms: number, now: number): boolean {
-    return now - this.#roundAt < ms;
   }
 
   /** Called when all messages of this turn are sent. Each tick has a turn, so the commit index needs no timer. */

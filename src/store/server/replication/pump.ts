@@ -115,11 +115,6 @@ export class Pump {
     return this.#halfApplied !== null;
   }
 
-  /** Advances raft's clock. Followers that have just had entries need no heartbeat. */
-  tickRaft(now: number, heartbeatMs: number): void {
-    this.#raft.tick({ hasJustSent: this.#pacer.hasSentWithin(heartbeatMs / 2, now) });
-  }
-
   #run(): void {
     if (this.#installing) return;
     const now = this.#env.clock.now();

@@ -55,7 +55,7 @@ export class Ticker {
     if (!this.#stopped && now - this.#tickedAt >= this.#heartbeatMs / 2) this.#tick(now);
   }
 
-  /** Called before raft sees a leader's entries, which take the place of heartbeats on a busy cluster. */
+  /** Called before raft sees a leader's entries, which a busy leader of 0.5.0 sends in the place of heartbeats. */
   appended(): void {
     const now = this.#env.clock.now();
     if (!this.#stopped && now - this.#tickedAt >= this.#heartbeatMs) this.#tick(now);

@@ -137,7 +137,7 @@ export class Chaos {
         if (packets.length > 0) for (const p of packets.splice(step.a % packets.length, 1)) this.cluster.lost(p);
         break;
       case 'tick':
-        for (let i = step.b % 4; i >= 0; i--) member.raft?.tick({ hasJustSent: i % 2 === 1 });
+        for (let i = step.b % 4; i >= 0; i--) member.raft?.tick();
         break;
       case 'tickAll':
         for (const m of all) m.raft?.tick();
