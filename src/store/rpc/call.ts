@@ -7,13 +7,16 @@ import type { Status } from './errors.js';
 import { statusOf } from './errors.js';
 import type { CallCost, StreamObserver } from './observers.js';
 
-/** Encodes a response; a static function for each rpc, to save a closure for each call. @returns null if it replies later */
+/**
+ * Encodes a response. Each rpc has a static function, which saves a closure for each call.
+ * @returns null if the function sends the response itself, later
+ */
 export type Encode<T> = (member: MemberApi, value: T, call: UnaryCall) => Buffer | null;
 
 export interface ResponseEnv {
   readonly timers: Timers;
   readonly log: Logger;
-  /** Router.failed. */
+  /** Reports an exception, and returns the status for the call. See `Router.failed`. */
   failed(err: Error, remote?: string): Status;
 }
 
@@ -25,15 +28,15 @@ export interface ResponseOutline {
   sample(): Buffer;
 }
 
-/** Transport's end of a large response: the frames of its outline, with the rows of one range between two of them. */
+/** The transport's side of a large response. It receives the frames of the outline, and between two frames the rows of one range. */
 export interface PartSink<Chunk = Buffer> {
-  /** It is null for a transport that queues nothing. */
+  /** Null for a transport that queues nothing. */
   readonly reader: ClientReader | null;
   frame(index: number): void;
   /**
-   * Takes rows as fields of the response. After its queue was truncated, it gets the same rows again.
-   * @param place of the chunk in its range
-   * @returns false if the next ones should wait for onDrain
+   * Sends rows that are encoded as fields of the response. If the send queue was truncated, the same rows are passed again.
+   * @param place position of the chunk in its range
+   * @returns false if the next rows should wait for onDrain
    */
   rows(encoded: Chunk, place: { readonly isFirst: boolean; readonly isLast: boolean }): boolean;
   end(): void;
@@ -48,8 +51,8 @@ export interface PartListener {
 }
 
 /**
- * Unary call, independent of the transport, which implements the abstract members. The transport must ignore a response after
- * the client cancelled or the deadline passed.
+ * Unary call, independent of the transport. A transport implements the abstract members, and must ignore a response that comes after the
+ * client has cancelled or the deadline has passed.
  */
 export abstract class UnaryCall implements CallContext {
   /** Bytes of the request. The transport must not reuse the buffer. */
@@ -70,7 +73,7 @@ export abstract class UnaryCall implements CallContext {
     return false;
   }
 
-  /** A transport that makes a whole message of the chunks hands it over, so it is the client's memory. */
+  /** Always streamed. If a transport joins the chunks into one message, it hands the message over, so the memory is the client's. */
   get delivery(): 'streamed' {
     return 'streamed';
   }
@@ -117,7 +120,6 @@ export abstract class UnaryCall implements CallContext {
     };
   }
 
-  /** Ends the call with an error. */
   abstract refuse(status: Status): void;
 
   /** Returns this call as the receiver of the member's response, to be encoded by `encode`. */
@@ -167,8 +169,8 @@ export interface StreamHandlers {
 }
 
 /**
- * Streaming call. Pulls messages: each `read` is followed by one `onMessage` or `onHalfClose`. So a client that sends too fast
- * is held back by the transport's flow control, and no queue grows here.
+ * Streaming call. The service pulls messages: each `read` is followed by one `onMessage` or `onHalfClose`. So a client that sends too
+ * fast is held back by the transport's flow control, and no queue grows here.
  */
 export abstract class StreamCall implements CallContext {
   abstract readonly deadline: number;
@@ -179,10 +181,10 @@ export abstract class StreamCall implements CallContext {
   handlers!: StreamHandlers;
   /** Called when the call has ended; set by the router. */
   onOver: ((call: StreamCall) => void) | null = null;
-  /** Set by the router. The transport tells it of each message, and of the end. */
+  /** Set by the router. The transport reports each message and the end of the call to this observer. */
   trace: StreamObserver | null = null;
   #over = false;
-  /** Message whose parts are being collected, and the bytes that it has so far. */
+  /** Buffer in which the parts of a message are collected, and the number of bytes filled so far. */
   #whole: Buffer | null = null;
   #filled = 0;
 
@@ -228,7 +230,7 @@ export abstract class StreamCall implements CallContext {
     this.#filled = head.copy(this.#whole);
   }
 
-  /** Like `send`, for one or more elements of that field, with their tags. Many calls may share these bytes. */
+  /** Like `send`, for one or more elements of the repeated field, with their tags. Many calls may share the buffer. */
   sendPart(part: Buffer): boolean {
     const whole = this.#whole as Buffer;
     this.#filled += part.copy(whole, this.#filled);
@@ -237,7 +239,7 @@ export abstract class StreamCall implements CallContext {
     return this.send(whole);
   }
 
-  /** Whether a message loses nothing if it is sent in parts: they are not copied, and `send` would not compress it. */
+  /** Whether sending a message in parts has no drawback: the parts are not copied, and `send` would not compress the message. */
   get takesParts(): boolean {
     return false;
   }

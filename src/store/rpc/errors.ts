@@ -188,12 +188,12 @@ export function undecodableInStream(reason: string): Status {
   return { code: Code.INTERNAL, message: `grpc: failed to unmarshal the received message: ${worded(reason)}` };
 }
 
-/** etcd has one text for malformed bytes. Keel alone refuses a wrong wire type and deep nesting, and says so. */
+/** Returns etcd's single text for malformed bytes. The reasons for a wrong wire type, deep nesting and invalid UTF-8 are kept. */
 function worded(reason: string): string {
   return /wrong wireType|recursion|UTF-8/.test(reason) ? reason : 'proto: cannot parse invalid wire-format data';
 }
 
-/** Status of a call with one request and a stream of responses that was half-closed without the request. */
+/** Status of a server-streaming call whose client half-closed it without sending the request. */
 export const NO_REQUEST: Status = {
   code: Code.INTERNAL,
   message: 'cardinality violation: received no request message from non-client-streaming RPC',

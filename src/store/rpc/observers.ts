@@ -4,7 +4,7 @@ import type { WatchId } from '../../base/wire/index.js';
 import type { WatchStream } from '../mvcc/index.js';
 import type { Status } from './errors.js';
 
-/** The cost of a unary call that is not in the tables of `top` yet. */
+/** The part of a unary call's cost that has not been added to the tables of `top` yet. */
 export interface CallCost extends CostMeter {
   readonly nanos: number;
   readonly keysRead: number;
@@ -12,7 +12,7 @@ export interface CallCost extends CostMeter {
   end(): void;
 }
 
-/** Is told of a stream's messages and of its end. */
+/** Observes a stream's messages and its end. */
 export interface StreamObserver extends CostMeter {
   /** Set by the handler of a watch stream. */
   watchers: WatchStream | null;

@@ -127,7 +127,6 @@ export class Router implements StreamContext {
     return this.#routes.values();
   }
 
-  /** Returns the counters of a route. */
   callMetrics(route: Route): CallMetrics {
     let callMetrics = this.#metricsByRoute.get(route);
     if (callMetrics === undefined) {
@@ -194,7 +193,7 @@ export class Router implements StreamContext {
   }
 
   #open(route: StreamRoute, call: StreamCall, trace: StreamTrace): void {
-    // Either may have happened while the limiter waited for the caller's name.
+    // The call may have ended, or the router stopped, while the limiter waited for the caller's name.
     if (call.hasEnded) return;
     if (this.#stopped) return call.end(SERVER_STATUS.ERR_STOPPED);
     call.handlers = route.open(this.#member, call, this);
@@ -214,7 +213,7 @@ export class Router implements StreamContext {
     this.limiter.reschedule();
   }
 
-  /** Has as many rows as a client may ask for, so that the sum over the members misses few. */
+  /** Encodes this member's report with as many rows as a client may ask for, so that the sum over all members misses few names. */
   #trafficReport(sort: string): Buffer {
     const streams = [...this.#streams.values()].map(({ trace }) => trace);
     const report = this.#traffic.report({ sort, limit: TOP_LIMIT_MAX }, streams);
@@ -265,7 +264,7 @@ export class Router implements StreamContext {
   }
 }
 
-/** Whether the rpc is a stream to the client. Lock and Campaign are streams only to the transport (waiter.ts). */
+/** Whether the client sees the rpc as a stream. Lock and Campaign are streams only to the transport (waiter.ts). */
 function isStreaming({ clientStreaming, serverStreaming }: Rpc): boolean {
   return clientStreaming || serverStreaming;
 }

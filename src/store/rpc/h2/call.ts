@@ -68,7 +68,7 @@ export class H2Unary extends UnaryCall {
   }
 }
 
-/** Streaming call. Passes no events to the service's handlers once they have ended it. */
+/** Streaming call. Once the service has ended the call, its handlers get no more events except `onClose`. */
 export class H2Stream extends StreamCall implements StreamListener {
   readonly deadline: number;
   readonly #call: H2StreamCall;
@@ -105,7 +105,7 @@ export class H2Stream extends StreamCall implements StreamListener {
   }
 
   send(message: Buffer): boolean {
-    // A message that is sent again has been counted.
+    // After a truncation of the queue, the same message is sent again. Do not count it twice.
     if (!this.#call.isTruncated) {
       this.#callMetrics.give(message.length);
       this.trace?.sent(message);
@@ -169,7 +169,7 @@ export class H2Stream extends StreamCall implements StreamListener {
   }
 
   onClose(): void {
-    // Ended by the client or by its deadline.
+    // If the service has not ended the call, the client or its deadline has.
     this.#count(CLIENT_LEFT);
     this.over();
   }

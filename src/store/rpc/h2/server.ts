@@ -13,8 +13,8 @@ import type { GrpcServerOptions } from './options.js';
 import { GRPC_DEFAULTS } from './options.js';
 
 /**
- * Receive windows, bytes. The largest request needs no round trip for its window. Half of the connection's is always
- * open, which is as much as gRPC for Go keeps open of its largest, 16 MiB.
+ * Receive windows, in bytes. The largest request needs no round trip for a window update. Half of the connection window is always open,
+ * which is as much as gRPC for Go keeps open of its largest window, 16 MiB.
  */
 const STREAM_WINDOW_MIN = 1 << 20;
 const STREAM_WINDOW_MAX = 16 << 20;
@@ -23,7 +23,7 @@ const CONNECTION_WINDOW = 24 << 20;
 const UNADMITTED_REQUESTS = 4096;
 const UNADMITTED_BYTES_MIN = 16 << 10;
 
-/** The work for a new connection counts for its first call, which tells its user. */
+/** The cost of a new connection is charged to its first call, because only a call identifies the user. */
 const FIRST_STREAM = 1;
 
 /** Serves the router's rpcs over HTTP/2. */
@@ -93,7 +93,7 @@ function limitsOf({ memory, receiveBytesMax, ...flags }: GrpcServerOptions): Lim
   const { buffer, burst } = memory?.pools ?? poolsOf({});
   const streamWindow = Math.min(Math.max(receiveBytesMax, STREAM_WINDOW_MIN), STREAM_WINDOW_MAX);
   const unadmittedBytes = Math.max(Math.ceil(burst / UNADMITTED_REQUESTS), UNADMITTED_BYTES_MIN);
-  // While a connection is paused, what its client may send waits in the kernel, which counts it against the memory limit.
+  // While a connection is paused, up to a window of bytes waits in the kernel, and counts against the memory limit.
   const connectionWindow = Math.max(Math.floor(burst / 16), STREAM_WINDOW_MIN);
   // The largest request must fit, however small the budget is.
   const serverBytesMax = Math.max(Math.min(burst, LIMITS.serverBytesMax), 4 * receiveBytesMax);

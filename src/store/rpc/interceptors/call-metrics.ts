@@ -69,7 +69,7 @@ export class CallMetrics {
     return now;
   }
 
-  /** Like `end` for a unary call, which is also counted by its caller, and logged if it was slow. @param bytes of the response */
+  /** Like `end`, but also counts the unary call for `keelctl top`, and logs it if it was slow. @param bytes size of the response */
   endUnary(code: number, startedAt: number, call: UnaryCall, bytes: number): void {
     const now = this.end(code, startedAt);
     this.#traffic.unary(this.rpc, call, code !== 0, bytes, now);
@@ -77,7 +77,7 @@ export class CallMetrics {
   }
 }
 
-/** Maximum number of versions counted separately. Clients can send any text; further ones count as unknown. */
+/** Maximum number of versions counted separately, since clients can send any text. Further versions count as unknown. */
 const VERSIONS_MAX = 100;
 
 /** Counts calls by the metadata `client-api-version`. */

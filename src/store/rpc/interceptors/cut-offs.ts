@@ -3,7 +3,7 @@ import { WAYS_OUT } from '../../../base/h2/index.js';
 import type { Logger } from '../../../base/util/log.js';
 import { Sampler } from '../../../base/util/sampler.js';
 
-/** Counts the connections closed for a client's misbehaviour by reason, and logs them with the way out. */
+/** Counts, by reason, the connections that were closed for a client's misbehaviour. Logs each with advice for the client's owner. */
 export class CutOffs {
   readonly #counts = new Map(Object.keys(WAYS_OUT).map((reason) => [reason as Reason, 0]));
   readonly #sampler = new Sampler();

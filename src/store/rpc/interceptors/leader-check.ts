@@ -3,7 +3,7 @@ import type { MemberApi } from '../../server/index.js';
 import type { StreamCall } from '../call.js';
 import { SERVER_STATUS } from '../errors.js';
 
-/** Checks in a row without a leader before the streams are ended, as in etcd. */
+/** Number of consecutive checks that must find no leader before the streams are ended, as in etcd. */
 const CHECKS_MAX = 3;
 
 /** Ends the streams that require a leader (metadata `hasleader: true`) when the cluster has lost it. */

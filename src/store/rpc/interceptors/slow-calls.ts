@@ -9,7 +9,7 @@ interface TimedCall {
   readonly remote?: string | undefined;
 }
 
-/** Logs unary calls that take longer than --warning-unary-request-duration, and all at the level debug, with etcd's text. */
+/** Logs unary calls that take longer than --warning-unary-request-duration, with etcd's text. At the level debug, quick calls too. */
 export class SlowCalls {
   readonly #warningMs: number;
   readonly #log: Logger;
@@ -23,7 +23,7 @@ export class SlowCalls {
     this.#clock = clock;
   }
 
-  /** @param took ms @param bytes of the response */
+  /** @param took duration of the call in ms @param bytes size of the response */
   note(rpc: Rpc, { request, remote = '' }: TimedCall, took: number, bytes: number): void {
     const level = took > this.#warningMs ? 'warn' : 'debug';
     if (!this.#log.enabled(level)) return;
@@ -41,7 +41,7 @@ export class SlowCalls {
   }
 }
 
-/** Describes the request without values. Decodes it again, since few calls are logged. */
+/** Describes the request without its values. Decoding it a second time is acceptable, since few calls are logged. */
 function contentOf(rpc: Rpc, request: Buffer): string {
   try {
     return describeRequest(rpc.request.decode(request));

@@ -29,9 +29,9 @@ interface TracedCall {
 }
 
 /**
- * Follows a stream for `keelctl top` and for the audit log. The transport reports the messages and the end, so every stream is
- * counted and gets a line: at its first response, or else at its end. A stream of watches gets a line for each watch, and a
- * stream of renewals one for each lease.
+ * Observes a stream for `keelctl top` and for the audit log. The transport reports the messages and the end, so every stream is counted.
+ * Each stream gets an audit line at its first response, or else at its end. A watch stream gets a line for each watch, and a keep-alive
+ * stream a line for each lease.
  */
 export class StreamTrace implements Watching, StreamObserver {
   readonly rpc: Rpc;
@@ -40,12 +40,12 @@ export class StreamTrace implements Watching, StreamObserver {
   readonly #call: TracedCall;
   readonly #traffic: Traffic;
   readonly #audit: Audit | null;
-  /** Null while the caller's token is not known here. */
+  /** Cached result of `source`. Null while this member does not know the caller's token yet. */
   #source: Source | null = null;
   /** The newest request. On a watch stream, it is the newest request that creates a watch. */
   #request: unknown = null;
   #hasCall = false;
-  /** Key to which the next responses are counted. */
+  /** Key to which the next responses are attributed. */
   #key: string | undefined;
   #isNoted = false;
   #hasEnded = false;
@@ -109,7 +109,8 @@ export class StreamTrace implements Watching, StreamObserver {
     if (!this.#hasCall) this.#traffic.count(this.source, undefined, { calls: 1 });
     if (!this.#isNoted) return this.served(status);
     if (status.code === Code.OK || status.code === Code.CANCELLED) return;
-    // A refused renewal ends its stream, and so does a limit of 0. Neither has a line yet, or concerns the newest request.
+    // A refused renewal or a limit of 0 ends the stream without an audit line so far. Write one, but without the newest request, which is
+    // unrelated.
     const needsLine = this.rpc === Lease.LeaseKeepAlive || 'limit' in status;
     if (!needsLine) return this.#traffic.count(this.source, this.#key, { errors: 1 });
     this.#request = null;
@@ -137,7 +138,7 @@ export class StreamTrace implements Watching, StreamObserver {
       this.#key = kind === WatchKind.CREATE ? request.key : undefined;
       if (kind === WatchKind.CREATE) this.#keep(request);
     } catch (err) {
-      // The handler refuses the message.
+      // Ignore an undecodable message here: the handler refuses it.
       if (!(err instanceof WireError)) throw err;
     }
   }
@@ -146,12 +147,12 @@ export class StreamTrace implements Watching, StreamObserver {
     if (this.#audit !== null) this.#request = request;
   }
 
-  /** Logs the first renewal of each lease, and any that finds its lease gone. */
+  /** Logs the first renewal of each lease, and every renewal that finds its lease gone. */
   #noteRenewal({ header, id, ttl }: LeaseKeepAliveResponse): void {
     if (this.#renewed === null || this.#renewed.size >= RENEWED_MAX) this.#renewed = new Set();
     if (this.#renewed.has(id) && ttl > 0) return;
     this.#renewed.add(id);
-    // Later requests may have arrived before this response.
+    // Log the ID from the response, since later requests may have replaced `#request` by now.
     this.#request = { id };
     this.served(OK, { revision: header?.revision, ttl });
   }

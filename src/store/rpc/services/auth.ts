@@ -34,7 +34,7 @@ import { headerOf } from '../header.js';
 import type { Access, Route } from './route.js';
 import { unary } from './route.js';
 
-/** Requests that are not for root alone. A user may ask for itself and for its own roles. */
+/** Requests that do not require root. A user may read its own user record and its own roles. */
 const ACCESS = new Map<number, Access>([
   [InternalKind.AUTH_STATUS, 'anybody'],
   [InternalKind.AUTH_USER_GET, 'by-request'],
@@ -60,7 +60,7 @@ function proposed<Req, T, M>(
   );
 }
 
-/** Makes such a route for a response that has only a header. */
+/** Like `proposed`, for a response that has only a header. */
 // biome-ignore lint/suspicious/noExplicitAny: the response is encoded by `proposed`.
 function change<Req>(rpc: Rpc<Req, any>, kind: number, response: Encoder<HeaderOnly>): Route {
   return proposed(rpc, kind, response, (header) => ({ header }));

@@ -59,7 +59,7 @@ function memberList(member: MemberApi, request: MemberListRequest, call: UnaryCa
   member.memberList(request.linearizable, call, call.respondWith(encodeMembers));
 }
 
-/** Encodes the response of every rpc here but MemberAdd: their messages have the same fields. */
+/** Encodes the response of every rpc here except MemberAdd. These responses all have the same fields. */
 function encodeMembers(member: MemberApi, members: MemberInfo[]): Buffer {
   return MemberListResponse.encode({ header: headerOf(member, 0), members: members.map(toWire) });
 }

@@ -13,7 +13,7 @@ export const downgradeRoute = unary(
     member.downgrade(request, call, call.respondWith(encodeDowngrade)),
 );
 
-/** @param version of the cluster, major.minor */
+/** @param version the cluster's version, as major.minor */
 function encodeDowngrade(member: MemberApi, version: string): Buffer {
   return DowngradeResponse.encode({ header: headerOf(member, member.revision), version });
 }

@@ -74,7 +74,7 @@ class CampaignCall extends Waiter<CampaignRequest> {
     });
   }
 
-  /** Deletes the key if its value could not be updated. Keeps it if only the watch failed. */
+  /** Ends the call. Deletes the candidate's key if its value could not be updated, but keeps the key if only the watch failed. */
   protected override failed(status: Status): void {
     if (this.#proclaiming) this.abandon();
     this.end(status);

@@ -6,13 +6,13 @@ import type { Status } from '../errors.js';
 import { OK, statusOf, undecodableInStream } from '../errors.js';
 import { headerOf } from '../header.js';
 
-/** Renewals in progress on a member, about a kilobyte each. The busy streams get equal parts, and at least one each. */
+/** Maximum renewals in progress on a member, about a kilobyte each. Busy streams get equal shares, of at least one renewal each. */
 export const RENEWALS_MAX = 2048;
 
 /** Number of streams with a renewal in progress, for each member. */
 const BUSY = new WeakMap<MemberApi, { streams: number }>();
 
-/** Place in the order of a stream's responses. */
+/** A position in the ordered queue of a stream's responses. */
 interface Slot {
   /** The response, or the status that ends the stream; null while the renewal is in progress. */
   outcome: Buffer | Status | null;
@@ -30,7 +30,7 @@ export class KeepAliveCall implements StreamHandlers {
   readonly #call: StreamCall;
   readonly #busy: { streams: number };
   readonly #slots = new RingBuffer<Slot>(2);
-  /** `reading`: a request is asked for. `over`: no further request will be read. */
+  /** `reading`: a `read` is pending. `over`: no further request will be read. */
   #input: 'reading' | 'paused' | 'over' = 'reading';
   #isFull = false;
 
@@ -79,7 +79,7 @@ export class KeepAliveCall implements StreamHandlers {
     });
   }
 
-  /** Records an outcome, and sends all that no earlier renewal holds up. */
+  /** Records an outcome, and sends every response that no longer waits for an earlier renewal. */
   #settle(slot: Slot, outcome: Buffer | Status): void {
     slot.outcome = outcome;
     if (!Buffer.isBuffer(outcome)) this.#input = 'over';

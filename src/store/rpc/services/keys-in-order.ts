@@ -27,8 +27,8 @@ import type { StreamContext } from './route.js';
 import { WatchPermits } from './watch-permits.js';
 
 /*
- * Requests of Lock and Election, the same that etcd's client library sends, made on the member itself. Each session puts a key
- * below `<name>/`; the session with the oldest key holds the lock, or leads.
+ * The requests behind Lock and Election. They are the same that etcd's client library sends, but are made on the member itself. Each
+ * session puts a key below `<name>/`. The session with the oldest key holds the lock, or is the leader.
  */
 
 /** The TTL in seconds of the lease that is granted to a session without a lease. */
@@ -45,7 +45,7 @@ export function sessionKey(name: string, lease: bigint): string {
   return `${name}/${lease.toString(16)}`;
 }
 
-/** Status of a failed request. As in etcd, every code but the context's becomes Unknown. */
+/** Returns the status of a failed request. As in etcd, every code except DeadlineExceeded and Canceled becomes Unknown. */
 export function unknownOf(err: ServerError): Status {
   const { code, message } = statusOf(err);
   if (code === Code.DEADLINE_EXCEEDED || code === Code.CANCELLED) return { code, message };
@@ -64,7 +64,7 @@ export class KeyRequests {
 
   constructor(member: MemberApi, context: CallContext, refuse: (status: Status) => void) {
     this.#member = member;
-    // The call's `delivery` is left out, since these requests take their responses whole.
+    // Leave out the call's `delivery`, since these requests need whole responses instead of chunks.
     const { deadline, token, certificateName, remote, identity, meter } = context;
     this.#context = {
       deadline,
@@ -80,7 +80,7 @@ export class KeyRequests {
     this.#refuse = refuse;
   }
 
-  /** Returns the session's lease, or grants a new one, which is not renewed. */
+  /** Passes the session's lease to `next`. If the lease is 0, grants a new lease, which is not renewed. */
   session(lease: bigint, next: (lease: bigint) => void): void {
     if (lease !== 0n) return next(lease);
     const done = this.#then<{ id: bigint }>((granted) => next(granted.id));
@@ -210,7 +210,7 @@ export class KeyWatch implements WatchSink {
     return part.created || this.#done ? true : this.#listener(part, this);
   }
 
-  /** Closes the watch from within its listener: in a later turn, followed by `next`, unless it was closed meanwhile. */
+  /** Closes the watch from within its listener. The close is deferred and followed by `next`, unless the watch was closed meanwhile. */
   leave(defer: (fn: () => void) => void, next: () => void): void {
     this.#done = true;
     defer(() => {

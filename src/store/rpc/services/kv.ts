@@ -126,7 +126,7 @@ function withEmptyRows(parts: readonly ResponsePart[], gaps: ReadonlyMap<object,
   });
 }
 
-/** Sends a large response. @param tags of the field that has the rows, for each of its ranges */
+/** Sends a large response. @param tags for each range, the tag of the field that holds its rows */
 function replyInParts(call: UnaryCall, rows: LargeRows, tags: readonly number[], outline: ResponseOutline): null {
   const response = new ChunkedResponse(call.env, call.remote, rows, (chunk, range) =>
     encodeRows(tags[range] as number, chunk),

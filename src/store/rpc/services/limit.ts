@@ -38,7 +38,7 @@ function encodeMembers(member: MemberApi, responses: MemberTraffic[], unknownUse
   return LimitResponse.encode({ header: headerOf(member, member.revision), members, unknownUsers });
 }
 
-/** Carries a LimitRequest out at this member, whichever member the client has asked. @returns an encoded TopMember */
+/** Applies a LimitRequest at this member, whichever member the client has asked. @returns an encoded TopMember */
 export function changeLimits(table: LimitTable, request: Buffer): Buffer {
   let error = '';
   try {

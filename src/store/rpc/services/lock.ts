@@ -60,7 +60,7 @@ class LockCall extends Waiter<LockRequest> {
     this.end(status);
   }
 
-  /** Deletes the key from the queue. If that fails, it goes when the lease expires. */
+  /** Deletes the session's key from the queue. If that fails, the key is deleted when its lease expires. */
   protected abandon(): void {
     const key = this.#key;
     if (key === '') return;

@@ -49,7 +49,7 @@ function defragment(member: MemberApi, _request: unknown, call: UnaryCall): void
   member.defragment(call.respondWith<void>(encodeDefragment));
 }
 
-/** Has no header, as in etcd. */
+/** The response has no header, as in etcd. */
 function encodeDefragment(): Buffer {
   return DefragmentResponse.encode({});
 }
@@ -85,7 +85,7 @@ function moveLeader(member: MemberApi, request: MoveLeaderRequest, call: UnaryCa
   member.moveLeader(request.targetId, call, call.respondWith<void>(encodeMoveLeader));
 }
 
-/** Has no header, as in etcd. */
+/** The response has no header, as in etcd. */
 function encodeMoveLeader(): Buffer {
   return MoveLeaderResponse.encode({});
 }

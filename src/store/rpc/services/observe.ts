@@ -66,13 +66,12 @@ export class ObserveCall implements StreamHandlers {
     });
   }
 
-  /** Waits for the first candidate. */
   #awaitCandidate(name: string, revision: number): void {
     this.#watch = new KeyWatch(this.#watching, prefixOf(name), revision, (part, watch) => {
       const put = part.events.map((event) => decodeEventField(event)).find((event) => event.type === EventType.PUT);
       const kv = put?.kv ?? null;
       if (kv !== null) {
-        // Use the key's own revision, since the part may hold several.
+        // Use the key's own revision, since the part may span several revisions.
         this.#sendLeader(kv, kv.modRevision);
         watch.leave(this.#context.defer, () => this.#follow(name, kv.key, kv.modRevision + 1));
       } else if (part.canceled) watch.leave(this.#context.defer, () => this.#endEarly());

@@ -7,7 +7,7 @@ import { stream } from './route.js';
 /** Answers an encoded ServerReflectionRequest. @throws Error if it cannot be decoded */
 export type Reflector = (request: Buffer) => Buffer;
 
-/** gRPC server reflection, in both of its versions. @param load called for each call; may keep its result */
+/** gRPC server reflection, v1 and v1alpha. @param load is called for each call, and may cache its result */
 export function reflectionRoutes(load: () => Promise<Reflector>): Route[] {
   return ['grpc.reflection.v1', 'grpc.reflection.v1alpha'].map((pkg) => {
     const [service, name] = [`${pkg}.ServerReflection`, 'ServerReflectionInfo'];

@@ -63,7 +63,8 @@ function guarded<Req>(access: Access, run: Run<Req>): Run<Req> {
     const go = (): void => run(member, request, call);
     const check = (refused: { fail(err: ServerError): void }): void =>
       guard[access === 'root' ? 'asRoot' : 'asUser'](call, refused, go);
-    // This member may lag behind a grant or an `auth disable` that the caller has seen. Without a leader it cannot learn.
+    // After a refusal, catch up and check again: this member may lag behind a grant or an `auth disable` that the caller has seen.
+    // Without a leader the member cannot catch up, so the refusal stands.
     const again = { ok: () => check(call), fail: () => check(call) };
     check({ fail: (err) => (member.hasLeader ? catchUp(member, again) : call.fail(err)) });
   };

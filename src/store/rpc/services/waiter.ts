@@ -8,7 +8,7 @@ import { NO_MESSAGE, OK, SERVER_STATUS, undecodable } from '../errors.js';
 import { createdAt, KeyRequests, KeyWatch, unknown } from './keys-in-order.js';
 import type { StreamContext } from './route.js';
 
-/** Returns the status of a cancelled watch. One cancelled by a compaction has no reason text. */
+/** Returns the status of a cancelled watch. An empty reason means that a compaction cancelled it. */
 function endOf({ cancelReason }: WatchPart): Status {
   return unknown(cancelReason === '' ? SERVER_STATUS.ERR_COMPACTED.message : cancelReason);
 }
@@ -89,8 +89,8 @@ export abstract class Waiter<Req> implements StreamHandlers {
   }
 
   /**
-   * Puts the session's key, or finds it. Calls `next` even if the call has ended meanwhile: the key exists, and must be deleted
-   * or it blocks those behind it.
+   * Puts the session's key, or finds it. Calls `next` even if the call has ended meanwhile: the key then exists, and would block later
+   * waiters unless it is deleted.
    */
   protected putOrFind(key: string, put: RequestOp[], found: RequestOp[], next: (result: TxnResult) => void): void {
     if (this.over) return;
@@ -98,9 +98,9 @@ export abstract class Waiter<Req> implements StreamHandlers {
   }
 
   /**
-   * Waits until all keys below `name` created up to `createRevisionMax` are deleted. Watches only the last of them, so that a
-   * deletion wakes one waiter instead of all. If the client has disconnected, deletes the key, unless it is the first: the
-   * session may be repeating its call.
+   * Waits until all keys below `name` created up to `createRevisionMax` are deleted. Watches only the newest of these keys, so that a
+   * deletion wakes one waiter instead of all. If the client has disconnected, deletes the session's own key, unless that key is first in
+   * the queue: the session may be retrying its call.
    */
   protected waitDeletes(name: string, createRevisionMax: number, next: () => void): void {
     this.#waits = true;

@@ -4,8 +4,8 @@ import type { PartListener, PartSink, ResponseEnv } from '../call.js';
 import { Code } from '../errors.js';
 
 /**
- * Time for which a chunk may wait for its client before other reads may reclaim its memory. It doubles whenever a client comes
- * back for a reclaimed chunk, so that a slow client's rows are not read over and over. A stalled client never comes back.
+ * Time for which a chunk may wait for its client before other reads may reclaim its memory. The time doubles whenever a client resumes
+ * after its chunk was reclaimed, so that a slow client's rows are not read over and over. A stalled client never resumes.
  */
 const HOLD_MS = 50;
 const HOLD_MS_MAX = 32 * HOLD_MS;
@@ -16,8 +16,8 @@ const SLOW_HOLD_MS = 8 * HOLD_MS;
 type EncodeChunk<Chunk> = (rows: readonly Buffer[], range: number) => Chunk;
 
 /**
- * Sends a large response chunk by chunk, and reads the next rows only when the transport has room. The store is the buffer:
- * if others need the memory of an unsent chunk, the transport drops it, and it is read again when the client continues.
+ * Sends a large response chunk by chunk, and reads the next rows only when the transport has room. The store is the buffer: if other
+ * reads need the memory of an unsent chunk, the transport drops the chunk, which is read again when the client continues.
  */
 export class ChunkedResponse<Chunk extends { readonly length: number } = Buffer> implements PartListener {
   readonly #env: ResponseEnv;
@@ -25,7 +25,7 @@ export class ChunkedResponse<Chunk extends { readonly length: number } = Buffer>
   readonly #rows: LargeRows;
   readonly #encode: EncodeChunk<Chunk>;
   #sink: PartSink<Chunk> | null = null;
-  /** The range that is being sent, and the positions in its bytes at which the newest chunk starts and ends. */
+  /** Index of the range that is being sent, and the byte offsets in that range at which the newest chunk starts and ends. */
   #range = -1;
   #start = 0;
   #end = 0;

@@ -1,6 +1,6 @@
 /**
- * Returns the buffers in which a stream queues events: a view of each run of events that are neighbours in memory. The store
- * encodes events one after the other, so runs are long. A buffer for each small event would cost more than the event itself.
+ * Merges each run of events that are adjacent in memory into one view, for a stream to queue. The store encodes events one after the
+ * other, so runs are long. A buffer for each small event would cost more than the event itself.
  */
 export function partsOf(events: readonly Buffer[]): readonly Buffer[] {
   if (events.length === 1) return events;

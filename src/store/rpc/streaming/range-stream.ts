@@ -20,9 +20,9 @@ import { ChunkedResponse } from './chunked-response.js';
 
 const SORTED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support custom sort orders' };
 const FILTERED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support revision filters' };
-/** Chunks in a page, at most. The store reads scattered rows the cheaper, the more of them it is asked for. */
+/** Maximum number of chunks in a page. The more scattered rows the store reads at once, the less each row costs. */
 const PAGE_CHUNKS_MAX = 100;
-/** Pages grow in this way only for small rows: at least this many must fit into a chunk. */
+/** Pages grow beyond one chunk only for small rows: at least this many rows must fit into a chunk. */
 const SMALL_ROWS_MIN = 128;
 
 interface Chunk {
@@ -37,23 +37,23 @@ interface Chunk {
  */
 export class RangeStreamCall implements StreamHandlers, CallContext {
   readonly delivery = 'streamed';
-  /** It is undefined for a sorted range, which is read in one go, since pages cannot be sorted one by one. */
+  /** Page size in chunks. Undefined for a sorted range, which is read in one go, since pages cannot be sorted one by one. */
   pageSize: number | undefined = 1;
   isOver = false;
   readonly #member: MemberApi;
   readonly #call: StreamCall;
   readonly #env: ResponseEnv;
-  /** Rest of the range, with the rest of the limit. */
+  /** Request for the unread part of the range, with the remaining limit. */
   #rest!: RangeRequest;
   /** Revision of the store at the first page. */
   #revision = 0;
   /** Keys sent, and keys counted beyond the limit. */
   #count = 0;
   #more = false;
-  /** Rows that reached the limit. They leave in the last chunk, when the keys behind them are counted. */
+  /** The rows with which the limit was reached. They are sent in the last chunk, once the keys beyond the limit have been counted. */
   #lastRows: readonly Buffer[] | null = null;
   #isComplete = false;
-  /** Made once, because a chunk that is sent again must have the same bytes. */
+  /** Cached, because a chunk that is sent again must have the same bytes. */
   #header: ReturnType<typeof headerOf> | null = null;
   /** The large page that is being sent. */
   #page: ChunkedResponse<Chunk> | null = null;
@@ -119,7 +119,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   ok(page: RangeResult): void {
     const { large } = page;
     if (this.isOver) return large?.close();
-    // Only the last chunk has the revision, and a client may leave before it.
+    // Write the audit line now: only the last chunk has the revision, and the client may leave before that chunk.
     if (this.#revision === 0) this.#call.trace?.served(OK, { revision: page.revision });
     if (large === undefined) {
       this.#advance(page, page.kvs, { isLast: true });
@@ -167,7 +167,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     if (this.#lastRows !== null && page.count > 0) this.#more = true;
     this.#isComplete = key === undefined;
     if (key === undefined) return;
-    // The rows may share a large buffer, which must not stay while the other keys are counted.
+    // Copy the rows: they may share a large buffer, which must not stay in memory while the remaining keys are counted.
     if (rest.limit > 0 && rest.limit === rows.length) this.#lastRows = rows.map((row) => Buffer.from(row));
     this.#rest = {
       ...rest,

@@ -4,7 +4,7 @@ import type { MemberApi, ServerError, SnapshotFile } from '../../server/index.js
 import type { StreamCall, StreamHandlers } from '../call.js';
 import { Code, NO_REQUEST, OK, statusOf, undecodableInStream } from '../errors.js';
 
-/** Bytes of the file in one message, as in etcd. A larger page leaves whole, up to the maximum. */
+/** Bytes of the file in one message, as in etcd. A larger page is sent as one message, up to BLOB_BYTES_MAX. */
 const BLOB_BYTES = 32 << 10;
 const BLOB_BYTES_MAX = 512 << 10;
 

@@ -11,13 +11,13 @@ import { headerOf } from '../header.js';
 import { ChunkedResponse } from './chunked-response.js';
 import { partsOf } from './event-parts.js';
 
-/** Bytes that the copies of a response would take if all streams got it, up to which it is copied and may be compressed. */
+/** A response is copied, and may be compressed, only if one copy for every watch stream would total at most this many bytes. */
 const COPIES_BYTES_MAX = 4 << 20;
 /** Events of at least this size are sent as a separate part, because copying them would cost more. */
 const PART_BYTES_MIN = 4 << 10;
 const NO_EVENTS: readonly Buffer[] = [];
 
-/** Some events of a large revision, and their bytes. They are not joined, since all watchers share their buffers. */
+/** Some events of a large revision, and their total size. The buffers are not concatenated, since all watchers share them. */
 interface EventChunk {
   readonly events: readonly Buffer[];
   readonly length: number;

@@ -16,12 +16,12 @@ type Branch = Pick<TxnResult, 'succeeded' | 'parts'>;
 /** Fields of responses that are logged. */
 const OUTCOME = ['revision', 'succeeded', 'deleted', 'count', 'id', 'ttl', 'key'];
 
-/** By OpKind. */
+/** Names of the operations, indexed by OpKind. */
 const OP_NAMES = ['', 'range', 'put', 'delete', 'txn'];
 
 /**
- * Fields of a line that describe the request. On a watch stream, that is the creation of a watch.
- * @param result marks the operations of a transaction that ran
+ * Returns the fields of an audit line that describe the request. On a watch stream, the request is the creation of a watch.
+ * @param result shows which operations of a transaction ran
  */
 export function detailsOf(rpc: Rpc, request: unknown, result: unknown): Fields {
   if (request === null) return {};
@@ -30,7 +30,7 @@ export function detailsOf(rpc: Rpc, request: unknown, result: unknown): Fields {
   return DESCRIBERS.get(rpc)?.(request as never) ?? {};
 }
 
-/** The field `result` of a line, or of an operation in it. */
+/** Returns the field `result` of an audit line, or of one operation in the line. */
 export function outcomeOf(result: unknown): Fields {
   const fields = (result ?? {}) as Fields;
   const outcome: Fields = {};

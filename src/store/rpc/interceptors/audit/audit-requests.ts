@@ -35,11 +35,11 @@ import {
 export type Fields = Record<string, unknown>;
 export type Describe<T> = (message: T) => Fields;
 
-/** Writes a field into a line. @param name its name in snake case */
+/** Writes a field into an audit line. @param name the field's name in snake case */
 type Rule<V> = (line: Fields, name: string, value: V) => void;
 type Rules<T> = { readonly [K in keyof T]-?: Rule<T[K]> };
 
-/** Bytes are not among them, so the compiler refuses to log a stored value. */
+/** Types that may be logged as they are. Buffer is left out, so that the compiler refuses to log a stored value. */
 type Plain = string | number | boolean | readonly string[];
 
 /** As in protobuf, a field that is zero or empty is left out. */
@@ -61,7 +61,7 @@ function nameIn(names: EnumTable, value: number): string | number {
   return Object.keys(names).find((name) => names[name] === value) ?? value;
 }
 
-/** For a choice whose first option is as telling as the others. */
+/** The rule for an enum whose zero value has a meaning, and so is logged too. */
 function choice(names: EnumTable): Rule<number> {
   return (line, name, value) => {
     line[name] = nameIn(names, value);
@@ -167,7 +167,7 @@ function service<S>(rpcs: S, rules: { readonly [Name in keyof S]: RulesOf<S[Name
   return (Object.keys(rules) as (keyof S)[]).map((name) => [rpcs[name], describer(rules[name] as Rules<Fields>)]);
 }
 
-/** By rpc. audit-fields.ts describes the operations of a transaction, and the watches of a stream. */
+/** The describer of each rpc. audit-fields.ts describes the operations of a transaction, and the watches of a stream. */
 export const DESCRIBERS: ReadonlyMap<unknown, Describe<never>> = new Map([
   ...service(KV, {
     Range: RANGE,

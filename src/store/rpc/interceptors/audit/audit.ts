@@ -35,7 +35,7 @@ export class Audit {
   }
 
   note({ rpc, request, result, status, caller }: Audited): void {
-    // The responses of Auth have names and tokens, and a revision that is not the store's.
+    // Leave out the outcome of Auth calls: their responses have names, tokens, and a revision that is not the store's.
     const outcome = rpc.service === Auth.Authenticate.service ? {} : outcomeOf(result);
     this.#write({
       remote: caller.remote ?? '',

@@ -4,7 +4,7 @@ import type { Status } from '../../errors.js';
 import { OK } from '../../errors.js';
 import type { Audit } from './audit.js';
 
-/** Wraps a call, to log it when the member answers. That may be after its client has left, and a write still counts then. */
+/** Wraps a call, to log it when the member answers. The client may have left by then, but its write still takes effect. */
 export class AuditedCall extends UnaryCall {
   readonly #audit: Audit;
   readonly #rpc: Rpc;

@@ -9,10 +9,10 @@ import type {
 import { Election, KV, Lease, Lock, OpKind } from '../../../../base/wire/index.js';
 import type { MemberApi } from '../../../server/index.js';
 
-/** A lease by its ID, or a place in the queue of a lock or an election by its key. */
+/** What a client holds: a lease, given by its ID, or a position in the queue of a lock or an election, given by its key. */
 export type Held = bigint | string;
 
-/** Returns what a call would give back, if it does nothing else; null for all other calls. */
+/** Returns the lease or key that a call would release, if the call does nothing else. Returns null for all other calls. */
 export function givenBackBy(rpc: Rpc, request: unknown): Held | null {
   switch (rpc) {
     case Lease.LeaseRevoke:
@@ -23,7 +23,7 @@ export function givenBackBy(rpc: Rpc, request: unknown): Held | null {
       return (request as ResignRequest).leader?.key ?? null;
     case KV.DeleteRange:
       return singleKeyOf(request as DeleteRangeRequest);
-    // Go's Election.Resign and Keel's own client delete their key only if it has not been created again.
+    // Go's Election.Resign and Keel's own client release their key in a transaction, which checks that it was not created again.
     case KV.Txn: {
       const { compare, success, failure } = request as TxnRequest;
       if (success.length !== 1 || failure.length > 0 || success[0]?.kind !== OpKind.DELETE_RANGE) return null;
@@ -35,7 +35,7 @@ export function givenBackBy(rpc: Rpc, request: unknown): Held | null {
   }
 }
 
-/** Whether the lease exists, or the key's name ends in the ID of its own lease. The package etcd3 writes that in decimal. */
+/** Whether the lease exists, or the key ends in the ID of its own lease. The ID is in hex, or in decimal from the package etcd3. */
 export function isHeld(held: Held, { lessor }: MemberApi): boolean {
   if (typeof held === 'bigint') return lessor.exists(held);
   const lease = lessor.leaseOf(held);

@@ -5,7 +5,7 @@ import type { Logger } from '../../../../base/util/log.js';
 import type { ClientLimit } from '../../../../base/wire/index.js';
 import { Limit } from './limit.js';
 
-/** Longest wait of the timer that ends limits, ms. It is then set again. */
+/** Longest delay of the timer that expires limits, in ms. For a later expiry, the timer is set again. */
 const TIMER_MS_MAX = 3_600_000;
 
 export interface LimitChange {
@@ -26,10 +26,10 @@ export interface LimitsEnv {
  * (--client-limits) until it ends.
  */
 export class LimitTable {
-  /** Called after other limits have come into force. */
+  /** Called after the limits in force have changed. */
   onChanged: () => void = () => {};
   readonly #env: LimitsEnv;
-  /** Both by `clientText`. */
+  /** This map and the next are keyed by `clientText`. */
   readonly #configured = new Map<string, Limit>();
   #temporary = new Map<string, Limit>();
   /** The limits in force, by name. */
@@ -58,7 +58,7 @@ export class LimitTable {
     return [...user.values(), ...address.values()].map((limit) => limit.describe(now));
   }
 
-  /** @returns false if the limits would be too many; nothing has changed then */
+  /** @returns false, and changes nothing, if there would be more than LIMITS_MAX temporary limits */
   maybeChange({ set, remove, seconds }: LimitChange): boolean {
     if (set.length === 0 && remove.length === 0) return true;
     const { clock, log } = this.#env;

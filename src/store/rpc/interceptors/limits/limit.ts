@@ -4,7 +4,10 @@ import type { ClientLimit } from '../../../../base/wire/index.js';
 import type { Status } from '../../errors.js';
 import { SERVER_STATUS } from '../../errors.js';
 
-/** A client that is cut off still needs tokens to renew its leases. Go's client logs in when it connects, and for each stream. */
+/**
+ * Minimum rate of logins: even a client with a limit of 0 needs auth tokens to renew its leases. Go's client logs in when it connects,
+ * and again for each stream.
+ */
 const LOGINS_PER_SECOND_MIN = 2;
 const LOGIN_BURST_MIN = 10;
 
@@ -13,7 +16,7 @@ export interface LimitedStatus extends Status {
   readonly limit: string;
 }
 
-/** Its balance is negative while calls wait for the tokens that they have taken in advance. */
+/** The balance is negative while calls wait for tokens that they have taken in advance. */
 export class TokenBucket {
   readonly #perSecond: number;
   readonly #burst: number;
@@ -47,9 +50,9 @@ export class TokenBucket {
 /** Limit on one user or address at this member. */
 export class Limit {
   readonly rule: LimitRule;
-  /** ms on the monotonic clock; Infinity for a limit from --client-limits, which keelctl shows as `standing`. */
+  /** Expiry in ms on the monotonic clock. Infinity for a limit from --client-limits, which keelctl shows as `standing`. */
   readonly endsAt: number;
-  /** Logins have a bucket of their own, so that a flood of other calls cannot leave its client without a token. */
+  /** Logins have their own bucket, so that a flood of other calls cannot keep the client from getting an auth token. */
   readonly buckets: { readonly call: TokenBucket; readonly login: TokenBucket };
   readonly status: LimitedStatus;
   refused = 0;

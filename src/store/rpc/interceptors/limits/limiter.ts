@@ -25,7 +25,7 @@ interface Route {
   readonly access: string;
 }
 
-/** Lets calls pass, makes them wait or refuses them, by the limits on their user and their address. A call must be within both. */
+/** Admits, delays or refuses calls, according to the limits on their user and their address. A call must be within both limits. */
 export class Limiter {
   readonly table: LimitTable;
   /** Calls that were refused since the start, for metrics. */
@@ -33,7 +33,7 @@ export class Limiter {
   readonly #member: MemberApi;
   readonly #env: LimitsEnv;
   readonly #refusals: SlowRefusals;
-  /** The calls that wait for their turn, in their order. A stream of watches has one creation waiting at most. */
+  /** The calls that wait for their turn, in order of arrival. A watch stream has at most one create request waiting. */
   readonly #waiting = new Map<Call, { cancel(): void; retry(): void }>();
 
   constructor(member: MemberApi, env: LimitsEnv, configured: readonly LimitRule[]) {
@@ -62,12 +62,12 @@ export class Limiter {
     });
   }
 
-  /** Clients try only once to give something back, so the member makes sure that it is not just behind the others. */
+  /** Catches up, then checks again whether the lease or key is held. This member may be lagging, and clients try a release only once. */
   #admitIfHeld(held: Held, exceeded: Limit, call: UnaryCall, go: () => void): void {
     const refuse = (): void => this.#refuseSoon(call, this.#countRefusal(exceeded));
     const decide = (): void => {
       if (isHeld(held, this.#member)) go();
-      // This is the response that the revoke would get, but a flood of them stays out of the log.
+      // Refuse with the error that the revoke would get anyway, so that a flood of revokes stays out of the Raft log.
       else if (typeof held === 'bigint') this.#refuseSoon(call, SERVER_STATUS.ERR_LEASE_NOT_FOUND);
       else refuse();
     };
@@ -126,13 +126,13 @@ export class Limiter {
     this.#refusals.stop();
   }
 
-  /** A client that has just logged in at another member would otherwise pass as nobody. */
+  /** Calls `go` once the caller's user is known. Otherwise a client that has just logged in at another member would pass as anonymous. */
   #whenNamed({ access }: Route, call: Call, refuse: (status: Status) => void, go: () => void): void {
     if (access === 'anybody' || !call.identity.isPending) return go();
     this.#member.guard.asUser(call, { fail: (err) => refuse(statusOf(err)) }, go);
   }
 
-  /** Takes the tokens at once, so that later calls cannot overtake this one. */
+  /** Calls `go` when the call's turn has come. Takes the tokens in advance, so that later calls cannot overtake this call. */
   #awaitTurn(call: Call, bucketsOf: () => TokenBucket[], go: () => void): void {
     const { clock, timers } = this.#env;
     const buckets = bucketsOf();
@@ -151,7 +151,7 @@ export class Limiter {
     this.#waiting.set(call, { cancel, retry: () => this.#awaitTurn(call, bucketsOf, go) });
   }
 
-  /** Counts a call if all its limits have a token. @returns otherwise, a limit that has none */
+  /** Takes a token from each of the call's limits if all have one. @returns otherwise, a limit that has no token */
   #take(call: Call): Limit | undefined {
     const limits = this.#limitsOn(call.identity.user, call);
     const exceeded = limits.find(({ buckets }) => buckets.call.waitMs(this.#env.clock.now()) > 0);

@@ -2,13 +2,13 @@ import type { TimerHandle } from '../../../../base/util/env.js';
 import type { LimitsEnv } from './limit-table.js';
 
 const DELAY_MS = 200;
-/** Bounds of the waiting calls and their requests. Beyond them, a call is refused at once. */
+/** Bounds on the number of waiting calls and the total size of their requests. Beyond either, a call is refused at once. */
 const CALLS_MAX = 4096;
 const BYTES_MAX = 8 << 20;
 
 /**
- * Holds refusals back for a moment. A client that floods a member calls again as soon as it has a response, so quick refusals
- * would only turn its flood into one of refusals.
+ * Delays refusals for a moment. A client that floods a member calls again as soon as it has a response, so immediate refusals would keep
+ * the member just as busy.
  */
 export class SlowRefusals {
   readonly #env: LimitsEnv;

@@ -8,11 +8,11 @@ import type { CountedCall, Traffic } from './traffic.js';
 /** A call that has cost this much appears in the tables even before it ends. */
 const PENDING_NANOS_MAX = 2_000_000;
 
-/** Adds up the work for a unary call. A small call is counted in one go at its end, and a long one as it goes. */
+/** Adds up the cost of a unary call. A small call is counted once, at its end. An expensive call is also counted while it runs. */
 export class CallMeter implements CallCost {
   nanos = 0;
   keysRead = 0;
-  /** The call has been counted. Its large response may still be read, or its write applied. */
+  /** The call has been counted. More cost may follow, while its large response is read or its write is applied. */
   #hasEnded = false;
   readonly #traffic: Traffic;
   readonly #rpc: Rpc;

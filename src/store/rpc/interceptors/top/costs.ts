@@ -7,7 +7,7 @@ import type { CostKind } from '../../../../base/util/cost-meter.js';
  */
 
 export const NANOS = {
-  /** A small call, or a request on a stream, that has a turn and its system calls to itself. It is the unit of a row's `load`. */
+  /** A small call, or a request on a stream, that shares its turn and system calls with no other. It is the unit of a row's `load`. */
   call: 100_000,
   /** A small call that is handled in a batch with other calls. */
   batchedCall: 15_000,
@@ -43,7 +43,7 @@ export const COST_NANOS: Readonly<Record<CostKind, number>> = {
   'event-sent': 300,
 };
 
-/** Whether every member does this work, although only the member of the call counts it. */
+/** Whether every member does this work, although only the member that received the call counts it. */
 export function isReplicated(kind: CostKind): boolean {
   switch (kind) {
     case 'entry-logged':

@@ -14,11 +14,11 @@ export interface Source {
   readonly call: string;
 }
 
-/** Counts of some seconds. */
+/** The counts of one period of PERIOD_SECONDS. */
 export class Period {
   readonly number: number;
   readonly callsBySecond: Float64Array = new Float64Array(PERIOD_SECONDS);
-  /** Some calls were counted by a sample. */
+  /** Some calls were sampled, so the counts are estimates. */
   isSampled = false;
   readonly #total = newRow();
   /** Calls come in runs from one source. A run is added up first, and then goes into the tables at once. */

@@ -3,8 +3,8 @@ import { Election, KV, Lock, OpKind } from '../../../../base/wire/index.js';
 import { NAME_BYTES_MAX } from './tally.js';
 
 /**
- * Prefix under which a key is counted: its first two path segments, as `/registry/pods/`, or its first if it has no more. A key
- * without a path is cut before its first digit, so that `job-17` and `job-18` count together.
+ * Returns the prefix under which a key is counted: its first two path segments, such as `/registry/pods/`, or the first segment if there
+ * is no second. A key without a path is cut before its first digit, so that `job-17` and `job-18` count together.
  */
 export function prefixOf(key: string): string {
   const head = key.length > NAME_BYTES_MAX ? key.slice(0, NAME_BYTES_MAX) : key;

@@ -5,7 +5,7 @@ import { addRow, newRow, weightOf } from './tally.js';
 /** Length of `callsPerSecond`. */
 export const CHART_SECONDS = 60;
 
-/** In a quieter cluster, shares are of this load. Otherwise whoever makes the only call would have 100 %. */
+/** Minimum load against which percentages are computed. Otherwise the only caller of a quiet cluster would show 100 %. */
 const QUIET_LOAD_PER_SECOND = 200;
 const QUIET_SECONDS_MIN = 10;
 

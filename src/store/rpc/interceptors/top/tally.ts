@@ -1,11 +1,11 @@
 import type { Rng } from '../../../../base/util/rng.js';
 import type { TopRow, TopTable } from '../../../../base/wire/index.js';
 
-/** Names that a tally holds. */
+/** Maximum number of names in a tally. */
 export const ROWS_MAX = 256;
-/** Bytes of a name that are kept. */
+/** Names are truncated to this many bytes. */
 export const NAME_BYTES_MAX = 128;
-/** Once a tally has been full, a new name gets a row for each so much of its load, on average. */
+/** Once a tally has been full, a new name is admitted at random: on average, once for this much of its load. */
 const ADMISSION_LOAD = 64;
 
 /**
@@ -40,15 +40,15 @@ export function addRow(sum: TopRow, row: TopRow): void {
 }
 
 /**
- * Counts by name in fixed memory. It is exact until it is full. Then it drops its lighter half, and admits new names at random,
- * in proportion to their load ("sample and hold", Estan and Varghese). So a heavy name soon has a row and keeps it, while a
- * flood of light names costs little CPU time. No figure is ever too high.
+ * Counts by name in fixed memory. The counts are exact until the tally is full. Then it drops the lighter half of its rows, and admits
+ * new names at random, in proportion to their load ("sample and hold", Estan and Varghese). So a heavy name soon has a row and keeps it,
+ * while a flood of light names costs little CPU time. No count is ever too high.
  */
 export class Tally {
   readonly #rng: Rng;
   #rows = new Map<string, TopRow>();
   #isPartial = false;
-  /** Calls come in runs of one name, and a comparison is faster than a look-up. */
+  /** The row that was used last. Consecutive calls often have the same name, and a comparison is faster than a look-up. */
   #last: TopRow | undefined;
 
   constructor(rng: Rng) {
@@ -69,7 +69,7 @@ export class Tally {
 
   #admit(name: string, weight: number): TopRow | undefined {
     if (this.#isPartial && this.#rng.below(ADMISSION_LOAD) >= weight) return undefined;
-    // A name may be a slice of a large key, which it would keep in memory.
+    // Copy the name: it may be a slice of a large key, and would keep the whole key in memory.
     const row = newRow(Buffer.from(name, 'latin1').toString('latin1'), this.#isPartial);
     if (this.#rows.size >= ROWS_MAX) {
       const heavier = [...this.#rows.values()].sort((a, b) => weightOf(b) - weightOf(a)).slice(0, ROWS_MAX / 2);
@@ -81,7 +81,7 @@ export class Tally {
   }
 }
 
-/** An idle watch causes no load, but a name with many open watches must keep its row. */
+/** Returns the weight by which rows are kept. It includes open watches: they may cause no load, but a name with many must keep its row. */
 export function weightOf({ load, watches }: TopRow): number {
   return load + watches;
 }

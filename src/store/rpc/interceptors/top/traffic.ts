@@ -40,7 +40,7 @@ interface Counts extends Partial<Pick<TopRow, 'calls' | 'bytesIn' | 'bytesOut' |
   readonly nanos?: number;
 }
 
-/** What a stream has sent and done for one key in one period, and what is not in the tables yet. */
+/** A stream's counts for one key in one period, which have not been added to the tables yet. */
 export interface Run {
   period: number;
   source: Source;
@@ -65,10 +65,10 @@ export class Traffic {
   readonly #rng = new Rng(1);
   /** The current period comes first. */
   #periods: Period[] = [];
-  /** Size of the cluster at the start of that period; 0 before the first. */
+  /** Size of the cluster at the start of the current period; 0 before the first period. */
   #members = 0;
   readonly #figures = newRow();
-  /** Source of the last call, and its user as text. The next call often has the same. */
+  /** Source of the last call, and its user's name before `bytesOf`. Cached, since the next call often has the same source. */
   #source: Source = { client: '', connection: '', user: '', call: '' };
   #user = '';
   readonly #callNames = new Map<Rpc, string>();
@@ -95,7 +95,7 @@ export class Traffic {
     return this.#source;
   }
 
-  /** A login counts for the name that it tries. */
+  /** Like `sourceOf`, but attributes a login to the user name that it tries. */
   sourceOfUnary(rpc: Rpc, call: CountedCall): Source {
     const source = this.sourceOf(rpc, call);
     if (rpc !== Auth.Authenticate || call.decoded === null) return source;
@@ -140,7 +140,7 @@ export class Traffic {
     this.#add(source, key, figures, now);
   }
 
-  /** Prepares a run for more counts. A stream adds these up itself, since the tables would make an event a third more expensive. */
+  /** Prepares a run for more counts. A stream sums its counts in a run, since updating the tables would add a third to an event's cost. */
   continueRun(run: Run, source: Source, key: string | undefined): void {
     const period = this.#periodAt(this.#clock.now()).number;
     if (period === run.period && source === run.source && key === run.key) return;
@@ -188,7 +188,7 @@ export class Traffic {
     };
   }
 
-  /** Calls that follow each other closely share their turn, so none costs more than the time since the last. */
+  /** Returns the base cost of a call. Calls in quick succession share a turn, so it is capped at the time since the previous call. */
   #nanosOfCall(now: number): number {
     const sinceLastNanos = (now - this.#lastCallAt) * 1e6;
     this.#lastCallAt = now;
@@ -212,7 +212,7 @@ export class Traffic {
     return figures;
   }
 
-  /** Number of calls for which a small call is counted: 1, or in a flood either 0 or SAMPLED_ONE_IN. */
+  /** Returns how many calls a small call stands for: 1, or in a flood either 0 or SAMPLED_ONE_IN. */
   #weightOfSmallCall(period: Period, now: number): number {
     if (period.callsBySecond[secondInPeriod(now)]! < EXACT_CALLS_PER_SECOND) return 1;
     period.isSampled = true;
