@@ -33,8 +33,8 @@ export class Access {
   }
 
   /**
-   * Returns the refusal for an API call from another site's page, or null if the call is allowed. CORS headers alone would only
-   * keep the page from reading the response, after its request was executed. Programs send no Origin.
+   * Returns the refusal for an API call from another site's page, or null if the call is allowed. CORS headers alone would only keep the
+   * page from reading the response, after its request was executed. Clients other than browsers send no Origin.
    */
   foreignPage(request: HttpRequest): HttpResponse | null {
     const origin = request.header('origin');
@@ -58,7 +58,7 @@ export class Access {
   #isOwn(origin: string, { secure, host }: HttpRequest): boolean {
     const place = placeOf(origin);
     if (place === null) return false;
-    // Any site may let its own name lead to this address, so over plain HTTP the name must be known.
+    // Any site can point its own DNS name at this address (DNS rebinding), so over plain HTTP the name must be a known one.
     const known = secure || isAddress(hostName(host)) || this.#hosts.has(hostName(host));
     if (known && place === placeOf(`${secure ? 'https' : 'http'}://${host}`)) return true;
     for (const url of this.#memberUrls()) if (place === placeOf(url)) return true;
@@ -78,7 +78,7 @@ function isAddress(name: string): boolean {
   return name === 'localhost' || isIP(name.replace(/^\[|\]$/g, '')) !== 0;
 }
 
-/** Returns the scheme, host and port of a URL, with a single name for this machine. Returns null if the URL is not a network address. */
+/** Returns a URL's scheme, host and port, with every loopback address as `localhost`. Returns null unless the URL is HTTP or HTTPS. */
 function placeOf(url: string): string | null {
   if (!URL.canParse(url)) return null;
   const { protocol, hostname, port } = new URL(url);

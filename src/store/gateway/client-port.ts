@@ -17,7 +17,7 @@ export interface PortServers {
   readonly http1: HttpServer | null;
 }
 
-/** Makes TLS connections from accepted ones, and drops clients that fail the handshake. */
+/** Wraps accepted connections in TLS, and drops clients that fail the handshake. */
 export interface TlsAcceptor {
   /** Set by the port, to receive connections after the handshake. */
   onSecure(socket: net.Socket & { readonly alpnProtocol: string | false | null }, certificateName: string): void;
@@ -35,21 +35,21 @@ const WAITING_MAX = 1024;
 /** Connections that the system queues until they are accepted. Node's default is 511; the system may allow less. */
 const BACKLOG = 4096;
 const TCP_KEEPALIVE_MS = 30_000;
-/** File descriptors that are not for clients, as in etcd: for files, peers and monitoring. */
+/** File descriptors that are reserved for files, peers and monitoring, as in etcd. Clients cannot use them. */
 const RESERVED_FILES = 150;
-/** File descriptors of a member beside LevelDB's tables: Node's own, the log, the value files and the peers. */
+/** File descriptors that a member needs besides LevelDB's tables: for Node itself, the log, the value files and the peers. */
 const OWN_FILES = 90;
-/** LevelDB keeps tables open with up to a fifth of the limit of open files, and at most this many. */
+/** LevelDB uses up to a fifth of the open-file limit for its tables, and at most this many files. */
 const TABLE_FILES_MAX = 1000;
 const CONNECTIONS_MIN = 64;
 
-/** Returns the number of client connections that leave the store its files, given the limit of open files. */
+/** Returns the maximum number of client connections that leaves the store enough file descriptors under the open-file limit. */
 export function connectionsMax(filesMax: number): number {
   const needed = OWN_FILES + Math.min(TABLE_FILES_MAX, Math.floor(filesMax / 5));
   return Math.max(filesMax - Math.max(RESERVED_FILES, needed), CONNECTIONS_MIN);
 }
 
-/** Connections of all client ports: they share the limit of the process. */
+/** Number of connections on all client ports, which share the open-file limit of the process. */
 let connections = 0;
 
 /**
@@ -82,7 +82,7 @@ export class ClientPort {
       const port = new ClientPort(server, tls);
       server.on('connection', (socket) => port.#connected(socket));
       server.once('error', reject);
-      // In a worker of node:cluster, a port that is not exclusive would be shared with the members of other workers.
+      // Listen exclusively, or a worker of node:cluster would share the port with the members of other workers.
       server.listen({ backlog: BACKLOG, ...where, exclusive: true }, () => {
         server.off('error', reject);
         // An accept can fail when file descriptors run out. The listener continues.
@@ -193,7 +193,7 @@ export class ClientPort {
   }
 }
 
-/** Reads until `judge` has enough bytes, puts them back, and runs the function it returned. Closes silent connections. */
+/** Reads until `judge` returns a function, then puts the bytes back and runs that function. Closes connections that stay silent. */
 function readHead(socket: net.Socket, judge: (head: Buffer) => (() => void) | false): void {
   socket.setTimeout(SILENCE_MS, () => socket.destroy());
   let head: Buffer = Buffer.alloc(0);

@@ -4,7 +4,7 @@ import type { HttpHandler } from './http.js';
 import { onlyGet } from './http.js';
 import { maxFiles } from './metrics/process.js';
 
-/** GET /debug/vars: the values of Go's expvar in etcd, as far as Keel has them. The command line is left out: anybody may ask. */
+/** GET /debug/vars: those of etcd's expvar values that Keel has. The command line is left out, since the path needs no authentication. */
 export function varsHandler(member: MemberApi): HttpHandler {
   return onlyGet((_, respond) => {
     const vars = {

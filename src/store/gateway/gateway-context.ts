@@ -37,7 +37,7 @@ export class BodyBudget {
     this.#totalMax = totalMax;
   }
 
-  /** @returns false: no room, and nothing was taken */
+  /** Reserves bytes. @returns false, and reserves nothing, if there is no room */
   take(bytes: number): boolean {
     if (this.#used + bytes > Math.max(this.#totalMax(), this.bytesMax)) return false;
     this.#used += bytes;
@@ -49,7 +49,7 @@ export class BodyBudget {
   }
 }
 
-/** Open calls, for which a stop waits. */
+/** The open calls, which a graceful stop waits for. */
 export class OpenCalls {
   readonly #calls = new Set<object>();
   #onIdle: (() => void) | null = null;

@@ -10,7 +10,7 @@ export interface HttpRequest {
   readonly host: string;
   /** Address of the client as host:port. */
   readonly remote: string;
-  /** Whether it came over TLS. */
+  /** Whether the request came over TLS. */
   readonly secure: boolean;
   /** Common name of the client's verified certificate; '' for none. */
   readonly certificateName: string;
@@ -48,7 +48,7 @@ export interface HttpExchange extends HttpRequest {
   /** Requests a chunk of the body: one `onData` or `onEnd` follows, never within this call. */
   read(): void;
   respond(status: number, headers: Readonly<Record<string, string>>): void;
-  /** Always takes the bytes. Returns false when full: then wait for `onDrain`. */
+  /** Always accepts the bytes. Returns false when the queue is full: then wait for `onDrain`. */
   write(bytes: string | Buffer): boolean;
   /** @param last the last chunk. If it is also the first, the response gets a Content-Length */
   end(last?: string | Buffer): void;
@@ -64,7 +64,7 @@ export interface HttpResponse {
   readonly body: string | Buffer;
 }
 
-/** Takes the single response of a handler, before or after the handler has returned. */
+/** Receives the single response of a handler, before or after the handler has returned. */
 export type Respond = (response: HttpResponse) => void;
 
 export type HttpHandler = (request: HttpRequest, respond: Respond) => void;

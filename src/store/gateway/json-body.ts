@@ -78,7 +78,7 @@ export class BodyCollector implements ExchangeListener {
   }
 }
 
-/** Bytes of the request: from the first value in the body, or an empty message if the body is empty. */
+/** Returns the request as protobuf, made from the first JSON value in the body. An empty body gives an empty message. */
 function requestOf(rpc: Rpc, body: Buffer, bytesMax: number): Buffer | Status {
   const splitter = new JsonSplitter();
   splitter.push(body);

@@ -10,7 +10,7 @@ export interface JsonElements {
   readonly elements: Buffer;
 }
 
-/** Parts that were converted in this turn. An event goes to all its watchers in one turn, and they share its text. */
+/** Cache of the parts that were converted in this turn. An event goes to all its watchers in one turn, so they share its JSON. */
 let converted = new WeakMap<Buffer, JsonElements>();
 let isEmpty = true;
 

@@ -22,8 +22,8 @@ const NOT_FOUND: Status = { code: Code.NOT_FOUND, message: 'Not Found' };
 const NOT_ALLOWED: Status = { code: Code.UNIMPLEMENTED, message: 'Method Not Allowed' };
 
 /**
- * JSON gateway, compatible with etcd's: each path is an rpc, and the HTTP bodies are its request and its response. Creates a
- * call object for each and passes it to the router, like any transport.
+ * JSON gateway, compatible with etcd's: each path is an rpc, and the HTTP bodies are its request and its response. Like any transport, it
+ * creates a call object for each request and passes that to the router.
  */
 export class JsonGateway {
   readonly #routes = new Map<string, UnaryRoute | StreamRoute>();
@@ -46,7 +46,7 @@ export class JsonGateway {
     }
   }
 
-  /** @param path clean, and below /v3/ @param cors headers for every response */
+  /** @param path a cleaned path below /v3/ @param cors headers for every response */
   handle(exchange: HttpExchange, path: string, cors: Headers): void {
     const context = this.#context;
     const route = this.#routes.get(path);

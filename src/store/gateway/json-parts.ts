@@ -4,7 +4,7 @@ import type { PartSink } from '../rpc/index.js';
 import type { HttpExchange } from './http.js';
 import { toJson } from './json/encode.js';
 
-/** The empty row of a sample, with the start of its field. */
+/** Matches the empty placeholder row in a sample response, and captures the start of its field. */
 const EMPTY_ROW = /(,"(?:kvs|prev_kvs|prev_kv)":\[?)\{\}\]?(?=[,}])/;
 
 /**
@@ -15,7 +15,7 @@ const EMPTY_ROW = /(,"(?:kvs|prev_kvs|prev_kv)":\[?)\{\}\]?(?=[,}])/;
 export class JsonParts implements PartSink {
   readonly reader: ClientReader;
   readonly #exchange: HttpExchange;
-  /** The text around the rows, with the start of each field of rows between two frames. */
+  /** The sample, split at its empty rows. Even indexes hold the frames, and odd indexes the start of each field of rows. */
   readonly #texts: readonly string[];
   #rowsStart = '';
   #hasRows = false;

@@ -26,7 +26,7 @@ const TEXTS: Readonly<Record<number, string>> = {
 
 /**
  * Body of an error: google.rpc.Status, as in etcd 3.6.
- * @param legacy as in etcd 3.5, with the text also as `error`, in first place
+ * @param legacy selects the format of etcd 3.5, which repeats the text in a first field `error`
  */
 export function errorJson({ code, message }: Status, legacy: boolean): string {
   const text = JSON.stringify(message);
@@ -34,7 +34,7 @@ export function errorJson({ code, message }: Status, legacy: boolean): string {
   return `{${[code === Code.OK ? '' : `"code":${code}`, message === '' ? '' : `"message":${text}`].filter(Boolean).join()}}`;
 }
 
-/** Last line of a stream of results that failed. */
+/** Returns the last line of a response stream that has failed. */
 export function streamErrorJson(status: Status, legacy: boolean): string {
   if (!legacy) return `{"error":${escapeHtml(errorJson(status, false))}}\n`;
   const http = httpStatusOf(status.code);

@@ -14,9 +14,8 @@ import { DEADLINE, FROM_GRPC } from './json-unary.js';
 import { metadataOf } from './metadata.js';
 
 /**
- * Streaming call as JSON: messages follow each other in the body, and each response is a line. An unreadable message
- * only ends the client's side, like in grpc-gateway. Lock and Campaign are streams only for the router: they have one
- * response in the usual form.
+ * Streaming call as JSON: requests follow each other in the body, and each response is a line. An unreadable request only ends the
+ * client's side, as in grpc-gateway. Lock and Campaign are streams only for the router: their one response has the unary format.
  */
 export class JsonStream extends StreamCall implements ExchangeListener {
   readonly #call: JsonCall;
@@ -24,21 +23,21 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   readonly #callMetrics: CallMetrics;
   readonly #splitter = new JsonSplitter();
   #startedAt = 0;
-  /** The request of an rpc that takes a single one. */
+  /** The request of an rpc that takes only one request. */
   #single: Buffer | null = null;
   #deadlineTimer: unknown = null;
-  /** Runs until the first message of the body is complete. Later ones have no limit. */
+  /** Runs until the first message of the body is complete. Later messages have no time limit. */
   #firstTimer: BodyTimer | null = null;
-  /** Bytes of an incomplete message that are taken from the budget of all bodies. */
+  /** Bytes that an incomplete message has reserved in the budget of all bodies. */
   #heldBytes = 0;
-  /** Whether the service waits for a message, a chunk of the body was requested, and the client has ended its side. */
+  /** Three flags: the service waits for a message; a chunk of the body was requested; the client has ended its side. */
   #wanted = false;
   #reading = false;
   #halfClosed = false;
   #hasHead = false;
   #response: Buffer | null = null;
   #ended = false;
-  /** Bytes of the parts of a message that are still to come, and whether none has come yet. */
+  /** For a message that is sent in parts: the bytes still to come, and whether the next part is the first. */
   #restBytes = 0;
   #isFirstPart = false;
 
@@ -108,7 +107,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
 
   send(message: Buffer): boolean {
     if (this.#ended) return true;
-    // A message that is sent again has been counted.
+    // After a truncation of the queue, the same message is sent again. Do not count it twice.
     if (!this.reader.queue.isTruncated) {
       this.#callMetrics.give(message.length);
       this.trace?.sent(message);
@@ -151,7 +150,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   }
 
   end(status: Status): void {
-    // The error's line would become part of the message.
+    // Abort in the middle of a message, since an error line would become part of that message.
     if (this.#restBytes > 0 || this.reader.queue.isTruncated) return this.reset(status);
     if (!this.#finish(status)) return;
     const { context, exchange, cors } = this.#call;

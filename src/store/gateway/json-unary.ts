@@ -72,7 +72,7 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     if (this.#over) return;
     const { response: codec } = this.#route.rpc;
     const { exchange, cors } = this.#call;
-    // Encoded first: if that throws, the call can still be refused.
+    // Encode first: if that throws, the call can still be refused.
     const body = toJson(codec, codec.decode(response));
     this.#end(Code.OK, response.length);
     this.#callMetrics.give(response.length);
@@ -81,7 +81,7 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     exchange.end(body);
   }
 
-  /** Sends a large response without a Content-Length. A stop waits until it is complete. */
+  /** Sends a large response without a Content-Length. A graceful stop waits until the response is complete. */
   override replyInParts(outline: ResponseOutline, bytes: number, listener: PartListener): PartSink {
     this.#end(Code.OK, bytes);
     this.#callMetrics.give(bytes);

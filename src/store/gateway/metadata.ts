@@ -1,6 +1,6 @@
 import type { HttpRequest } from './http.js';
 
-/** Headers that reach services with a prefix of their own. Clients cannot set these names directly. */
+/** Headers that reach services with the prefix `grpcgateway-`. Clients cannot set the prefixed names directly. */
 const PERMANENT = new Set(
   (
     'accept accept-charset accept-language accept-ranges authorization cache-control content-type cookie date expect ' +
@@ -11,8 +11,8 @@ const PERMANENT = new Set(
 const PREFIX = 'grpcgateway-';
 
 /**
- * Metadata of a call from a request's headers: `authorization` unchanged, `grpcgateway-accept` and the like, and
- * headers that begin with `Grpc-Metadata-` without that prefix.
+ * Returns a call's metadata entry from the request's headers. `authorization` keeps its name, a header such as `accept` appears as
+ * `grpcgateway-accept`, and `Grpc-Metadata-<name>` appears as `<name>`.
  */
 export function metadataOf(request: HttpRequest, name: string): string | undefined {
   if (name.startsWith(PREFIX)) {

@@ -14,13 +14,13 @@ import type { Pages } from './site.js';
 import type { SocketWindows } from './socket-windows.js';
 import { parseTarget } from './target.js';
 
-/** Bytes of a request line and its headers together. More are answered with 431. */
+/** Maximum size of a request line and its headers together. A larger head is answered with 431. */
 const HEADER_BYTES_MAX = 64 << 10;
 /** Time limits for a client, ms. */
 export interface HttpTimes {
   /** Time for the head of a request to be complete. */
   readonly headMs: number;
-  /** Interval at which that is checked. */
+  /** Interval at which `headMs` is checked. */
   readonly checkMs: number;
   /** Time for which a connection without a request stays open. */
   readonly idleMs: number;
@@ -29,7 +29,7 @@ export interface HttpTimes {
 const TIMES: HttpTimes = { headMs: 10_000, checkMs: 2_000, idleMs: 120_000 };
 const REST_MS = 5_000;
 
-/** Gets an exception that was thrown while a request was served. The request then ends with 500, or its connection does. */
+/** Receives an exception that was thrown while a request was served. The request then ends with 500, or its connection is closed. */
 export type OnError = (err: Error, remote: string) => void;
 
 function rethrow(err: Error): never {
@@ -86,7 +86,7 @@ export function httpServerOf(
     if (err.code === 'ERR_HTTP_REQUEST_TIMEOUT') return hangUpWith(socket, '408 Request Timeout');
     hangUpWith(socket, '400 Bad Request');
   });
-  // Node starts to check for slow heads on 'listening', which this server would never emit.
+  // Emit 'listening' by hand: Node only starts to enforce `headersTimeout` at that event, and this server never listens.
   server.emit('listening');
   return server;
 }
@@ -95,9 +95,9 @@ export function httpServerOf(
 function hangUpWith(socket: Duplex, status: string, why = ''): void {
   const text = `${status}${why}`;
   socket.end(`HTTP/1.1 ${text}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${text}`);
-  // The rest is read and dropped. Left unread, it would reset the connection before the response arrives.
+  // Read and drop the rest of the request. Unread bytes would reset the connection before the response arrives.
   socket.resume();
-  // The client may never stop sending.
+  // Close after a time limit, since the client may never stop sending.
   setTimeout(() => socket.destroy(), REST_MS).unref();
 }
 
@@ -130,7 +130,7 @@ class NodeExchange extends NodeRequest implements HttpExchange {
     this.#onError = onError;
     this.#in = incoming;
     this.#out = outgoing;
-    // Like Go, announces that the connection is kept only to HTTP/1.0 clients.
+    // Like Go's server, send `Connection: keep-alive` only to HTTP/1.0 clients.
     if (incoming.httpVersion === '1.1' && outgoing.shouldKeepAlive) outgoing.removeHeader('Connection');
   }
 
@@ -161,7 +161,8 @@ class NodeExchange extends NodeRequest implements HttpExchange {
     const safe: Record<string, string> = {};
     for (const [name, value] of Object.entries(headers)) safe[name] = inHeader(value);
     this.#out.writeHead(status, safe);
-    // Some clients take each HTTP chunk of a watch for one message. Node would make a chunk of each slice of the queue.
+    // Frame the HTTP chunks here, since some clients treat each chunk of a watch as one message. Node would make a chunk of each slice
+    // that the queue writes.
     this.#isChunked = this.#out.chunkedEncoding;
     this.#out.chunkedEncoding = false;
   }
@@ -187,8 +188,8 @@ class NodeExchange extends NodeRequest implements HttpExchange {
     if (last !== undefined) this.#enqueue(last);
     if (this.#isChunked) this.#queue.write('0\r\n\r\n');
     this.#queue.end(() => {
-      // Node would close both sides, and a client that is still sending would see a broken pipe instead of the reason.
-      // Without a socket, responses to earlier requests on the connection are still being sent.
+      // To hang up, close only the sending side. Node would close both, and a client that is still sending would see a broken pipe
+      // instead of the reason. `out.socket` is null while responses to earlier requests on the connection are still being sent.
       if (this.#hangsUp && !this.#in.complete && out.socket !== null) out.socket.end();
       else out.end();
     });

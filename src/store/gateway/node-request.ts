@@ -32,7 +32,7 @@ export class NodeRequest implements HttpRequest {
   readonly method: string;
   readonly path: string;
   readonly query: URLSearchParams;
-  /** Read at the start, since a closed socket no longer knows it. */
+  /** Read in the constructor, since a closed socket no longer knows its remote address. */
   readonly remote: string;
   readonly #in: IncomingMessage;
 

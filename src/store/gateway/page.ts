@@ -23,18 +23,18 @@ const ONLY_HERE =
   'Without users, the page opens only on the machine of the member, at http://127.0.0.1:<port>/ui/, or through a tunnel ' +
   '(ssh -L). With "auth enable" it opens everywhere, and asks for a name and a password.';
 
-/** Whether the client has, or will be asked for, more than access to the network. */
+/** Whether network access alone does not open the web UI: the client must log in, has a certificate, or is on this machine. */
 function mayOpenPage(member: MemberApi, { remote, certificateName }: HttpRequest): boolean {
   return member.guard.enabled || certificateName !== '' || /^(?:127\.|\[::1\]|\[::ffff:127\.|$)/.test(remote);
 }
 
-/** Members on the network. A page asks each for its own state. */
+/** Returns the origins of all members' client URLs. The web UI asks each member directly for its state. */
 function originsOf(member: MemberApi): readonly string[] {
   const urls = member.members().flatMap(({ clientUrls }) => clientUrls);
   return urls.flatMap((url) => (URL.canParse(url) ? [new URL(url).origin] : [])).filter((origin) => origin !== 'null');
 }
 
-/** Leads a browser from the address of the member to the page. Programs get what etcd answers. */
+/** Redirects a browser from `/` or `/ui` to the web UI. At `/`, a client that does not accept HTML gets etcd's response instead. */
 export function toPage(request: HttpRequest): HttpResponse | null {
   const { method, path } = request;
   if (method !== 'GET' || (path !== '/' && path !== '/ui')) return null;

@@ -39,12 +39,12 @@ const nonLearner: Check = {
 
 /** Checks that the process works. */
 export const LIVEZ: readonly Check[] = [serializableRead];
-/** Checks that the member can take requests. A full quota does not fail them: reads and deletes still work. */
+/** The checks of whether the member can serve requests. An exceeded quota does not fail them: reads and deletes still work. */
 export const READYZ: readonly Check[] = [dataCorruption, serializableRead, linearizableRead, nonLearner];
 
 /**
- * Serves /livez and /readyz, and a path for each of their checks, like etcd. `exclude=name` skips checks. A success
- * lists them with `verbose`, a failure always.
+ * Serves /livez and /readyz, and a path for each of their checks, like etcd. `exclude=name` skips a check. The response lists the checks
+ * if one has failed, or with `verbose`.
  */
 export function probeHandler(
   member: MemberApi,

@@ -15,7 +15,7 @@ heap?seconds=30      allocations that were still alive at the end (.heapprofile)
 cmdline              the command line, parts separated by NUL
 `;
 
-/** V8 profiler, by the methods of its protocol. */
+/** A V8 profiler, given by its methods in the inspector protocol. */
 interface Profiler {
   readonly file: string;
   readonly start: string;

@@ -6,7 +6,7 @@ import { RingBuffer } from '../../base/util/ring-buffer.js';
 import { resetConnection } from '../../base/util/tcp-reset.js';
 import type { SocketWindows } from './socket-windows.js';
 
-/** Bytes of one write. Node reports a write only when all of it is sent, and a slow link must show progress. */
+/** Maximum size of one write. Node reports a write only when all of it is sent, and a slow link must still show progress. */
 const WRITE_BYTES = 64 << 10;
 
 export interface Output {
@@ -16,7 +16,7 @@ export interface Output {
   onDrain(): void;
 }
 
-/** The unsent body of an HTTP/1.1 or WebSocket response. It leaves as the socket and its send window have room. */
+/** The unsent body of an HTTP/1.1 or WebSocket response. Bytes are written whenever the socket and its send window have room. */
 export class ResponseQueue implements SendQueue {
   readonly reader = new ClientReader(this);
   readonly remote: string;
@@ -27,7 +27,7 @@ export class ResponseQueue implements SendQueue {
   readonly #output: Output;
   readonly #buffers = new RingBuffer<Buffer>(4);
   #queuedBytes = 0;
-  /** Bytes of the write that has filled the socket; 0 while it has room. */
+  /** Size of the write that has filled the socket; 0 while the socket has room. */
   #blockedBytes = 0;
   #droppedBytes = 0;
   #onEmpty: (() => void) | null = null;
@@ -47,7 +47,7 @@ export class ResponseQueue implements SendQueue {
     return this.#droppedBytes > 0;
   }
 
-  /** Always takes the bytes. @returns false if the next ones should wait for `onDrain` */
+  /** Always accepts the bytes. @returns false if the next write should wait for `onDrain` */
   write(bytes: string | Buffer): boolean {
     const whole = typeof bytes === 'string' ? Buffer.from(bytes) : bytes;
     const buffer = this.isTruncated ? whole.subarray(-this.#droppedBytes) : whole;

@@ -39,7 +39,7 @@ export interface SiteOptions {
 const BY_CERTIFICATE =
   'CommonName of client sending a request against gateway will be ignored and not used as expected';
 
-/** Pages as a transport uses them. */
+/** The part of a site that a transport uses. */
 export type Pages = Pick<Site, 'handle'>;
 
 /** All plain HTTP pages of a client port. Independent of the transport. */
@@ -95,15 +95,16 @@ export class Site {
     else this.#gateway.drain(ms, cb);
   }
 
-  /** A page of another site may not use its browser's certificate: in a gRPC call, it would be that certificate's user. */
+  /** Refuses another site's preflight if the browser sent a certificate: the page's gRPC calls would run as that certificate's user. */
   #preflight(exchange: HttpExchange): HttpResponse {
     const refused = exchange.certificateName === '' ? null : this.#access.foreignPage(exchange);
     return refused ?? { status: 200, headers: {}, body: '' };
   }
 
   /**
-   * The gateway never takes a certificate for a user, and etcd refuses a call whose sender might expect that. A web page cannot
-   * choose its browser's certificate, so its calls pass, and need a login. Only browsers send an Origin.
+   * Refuses a gateway call with a client certificate, as etcd does: its sender might expect to be the certificate's user, which the
+   * gateway never grants. Calls with an Origin are exempt, and need a login. Only browsers send that header, and a web page cannot choose
+   * its browser's certificate.
    */
   #refusedCertificate(exchange: HttpExchange): HttpResponse | null {
     if (exchange.header('origin') !== undefined) return null;

@@ -9,10 +9,13 @@ const POLL_MS_MIN = 2;
 const POLL_MS_MAX = 1000;
 /** The pause after a poll is the poll's duration times this factor. A poll takes longer the more sockets the machine has. */
 const PAUSE_FACTOR = 2;
-/** The kernel of a stalled client may acknowledge half a megabyte. Hundreds of such clients must not earn all the room. */
+/**
+ * Send windows grow slowly: the kernel of a stalled client may acknowledge half a megabyte, and hundreds of such clients must not take
+ * all the capacity.
+ */
 const GROWTH = 1 / 8;
 
-/** Returns the unacknowledged bytes of the machine's connections of one address family, by their ends. */
+/** Returns the unacknowledged bytes of each of the machine's connections of one address family, keyed by `endsOf`. */
 export type ReadSendQueues = (family: string) => Promise<ReadonlyMap<string, number>>;
 
 interface Polled {
@@ -21,7 +24,7 @@ interface Polled {
   readonly family: string;
   readonly window: SendWindow;
   readonly blocked: Set<() => void>;
-  /** It doubles while the polls find that the client has taken nothing. */
+  /** Poll interval. It doubles with each poll that finds no newly acknowledged bytes. */
   pollMs: number;
 }
 
@@ -36,10 +39,10 @@ export class SocketWindows {
   readonly #inFlight = new Set<Polled>();
   #timer: NodeJS.Timeout | undefined;
   #pollAt = Number.POSITIVE_INFINITY;
-  /** It is infinite while a poll runs. */
+  /** Earliest time of the next poll. Infinity while a poll runs. */
   #pauseEndsAt = 0;
 
-  /** @param read null on a system that does not show its sockets, which then have no windows */
+  /** @param read null on a system that does not report its send queues. Sockets then have no send windows. */
   constructor(monitor: ClientMonitor, read: ReadSendQueues | null) {
     this.monitor = monitor;
     this.#read = read;
@@ -66,7 +69,7 @@ export class SocketWindows {
     const family = socket.remoteFamily ?? '';
     const polled: Polled = { socket, ends: endsOf(socket), family, window, blocked: new Set(), pollMs: POLL_MS_MIN };
     this.#sockets.set(socket, polled);
-    // The kernel keeps the bytes of a closed socket until they arrive, so they still count.
+    // Keep the window open while bytes are in flight: the kernel holds the bytes of a closed socket until they arrive.
     socket.once('close', () => this.#inFlight.has(polled) || window.close());
     return polled;
   }
@@ -86,7 +89,8 @@ export class SocketWindows {
     for (const family of new Set([...this.#inFlight].map((polled) => polled.family))) {
       const sockets = [...this.#inFlight].filter((polled) => polled.family === family);
       const written = sockets.map(({ window }) => window.writtenBytes);
-      // A process without a free file descriptor must not hold its clients back for good.
+      // If the read fails, as it does without a free file descriptor, count all bytes as acknowledged. Otherwise clients could be blocked
+      // forever.
       const queues = await this.#read!(family).catch(() => new Map<string, number>());
       for (const [i, polled] of sockets.entries()) this.#acknowledge(polled, written[i]!, queues.get(polled.ends) ?? 0);
     }

@@ -31,7 +31,7 @@ export function cleanPath(path: string): string {
   return path.endsWith('/') && clean !== '/' ? `${clean}/` : clean;
 }
 
-/** Encodes a path for a Location header, so that no browser reads a host in it. */
+/** Encodes a path for a Location header, so that no browser mistakes a part of the path for a host. */
 export function encodePath(path: string): string {
   return encodeURI(path).replace(/[?#\\]/g, encodeURIComponent);
 }

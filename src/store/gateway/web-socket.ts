@@ -17,13 +17,15 @@ const TRY_AGAIN_LATER = 1013;
 const CONTROL_HEAD_BYTES = 6;
 
 interface Options {
-  /** This module is loaded on demand. If it imported the queue, rolldown would move that out of a member's bundle into a shared chunk. */
+  /**
+   * Passed in, since an import in this lazily loaded module would make rolldown move the queue from a member's bundle to a shared chunk.
+   */
   readonly queueFor: (sink: Output) => ResponseQueue;
   readonly onError: (err: Error, remote: string) => void;
 }
 
 /**
- * A WebSocket as a POST to the gateway, as in etcd: the client's messages are the body, and each line of the response is a
+ * Presents a WebSocket to the gateway as a POST, as in etcd: the client's messages are the body, and each line of the response is a
  * message. The handshake happens in `listen`, so a request that the site refuses gets an ordinary HTTP response.
  */
 export class WebSocketExchange extends NodeRequest implements HttpExchange {
@@ -79,7 +81,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
       handleProtocols: (offered) => offered.has('Bearer') && 'Bearer',
     });
     server.handleUpgrade(this.#in, socket, Buffer.alloc(0), (ws) => this.#opened(ws, rules));
-    // The handshake was invalid, and ws has answered it.
+    // If no WebSocket has opened, the handshake was invalid, and ws has answered it.
     this.#ended = this.#ws === null;
   }
 
@@ -116,7 +118,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
       isPonging = true;
     });
     ws.on('pong', (data) => release(CONTROL_HEAD_BYTES + data.length));
-    // ws has sent the reason, such as a message that is too large.
+    // On an error, such as a message that is too large, ws has already sent the reason to the client.
     ws.on('error', this.#over);
   }
 
@@ -160,7 +162,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     if (text !== '') this.#queue.write(`${text}\n`);
     this.#queue.end(() => {
       if (this.#isMidLine) ws.send('');
-      // A close has a time limit, which must not run while the response crosses a slow link.
+      // Close only once the socket is flushed: the close has a timeout, which must not run while the response crosses a slow link.
       socket.write('', () => {
         ws.resume();
         ws.close(NORMAL);
@@ -169,7 +171,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     });
   }
 
-  /** Every response closes the connection. */
+  /** Does nothing, since every response closes the connection. */
   hangUp(): void {}
 
   abort(): void {

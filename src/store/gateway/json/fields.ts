@@ -2,7 +2,7 @@ import type { AnyCodec, NamedField } from '../../../base/wire/index.js';
 
 /** Field with its JSON properties. */
 export interface JsonField extends NamedField {
-  /** Name that protobuf derives from the one in the .proto file: `rangeEnd` from `range_end`, `peerURLs` unchanged. */
+  /** JSON name, which protobuf derives from the name in the .proto file: `rangeEnd` from `range_end`, `peerURLs` unchanged. */
   readonly json: string;
   /** Type as Go's protobuf prints it. */
   readonly type: string;
@@ -30,7 +30,7 @@ const TYPES: Readonly<Record<NamedField['kind'], string>> = {
 
 interface Table {
   readonly fields: readonly JsonField[];
-  /** Fields by either name. */
+  /** Fields by their .proto name and by their JSON name. */
   readonly byName: ReadonlyMap<string, JsonField>;
 }
 

@@ -3,7 +3,7 @@ import type { Token } from './tokens.js';
 
 /** Number at the start of a string, not followed by a letter, digit or sign. */
 const LEADING = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?(?![-+._a-zA-Z0-9])/;
-/** Most digits of a uint64; bounds large exponents. */
+/** Maximum number of digits of a uint64. It keeps a large exponent from making a huge string. */
 const DIGITS_MAX = 20;
 
 /**

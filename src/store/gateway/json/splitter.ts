@@ -46,7 +46,7 @@ const END: SplitResult = { kind: 'end' };
  */
 export class JsonSplitter {
   #bytes: Buffer = Buffer.alloc(0);
-  /** Bytes of our own memory that are free behind #bytes, so that a value in many chunks is not copied for each. */
+  /** Spare capacity after #bytes in the splitter's own buffer, so that a value in many chunks is not copied again for each chunk. */
   #spareBytes = 0;
   /** The scanner's position, and the start of the current value, which is -1 between values. */
   #at = 0;
@@ -119,7 +119,7 @@ export class JsonSplitter {
     if (this.#start >= 0) this.#start -= count;
   }
 
-  /** @returns 0 to continue, LAST if this byte ends the value, BEFORE if the previous one did, or an error text */
+  /** @returns GO to continue, LAST if this byte ends the value, BEFORE if the previous byte ended it, or an error text */
   #step(c: number): number | string {
     switch (this.#state) {
       case State.BEGIN:
@@ -205,7 +205,7 @@ export class JsonSplitter {
     return GO;
   }
 
-  /** Ends a value. @param how result for the outermost value */
+  /** Ends a value. @param how what to return if it is the outermost value */
   #over(how: number): number {
     if (this.#inside.length === 0) return how;
     this.#state = this.#inside[this.#inside.length - 1] === Inside.KEY ? State.COLON : State.AFTER_VALUE;

@@ -3,7 +3,7 @@ import { JsonError } from './json-error.js';
 export interface Token {
   /** `{ } [ ]` are themselves; `"` is a string, `0` a number, `t` true or false, `n` null, '' the end. */
   readonly kind: '{' | '}' | '[' | ']' | '"' | '0' | 't' | 'n' | '';
-  /** Offset of its first byte. */
+  /** Offset of the token's first byte. */
   readonly at: number;
   /** Text of the token as in the input. */
   readonly raw: string;
@@ -31,7 +31,7 @@ export class Tokens {
     this.#chars = bytes.toString('latin1');
   }
 
-  /** Kind of the next token, without taking it. */
+  /** Returns the kind of the next token, without consuming the token. */
   peek(): Token['kind'] {
     this.#at = endOf(SKIPPED, this.#chars, this.#at);
     const c = this.#chars.charAt(this.#at);

@@ -76,7 +76,7 @@ export function memberDurations(metrics: Metrics, member: MemberApi): void {
   }
 }
 
-/** Durations of clients' calls, under the names that etcd gives to the work behind them. */
+/** Durations of clients' Maintenance calls, under etcd's metric names for the work that these calls do. */
 export function callDurations(metrics: Metrics, counts: RpcCounts): void {
   const byPath = new Map([...counts.routes].map((route) => [route.rpc.path, counts.callMetrics(route).durations]));
   const of = ({ path }: { path: string }) => byPath.get(path) as Durations;
@@ -92,7 +92,7 @@ export function callDurations(metrics: Metrics, counts: RpcCounts): void {
   );
 }
 
-/** Outcomes that have occurred. */
+/** Returns the histograms of successes and of failures with a `success` label. Leaves out an empty histogram. */
 function bySuccess(labels: Labels, { succeeded, failed }: Durations) {
   return [
     [{ ...labels, success: 'true' }, succeeded] as const,

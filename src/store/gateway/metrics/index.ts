@@ -1,4 +1,4 @@
-// The whole of prom-client takes 60 ms more to load, for metrics that count by themselves and for OpenTelemetry.
+// Import only the registry. All of prom-client takes 60 ms more to load, for its own metric classes and for OpenTelemetry.
 import Registry from 'prom-client/lib/registry.js';
 import type { MemberApi } from '../../server/index.js';
 import type { HttpHandler } from '../http.js';

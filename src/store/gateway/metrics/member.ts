@@ -62,7 +62,7 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
   );
 }
 
-/** These have no samples without --backup-url. */
+/** The backup metrics have no samples without --backup-url. */
 function backupMetrics(metrics: Metrics, member: MemberApi): void {
   const samples = (field: keyof NonNullable<MemberMetrics['backup']>) => (): Sample[] => {
     const value = member.metrics().backup?.[field] ?? null;

@@ -5,7 +5,7 @@ const MICRO = 1e-6;
 
 /**
  * Metrics of the process, with the names of Prometheus' own clients. `etcdctl check datascale` and the dashboards read
- * process_resident_memory_bytes. Without /proc, its values stay 0 and the limit of files is unknown.
+ * process_resident_memory_bytes. Without /proc, the values that come from it stay 0, and the open-file limit is unknown.
  */
 export function processMetrics(metrics: Metrics): void {
   const startedAt = Date.now() / 1000 - process.uptime();

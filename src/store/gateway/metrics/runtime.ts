@@ -19,7 +19,7 @@ let longest = 0;
 let observers = 0;
 let observer: PerformanceObserver | undefined;
 
-/** Measures the garbage collector until the returned function is called, once. Members of a thread share one observer. */
+/** Measures garbage collections until the returned function is called, which must happen only once. A thread has one observer. */
 export function observeCollections(): () => void {
   observer ??= new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) collected(entry as unknown as GcEntry);
