@@ -2,7 +2,7 @@ import { backupBytesOf, MEMORY_BUDGET_MIN } from '../../base/memory/index.js';
 import type { Logger } from '../../base/util/log.js';
 import type { MemberConfig } from '../server/index.js';
 
-/** Warns if the backup does not fit into the memory budget. The member starts all the same, since a small store may never need it all. */
+/** Warns if the backup does not fit into the memory budget. The member still starts, since a small store may need less memory. */
 export function warnOfBackupMemory(log: Logger, config: MemberConfig): void {
   const { memoryBudget = 0 } = config;
   const backupBytes = backupBytesOf(config);

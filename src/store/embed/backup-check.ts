@@ -5,18 +5,18 @@ import { recipientsOf } from '../server/config.js';
 import type { MemberConfig } from '../server/index.js';
 import { ConfigError } from '../server/index.js';
 
-/** Public keys whose secret key stays in a device, such as a YubiKey or a TPM. Only a plug-in of age can use that. */
+/** Public keys whose secret key stays in a device, such as a YubiKey or a TPM. Only a plug-in of age can use such a secret key. */
 const HARDWARE_KEY = /^age1tag(pq)?1/;
 
 /**
- * Refuses settings with which no upload could ever work, and which only a library can judge. Warns of keys that keelutl cannot use.
+ * Refuses backup settings with which no upload could work, where the check needs a library. Warns of keys that keelutl cannot use.
  * @throws ConfigError
  */
 export async function checkBackup(log: Logger, config: MemberConfig): Promise<void> {
   const recipients = recipientsOf(config);
   const bad = recipients.length === 0 ? -1 : await findBadRecipient(recipients);
   if (bad >= 0) {
-    // The text is not quoted, since it may be the secret key.
+    // Do not quote the key in the error: it may be the secret key.
     throw new ConfigError(
       `--backup-encrypt-to: key ${bad + 1} is no public key in the age format, which begins with age1`,
     );

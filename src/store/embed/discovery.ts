@@ -4,8 +4,8 @@ import type { MemberConfig } from '../server/index.js';
 import { ConfigError, findSameUrls } from '../server/index.js';
 
 /**
- * Makes the initial cluster of the records `_etcd-server-ssl._tcp.<domain>` and `_etcd-server._tcp.<domain>`. Only this member
- * has a name in it. A target without an address counts too: etcd skips it, and so may start members of different clusters.
+ * Builds the initial cluster from the SRV records `_etcd-server-ssl._tcp.<domain>` and `_etcd-server._tcp.<domain>`. Only this member
+ * gets a name. A target that does not resolve is included too. etcd skips such a target, and so its members may form different clusters.
  * @throws ConfigError
  */
 export async function discoverCluster(

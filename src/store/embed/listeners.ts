@@ -9,7 +9,7 @@ import { ClientPort } from '../gateway/index.js';
 import type { ListenTarget } from './listen-url.js';
 import { bindAddress, ListenError, parseListenUrl } from './listen-url.js';
 
-/** TLS settings of one side. Paths are of PEM files; changed files are used from the next handshake on. */
+/** TLS settings for clients or for peers. The paths name PEM files. A changed file is used from the next handshake on. */
 export type TlsOptions = Partial<Omit<TlsSettings, 'selfSigned'>> & {
   /** Creates a certificate if none is given, and keeps it in the data folder (--auto-tls, --peer-auto-tls). */
   readonly auto?: boolean;

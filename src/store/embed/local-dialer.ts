@@ -22,8 +22,9 @@ const AHEAD_BYTES_MAX = 1 << 20;
 const REMOTE = 'in-process';
 
 /**
- * Connections to the member of this process. Calls go to the router without a socket, by the same rules as others. They
- * start at the end of a turn, and responses leave after the member's own work, so that neither runs inside the other.
+ * Connections to the member in this process. Calls go to the router without a socket, under the same rules as network calls. A call
+ * starts at the end of a turn, and its response is delivered after the member's own work, so client and member never run inside each
+ * other.
  */
 export class LocalDialer implements Dialer, Connection {
   readonly #router: Router;
@@ -77,7 +78,7 @@ export class LocalDialer implements Dialer, Connection {
     return call.client;
   }
 
-  /** Makes a call with one response to an rpc that is a stream only for the router (Lock, Campaign). */
+  /** Makes a unary call to an rpc that the router treats as a stream (Lock, Campaign). */
   #single(path: string, request: Buffer, options: TransportCallOptions, done: UnaryDone): TransportCall {
     let response: Buffer | null = null;
     const stream = this.stream(path, options, {
@@ -173,7 +174,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
     this.#end(toClient(status), null);
   }
 
-  /** Cancels the call. The client's own timer does so too when a call is late. */
+  /** Cancels the call. The client also calls this method when its timeout expires. */
   cancel(): void {
     this.#cancelled = true;
     this.#end(CANCELLED, null);
@@ -293,7 +294,7 @@ class LocalStream extends StreamCall implements SendQueue {
   }
 
   evict(): void {
-    // The client must not take a stream that has lost its last messages for complete.
+    // Replace any earlier status with an error, or the client would mistake the truncated stream for a complete one.
     if (this.#status !== null) this.#status = UNREAD;
     this.#discard(UNREAD);
   }

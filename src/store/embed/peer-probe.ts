@@ -8,7 +8,7 @@ import { reservePeerPorts } from './listeners.js';
 
 const ASK_TIMEOUT_MS = 10_000;
 
-/** A peer port without a member behind it. It finds out whether a member with these settings and its peers could reach each other. */
+/** A peer port without a member behind it. It tests whether a member with these settings could reach its peers, and be reached by them. */
 export class PeerProbe {
   /** The URLs with the ports that were bound. */
   urls: readonly string[] = [];
@@ -35,7 +35,7 @@ export class PeerProbe {
   }
 
   /**
-   * @param dataDir gets the certificate of `tls.auto`
+   * @param dataDir directory in which the certificate of `tls.auto` is stored
    * @throws ListenError, TlsError, or ConfigError for a URL
    */
   static async open(listenUrls: readonly string[], tls: TlsOptions, dataDir: string): Promise<PeerProbe> {
@@ -62,7 +62,7 @@ export class PeerProbe {
     });
   }
 
-  /** Counts the members of a cluster that have connected to this port. They do so once the cluster lists it. */
+  /** Counts the members of a cluster that have connected to this port. They connect once the port's URL is in their member list. */
   dialersOf(clusterId: bigint): number {
     return this.#dialers.get(clusterId)?.size ?? 0;
   }

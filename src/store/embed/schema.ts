@@ -1,4 +1,4 @@
-/** Schema of the API for gRPC reflection, read from proto/. This module is imported at the first such call. */
+/** Schema of the API for gRPC reflection, read from proto/. This module is imported at the first reflection call. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,7 +13,7 @@ const FILES = ['etcdserverpb', 'v3lockpb', 'v3electionpb', 'health', 'keelpb', '
 );
 const REFLECTION = 'grpc.reflection.v1.ServerReflection';
 
-/** Parts of a FileDescriptorProto that are read or mended here. */
+/** Parts of a FileDescriptorProto that are read or corrected here. */
 interface File {
   name: string;
   package: string;
@@ -61,8 +61,8 @@ export function loadSchema(): Reflector {
 }
 
 /**
- * Descriptors as protoc writes them. proto-loader's lack their imports and JSON names, and have relative type names and
- * other names for the entries of maps, which strict clients refuse.
+ * Descriptors as protoc writes them. Strict clients refuse the descriptors of proto-loader, which lack imports and JSON names, have
+ * relative type names, and name map entries differently.
  */
 class Schema {
   readonly #files: File[];

@@ -1,4 +1,4 @@
-/** Checks the options of startMember as a JavaScript program may write them: without types, and often as the flags do. */
+/** Checks the options of startMember. A JavaScript caller has no type checks, and often writes names and values as in the flags. */
 import { fileURLToPath } from 'node:url';
 import { tlsDefaults } from '../../base/env/tls/settings.js';
 import { parseByteSize } from '../../base/util/byte-size.js';
@@ -57,7 +57,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   maxVersion: ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'],
 };
 
-/** Flags, keys of etcd's configuration file and options of Node's TLS whose option has another name here. */
+/** Maps flags, keys of etcd's configuration file and Node's TLS options to the startMember option, where its name differs. */
 const ALIASES = {
   'initial-advertise-peer-urls': 'config.advertisePeerUrls',
   'heartbeat-interval': 'config.heartbeatMs',
@@ -129,8 +129,8 @@ const checkNames = optionCheck('startMember', namesOf(SAMPLE) as OptionNames<Sta
 });
 
 /**
- * Returns the options with values of their declared types. Text is taken for a list, a number or a boolean where it has
- * one meaning, as in a flag. Null and undefined count as absent.
+ * Returns the options with their values converted to the declared types. A string is parsed as a list, a number or a boolean, as in a
+ * flag, if it is unambiguous. Null and undefined count as absent.
  * @throws ConfigError
  */
 export function checkedOptions(options: StartOptions): StartOptions {
@@ -154,7 +154,7 @@ function namesOf(sample: unknown): unknown {
   return Object.fromEntries(Object.entries(sample).map(([name, inner]) => [name, namesOf(inner)]));
 }
 
-/** Their defaults could delete files of the backup that were meant to stay, or found a second cluster. */
+/** Options for which '' or NaN is refused. Their defaults could delete backup files that should stay, or start a second cluster. */
 const NEVER_GUESSED = ['backupRetentionMs', 'initialClusterState'];
 
 /** The options about whose values this process has been warned. */
@@ -185,7 +185,7 @@ function typed(value: unknown, sample: unknown, path: string): unknown {
     return { ...(name === 'tuning' ? sample : {}), ...Object.fromEntries(fields) };
   }
   if (typeof sample === 'number') {
-    // The flag counts a bare number in hours, so its text has no one meaning here.
+    // Refuse a string: the flag reads a bare number as hours and this option as ms, so the string would be ambiguous.
     if (name === 'autoCompactionRetention' && typeof value !== 'number') return refuse('a number of ms or revisions');
     if (name === 'memoryBudget' && typeof value === 'string') {
       return parseByteSize(value) ?? refuse('a number of bytes, or a size such as "256MiB"');
@@ -204,7 +204,7 @@ function typed(value: unknown, sample: unknown, path: string): unknown {
   return CHOICES[name]?.includes(value) === false ? refuse(`one of ${CHOICES[name].join(', ')}`) : value;
 }
 
-/** Null and undefined count as absent. So do NaN and empty text for a number or a choice, as an unset variable gives them. */
+/** Null and undefined count as absent. For a number or a choice, so do NaN and '', which an unset environment variable produces. */
 function isAbsent(value: unknown, sample: unknown, name: string): boolean {
   if (value === undefined || value === null) return true;
   const isUnset = value === '' || Number.isNaN(value);

@@ -62,19 +62,19 @@ export interface RunningMember {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Time for open unary calls after a stop was requested, ms. Without a quorum they would take the full 7 s. */
+/** Time that open unary calls get to finish after a stop was requested, in ms. Without a quorum they would run to their timeout of 7 s. */
 const DRAIN_MS = 3000;
 /** LevelDB's buffers stay small: the allocator keeps their pages for each thread, and the row cache has the rows that are read often. */
 const LEVEL_BUFFER_BYTES_MAX = 8 << 20;
 
 /**
- * Starts a member: opens its folder (creates it if needed), binds its ports, and joins its cluster, then resolves.
- * Clients are served from `ready` on; those that connect earlier wait. With `config.autoRejoin` or `config.membersFile` and an empty folder, it resolves
- * only after the other members have answered, so start all members of a new cluster before you await one.
+ * Starts a member: opens its folder (creates it if needed), binds its ports, and joins its cluster, then resolves. Clients are served
+ * from `ready` on, and clients that connect earlier wait. With `config.autoRejoin` or `config.membersFile` and an empty folder, the
+ * promise resolves only after the other members have answered. So start all members of a new cluster before you await any of them.
  *
- * @throws ConfigError for an invalid configuration or a folder of another member, ListenError for a port that cannot be
- * opened, TlsError for invalid certificates, and errors of the disk. Nothing is left open then. If a port is in use,
- * the folder is unchanged, except for a certificate of --auto-tls.
+ * @throws ConfigError for an invalid configuration or a folder of another member, ListenError for a port that cannot be opened, TlsError
+ * for invalid certificates, and errors of the disk. Nothing is left open then. If a port is in use, the folder is unchanged, except for a
+ * certificate of --auto-tls.
  */
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
   const options = withLegacyOptions(checkedOptions(given));
@@ -95,7 +95,8 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     const folders = { dataDir, walDir: options.config?.walDir ?? '' };
     const { discoverySrv: domain = '', discoverySrvName = '' } = options;
     const discovers = domain !== '' && isNew(inspect(env.disk, folders));
-    // A forged record could name any host with a public certificate. As in etcd, peers then need one for the domain.
+    // Without a trusted CA, peers need a certificate for the domain, as in etcd. Otherwise a forged SRV record could name any host that
+    // has a public certificate.
     const peerTls = discovers && !options.peerTls?.trustedCaFile ? { serverName: domain } : {};
     const { asked, peers, taken } = await takePeerPorts(
       env,
@@ -193,7 +194,7 @@ class Running implements RunningMember {
       slowCalls: new SlowCalls(warningUnaryMs, env.log, env.clock),
       ...(this.#auditFile === null ? {} : { auditSink: (line) => this.#auditFile?.write(line) }),
     });
-    // A container's limit is for the whole process, whatever else runs in it.
+    // Without a configured budget, the container's limit applies. It covers the whole process, so measure the whole process.
     if (!options.config?.memoryBudget) {
       member.memory.measure = usedBytes;
       member.memory.readLimit = memoryLimit;
@@ -232,7 +233,7 @@ class Running implements RunningMember {
         http1: serves === 'grpc' ? null : serves === 'metrics' ? metrics : http1,
       };
     };
-    // Most starts are over by then, and their clients never notice the lobby.
+    // Start the lobby only after two election timeouts. Most members are ready by then, and their clients never notice the lobby.
     const lobbyTimer = setTimeout(() => {
       for (const open of ports) if (open.serves !== 'metrics') open.port.serve(lobby.before(serversOf(open)));
     }, 2 * member.config.electionMs);
@@ -377,7 +378,7 @@ interface PeerPorts {
   /** URLs to listen on; undefined for the default. */
   readonly asked: readonly string[] | undefined;
   readonly peers: PeerAddresses;
-  /** Error of the default port if another program has it. Only a member without peers may start without that port. */
+  /** The listen error if another program uses the default peer port. Only a member without peers may start without that port. */
   readonly taken: ListenError | null;
 }
 

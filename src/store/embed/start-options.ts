@@ -32,7 +32,7 @@ export interface StartOptions {
   readonly clientTls?: TlsOptions;
   /** TLS for `https` peer URLs, both to listen on and to dial. */
   readonly peerTls?: TlsOptions;
-  /** Default: JSON lines to stderr. `nullLogger` logs nothing, `new JsonLogger({ level: 'warn' })` less. */
+  /** Default: JSON lines to stderr. `nullLogger` logs nothing, and `new JsonLogger({ level: 'warn' })` only warnings and errors. */
   readonly logger?: Logger;
   /** --max-concurrent-streams of a connection; 0: no limit (default). */
   readonly maxConcurrentStreams?: number;
@@ -63,22 +63,22 @@ export interface StartOptions {
   readonly authRecheckWatches?: boolean;
   /** --client-limits: standing limits in calls a second, such as `user:ann=100,address:10.0.0.7=0`. Default '': none. */
   readonly clientLimits?: string;
-  /** Unary calls that take longer are logged, ms. Default 300. */
+  /** Unary calls that take longer than this many ms are logged. Default 300. */
   readonly warningUnaryMs?: number;
-  /** --inline-sync: has no effect, since a thread of its own always syncs the log. */
+  /** --inline-sync: has no effect, since a dedicated thread always syncs the log. */
   readonly inlineSync?: boolean;
   /** File of the audit log. Default '': none. */
   readonly auditLogPath?: string;
   /** Rotation of the audit log. Default: none. */
   readonly auditLogRotation?: Rotation;
   /**
-   * Called after a failed fsync or a broken invariant: the member's state on disk is safe, its memory is not. Default:
-   * logs the error and ends the process with code 1. Any other handler must stop using the member.
+   * Called after a failed fsync or a broken invariant. The member's state on disk is then safe, but its state in memory is not. The
+   * default logs the error and ends the process with code 1. Any other handler must stop using the member.
    */
   readonly onFatal?: (err: Error) => void;
 }
 
-/** Options that were fields of MemberConfig before, with their defaults. `config` still takes them. */
+/** Options of startMember that are also accepted in `config`, with their defaults. */
 export const moved = {
   listenPeerUrls: [server.DEFAULT_PEER_URL] as readonly string[],
   watchProgressNotifyMs: 600_000,
@@ -87,7 +87,7 @@ export const moved = {
   auditLogPath: '',
 };
 
-/** Configuration of a member, with the fields that are options of startMember now. */
+/** Configuration of a member, including the fields that are also options of startMember. */
 export type MemberConfig = server.MemberConfig & Readonly<typeof moved>;
 
 /** Returns a configuration with etcd's defaults. */
@@ -95,7 +95,7 @@ export function memberDefaults(name?: string): MemberConfig {
   return { ...server.memberDefaults(name), ...moved };
 }
 
-/** Returns the options with the moved ones of `config`. An option that is given by itself wins. */
+/** Copies the `moved` options from `config` to the top level. An option that is given at the top level wins. */
 export function withLegacyOptions(options: StartOptions): StartOptions {
   const names = Object.keys(moved) as (keyof typeof moved)[];
   const inConfig = names.filter((name) => options[name] === undefined && options.config?.[name] !== undefined);
