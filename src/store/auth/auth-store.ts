@@ -24,7 +24,7 @@ const ROOT_PERMISSION: Permission = { permType: PermissionType.READWRITE, key: '
 export class AuthStore {
   readonly permissions: Permissions;
   readonly #tables: AuthTables;
-  /** Receives changes that end tokens; set by the member. */
+  /** Is notified of changes that invalidate tokens. Set by the member. */
   tokens: TokenEvents | null = null;
   /** Called after every change of users and roles, and after a load. */
   onChanged: (() => void) | null = null;
@@ -205,7 +205,7 @@ export function isValidRange(key: string, rangeEnd: string): boolean {
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
-/** Decodes a password hash from a log entry; null if it is no base64. */
+/** Decodes a password hash from a log entry. Returns null if the text is not base64. */
 function decodeHash(text: string): string | null {
   return BASE64.test(text) ? Buffer.from(text, 'base64').toString() : null;
 }

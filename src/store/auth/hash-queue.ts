@@ -1,8 +1,8 @@
-/** Passwords that wait or are being hashed; each takes about 60 ms. */
+/** Maximum number of passwords that wait or are being hashed. Each hash takes about 60 ms. */
 const JOBS_MAX = 64;
-/** Jobs that the hashing thread has at a time. With a second one it need not wait for the main thread. */
+/** Jobs given to the hashing thread at a time. With a second job queued, the thread need not wait for the main thread. */
 const RUNNING_MAX = 2;
-/** Logins that may wait for a place in a full queue. */
+/** Maximum number of logins in the overflow list, where they wait for room in a full queue. */
 const OVERFLOW_MAX = 4096;
 
 export interface HashJob {
@@ -12,23 +12,24 @@ export interface HashJob {
   readonly isLogin?: boolean;
   /** Hashes the password if necessary, and calls `done` afterwards. */
   run(done: (isWrongPassword?: boolean) => void): void;
-  /** Called in place of `run` if the job gets no place, or loses it. */
+  /** Called instead of `run` if the job is not admitted to the queue, or is evicted from it. */
   refuse(): void;
 }
 
 /** The waiting jobs of one user or of one host: a flow, in the terms of fair queueing. */
 interface Flow {
   jobs: number;
-  /** Turn in which it was last served, or in which it began to wait. */
+  /** Turn in which the flow was last served, or in which it began to wait. */
   turn: number;
 }
 
 /**
- * Shares the hashing of passwords fairly between users and between hosts, which take turns. When the queue is full, the newest
- * job of those who have the most in it is refused. So a flood of logins, from one host or for one user, refuses only its own.
+ * Shares the hashing of passwords fairly between users and between hosts, which take turns. When the queue is full, it evicts the newest
+ * job whose user and host have the most waiting jobs. So a flood of logins from one host or for one user only evicts its own jobs.
  *
- * Logins of one user mostly have the same password, and then only the first needs a hash. So a login that finds no place waits in
- * an overflow list, and takes the place of its user's next job that ends. A wrong password refuses the user's whole overflow.
+ * Logins of one user mostly have the same password, and then only the first needs a hash. So an evicted login waits in an overflow list,
+ * and enters the queue again when another job of its user ends. After a wrong password, all of the user's logins in that list are
+ * refused.
  */
 export class HashQueue {
   readonly #waiting: HashJob[] = [];
@@ -70,7 +71,7 @@ export class HashQueue {
   }
 
   #runNext(): void {
-    // A job that needs no hash ends inside `run`. Thousands of them would overflow the stack.
+    // Do not recurse: a job that needs no hash ends inside `run`, and thousands of such jobs would overflow the stack.
     if (this.#isDispatching) return;
     this.#isDispatching = true;
     while (this.#running.size < RUNNING_MAX && this.#waiting.length > 0) {
@@ -91,7 +92,7 @@ export class HashQueue {
     else this.#runNext();
   }
 
-  /** Compares the later of each job's two turns. Jobs of one host, or of one user, may tie in that, and the other turn decides. */
+  /** Each job has its user's turn and its host's turn. The later of the two is compared first, and the earlier breaks a tie. */
   #isBefore(a: HashJob, b: HashJob): boolean {
     const turnsOf = (job: HashJob): number[] => this.#flowsOf(job).map(({ turn }) => turn);
     const [ofA, ofB] = [turnsOf(a), turnsOf(b)];

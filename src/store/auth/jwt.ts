@@ -56,7 +56,7 @@ export class JwtTokens implements TokenProvider {
     return null;
   }
 
-  /** Ignored: the user's change raises the auth revision, which outdates the token. */
+  /** Does nothing: a change of the user raises the auth revision, which outdates the token. */
   userInvalidated(): void {}
 
   authDisabled(): void {}

@@ -42,7 +42,7 @@ export class KeyRanges {
     return this.#intervals.length;
   }
 
-  /** Whether every key of the range is in the set. For an empty range, whether its begin is. */
+  /** Whether every key of the range is in the set. For an empty range, whether its `begin` is in the set. */
   covers(range: KeyRange): boolean {
     const interval = this.#at(range.begin);
     if (interval === null) return false;
@@ -50,7 +50,7 @@ export class KeyRanges {
     return range.begin < interval.end && range.end !== null && range.end <= interval.end;
   }
 
-  /** Whether all of some keys are in the set. It looks at one key for each interval, however many keys there are. */
+  /** Whether every key that `firstFrom` yields is in the set. Looks at one key for each interval, however many keys there are. */
   coversAll(firstFrom: FirstKeyFrom): boolean {
     for (let key = firstFrom(''); key !== undefined; ) {
       const interval = this.#at(key);

@@ -6,7 +6,7 @@ interface Attempts {
   lastFailure: number;
 }
 
-/** Failures in a row without a delay. */
+/** Number of consecutive failures after which delays begin. */
 const FREE_FAILURES = 10;
 const WAIT_MIN_MS = 250;
 const WAIT_MAX_MS = 30_000;
@@ -15,9 +15,9 @@ const FORGET_MS = 60_000;
 const RECORDS_MAX = 10_000;
 
 /**
- * Slows down password guessing. After ten failures in a row for one user from one address, the next attempt must wait, twice
- * as long each time, up to 30 s. Earlier attempts are refused without computing a hash. Counts by user and address, so that
- * an attacker cannot lock out a user at another address.
+ * Slows down password guessing. After ten failures in a row for one user from one address, the next attempt must wait, twice as long each
+ * time, up to 30 s. An attempt during the wait is refused without computing a hash. Failures are counted by user and address, so that an
+ * attacker cannot lock out a user at another address.
  */
 export class LoginLimiter {
   readonly #records = new Map<string, Attempts>();
@@ -55,7 +55,7 @@ export class LoginLimiter {
   }
 }
 
-/** Hashes the name, since anybody may try names of megabytes. */
+/** Hashes the name to bound the memory of a record, since anybody can try a name that is megabytes long. */
 function keyOf(who: string): string {
   return sha256(who).toString('base64');
 }

@@ -36,7 +36,7 @@ export class Permissions {
     return this.#may(who, key, rangeEnd, 'write');
   }
 
-  /** Gives the same result as a check of each key, of which there must be at least one. */
+  /** Checks a set of keys, with the same result as a check of each key. The set must not be empty. */
   mayAll(who: Identity, firstFrom: FirstKeyFrom, kind: keyof UserRanges): AuthRefusal | null {
     const ranges = this.#rangesToCheck(who, kind);
     if (!(ranges instanceof KeyRanges)) return ranges;
@@ -53,8 +53,7 @@ export class Permissions {
   }
 
   /**
-   * Requires any identified caller. As in etcd, the user need not exist: a token may outlive it, and a certificate may name
-   * anyone.
+   * Requires any identified caller. As in etcd, the user need not exist: a token may outlive its user, and a certificate may name anyone.
    */
   mayConnect(who: Identity): AuthRefusal | null {
     if (!this.#tables.enabled) return null;
@@ -75,7 +74,7 @@ export class Permissions {
     return ranges.covers(rangeOf(key, rangeEnd)) ? null : 'permission-denied';
   }
 
-  /** Returns the caller's ranges, or else the verdict if that does not depend on the keys. */
+  /** Returns the caller's ranges, or the result of the check if that result does not depend on the keys. */
   #rangesToCheck(who: Identity, kind: keyof UserRanges): KeyRanges | AuthRefusal | null {
     const tables = this.#tables;
     if (!tables.enabled) return null;

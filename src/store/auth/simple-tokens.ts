@@ -6,18 +6,18 @@ const TOKENS_PER_USER_MAX = 100_000;
 
 interface Holder {
   readonly username: string;
-  /** Expiry if not used before, ms, monotonic. */
+  /** Time at which the token expires unless it is used again, in ms on the monotonic clock. */
   until: number;
 }
 
 /**
- * Simple tokens: `<16 letters>.<index>`. The member that handles the login makes the letters, and the log carries them to all
- * members. The index is the one before the log entry's, as etcd has it, so that members of both know the same tokens; a member
- * that has not applied the entry yet knows to wait. Tokens are in memory only: use extends them on that member, and a restart
- * loses them.
+ * Simple tokens: `<16 letters>.<index>`. The member that handles the login makes the letters, and the log carries them to all members.
+ * The index is that of the login's entry minus one, as in etcd, so that Keel and etcd members know the same tokens. The index also tells
+ * a member that has not applied the entry yet to wait. Tokens are in memory only, so a restart loses them. Using a token extends its
+ * lifetime on that member.
  */
 export class SimpleTokens implements TokenProvider {
-  /** Ordered by the second of `until`: a use moves a token to the end. */
+  /** Ordered by `until`, rounded down to seconds: using a token moves it to the end. */
   readonly #holders = new Map<string, Holder>();
   readonly #byUser = new Map<string, Set<string>>();
   readonly #ttlMs: number;
@@ -60,8 +60,8 @@ export class SimpleTokens implements TokenProvider {
     const now = this.#clock.now();
     if (holder === undefined || holder.until <= now) return null;
     const until = now + this.#ttlMs;
-    // A Map of V8 keeps deleted entries in their bucket for long. If every request moved its token, each would cost as much
-    // as there are tokens.
+    // Move a token at most once a second. V8's Map keeps deleted entries in their bucket for a long time, so a move at every request
+    // would make each request cost O(number of tokens).
     if (Math.floor(until / 1000) > Math.floor(holder.until / 1000)) {
       this.#holders.delete(token);
       this.#holders.set(token, holder);
@@ -100,7 +100,7 @@ export class SimpleTokens implements TokenProvider {
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const PREFIX_LETTERS = 16;
 
-/** Random bytes for one prefix. Enough for 16 letters, although a fifth of them is rejected. */
+/** Random bytes for one prefix. They are enough for 16 letters, although a fifth of the bytes are rejected. */
 const PREFIX_BYTES = 64;
 
 function tokenPrefix(random: Buffer): string {

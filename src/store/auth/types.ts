@@ -30,7 +30,7 @@ export type AuthRefusal =
   | 'invalid-management'
   | 'invalid-token';
 
-/** Changes of users that end their tokens. */
+/** Changes that invalidate tokens. */
 export interface TokenEvents {
   /** The user was deleted or has a new password: its tokens become invalid. */
   userInvalidated(name: string): void;

@@ -11,7 +11,7 @@ const KEY_BYTES = 32;
  */
 export class VerifiedPasswords {
   readonly #env: Pick<Env, 'crypto' | 'timers'>;
-  /** Every change of a user replaces its object, which removes its entry. */
+  /** Keyed by the User object. Every change of a user replaces that object, which invalidates the entry. */
   #macs = new WeakMap<User, Buffer>();
   #key: Buffer | null = null;
   #timer: TimerHandle | null = null;
@@ -24,7 +24,7 @@ export class VerifiedPasswords {
     return this.#macs.has(user);
   }
 
-  /** The time of the comparison reveals nothing, because a caller cannot predict the HMAC of its guess. */
+  /** The comparison need not take constant time, because a caller cannot predict the HMAC of its guess. */
   matches(user: User, password: string): boolean {
     return this.#macs.get(user)?.equals(this.#macOf(user, password)) ?? false;
   }
