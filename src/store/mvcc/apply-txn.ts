@@ -19,7 +19,7 @@ export interface TxnPath {
   readonly nested: readonly TxnPath[];
 }
 
-/** Bytes of a stored row that count as one key of a turn. */
+/** Reading this many bytes of a stored row counts as one key in a turn's budget. */
 const BYTES_PER_KEY = 1 << 10;
 const NO_NESTED: readonly TxnPath[] = [];
 const NO_ROWS: readonly Buffer[] = [];
@@ -33,8 +33,9 @@ export function* choosePath(space: Keyspace, req: TxnRequest, turn: Turn): Slice
 }
 
 /**
- * Chooses the path at once, without a generator, for a transaction that only compares single keys, puts and reads. Most
- * are such, and a generator would add a twentieth to their time. @returns null: the transaction does more
+ * Chooses the path at once, without a generator, for a transaction that only compares single keys, puts and reads. Most transactions are
+ * of this kind, and a generator would make them 5% slower.
+ * @returns null if the transaction does anything else
  */
 export function chooseSimplePath(space: Keyspace, req: TxnRequest): TxnPath | null {
   if (!isQuick(req.compare)) return null;

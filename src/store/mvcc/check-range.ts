@@ -44,7 +44,10 @@ export function checkDeleteRange(req: DeleteRangeRequest): CheckRefusal | null {
   return req.key === '' ? 'empty-key' : null;
 }
 
-/** Inside a transaction only 0 means the current revision. A negative one counts as compacted, as in etcd. */
+/**
+ * Checks the revision of a read. Inside a transaction only 0 means the current revision, and a negative revision is refused as compacted,
+ * as in etcd.
+ */
 export function refuseRevision(revision: number, currentRev: number, compactRev: number): ReadRefusal | null {
   if (revision === 0) return null;
   if (revision > currentRev) return 'future';

@@ -4,7 +4,7 @@ import type { CheckRefusal } from './check-range.js';
 import { checkDeleteRange, checkPut, checkRange } from './check-range.js';
 
 /**
- * Checks a transaction as far as that needs no store, in the order of etcd (server/etcdserver/api/v3rpc/key.go).
+ * Runs the checks of a transaction that need no store, in etcd's order (server/etcdserver/api/v3rpc/key.go).
  * @param maxTxnOps --max-txn-ops
  */
 export function checkTxn(req: TxnRequest, maxTxnOps: number): CheckRefusal | null {
@@ -14,7 +14,7 @@ export function checkTxn(req: TxnRequest, maxTxnOps: number): CheckRefusal | nul
   return null;
 }
 
-/** Checks counts and single operations. A nested transaction may use what its parent's level leaves of the limit. */
+/** Checks the number of operations, and each operation. A nested transaction's limit is its parent's limit minus its parent's count. */
 function checkOps(req: TxnRequest, maxOps: number): CheckRefusal | null {
   const ops = Math.max(req.compare.length, req.success.length, req.failure.length);
   if (ops > maxOps) return 'too-many-ops';
@@ -63,10 +63,10 @@ function hasDuplicates(ops: readonly RequestOp[]): boolean {
 }
 
 /**
- * Collects what a list of operations puts and deletes, to find a key that is put twice, or put and deleted. The two
- * branches of a nested transaction exclude each other. Deletes of a nested transaction conflict with puts of later
- * nested ones and of the list itself, but not with those of earlier nested ones, as in etcd.
- * @returns null: there is such a key
+ * Collects what a list of operations puts and deletes, to find a key that is put twice, or put and deleted. The two branches of a nested
+ * transaction exclude each other. As in etcd, the deletes of a nested transaction conflict with the puts of the list itself and of later
+ * nested transactions, but not with the puts of earlier nested transactions.
+ * @returns null if a key conflicts
  */
 function touchedBy(ops: readonly RequestOp[]): Touched | null {
   const puts = new Set<string>();

@@ -15,8 +15,8 @@ interface Waiting {
 }
 
 /**
- * Removes the revisions that the compact revision R made unreachable: for each key all below its newest one <= R, and
- * that one too if it is a tombstone below R. A tombstone at R itself stays: a watch from R needs it, and a store whose
+ * Removes the revisions that the compact revision R made unreachable: a key keeps its newest revision <= R, unless that is a
+ * tombstone below R, and loses all older revisions. A tombstone at R itself stays: a watch from R needs it, and a store whose
  * newest row is that tombstone would restart at a lower revision.
  *
  * The walk goes over the index, not the rows, so that a leaf without garbage costs nothing. Each step looks at a bounded
@@ -29,17 +29,17 @@ export class Compactor {
   removed = 0;
   readonly #space: Keyspace;
   readonly #sliceRows: number;
-  /** The rows are deleted already, and only the index follows. */
+  /** Set during `trim`: the rows are already deleted, so the walk changes only the index. */
   #indexOnly = false;
-  /** Tombstones that were kept for a restart may go now. */
+  /** Whether another walk is due, to delete the tombstones that were kept for a restart. */
   #again: boolean;
   /** Revision of the running walk; < 0: none is running. */
   #target = -1;
   /** Last key that was handled. */
   #after = '';
   /**
-   * Revisions cut off one key whose rows are still to be deleted. Ascending, because a crash may come in between: a
-   * tombstone must not go before the states that it ended.
+   * Revisions that were cut off one key's history, and whose rows are still to be deleted. They are deleted in ascending order, because a
+   * crash may come in between: a tombstone must not be deleted before the states that it ended.
    */
   #cut: Cut | null = null;
   /** Lowest revision that the running walk has cut off. Below it there is nothing to reclaim. */
@@ -51,7 +51,7 @@ export class Compactor {
   constructor(space: Keyspace, sliceRows: number) {
     this.#space = space;
     this.#sliceRows = sliceRows;
-    // The rows that a walk before a crash has deleted are unknown.
+    // Reclaim space from revision 0, because it is unknown which rows an interrupted walk has deleted.
     if (this.#isBehind) this.#lowest = 0;
     this.#again = space.compactRev >= 0;
   }
@@ -94,8 +94,7 @@ export class Compactor {
 
   /**
    * Does one slice.
-   * @param detachBelow makes the readers below a revision independent of the index and the rows, and returns false while they are
-   * not
+   * @param detachBelow makes the readers below a revision independent of the index and the rows; returns false until that is done
    * @returns whether there is more to do at once
    */
   step(detachBelow: (revision: number) => boolean): boolean {
@@ -172,7 +171,7 @@ export class Compactor {
     if (whole && !garbage && position >= leaf.count) leaf.garbage = false;
   }
 
-  /** Whether nothing is left of a deleted key. A tombstone at the target revision stays. */
+  /** Whether the compaction removes a deleted key from the index entirely. A tombstone at the target revision stays. */
   #isGone(leaf: Leaf, position: number): boolean {
     const main = leaf.main(position);
     return leaf.version(position) === 0 && main <= this.#target && !this.#keepsTombstone(main);
@@ -245,7 +244,7 @@ export class Compactor {
     const lowest = this.#lowest;
     this.#lowest = Number.POSITIVE_INFINITY;
     space.rowsMayBeGone = false;
-    // A walk that is repeated after a checkpoint has deleted the tombstones that waited for it.
+    // Store the finished revision only if it is new. A walk that only deletes the tombstones kept for a restart has the same target.
     if (target !== space.finishedCompactRev) {
       space.finishedCompactRev = target;
       failpoint('compactBeforeSetFinishedCompact');

@@ -64,7 +64,7 @@ function* holdsInSlices(space: Keyspace, compare: Compare, turn: Turn): Slices<b
   }
 }
 
-/** Whether a comparison holds where there is no key. It then sees a state of zeros, but a value never holds. */
+/** Whether a comparison holds for a missing key. Its revisions, version and lease count as 0, and a value comparison always fails. */
 export function holdsForNone(compare: Compare): boolean {
   return compare.target !== CompareTarget.VALUE && resultHolds(compare.result, orderOf(0, wanted(compare)));
 }

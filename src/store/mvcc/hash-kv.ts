@@ -30,12 +30,12 @@ export class HashKvJob {
   readonly #cursor: BackendCursor;
   readonly #sliceRows: number;
   readonly #cb: HashKvCallback;
-  /** Revision whose states are hashed among the rows <= C. */
+  /** Among the rows <= C, only those that hold a key's state at this revision are hashed. */
   readonly #keptAt: number;
   #crc = crc32c(BUCKET);
   /** Main revision of the last hashed row. */
   #main = 0;
-  /** Copy of these states, in small sets (`shardOf`), since a large one blocks when it grows. */
+  /** Copy of the revisions of the states at #keptAt. It is split into small sets (`shardOf`), since a large Set blocks when it grows. */
   readonly #kept = new Map<number, Set<number>>();
   /** The key at which copying continues. It is undefined once the copy is complete, and the copy is then read instead of the index. */
   #copyFrom: string | undefined = '';

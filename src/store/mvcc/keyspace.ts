@@ -14,7 +14,7 @@ export class Keyspace {
   readonly backend: Backend;
   readonly index = new KeyIndex();
   readonly cache: RowCache;
-  /** Knows the lease of each live key; null until it has taken the attachments of this content. */
+  /** Knows the lease of each live key. It is null until the lessor has taken this keyspace's attachments (`MvccStore.attachments`). */
   leases: LeaseAttachments | null = null;
   /** 1 in a fresh store; never below compactRev. */
   currentRev = 1;
@@ -22,15 +22,15 @@ export class Keyspace {
   compactRev = -1;
   /** Rows below this revision are deleted; <= compactRev. Local progress, on which nothing replicated may depend. */
   finishedCompactRev = -1;
-  /** Revision of the last compaction that began here: the index may lack states below it. Local too. */
+  /** Revision of the last compaction that began on this member. The index may lack states below it. This is local progress too. */
   cutRev = -1;
 
-  /** Lengths of the stored rows of these two revisions, by key. */
+  /** Value lengths of the meta rows that store compactRev and finishedCompactRev, by row key. */
   readonly markBytes: Map<Buffer, number> = new Map();
 
   /**
-   * The index comes from a checkpoint, and a compaction was interrupted: some of its entries below the compact revision
-   * may have no row.
+   * Whether index entries below the compact revision may have no row. That happens if the index comes from a checkpoint, and a compaction
+   * was interrupted or has kept tombstones.
    */
   rowsMayBeGone = false;
 
@@ -39,7 +39,7 @@ export class Keyspace {
    * row when it is compacted, because nothing else would tell the restart that the key is deleted.
    */
   checkpointRev = Number.POSITIVE_INFINITY;
-  /** Whether compactions have kept such tombstones. */
+  /** Whether compactions have kept the rows of tombstones above `checkpointRev`. */
   keptDeletions = false;
 
   /** The backend's rows are being replaced, so that nothing may be read any more. */

@@ -13,7 +13,7 @@ export interface Loaded {
   readonly space: Keyspace;
   /** The lease of each live key that is attached to a lease. */
   readonly attachments: Map<string, bigint>;
-  /** Number of rows that were read; a checkpoint replaces the others. */
+  /** Number of rows that were read. Rows that a checkpoint covers are not read. */
   readonly rows: number;
 }
 
@@ -21,7 +21,7 @@ export interface LoadOptions {
   readonly valueCacheBytes: number;
   readonly sliceRows: number;
   readonly checkpoint: CheckpointSource | null;
-  /** Has all of the backend's revisions already. */
+  /** An index that already has all of the backend's revisions, so that no row needs to be scanned. */
   readonly preload?: Preload | undefined;
 }
 
@@ -117,7 +117,7 @@ function scanRows(
   const next = (): void => {
     cursor.next(sliceRows, (err, rows) => {
       if (err === null && rows.length > 0) {
-        // The store reads the next slice meanwhile.
+        // Ask for the next slice first, so that the backend reads it while this slice is indexed.
         next();
         count += rows.length;
         for (const row of rows) addRow(space, attachments, row);

@@ -46,7 +46,7 @@ export class OpCounts {
 
   /** @returns the number of operations */
   #branch(request: TxnRequest, { succeeded, parts }: Pick<TxnResult, 'succeeded' | 'parts'>): number {
-    // etcd stops at the first comparison that fails, which is taken to be the first.
+    // etcd stops at the first comparison that fails. For a failed transaction, assume that its first comparison failed.
     this.#compares += succeeded ? request.compare.length : 1;
     const ops: readonly RequestOp[] = succeeded ? request.success : request.failure;
     let count = 0;

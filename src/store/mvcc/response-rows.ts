@@ -16,7 +16,7 @@ export interface DeleteResponseFields {
   prevKvs: readonly Buffer[];
 }
 
-/** Transaction as far as it has come. */
+/** The open transaction, with the number of changes that it has made so far. */
 interface OpenTxn {
   readonly space: Keyspace;
   readonly revision: number;
@@ -24,8 +24,8 @@ interface OpenTxn {
 }
 
 /**
- * Collects what the response to a write needs. A single row that is in memory is taken at once. For all other rows it notes only
- * the range and how far the transaction had come, so an apply neither waits for the disk nor holds values.
+ * Collects the rows that the response to a write needs. A single row that is in memory is added at once. For all other rows, only the
+ * range and the number of changes before it are recorded, so an apply neither waits for the disk nor holds values.
  */
 export class ResponseRows {
   readonly #smallReads: SmallReads;

@@ -25,11 +25,11 @@ export class RowCache {
   #subs = new Uint32Array(PLACES_MIN);
   /** 1: read since the clock hand passed. */
   #hot = new Uint8Array(PLACES_MIN);
-  /** Copies of the rows: their own memory is shared with rows that are not cached. */
+  /** Holds copies of the cached rows, because the original buffers share their memory with rows that are not cached. */
   readonly #slab = new Slab();
   /** Bytes of cached rows in each slab that has any. */
   readonly #liveBytes = new Map<ArrayBufferLike, number>();
-  /** Size of these slabs. */
+  /** Total size of the slabs in #liveBytes. */
   #slabBytes = 0;
   #repackHand = 0;
 

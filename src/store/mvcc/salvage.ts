@@ -1,4 +1,4 @@
-/** Separates the intact rows of a damaged store from the others, and finds out which keys those belonged to. */
+/** Separates the intact rows of a damaged store from the damaged rows, and finds out which keys the damaged rows belonged to. */
 import { crc32c } from '../../base/util/crc32c.js';
 import type { KvRow } from '../../base/util/env.js';
 import { withoutFlippedBit } from '../../base/util/flipped-bit.js';
@@ -22,8 +22,8 @@ export interface LostWrite {
 
 export interface Salvage {
   /**
-   * The intact rows. A key whose newest write is lost is deleted in them, because its older value would be mistaken for the
-   * current value.
+   * The intact rows, plus a tombstone for each key whose newest write is lost. Without the tombstone, the key's older value would be
+   * mistaken for its current value.
    */
   readonly rows: StoredRows;
   /** Number of rows in the store's files, intact or not. */
@@ -141,7 +141,10 @@ function deletionOf({ main, sub, key }: Write): KvRow {
   return [id, sealed(id, encodeKeyValueKeyOnly(key!))];
 }
 
-/** Reads the key at the start of a damaged row. It is trusted if the row's own revision still follows it. */
+/**
+ * Reads the key at the start of a damaged row. The key is trusted if a single flipped bit can be repaired, or if the row's own revision
+ * still follows the key.
+ */
 function guessKey([id, stored]: KvRow): string | null {
   if (stored.length < CRC_BYTES) return null;
   const value = stored.subarray(0, -CRC_BYTES);

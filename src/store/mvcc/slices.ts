@@ -1,4 +1,4 @@
-/** Keys that a transaction may still look at or change in this turn. At 0 it yields, and the store refills it. */
+/** Keys that a transaction may still look at or change in this turn. At 0 the transaction yields, and the store refills the budget. */
 export interface Turn {
   keys: number;
 }

@@ -55,7 +55,7 @@ type Applied = DeleteRangeResult | TxnResult | WriteRefusal;
 type Attachments = ReadonlyMap<string, bigint>;
 type HashCallback = (err: BackendError | null, result: HashKvResult | ReadRefusal | null) => void;
 
-/** Bytes that take a restart as long to read as one more row. */
+/** During a restart, reading this many bytes takes as long as reading one more row. */
 const BYTES_AS_A_ROW = 4096;
 const LISTENING: Caller = {};
 const NONE: readonly never[] = [];
@@ -69,9 +69,9 @@ export class MvccStore {
   readonly watch: WatchHub;
   /** Called at close, to stop work of the owner that uses the store. */
   onClose: (() => void) | null = null;
-  /** Is told of the work of the apply that runs. The owner sets it for an entry whose client waits at this member. */
+  /** Is charged for the work of the current apply. The owner sets it for an entry whose client waits at this member. */
   applyMeter: CostMeter | undefined;
-  /** Says whether many responses wait for slow clients. Only a tiny response is then given whole. */
+  /** Says whether many responses wait for slow clients. In that case only tiny responses are returned whole. */
   isOverloaded = (): boolean => false;
   readonly #options: ResolvedOptions;
   readonly #leases: LeaseAttachments | null;
@@ -81,22 +81,22 @@ export class MvccStore {
   #compactor: Compactor;
   #attachments: Attachments;
   readonly #hashes = new Set<HashKvJob>();
-  /** Checkpoint walks that run: at most one. */
+  /** Number of running checkpoint walks: 0 or 1. */
   #walks = 0;
   #newRows: number;
   /** Rows written since the last walk began. */
   #rowsSinceWalk = 0;
-  /** Bytes of puts that these two have counted. */
+  /** Bytes of puts that are already counted in #newRows and #rowsSinceWalk. */
   #countedBytes = 0;
   /** Transaction that takes several turns, and its budget in this turn. */
   #open: Slices<Applied> | null = null;
   readonly #turn: Turn = { keys: 0 };
-  /** Called when that transaction is complete, before any read. */
+  /** Called when the open transaction is complete, before any read. */
   #then: (() => void) | null = null;
   readonly #reads: ReadScheduler;
   readonly #responseRows: ResponseRows;
   #woken = false;
-  /** A compaction pauses between two steps. */
+  /** Whether the compaction is pausing between two steps. */
   #resting = false;
   #stepping = false;
   #closed = false;
@@ -152,7 +152,7 @@ export class MvccStore {
     return this.#space.index.countBytes();
   }
 
-  /** Follows the memory budget. @param scale the part of their sizes that the row cache and the recent events may use */
+  /** Adapts to a new memory budget. @param scale the fraction of their sizes that the row cache and the event log may use */
   resize(sizes: MemorySizes, scale: number): void {
     Object.assign(this.#options, sizes);
     this.#space.cache.resize(sizes.valueCacheBytes * scale);
@@ -190,7 +190,7 @@ export class MvccStore {
 
   /**
    * Reads a range without blocking. May call back before it returns.
-   * @param caller checked between slices; once it is over the result is 'abandoned'
+   * @param caller its `isOver` is checked between slices, and ends the read with 'abandoned'
    */
   rangeLater(req: RangeRequest, cb: ReadCallback<RangeResult>, caller: Caller = LISTENING): void {
     if (this.#waiting !== null) {
@@ -199,7 +199,7 @@ export class MvccStore {
     }
     this.#counts.ranges++;
     const space = this.#space;
-    // A negative revision is the current one here, and refused in a transaction.
+    // In a plain Range request a negative revision means the current revision. Only a transaction refuses it.
     const range = req.revision < 0 ? { ...req, revision: 0 } : req;
     const atOnce =
       refuseRevision(range.revision, space.currentRev, space.compactRev) ??
@@ -259,7 +259,7 @@ export class MvccStore {
     });
   }
 
-  /** Rows that a restart would have to read now in addition to the last checkpoint. A large one counts as several. */
+  /** Rows that a restart would have to read now in addition to the last checkpoint. A large row counts as several. */
   get newRows(): number {
     return this.#newRows;
   }
@@ -278,7 +278,7 @@ export class MvccStore {
     if (this.#closed || isBusy) return null;
     this.#walks++;
     this.#rowsSinceWalk = 0;
-    // Holds from now on: a restart may find the new checkpoint before `checkpointed` is called.
+    // Keep the tombstones above this revision from now on: a restart may find the new checkpoint before `checkpointed` is called.
     space.checkpointRev = Math.min(space.checkpointRev, space.currentRev);
     return new CheckpointWalk(space, this.#leases, () => {
       this.#walks--;
@@ -446,7 +446,7 @@ export class MvccStore {
       this.#wake();
       return false;
     }
-    // Otherwise a fetch or a read is at work, and its end brings another step.
+    // No wake-up is needed here: if the watchers or the reads are not ready, they ask for another step themselves.
     return this.watch.prepareCompaction(revision, this.#txn.putBytes) && this.#reads.detachBelow(this.#space, revision);
   };
 
@@ -458,7 +458,7 @@ export class MvccStore {
     });
   }
 
-  /** No compaction while a checkpoint is written: it needs the whole index as it was at its start. */
+  /** Compaction pauses while a checkpoint is written, because the checkpoint needs the whole index as it was when the walk began. */
   get #mayCompact(): boolean {
     return this.#walks === 0;
   }

@@ -13,7 +13,7 @@ export type WriteRefusal = ReadRefusal | 'lease-not-found' | 'key-not-found';
 /** Why a large read was given up: its caller has left, the response is too large for a message, or the read does not fit into memory. */
 export type ReadAbortReason = 'abandoned' | 'too-large' | 'no-memory';
 
-/** Gets an error or a result; with neither, the content was replaced: read again. */
+/** Gets an error or a result. If both are null, a snapshot has replaced the store's content, and the caller must read again. */
 export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | ReadAbortReason | null) => void;
 
 /** Caller that waits for a read. */
@@ -39,17 +39,20 @@ export interface LargeRows {
   readonly sizes: readonly number[];
   /** Other clients wait for the memory that this response holds. */
   readonly isWanted: boolean;
-  /** Whether it may keep rows on the disk that a compaction has deleted. */
+  /** Whether the response may keep rows on disk that a compaction has deleted. */
   readonly pinsRows: boolean;
   /** Set by a receiver that holds each chunk for a long time. Its chunks then leave memory free for faster clients. */
   isSlow?: boolean;
-  /** Reads the next rows, all of one range. They may share a large buffer: copy a row to keep it. One call at a time, and none after the last row. */
+  /**
+   * Reads the next rows, all of one range. They may share a large buffer, so copy a row to keep it. Make one call at a time, and no call
+   * after the last row.
+   */
   next(cb: RowsCallback): void;
   /** Lets other reads take the memory of the newest chunk, until the next call of `next`. They call `drop` if they do. */
   makeReclaimable?(drop: () => void): void;
   /** Makes `next` read the newest chunk again. */
   rewind?(): void;
-  /** Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent. */
+  /** Releases the response's memory. The receiver must call it, even after the last row. Idempotent. */
   close(): void;
 }
 
@@ -67,13 +70,13 @@ export interface RangeResult {
   readonly large?: LargeRows;
 }
 
-/** Part of a response that takes rows. */
+/** The fields of a response that are filled with rows. */
 export type RowHolder =
   | { kvs: readonly Buffer[]; more: boolean; count: number }
   | { prevKv: Buffer | null }
   | { prevKvs: readonly Buffer[] };
 
-/** Ranges whose rows belong into the response to the write of revision `main`. Range `i` sees its first `subs[i]` changes. */
+/** Ranges whose rows belong in the response to the write of revision `main`. Range `i` sees the write's first `subs[i]` changes. */
 export interface UnreadRows {
   readonly main: number;
   readonly ranges: RangeRequest[];
@@ -123,7 +126,7 @@ export interface HashKvResult {
 /** Leases as the store needs them. Attachments are not stored: they follow from the live keys. */
 export interface LeaseAttachments {
   exists(id: bigint): boolean;
-  /** Attaches a key to an existing lease, in place of its earlier one. */
+  /** Attaches a key to an existing lease, in place of the key's previous lease. */
   attach(id: bigint, key: string): void;
   /** Detaches a key, if it has a lease. */
   detach(key: string): void;
@@ -154,15 +157,15 @@ export interface MvccOptions {
   readonly valueCacheBytes?: number;
   /** Revisions whose events stay in memory, for watchers that are slightly behind. Default 4096. */
   readonly eventLogRevisions?: number;
-  /** Bound of these events in bytes. Default 16 MiB. */
+  /** Size limit of the event log in bytes. Default 16 MiB. */
   readonly eventLogBytes?: number;
   /** Memory of all reads outside the log, in bytes. Default 256 MiB. */
   readonly readMemoryBytes?: number;
   /** Memory above which a single read is refused, in bytes. Default: no limit. */
   readonly oneReadBytesMax?: number;
-  /** Approximate number of keys that such a read looks at in one turn. Default 1000. */
+  /** Approximate number of keys that a read looks at in one turn. Default 1000. */
   readonly readSliceKeys?: number;
-  /** Bytes of rows that such a read fetches and delivers at a time. Default 512 KiB. */
+  /** Bytes of rows that a read fetches and delivers at a time. Default 512 KiB. */
   readonly readChunkBytes?: number;
   /** Memory of the plans of watchers that catch up, in bytes. Default 256 MiB. */
   readonly watchPlanBytes?: number;
@@ -177,7 +180,7 @@ export interface MvccOptions {
   /** Limit of a watch response for a watcher with `fragment`. Default 1.5 MiB + 512 KiB. */
   readonly watchFragmentBytes?: number;
   readonly leases?: LeaseAttachments;
-  /** Takes the plans of slow clients' reads when others need the memory. Without it, those others wait. */
+  /** Folder to which the plans of slow clients' reads are spilled when other reads need the memory. Without it, the other reads wait. */
   readonly spill?: Pick<SpillFolder, 'write'> | null;
   /** Index checkpoint to start from; null, the default: read every row. */
   readonly checkpoint?: CheckpointSource | null;
@@ -218,18 +221,18 @@ export interface WatchPart {
 }
 
 /**
- * Receiver of a watch stream's responses. It must not call back into the stream before `send` has returned. With `delivery` it
- * takes `large` parts, and is full until it has sent such a part.
+ * Receiver of a watch stream's responses. It must not call back into the stream before `send` has returned. A sink that sets `delivery`
+ * accepts `large` parts, and stays full until it has sent the whole part.
  */
 export interface WatchSink extends Pick<Caller, 'delivery'> {
-  /** The transport's verdict on the client. If it is absent, the client counts as reading. */
+  /** Tells whether the client has stopped reading. If it is absent, the client counts as reading. */
   readonly reader?: Pick<ClientReader, 'mustYield'> | null;
   /**
-   * Takes any part. Returns false when full: until `WatchStream.resume` it then gets no events, only responses to create,
-   * cancel and progress requests.
+   * Accepts every part, even when full. Returns false when the sink is full. Until `WatchStream.resume`, the sink then gets no events,
+   * only responses to create, cancel and progress requests.
    */
   send(part: WatchPart): boolean;
-  /** Returns the meter for the work that is done next, which is for this watcher. */
+  /** Returns the meter to charge for the next work on behalf of this watcher. */
   meterFor?(id: WatchId): CostMeter | undefined;
 }
 

@@ -10,7 +10,10 @@ import type { LeaseAttachments } from './types.js';
 import { previousOf } from './watch/change.js';
 import type { ChangeList } from './watch/change-list.js';
 
-/** A larger row is not cached for the sake of its next event. It is one read of a value file, which the system caches. */
+/**
+ * A larger row is not cached to serve as the previous value of its key's next event. Fetching it is one read of a value file, which the
+ * operating system caches.
+ */
 const PREVIOUS_ROW_BYTES_MAX = 2 << 10;
 
 /**

@@ -47,7 +47,7 @@ export class EntryReader {
     return this.#buf.toString('latin1', this.keyAt, this.keyAt + this.keyLength);
   }
 
-  /** Reads an entry. All older revisions of the one before must have been read. */
+  /** Reads the next entry. All older revisions of the previous entry must have been read. */
   next(): void {
     this.keyLength = this.#varint();
     this.keyAt = this.at;

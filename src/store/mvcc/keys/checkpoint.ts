@@ -51,7 +51,7 @@ export class CheckpointWalk implements CheckpointFacts {
       const leaf: Leaf | PackedLeaf | undefined = this.#after === null ? index.firstLeaf : index.leafAfter(this.#after);
       if (leaf === undefined) break;
       if (leaf instanceof PackedLeaf) {
-        // Nobody has written to its keys since the last checkpoint.
+        // Copy a packed leaf as it is: none of its keys has been written since the last checkpoint.
         this.#reserve(leaf.bytes.length);
         this.#at += leaf.bytes.copy(this.#buf, this.#at);
         this.#after = leaf.last;
@@ -60,7 +60,7 @@ export class CheckpointWalk implements CheckpointFacts {
       let position = this.#after === null ? 0 : leaf.after(this.#after);
       while (position < leaf.count && this.#at < bytes) {
         this.#write(leaf, position++);
-        // A short history may exceed the size, which saves a call.
+        // Let the block grow to twice `bytes`, so that a short history needs no further call.
         this.#writeOlder(2 * bytes);
       }
       this.#after = leaf.key(position - 1);
@@ -123,7 +123,7 @@ export class CheckpointWalk implements CheckpointFacts {
     if (older > 0) this.#varint(older);
   }
 
-  /** Writes older revisions until none is left or the block has `bytes`. */
+  /** Writes older revisions until none is left or the block has reached a length of `bytes`. */
   #writeOlder(bytes: number): void {
     const { histories } = this.#space.index;
     while (this.#older.length > 0 && this.#at < bytes) {

@@ -2,12 +2,12 @@
 export interface KeyChange {
   readonly main: number;
   readonly sub: number;
-  /** Bytes of its row. */
+  /** Size of the change's row in the store, in bytes. */
   readonly size: number;
   readonly isDelete: boolean;
 }
 
-/** Numbers per revision in lists: main, mark, size. */
+/** A flat list of revisions has three numbers for each: main, mark and size. */
 const STRIDE = 3;
 
 /** A unit is 16 bytes: a revision, or the head of a block. */
@@ -28,7 +28,7 @@ interface Chunk {
 }
 
 /**
- * Older revisions of all keys, in memory that the garbage collector does not scan. Those of one key are a chain of
+ * Older revisions of all keys, in memory that the garbage collector does not scan. A key's history is a chain of
  * blocks, the newest first. Each new block is twice as large as the one before it, up to 8 KiB:
  *
  *   history --> | next | class | from | to | r4 r5 r6 |  --next-->  | .. | r1 r2 r3 |     r: main (8 bytes), mark, size
@@ -77,7 +77,7 @@ export class Histories {
 
   /**
    * Finds the last revision with main <= `revision`, even if it is a tombstone.
-   * @param subs how many changes of `revision` itself count
+   * @param subs within `revision` itself, only the first `subs` changes are considered
    * @returns the revision's unit, or 0 if there is no such revision
    */
   find(history: number, revision: number, subs = Number.POSITIVE_INFINITY): number {
@@ -102,7 +102,7 @@ export class Histories {
 
   /**
    * Lists the units of a history block by block, the newest block first. They stay valid until the history is cut.
-   * @param before lists only older revisions, or all revisions if it is 0
+   * @param before a unit; only revisions older than it are listed. 0 lists all revisions
    */
   spans(history: number, before = 0): Span[] {
     const spans: Span[] = [];
@@ -187,7 +187,7 @@ export class Histories {
     return 0;
   }
 
-  /** Takes a free block, or a new one. */
+  /** Allocates a block of size class `k`, from the free list if possible. */
   #take(k: number): number {
     let block = this.#free[k] as number;
     if (block !== 0) {
@@ -227,7 +227,7 @@ export class Histories {
   }
 }
 
-/** Words of a block's head. Places FROM to TO - 1 hold revisions. */
+/** Offsets of the 32-bit words in a block's head. The block's slots FROM to TO - 1 hold revisions. */
 const NEXT = 0;
 const CLASS = 1;
 const FROM = 2;

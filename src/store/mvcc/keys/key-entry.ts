@@ -4,7 +4,7 @@ import type { Histories } from './histories.js';
 export interface State {
   readonly main: number;
   readonly sub: number;
-  /** Bytes of its row. */
+  /** Size of the state's row in the store, in bytes. */
   readonly size: number;
 }
 

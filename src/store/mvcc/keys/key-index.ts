@@ -5,7 +5,7 @@ import { KeyEntry } from './key-entry.js';
 import { LEAF_KEYS_MAX, Leaf } from './leaf.js';
 import { PackedLeaf } from './packed-leaf.js';
 
-/** Heap of one leaf's objects and of its bound. */
+/** Heap memory of one leaf's objects and of its entry in #bounds, in bytes. */
 const LEAF_OBJECT_BYTES = 800;
 const ALL = Number.POSITIVE_INFINITY;
 
@@ -17,7 +17,7 @@ export interface HitList {
   count: number;
   /**
    * @param size bytes of the state's row
-   * @param leaf has the state's key at `position`, with its newest revision
+   * @param leaf holds the key at `position`. It has the key's newest revision, which may be newer than this state
    */
   add(main: number, sub: number, size: number, leaf: Leaf, position: number): void;
 }
@@ -45,7 +45,7 @@ export class Hits implements HitList {
  *   leaves  [ a .. c ] [ d .. k ] [ p .. z ]       found by binary search over the bounds
  *
  * A million keys are a few thousand objects: the leaves hold keys and numbers in memory of their own, and `histories`
- * the older revisions. After a restart a leaf is as the checkpoint has it, until one of its keys is needed.
+ * the older revisions. After a restart a leaf stays packed, in the checkpoint's encoding, until one of its keys is needed.
  *
  * Range ends here: `undefined` means a single key, '' no end.
  */
@@ -55,7 +55,7 @@ export class KeyIndex {
   readonly #leaves: (Leaf | PackedLeaf)[] = [new Leaf()];
   /** #bounds[i] <= every key of #leaves[i] < #bounds[i + 1]. The bounds are a separate array, so that a search touches no leaf. */
   readonly #bounds: string[] = [''];
-  /** Leaf of the last search: a missing key is inserted next, and neighbours are looked up together. */
+  /** Leaf of the last search, which is tried first: an insert follows a failed search, and neighbours are looked up together. */
   #near = 0;
 
   /** Number of keys, including deleted ones that are not compacted yet. */
@@ -118,7 +118,7 @@ export class KeyIndex {
     this.#size += leaf.count;
   }
 
-  /** Makes the keys of a leaf accessible. */
+  /** Unpacks a leaf if it is still packed, so that its keys can be read. */
   open(leaf: Leaf | PackedLeaf): Leaf {
     return leaf instanceof Leaf ? leaf : this.#leafAt(this.#leafIndex(leaf.first));
   }
@@ -262,7 +262,7 @@ export class KeyIndex {
     return hits.count;
   }
 
-  /** Counts the keys that exist now in [key, end), and their bytes. A whole leaf counts with the mean length of its keys. */
+  /** Counts the keys that exist now in [key, end), and their bytes. For inner leaves the bytes are estimated from the mean key length. */
   measure(key: string, end: string): { count: number; bytes: number } {
     const sum = { count: 0, bytes: 0 };
     const first = this.#leafIndex(key);
@@ -348,7 +348,7 @@ export class KeyIndex {
   /**
    * Walks a slice of a range over several keys, and adds its states to `hits`, up to `limit`.
    * @param budget approximate number of keys to look at
-   * @param subs number of the changes of `revision` that count. Fewer than all give a state within its transaction
+   * @param subs only the first `subs` changes of `revision` are visible, which gives the state partway through that transaction
    * @returns the key to continue from; undefined at the end
    */
   walk(
@@ -425,7 +425,7 @@ export class KeyIndex {
   /** Moves half of a full leaf to a new one. @returns the leaf for `key` */
   #halve(index: number, position: number, key: string): Leaf {
     const leaf = this.#leafAt(index);
-    // Keys that are inserted in order fill their leaves completely.
+    // Start an empty leaf for a key beyond the last, so that keys inserted in order fill their leaves completely.
     if (position === leaf.count && index === this.#leaves.length - 1)
       return this.#addLeaf(index + 1, new Leaf(leaf.keyBytes), key);
     const right = leaf.split(LEAF_KEYS_MAX / 2);

@@ -5,7 +5,7 @@ const KEY_BYTES = 4096;
 
 /** Bytes in the head of a key. */
 const HEAD_BYTES = 6;
-/** 8-byte numbers per key beside its head: main, created and version, then three that hold two words each: */
+/** 8-byte numbers per key, besides its head: main, created, version, and three that hold the 32-bit words at the offsets below. */
 const NUMBERS = 6;
 const SUB = 6;
 const SIZE = 7;
@@ -27,7 +27,7 @@ export class Leaf {
   count = 0;
   /** Number of keys whose newest revision is not a tombstone. */
   live = 0;
-  /** At or above the newest main revision of all keys. From this revision on, `live` is the number of existing keys. */
+  /** Upper bound of the main revisions of the leaf's keys. From this revision on, `live` is the number of existing keys. */
   mainMax = 0;
   /** Some key may have older revisions or be a tombstone, so that a compaction must look at the leaf. */
   garbage = false;
@@ -77,7 +77,7 @@ export class Leaf {
     return this.#word(position, SUB);
   }
 
-  /** Bytes of the newest revision's stored value. */
+  /** Size of the row of the key's newest revision, in bytes. */
   size(position: number): number {
     return this.#word(position, SIZE);
   }
@@ -218,7 +218,7 @@ export class Leaf {
     this.#take(right, 0);
   }
 
-  /** Copies the keys from a position on of a neighbouring leaf. */
+  /** Appends the keys of a neighbouring leaf, beginning at its position `from`. */
   #take(other: Leaf, from: number): void {
     const f64 = this.#f64;
     const u32 = this.#u32;
@@ -293,7 +293,7 @@ export class Leaf {
     }
   }
 
-  /** Compares the key at a position with one that has the same head: < 0, 0 or > 0. */
+  /** Compares the key at a position with `key`, which has the same head. @returns < 0, 0 or > 0 */
   #compareTail(position: number, key: string): number {
     const keys = this.#keys;
     const at = this.#word(position, KEY_AT);
@@ -312,8 +312,8 @@ export class Leaf {
 }
 
 /**
- * Head of a key as a number. Bytes beyond its end count as zeros: if a key ends within a head, the shorter of two
- * equals is smaller.
+ * Returns the head of a key as a number. Bytes beyond the key's end count as zeros. So if a key ends within its head and two heads are
+ * equal, the shorter key is the smaller.
  */
 function headOf(key: string, from: number): number {
   const length = key.length;

@@ -3,8 +3,8 @@ import type { Histories } from './histories.js';
 import { LEAF_KEYS_MAX, Leaf } from './leaf.js';
 
 /**
- * Leaf of the index as a checkpoint has it. It knows what a count or a compaction asks of a whole leaf, so that a restart
- * reads its keys only when one of them is needed.
+ * Leaf of the index, still in the checkpoint's encoding. It has the totals that a count or a compaction needs of a whole leaf, so after a
+ * restart its keys are unpacked only when one of them is needed.
  */
 export class PackedLeaf {
   /** Entries of a checkpoint. */
@@ -41,7 +41,7 @@ export class PackedLeaf {
     this.mainMax = mainMax;
     this.garbage = garbage;
     this.keyBytes = keyBytes;
-    // A part of the block would keep all of it in memory.
+    // Copy the bytes: a subarray would keep the whole block in memory.
     this.bytes = Buffer.allocUnsafeSlow(entry.at - from);
     block.copy(this.bytes, 0, from, entry.at);
   }

@@ -6,7 +6,7 @@ export type RowChunk = Float64Array;
 export const STRIDE = 3;
 /** Memory of an array element and a Buffer, in addition to a row's bytes. */
 export const ROW_BYTES = 100;
-/** Bytes of rows in one response: gRPC's largest message in etcd, less room for the other fields. */
+/** Maximum bytes of rows in one response: etcd's largest gRPC message, minus room for the other fields. */
 export const MESSAGE_BYTES_MAX = 2 ** 31 - (1 << 20);
 
 export interface ReadLimits {
@@ -16,7 +16,7 @@ export interface ReadLimits {
   readonly oneReadBytesMax: number;
   /** Approximate number of keys that one turn looks at, and so of rows in a chunk. */
   readonly readSliceKeys: number;
-  /** The maximum size of a chunk's rows, which only a single row may exceed. A read of at most this size counts as small. */
+  /** Size limit of a chunk, in bytes, which a chunk exceeds by one row at most. A read of at most this size counts as small. */
   readonly readChunkBytes: number;
   readonly spill: Pick<SpillFolder, 'write'> | null;
 }
@@ -30,7 +30,7 @@ export interface StoredRow {
 export interface PlannedRow extends StoredRow {
   /** Size of the row in the response, which with keys_only lacks the value. */
   readonly bytes: number;
-  /** The row as the response has it, if it need not be fetched. */
+  /** The row encoded for the response, or null if it must be fetched. */
   readonly ready: Buffer | null;
 }
 

@@ -38,7 +38,7 @@ export class Fetch {
     rows[rows.length] = row ?? NO_ROW;
   }
 
-  /** Tells a meter of the rows that were added, and of those among them that the backend has to read. */
+  /** Charges a meter for the rows that were added, and for those among them that the backend has to read. */
   reportTo(meter: CostMeter | undefined): void {
     if (meter === undefined) return;
     meter.add('row-fetched', this.rows.length);
@@ -75,7 +75,7 @@ export class Fetch {
   }
 }
 
-/** The length of a response is sent before its rows are read. */
+/** Asserts that a row has the size that the index records, because the length of a response is sent before its rows are read. */
 function mustMatch(row: Buffer, size: number): void {
   assert(row.length === Math.abs(size), 'mvcc: a row differs in size from its entry in the index');
 }

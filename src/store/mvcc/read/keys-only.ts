@@ -19,7 +19,7 @@ export class KeysOnlyRows {
     this.#from = plan.req.key;
   }
 
-  /** Prepares to make the newest rows again. */
+  /** Moves the walk back, so that the rows of the last `make` can be made again. */
   rewind(): void {
     this.#from = this.#previousFrom;
   }
@@ -42,7 +42,7 @@ export class KeysOnlyRows {
 
   *#fillFromIndex(planned: readonly PlannedRow[], rows: (Buffer | null)[]): ReadTask<void> {
     let at = 0;
-    // A read gets a view when the index is about to lose its revision.
+    // Walk at the plan's revision only until the read gets a view: the index is then about to lose that revision.
     while (this.#source.view === null) {
       at = this.#fillFromSlice(planned, rows, at);
       if (at === planned.length) return;
@@ -51,7 +51,7 @@ export class KeysOnlyRows {
     this.#fillUnchanged(planned, rows);
   }
 
-  /** The index still has the rows of those keys that have not changed since the plan's revision. */
+  /** Makes the rows of the keys that have not changed since the plan's revision. The index still has the states of these keys. */
   #fillUnchanged(planned: readonly PlannedRow[], rows: (Buffer | null)[]): void {
     const positions = new Map(planned.map(({ main, sub }, at) => [`${main}.${sub}`, at]));
     for (const state of this.#plan.currentStatesFrom(this.#from, planned.length)) {

@@ -9,7 +9,7 @@ import type { SmallReads } from './single-key.js';
 
 /** A plan of at most this size needs no reservation, since it is no larger than the objects of its call. */
 const FREE_PLAN_BYTES = 2 << 10;
-/** Long plans that are made at the same time while memory is short. */
+/** Number of long plans that can be built at the same time while memory is short. */
 const PLANNERS_MAX = 8;
 /** A response of at most this many full chunks, such as a page, does not queue behind longer responses. */
 const SHORT_RESPONSE_CHUNKS = 16;
@@ -25,7 +25,7 @@ export interface ReadOwner extends FetchOwner, SmallReads {
 }
 
 /**
- * The life of a read that takes several turns, and its memory. range-read.ts says what it reads.
+ * The lifecycle and the memory of a read that takes several turns. The subclass in range-read.ts defines what is read.
  *
  *   pin --> plan --> deliver, chunk by chunk
  *    ^        | no memory for the plan
@@ -61,9 +61,9 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     this.source.meter = caller.meter;
   }
 
-  /** Notes the store's revisions for the next plan. @returns the lowest revision that this plan may need */
+  /** Records the store's current and compact revisions for the next plan. @returns the lowest revision that this plan may need */
   protected abstract pin(): number;
-  /** Walks the index, and calls `maybeReserve` as the plan grows. @returns null as soon as that fails */
+  /** Walks the index, and calls `maybeReserve` as the plan grows. @returns null as soon as a reservation fails */
   protected abstract plan(): ReadTask<Plan | ReadRefusal | ReadAbortReason | null>;
   /** Fetches the rows, and then either finishes with `end` or continues with `stream`. */
   protected abstract deliver(plan: Plan): ReadTask<void>;
@@ -156,7 +156,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
 
   // --- for subclasses ---
 
-  /** Gives up all that the read holds in order to fetch rows. */
+  /** Releases what the read holds for fetching rows: its pinned revision, its view and its read-ahead memory. */
   protected unpin(): void {
     this.oldest = Number.POSITIVE_INFINITY;
     this.source.release();
@@ -173,8 +173,8 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
       return this.planMemory.isGranted;
     };
     if (acquire(bytes, isBulk)) return true;
-    // The plan is made again after each wait, so a read that must wait asks for ample room. It waits as bulk, so
-    // that a backlog of long lists leaves the reserve to new reads.
+    // The plan is rebuilt after each wait, so a read that must wait asks for ample memory. It waits as a bulk reservation, so that a
+    // backlog of long lists leaves the semaphore's reserve to new reads.
     return !isComplete && acquire(Math.max(2 * bytes, plans.capacity / PLANNERS_MAX), true);
   }
 

@@ -30,7 +30,10 @@ import { FoundRows, FoundStates } from './states.js';
 import { VALUE_ORDER_ROW_BYTES, ValueOrder } from './value-order.js';
 
 const ALL = Number.POSITIVE_INFINITY;
-/** Slices of rows that a sort collects beyond twice its limit before it drops the worst. A sort by value reads ahead in them. */
+/**
+ * A sort with a limit is trimmed when it holds twice the limit plus this many slices of rows. A sort by value gets more slices, so that
+ * it can read ahead.
+ */
 const SLACK_SLICES = 1;
 const VALUE_SLACK_SLICES = 16;
 const NO_STATES: readonly KeyState[] = [];
@@ -54,7 +57,7 @@ export interface PlanOptions {
   readonly pageSize?: number | undefined;
   /** Bytes of the rows without values that the plan may hold, so that they need not be fetched. */
   readonly readyBytesMax?: number;
-  /** Fetch of a small read. A plain range gives its rows straight to it, and only counts them in its own list. */
+  /** Fetch of a small read. A plain range adds its rows straight to this fetch, and the plan's list only counts them. */
   readonly fetch?: Fetch | undefined;
 }
 
@@ -69,7 +72,7 @@ export class RangePlan {
   more = false;
   /** Whether the walk over the index has ended. */
   isComplete = false;
-  /** Whether some rows of a response with keys_only are not ready in the plan. */
+  /** Whether the plan has not kept some encoded rows of a response with keys_only, which must then be made again. */
   hasDroppedRows = false;
   readonly #space: Keyspace;
   readonly #limits: ReadLimits;
@@ -84,10 +87,10 @@ export class RangePlan {
   /** The number of keys that have passed the filters, and the number of keys that the walk may still look at. */
   #passed = 0;
   #wanted: number;
-  /** Stored bytes of the keys that have passed. */
+  /** Total stored size of the keys that have passed the filters, plus ROW_BYTES for each. */
   #passedBytes = 0;
   #rows = new RowList();
-  /** Has the rows until they are sorted; null if they are in the order of the response. */
+  /** Holds the rows until they are sorted. It is null if the rows are already in the order of the response. */
   #ranking: Ranking | null = null;
   /** Keys in the last slice, and those among them whose states were read. */
   #sliceCount = 0;
@@ -117,7 +120,7 @@ export class RangePlan {
     return this.#ranking !== null;
   }
 
-  /** Rows of the response that were not taken yet. Before the sort they may be more. */
+  /** Rows of the response that were not taken yet. Before the sort, the list may also have rows beyond the limit. */
   get rows(): RowList {
     return this.#ranking?.rows ?? this.#rows;
   }
@@ -138,14 +141,14 @@ export class RangePlan {
     return this.#ranking.memoryBytes + (this.isByValue ? this.rows.length * VALUE_ORDER_ROW_BYTES : 0);
   }
 
-  /** Walks a slice of the range from a key on, whatever the filters say. @returns its first states, and the key behind it */
+  /** Walks one slice of the range from `from`, ignoring the filters. @returns up to `statesMax` states, and the next slice's first key */
   walkFrom(from: string, statesMax: number): Walked {
     const found = this.#newStates();
     const next = this.#walkAt(this.#moment, from, statesMax, found);
     return { found, next };
   }
 
-  /** Walks a slice as the store has it now. It finds nothing once a snapshot has replaced the content of the plan. */
+  /** Walks one slice at the store's current revision. Finds nothing once a snapshot has replaced the plan's keyspace. */
   currentStatesFrom(from: string, statesMax: number): readonly KeyState[] {
     if (this.#space.retired) return NO_STATES;
     const found = this.#newStates();
@@ -157,7 +160,7 @@ export class RangePlan {
     return new FoundStates(this.#space, { withKeys: this.req.keysOnly });
   }
 
-  /** @returns the key behind the slice */
+  /** @returns the first key of the next slice, or undefined at the end of the range */
   #walkAt({ revision, subs }: Moment, from: string, hitsMax: number, hits: HitList): string | undefined {
     const { key, rangeEnd } = this.req;
     const end = rangeEndOf(rangeEnd) ?? `${key}\0`;
@@ -182,7 +185,7 @@ export class RangePlan {
     return !choosesByDetails(this.req) || states.every(({ knownFrom }) => knownFrom !== null);
   }
 
-  /** Drops the states that others of their slice push beyond the limit, so that their rows are neither read nor made. */
+  /** Drops the states that rank beyond the limit even within their own slice, so that their rows are neither read nor encoded. */
   #preselect(states: readonly KeyState[]): readonly KeyState[] {
     const passing = states.filter((state) => passesFilters(this.req, state));
     const kept = withinLimit(this.req, passing);
@@ -191,7 +194,7 @@ export class RangePlan {
     return kept;
   }
 
-  /** Tells a meter of the work for the last slice. */
+  /** Charges a meter for the work on the last slice. */
   reportTo(meter: CostMeter | undefined): void {
     if (meter === undefined) return;
     meter.add('index-walk', 1);
@@ -199,12 +202,12 @@ export class RangePlan {
     meter.add('index-step', Math.min(this.#sliceCount, this.#limits.readSliceKeys));
     if (this.req.countOnly) meter.add('key-counted', this.#sliceCount);
     else meter.add('key-read', this.#sliceStates);
-    // The plan itself makes the rows without values.
+    // With keys_only the plan encodes the rows itself, so they are charged here as fetched.
     if (this.req.keysOnly) meter.add('row-fetched', this.#sliceStates);
     if (!isInKeyOrder(this.req)) meter.add('key-sorted', this.#sliceStates);
   }
 
-  /** Picks the states that must learn from their rows before they are added. */
+  /** Returns the states whose create revision, version and lease must be read from their rows before `add`. */
   lacking(states: readonly KeyState[]): readonly KeyState[] {
     const { req } = this;
     if (!needsDetails(req)) return NO_STATES;
@@ -261,7 +264,7 @@ export class RangePlan {
     this.#ranking = yield* ranking.rankingOf(order.subarray(0, this.#limit));
   }
 
-  /** Puts the rows into the order of the response, unless that is by value. */
+  /** Sorts the rows into the order of the response. A sort by value uses `sortByValue` instead. */
   *sort(): Slices<void> {
     const ranking = this.#ranking;
     if (ranking !== null) yield* this.#endSort(ranking, yield* ranking.order());

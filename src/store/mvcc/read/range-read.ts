@@ -13,7 +13,7 @@ import { planBranch } from './reading.js';
 import type { ReadTask } from './row-source.js';
 import { memoryOfState } from './states.js';
 
-/** A read of more than this part of the cache, or a page of such a list, adds nothing to it. It would evict the rows that are read often. */
+/** A range larger than this fraction of the cache is not cached, nor are its pages: it would evict the rows that are read often. */
 const CACHE_PART = 1 / 8;
 /** The limit for a sort by value is higher, because such a sort reads most of its rows a second time. */
 const SORTED_CACHE_PART = 3 / 4;
@@ -24,7 +24,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   readonly #reading: Reading;
   #at!: Revisions;
   #succeeded = true;
-  /** The response is small enough to be given whole. */
+  /** Whether the response is small enough to be returned whole instead of streamed. */
   #isSmall = false;
   /** The plans that are being streamed, and the one from which the newest chunk was taken. */
   #streamed: readonly RangePlan[] = [];
@@ -79,7 +79,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return this.maybeReserve(this.#memoryOf(plans) + sliceBytes, { isComplete: plans.at(-1)!.isComplete, isBulk });
   }
 
-  /** A caller that does not stream gets all rows at once, so they count with the plans. */
+  /** Returns the memory of the plans. A caller that does not stream gets all rows at once, so the rows' memory is then included. */
   #memoryOf(plans: readonly RangePlan[]): number {
     const rowBytes = this.caller.delivery === undefined ? sumOf(plans, rowBytesOf) : 0;
     return sumOf(plans, ({ memoryBytes }) => memoryBytes) + rowBytes;
@@ -148,7 +148,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     this.end(null, result);
   }
 
-  /** A plan cannot be made again after a compaction, so it moves to the disk when others need its memory. */
+  /** Spills the plans to disk when other reads need the memory. A plan cannot be dropped, since it cannot be rebuilt after a compaction. */
   #maybeSpill(): boolean {
     const { spill } = this.owner.limits;
     return spill !== null && this.#streamed.every(({ rows }) => rows.memoryBytes === 0 || rows.maybeSpill(spill));
@@ -176,7 +176,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return yield* keysOnly?.make(plan.rows.take(ALL, count)) ?? this.source.fetch(plan.rows.takeChunk(ALL, count));
   }
 
-  /** Takes the first rows off a plan. @returns them as the response has them */
+  /** Takes the first rows off a plan. @returns these rows, encoded for the response */
   #fetchFirst(plan: RangePlan, bytesMax: number): ReadTask<Buffer[]> {
     const keysOnly = this.#keysOnly.get(plan);
     if (keysOnly === undefined) return this.source.fetchFirst(plan.rows, bytesMax);
@@ -189,7 +189,7 @@ function rowBytesOf({ bytes, rows, req }: RangePlan): number {
   return bytes + ROW_BYTES * (req.limit > 0 ? Math.min(req.limit, rows.length) : rows.length);
 }
 
-/** Bytes that the response has at least. A sort with a limit may still drop the large rows. */
+/** Lower bound of the response's size in bytes. It is 0 for a pending sort with a limit, which may still drop the large rows. */
 function certainBytesOf({ needsSort, req, bytes }: RangePlan): number {
   return needsSort && req.limit > 0 ? 0 : bytes;
 }

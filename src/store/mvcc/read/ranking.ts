@@ -5,14 +5,14 @@ import { RowList } from './row-list.js';
 
 /** Numbers of an entry: the address of its row, and its sort key. */
 const NUMBERS = 2;
-/** Entries in a table. Tables are never copied, as a single one would be whenever it grows. */
+/** Entries per table. Fixed-size tables avoid the copy that a single table would need whenever it grows. */
 const TABLE_ENTRIES = 512;
 /** Memory of an entry, and of its two positions in a merge sort. */
 const RANKED_ROW_BYTES = NUMBERS * Float64Array.BYTES_PER_ELEMENT + 2 * Uint32Array.BYTES_PER_ELEMENT;
 /** Rows that are copied in one turn. */
 const COPY_ROWS = 16_000;
 
-/** Sorts rows by a number. With a limit its owner trims it now and then, so that it stays small however many rows it is given. */
+/** Sorts rows by a number. If there is a limit, the owner trims the ranking regularly, so it stays small however many rows are added. */
 export class Ranking {
   /** The rows in the order of their arrival. */
   readonly rows = new RowList();
@@ -62,7 +62,7 @@ export class Ranking {
     const kept = new Ranking(this.#limit);
     const order = (yield* this.order()).subarray(0, this.#limit);
     kept.#cutOff = this.#sortKeyAt(order[order.length - 1]!);
-    // Rows with equal sort keys keep their order, and a reversed ranking stays so.
+    // Add the rows of a reversed ranking in their order of arrival, so that the new ranking is reversed too. Ties keep their order.
     if (this.#isReversed) order.reverse();
     yield* visitInSlices(order, (position) => kept.add(this.rowAt(position), this.#sortKeyAt(position)));
     return kept;

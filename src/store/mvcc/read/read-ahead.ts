@@ -2,9 +2,9 @@ import type { ReadLimits, RowChunk } from './chunk.js';
 import { gatherChunks, STRIDE } from './chunk.js';
 import type { RowList } from './row-list.js';
 
-/** Rows that are read ahead at most. Sorting them takes one turn. */
+/** Maximum number of rows to read ahead. Sorting them takes one turn. */
 const ROWS_MAX = 2 ** 17;
-/** Memory of such a row beside its bytes. */
+/** Memory overhead of each row that is read ahead, in bytes. */
 const AHEAD_ROW_BYTES = 48;
 /** Part of the budget that one read may borrow to read ahead. */
 const AHEAD_PART = 1 / 8;
@@ -12,7 +12,7 @@ const AHEAD_PART = 1 / 8;
 const CHUNKS_MIN = 4;
 /** A chunk counts as scattered if it spans this many stored rows for each row that it needs. */
 const SPREAD = 4;
-/** Mean number of rows between two jumps from which they share the store's blocks well enough. */
+/** If runs of adjacent rows are this long on average, the rows share the store's blocks well enough without reading ahead. */
 const RUN_ROWS = 32;
 
 /**
@@ -23,7 +23,7 @@ const RUN_ROWS = 32;
 export function bytesToReadAhead(chunk: RowChunk, rest: RowList, limits: ReadLimits): number {
   const { readChunkBytes, readSliceKeys, readMemoryBytes } = limits;
   const isLong = rest.length * STRIDE >= (CHUNKS_MIN - 1) * chunk.length;
-  // Large rows do not share the blocks of the store.
+  // Only small rows gain from reading ahead, because large rows do not share the blocks of the store.
   const hasSmallRows = rest.bytes / rest.length <= (4 * readChunkBytes) / readSliceKeys;
   if (!isLong || !hasSmallRows || !isScattered(chunk)) return 0;
   const rowBytes = rest.bytes / rest.length + AHEAD_ROW_BYTES;

@@ -7,7 +7,7 @@ import type { ReadLimits } from './chunk.js';
 import type { Fetch } from './fetch.js';
 import { RangePlan } from './plan.js';
 
-/** Read-only transaction. A range is one without comparisons, and so are the rows that the response to a write needs. */
+/** Read-only transaction. A range, and the read of the rows for a write's response, are such transactions without comparisons. */
 export interface Reading {
   readonly compare: readonly Compare[];
   readonly success: readonly RangeRequest[];
@@ -19,7 +19,7 @@ export interface Reading {
 export interface ReadingResult {
   readonly revision: number;
   readonly succeeded: boolean;
-  /** Their `kvs` are empty if there is `large`. */
+  /** The `kvs` of each range are empty if `large` is set. */
   readonly ranges: readonly RangeResult[];
   readonly large?: LargeRows;
 }
@@ -53,7 +53,7 @@ export function planBranch(
   }
   if (within !== null && within.main - 1 < at.compactRev) return 'compacted';
   const currentRev = within?.main ?? at.currentRev;
-  // The ranges of a transaction share the memory for rows that are ready.
+  // The ranges of a transaction share the memory for keys_only rows that are kept encoded in the plan.
   const readyBytesMax = limits.oneReadBytesMax / 8 / requests.length;
   return requests.map(
     (req, i) =>

@@ -33,7 +33,7 @@ export class RowList {
   #following = 0;
   /** Offset of the next varint in the block that is being read. */
   #at = 0;
-  /** The state before the newest rows were taken. */
+  /** The list's position and totals before the last take, for `rewind`. */
   #previous = { first: 0, length: 0, bytes: 0 };
   /** The file that has the blocks of a spilled list, and the block that was read from it last. */
   #file: SpillFile | null = null;
@@ -107,7 +107,7 @@ export class RowList {
     return rows;
   }
 
-  /** Takes the same rows as `take` from a list in which none is ready. It is faster, since it makes no object for a row. */
+  /** Like `take`, for a list that has no `ready` rows. It is faster, since it allocates no object per row. */
   takeChunk(bytesMax: number, rowsMax: number): RowChunk {
     const chunk = new Float64Array(Math.min(rowsMax, this.length) * STRIDE);
     let number = Math.floor(this.#first / BLOCK_BYTES);

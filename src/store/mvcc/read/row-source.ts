@@ -22,7 +22,7 @@ export interface FetchOwner {
 
 /** Fetches the rows of one large read, chunk by chunk. */
 export class RowSource {
-  /** Takes the backend's place once that may have lost the rows. The scheduler sets it, and `release` closes it. */
+  /** Replaces the backend as the source of rows once the backend may have lost them. The scheduler sets it, and `release` closes it. */
   view: BackendView | null = null;
   fillsCache = false;
   meter: CostMeter | undefined;
@@ -32,7 +32,7 @@ export class RowSource {
   #ahead: ReadAhead | null = null;
   #aheadMemory: Reservation | null = null;
 
-  /** @param onFetched ends a `WAIT` */
+  /** @param onFetched resumes the read after a `yield WAIT` */
   constructor(space: Keyspace, owner: FetchOwner, onFetched: (err: BackendError | null) => void) {
     this.#space = space;
     this.#owner = owner;
@@ -57,20 +57,20 @@ export class RowSource {
   /** Fetches the rows of at most one slice, and holds only a chunk of them at a time. */
   *fetchEach<T extends StoredRow>(wanted: readonly T[], visit: (row: Buffer, of: T) => void): ReadTask<void> {
     let at = 0;
-    // A variable of this generator would keep the last rows alive until the read's next turn, and no reservation counts that.
+    // Visit the rows in a closure: a variable of this generator would keep them alive until the next turn, outside any reservation.
     const visitAll = (rows: readonly Buffer[]): void => {
       for (const row of rows) visit(row, wanted[at++]!);
     };
     for (const chunk of cutChunks(chunkOf(wanted), this.#owner.limits)) {
       visitAll(yield* this.fetch(chunk));
-      // A plan must end in a step of the store, which then sees that a compaction may begin.
+      // Yield, so that the plan completes within a step of the store. That step then sees that a compaction may begin.
       yield;
     }
   }
 
   /**
-   * Takes the first rows off a list and fetches them. If they are scattered, it reads the next ones ahead. So a list must be
-   * taken to its end before another is begun.
+   * Takes the first rows off a list and fetches them. If they are scattered, the following rows are read ahead, so the caller must finish
+   * one list before it begins another.
    */
   *fetchFirst(list: RowList, bytesMax = this.#owner.limits.readChunkBytes): ReadTask<Buffer[]> {
     const chunk = list.takeChunk(bytesMax, this.#ahead?.rowsOfNextChunk ?? this.#owner.limits.readSliceKeys);

@@ -14,14 +14,14 @@ import { isPlain } from './select.js';
 
 /** A read of at most this fraction of a chunk (4 KiB by default) is not counted, and never waits. */
 const TINY_PART = 1 / 128;
-/** Part of the memory of reads that the small reads of one turn may take. A round of ReadIndex may release ten thousand. */
+/** Fraction of the read memory that the small reads of one turn may use. One ReadIndex round may release ten thousand reads. */
 const SMALL_PART = 1 / 8;
 /**
  * Number of chunks of large reads that the backend reads in parallel. The other threads of the pool stay free for small reads and
  * writes.
  */
 const FETCHES_MAX = 2;
-/** Reads of one turn that may plan their first slice within their calls, only to find that they are large. */
+/** Once this many reads of one turn have turned out to be large, further reads skip the attempt to plan within their call. */
 const LARGE_TRIES_MAX = 32;
 const ALL = Number.POSITIVE_INFINITY;
 
@@ -37,9 +37,9 @@ export class ReadScheduler implements ReadOwner {
   #newest: LargeRead | null = null;
   #turns = 0;
   #fetches = 0;
-  /** Bytes of the small reads since the last step. After their turn their connections count them. */
+  /** Bytes of the small reads since the last step. After that turn, their connections account for these bytes. */
   #smallBytes = 0;
-  /** Part of them that the backend had to read, which takes longer than a turn. It stays counted until the next tick. */
+  /** The part of #smallBytes that needed a backend read. Such a read takes longer than a turn, so it stays counted until the next tick. */
   #smallFetchedBytes = 0;
   /** Reads that were found to be large since the last step. */
   #largeTries = 0;
@@ -53,7 +53,7 @@ export class ReadScheduler implements ReadOwner {
     this.#isOverloaded = isOverloaded;
   }
 
-  /** Chunks shrink as the reads become many, so that each can hold one. */
+  /** Chunks shrink as the number of reads grows, so that every read can hold a chunk. */
   get chunkBytes(): number {
     const { readChunkBytes } = this.limits;
     const equalPart = this.chunks.capacity / 2 / this.#reads.size;
@@ -143,7 +143,7 @@ export class ReadScheduler implements ReadOwner {
     this.#reads.delete(read);
     this.#ready.delete(read);
     if (read === this.#newest) this.#newest = null;
-    // A compaction may have waited for its plan.
+    // Wake the store: a compaction may be waiting for this read's plan.
     if (!read.isPlanned) this.#wake();
   }
 
@@ -169,9 +169,9 @@ export class ReadScheduler implements ReadOwner {
   }
 
   /**
-   * Prepares the reads below a revision for its compaction: once they are planned, they get a view of the rows. Planning
+   * Prepares the reads below a revision for a compaction at that revision: once they are planned, they get a view of the rows. Planning
    * is this member's own work, so no client delays the compaction.
-   * @returns false if some are not planned yet
+   * @returns false if some of these reads are not planned yet
    */
   detachBelow(space: Keyspace, revision: number): boolean {
     const older = [...this.#reads].filter((read) => read.oldest < revision);

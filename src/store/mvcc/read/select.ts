@@ -32,7 +32,10 @@ export function choosesByDetails(req: RangeRequest): boolean {
   return hasCreateFilter(req) || req.sortTarget === SortTarget.VERSION || req.sortTarget === SortTarget.CREATE;
 }
 
-/** Number of keys to look at. One more than the limit tells `more`. Like etcd, a target without an order sorts only these. */
+/**
+ * Returns the number of keys to look at. One key beyond the limit decides `more`. As in etcd, a request with a sort target but no sort
+ * order sorts only these keys.
+ */
 export function fetchLimit(req: RangeRequest): number {
   if (req.countOnly) return 0;
   const needsAll = req.limit <= 0 || hasFilter(req) || (req.sortOrder !== SortOrder.NONE && !isInKeyOrder(req));

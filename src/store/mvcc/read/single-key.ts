@@ -10,7 +10,7 @@ export interface SmallReads {
 
 /**
  * Shortcut for a range of one key whose row is in memory. The request's revision has been checked.
- * @param currentRev newest revision for this reader: one more inside a transaction that has written
+ * @param currentRev newest revision for this reader: the store's revision, plus one inside a transaction that has written
  * @returns null if the range needs a plan
  */
 export function readKey(

@@ -83,7 +83,7 @@ interface PlainRows {
   addPlain(main: number, sub: number, storedBytes: number): void;
 }
 
-/** Passes on what a walk finds. Most ranges are plain, and a state for each key would make them a tenth slower. */
+/** Passes the hits of a walk straight to a plain range's plan. Most ranges are plain, and a KeyState per key would make them 10% slower. */
 export class FoundRows implements HitList {
   count = 0;
   length = 0;

@@ -7,7 +7,7 @@ import type { ReadTask, RowSource } from './row-source.js';
 
 /** Numbers in the sort key of a row: a rank, and three numbers for the bytes that follow. */
 const NUMBERS = 4;
-/** Bytes in each of these three. A digit is a byte plus one, or 0 behind the end of the value. */
+/** Value bytes in each of the three numbers after the rank. A digit is a byte plus one, or 0 beyond the end of the value. */
 const DIGITS = 3;
 const BASE = 257;
 /** Rank of the pivot, which exceeds the length of any value. */

@@ -29,7 +29,7 @@ export interface CatchUpOptions {
   readonly wake: () => void;
 }
 
-/** The hub as the watchers that catch up need it. */
+/** The parts of the hub that CatchUp uses. */
 export interface CatchUpHub {
   readonly space: Keyspace;
   /** Last revision that the live watchers were sent. */
@@ -42,7 +42,7 @@ export interface CatchUpHub {
 }
 
 /**
- * Gives the watchers that are behind one chunk each, in turns: from the event log if that has it, and else from the history.
+ * Gives the watchers that are behind one chunk each, in turns. A chunk comes from the event log if possible, and else from the history.
  * The fetches of one step run together, and the next step begins when they have ended.
  */
 export class CatchUp implements LargeRevisionOwner {
@@ -51,7 +51,7 @@ export class CatchUp implements LargeRevisionOwner {
   readonly #wake: () => void;
   readonly #responseLimits: ChunkLimits;
   readonly #largeLimits: ChunkLimits;
-  /** Bytes that a queue may read in one step. They must fit among the changes that the history keeps. */
+  /** Bytes that a queue may read in one step. They must fit into the history's cache of changes. */
   readonly #stepBytes: number;
   /** The large revisions that are being sent, and the queue of large revisions whose clients are ready for more. */
   readonly #large = new Set<LargeRevision>();
@@ -63,7 +63,7 @@ export class CatchUp implements LargeRevisionOwner {
     this.#hub = hub;
     this.#wake = wake;
     this.#history = new History(eventLogBytes, () => this.#hasWork && wake());
-    // The objects of more events would outlive V8's young generation, and pile up until a full collection.
+    // Limit the events per response: the objects of more events would outlive V8's young generation, and pile up until a full collection.
     this.#responseLimits = { bytes: 2 * readChunkBytes, events: readSliceKeys };
     this.#largeLimits = {
       bytes: Math.min(readChunkBytes, watchFragmentBytes - ENVELOPE_BYTES),
@@ -100,7 +100,7 @@ export class CatchUp implements LargeRevisionOwner {
     }
   }
 
-  /** Counts a turn for its watcher. Rows count for the first of the watchers that share them. */
+  /** Runs a turn, and charges it to the watcher's meter. Shared rows are charged to the first watcher that reads them. */
   #metered(watcher: Watcher, turn: () => number): number {
     const { readBytes, readRows } = this.#history;
     const events = turn();
@@ -128,7 +128,7 @@ export class CatchUp implements LargeRevisionOwner {
     if (plans.of(watcher).length === 0 && plans.extend(watcher, space, revision) === 'no-memory')
       roster.move(watcher, 'waiting');
     const [plan] = plans.of(watcher);
-    // A slice of a long walk is all the work of one step.
+    // Without a plan, report the cost of a whole step, since one slice of a long walk uses up a step.
     return plan === undefined ? STEP_EVENTS : this.#readChunk(watcher, plan);
   }
 
@@ -177,7 +177,7 @@ export class CatchUp implements LargeRevisionOwner {
     const { delivery, plans, roster, revision } = this.#hub;
     delivery.deliver(watcher, chunk);
     plans.dropPassed(watcher);
-    // Becoming live in the turn of the last chunk lets no write come in between.
+    // Make the watcher live in the same turn as its last chunk, so that no write can come in between.
     if (watcher.state === 'behind' && watcher.next > revision) roster.move(watcher, 'live');
   }
 

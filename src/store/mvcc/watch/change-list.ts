@@ -11,7 +11,7 @@ const NO_CHANGES: RecordedChange[] = [];
 export class ChangeList {
   /** Null: the changes are not recorded, and watchers read them from the history. */
   #changes: RecordedChange[] | null = null;
-  /** Memory of the events, which the event log keeps. Short-lived buffers between them would be kept as well. */
+  /** Separate slabs for the events. The event log keeps the events alive, and would also keep any short-lived buffers in the same slab. */
   readonly #slabs = new EventSlabs();
   readonly #bytesMax: number;
   readonly #wantsPrevious: (key: string) => boolean;
@@ -52,7 +52,7 @@ export class ChangeList {
     change.encode(kv, previousRow);
     change.lacksPrevious = isWanted && previousRow === null;
     this.#bytes += change.bytes + change.lackingBytes;
-    // The event log keeps the array. Most transactions have one change, but an array that grows has room for 17.
+    // Start with an array of one: the event log keeps it, most transactions have one change, and V8 reserves 17 slots at the first push.
     if (this.#changes.length === 0) this.#changes = [change];
     else if (this.#bytes > this.#bytesMax) this.#changes = null;
     else this.#changes.push(change);

@@ -35,7 +35,7 @@ export function eventFieldBytes({ main, size, isDelete }: KeyChange, previousByt
   return rowFieldBytes(eventBytes(EventType.PUT, size, previousBytes));
 }
 
-/** Memory of events without and with their previous rows. The events of a response are thus neighbours, and are sent as one buffer. */
+/** Separate slabs for events without and with previous rows, so that the events of a response are adjacent and are sent as one buffer. */
 export class EventSlabs {
   readonly plain = new Slab();
   readonly full = new Slab();
@@ -93,7 +93,7 @@ export class Change implements KeyChange {
     this.lacksPrevious = false;
   }
 
-  /** Whether it has the rows for this form of its event. */
+  /** Whether the change has the rows to encode its event with or without the previous row, as `prevKv` asks. */
   hasEvent(prevKv: boolean): boolean {
     return prevKv && this.previous !== null ? this.#full !== null : !this.lacksRow;
   }
@@ -147,7 +147,7 @@ export function bytesOfChanges(changes: Changes): number {
 
 /**
  * Gives changes the rows that they lack, without blocking. The rows must exist at this call, and are copied.
- * @param from has the rows that are not in memory
+ * @param from source of the rows that are not in memory
  * @param cb is called at once if all rows are in memory
  */
 export function completeChanges(

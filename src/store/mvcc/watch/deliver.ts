@@ -7,7 +7,7 @@ import type { Watcher } from './watcher.js';
 /** Distinct revisions per response of a replay, as in etcd. */
 const RESPONSE_REVISIONS_MAX = 1000;
 
-/** All that a watcher needs from its position up to a revision. Either source of events makes chunks. */
+/** All events that a watcher needs from its position up to a revision. Both the event log and the history make such chunks. */
 export interface EventChunk {
   /** Changes of the watcher's keys, in their order. */
   readonly changes: readonly Change[];
@@ -21,7 +21,7 @@ export interface ChunkLimits {
   readonly events: number;
 }
 
-/** Tells a source where to end a chunk, so that it makes one response of a replay (W5). */
+/** Tells the event log or the history where to end a chunk, so that the chunk makes one response of a replay (W5). */
 export class ChunkSize {
   readonly #limits: ChunkLimits;
   #revisions = 0;

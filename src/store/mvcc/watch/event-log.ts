@@ -7,7 +7,10 @@ import type { ChunkLimits, EventChunk } from './deliver.js';
 import { ChunkSize } from './deliver.js';
 import type { Watcher } from './watcher.js';
 
-/** Changes that a watcher may look through, and further ones for each that it wants. A narrower watcher asks the index instead. */
+/**
+ * A watcher may scan LOOKS_FREE changes of the log, plus LOOKS_PER_EVENT for each change that it wants. A watcher that would scan more
+ * gets a plan from the index instead.
+ */
 const LOOKS_FREE = 1000;
 const LOOKS_PER_EVENT = 64;
 

@@ -40,15 +40,15 @@ export interface Stretch {
 }
 
 /**
- * Lists the rows of all events of a range over some revisions, in the order of the events. It needs the index no more, and
- * with a pin no current rows either. Watchers of the same range share it, whatever their filters and positions.
+ * Lists the rows of all events of a range over some revisions, in the order of the events. A finished plan does not need the index, and a
+ * pinned plan does not need the current rows either. Watchers of the same range share a plan, whatever their filters and positions.
  */
 export class EventPlan {
   readonly space: Keyspace;
   readonly scope: PlanScope;
   readonly memoryBytes: number;
   pin: Pin | null = null;
-  /** Number of the watchers and large revisions that use it. */
+  /** Number of the watchers and large revisions that use this plan. */
   users = 0;
   readonly #table: EventTable;
   readonly #order: readonly number[] | null;
@@ -66,7 +66,7 @@ export class EventPlan {
     return this.#table.length;
   }
 
-  /** Whether it has what a watcher of its range needs from this revision on. */
+  /** Whether the plan has the events that a watcher of its range needs from revision `main` on. */
   serves(watcher: Watcher, main: number): boolean {
     const { from, to, isCompacted } = this.scope;
     const hasCompacted = isCompacted && main === from;

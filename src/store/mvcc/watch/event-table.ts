@@ -1,7 +1,7 @@
 import type { KeyChange } from '../keys/histories.js';
 import type { State } from '../keys/key-entry.js';
 
-/** Events in one block. Blocks are never copied, as a single array would be whenever it grows. */
+/** Events per block. Fixed-size blocks avoid the copy that a single array would need whenever it grows. */
 const BLOCK_EVENTS = 64;
 /** An event is two records, its change and its previous state. A record is main (8 bytes), mark and size. */
 const RECORD_BYTES = 16;

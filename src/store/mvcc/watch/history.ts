@@ -8,8 +8,8 @@ import type { Watcher } from './watcher.js';
 export type ChangesCallback = (err: BackendError | null, changes: readonly Change[]) => void;
 
 /**
- * The second source of events: it reads the rows that a plan lists. The changes that were read last stay for a moment, so
- * watchers that need the same revisions share one reading and one encoding of them, even if their ranges differ.
+ * The second source of events: it reads the rows that a plan lists. The most recently read changes are cached, so watchers that need the
+ * same revisions share one read and one encoding, even if their ranges differ.
  */
 export class History {
   /** Bytes of the events that were read since the start, and the number of their rows. */
@@ -18,17 +18,17 @@ export class History {
   readonly #generationBytes: number;
   readonly #rowMemoryBytes: number;
   readonly #onFetched: () => void;
-  /** Among the events of the event log, those from here would live as long as these. */
+  /** Separate slabs: in a slab shared with the event log, the history's events would stay in memory as long as the log's events. */
   readonly #slabs = new EventSlabs();
   /** Cached changes by `slotOf`, in two generations. When the young generation is full, it replaces the old generation. */
   #young = new Map<number, Change>();
   #old = new Map<number, Change>();
   #youngBytes = 0;
-  /** Memory for the rows of the first fetch of each step. They are dead as soon as their events are encoded. */
+  /** Reused buffer for the rows of the first fetch of each step. The rows are no longer needed once their events are encoded. */
   #rowMemory: Buffer | null = null;
   #fetches = 0;
   #failure: BackendError | null = null;
-  /** Reads that end when no fetch is left. */
+  /** Reads whose callbacks wait until all running fetches have ended. */
   #waiting: { readonly changes: readonly Change[]; readonly cb: ChangesCallback }[] = [];
 
   /** @param onFetched called when `isFetching` has become false, after the reads that waited for it */

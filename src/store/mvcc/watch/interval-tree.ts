@@ -1,4 +1,4 @@
-/** Interval begin <= x < end, with '' for no end, and all values that have it. */
+/** Interval begin <= x < end, with '' for no end, and all values that were added with this interval. */
 interface Node<T> {
   readonly begin: string;
   readonly end: string;
@@ -52,7 +52,7 @@ export class IntervalTree<T> {
   covers(point: string): boolean {
     for (let node = this.#root; node !== null && reaches(node.endMax, point); ) {
       if (node.begin > point) node = node.left;
-      // All intervals on the left begin early enough.
+      // All intervals in the left subtree begin at or before `point`, so only their largest end matters.
       else if (reaches(node.end, point) || (node.left !== null && reaches(node.left.endMax, point))) return true;
       else node = node.right;
     }
@@ -100,7 +100,7 @@ function insert<T>(tree: Node<T> | null, node: Node<T>): Node<T> {
   return tree;
 }
 
-/** Splits a tree into the nodes below and above (begin, end). None may be equal. */
+/** Splits a tree into the nodes below and above (begin, end). No node may equal that interval. */
 function split<T>(tree: Node<T> | null, begin: string, end: string): [Node<T> | null, Node<T> | null] {
   if (tree === null) return [null, null];
   if (compare(begin, end, tree) < 0) {

@@ -15,8 +15,8 @@ export interface LargeRevisionOwner {
 }
 
 /**
- * One watcher's events of a revision that is too large to be held at once. The plan gives the size of the whole response,
- * so even one message of a gigabyte is sent chunk by chunk. It outlives its watcher, since a message cannot be broken off.
+ * One watcher's events of a revision that is too large to be held at once. The plan gives the size of the whole response, so even one
+ * message of a gigabyte is sent chunk by chunk. Sending continues if the watcher is cancelled, since a message cannot be broken off.
  */
 export class LargeRevision implements LargeRows {
   readonly pinsRows = true;

@@ -19,8 +19,8 @@ export interface LiveReceiver {
 }
 
 /**
- * Applied revisions on their way to the live watchers. Most pass at once. One whose previous rows are not in memory waits
- * for them, and all later ones wait behind it, so the apply never waits for the disk.
+ * Applied revisions on their way to the live watchers. Most revisions are sent at once. A revision whose previous rows are not in memory
+ * waits for them, and all later revisions wait behind it, so the apply never waits for the disk.
  */
 export class LiveQueue {
   readonly #space: Keyspace;
@@ -30,7 +30,7 @@ export class LiveQueue {
   #bytes = 0;
   #isFetching = false;
 
-  /** @param fetchBytes memory for the previous rows of one fetch, up to the end of a revision */
+  /** @param fetchBytes memory for the previous rows of one fetch. A fetch may exceed it to complete its last revision */
   constructor(space: Keyspace, receiver: LiveReceiver, fetchBytes: number) {
     this.#space = space;
     this.#receiver = receiver;
@@ -53,7 +53,7 @@ export class LiveQueue {
     this.#bytes += bytes;
   }
 
-  /** Fetches what the first revisions lack. The owner calls it after the applies of a turn, so that they share one fetch. */
+  /** Fetches the previous rows that the oldest revisions lack. The owner calls it after a turn's applies, so they share one fetch. */
   fetch(): void {
     if (this.#isFetching || this.isEmpty) return;
     const lacking: Change[] = [];
@@ -66,7 +66,7 @@ export class LiveQueue {
     this.#isFetching = true;
     completeChanges(lacking, this.#space, this.#space.backend, (err) => {
       this.#isFetching = false;
-      // The queue was cleared, and the store may be closed.
+      // Ignore the result if the queue was cleared during the fetch: the store may be closed.
       if (this.isEmpty) return;
       if (err !== null) return this.#receiver.failed(err);
       this.#passOn();

@@ -14,13 +14,13 @@ export interface WalkLimits {
   readonly sliceKeys: number;
   /** Number of events above which the plan ends at an earlier revision than it was asked to. */
   readonly eventsMax: number;
-  /** Whether the plan may exceed that number for its first revision, which cannot be split. */
+  /** Whether the plan may exceed `eventsMax` for its first revision, which cannot be split. */
   readonly mayExceed: boolean;
 }
 
 /**
- * Makes a plan from the index, which knows every revision of every key. The walk skips the leaves that have not changed, so
- * it costs what the range has changed, and not what the store has.
+ * Makes a plan from the index, which knows every revision of every key. The walk skips the leaves that have not changed, so its cost
+ * depends on the changes in the range, not on the size of the store.
  */
 export class PlanWalk {
   readonly #space: Keyspace;
@@ -29,7 +29,7 @@ export class PlanWalk {
   readonly #table = new EventTable();
   /** Last revision of the plan. It falls when the table overflows. */
   #to: number;
-  /** Revisions of the events in the table. */
+  /** Lowest and highest revision of the events in the table. */
   #lowest = Number.POSITIVE_INFINITY;
   #highest = 0;
   /** Changes that were looked at in this turn. */
@@ -42,7 +42,7 @@ export class PlanWalk {
     this.#to = scope.to;
   }
 
-  /** @returns null if the first revision with events has too many of them */
+  /** @returns null if the first revision with events exceeds `eventsMax`, and `mayExceed` is not set */
   *run(): Slices<EventPlan | null> {
     const { key, end, from } = this.#scope;
     const { sliceKeys } = this.#limits;
@@ -99,7 +99,7 @@ export class PlanWalk {
     while (this.#isOverfull && this.#lowest < this.#to) this.#halve();
   }
 
-  /** Gives up the later half of the revisions that have events. */
+  /** Drops the later half of the revision span that has events. */
   #halve(): void {
     this.#to = Math.floor((this.#lowest + this.#highest) / 2);
     this.#highest = this.#to;

@@ -7,7 +7,7 @@ import { TABLE_EVENT_BYTES } from './event-table.js';
 import { PlanWalk } from './plan-walk.js';
 import type { Watcher } from './watcher.js';
 
-/** Events of a plan while there is plenty of memory. A longer history takes several plans, and a walk for each. */
+/** Maximum number of events in a plan while there is plenty of memory. A longer history takes several plans, and a walk for each. */
 const PLAN_EVENTS_MAX = 1 << 16;
 /** Part of the free memory that a new plan may fill. */
 const PLAN_PART = 1 / 4;
@@ -31,7 +31,7 @@ interface Walk {
   readonly task: Slices<EventPlan | null>;
 }
 
-/** The plans of all late watchers: who uses which, their memory and their pins. One plan is made at a time. */
+/** Tracks the plans of all late watchers, with their users, their memory and their pins. One plan is made at a time. */
 export class Plans {
   #options: PlansOptions;
   readonly #onFreed: () => void;
@@ -73,7 +73,7 @@ export class Plans {
         this.#give(watcher, plan);
         return 'joined';
       }
-      // The new plan ends where the watcher can join others.
+      // End the new plan just before an existing plan begins, so that the watcher can then join the existing plan.
       if (plan.scope.from > from) last = Math.min(last, plan.scope.from - 1);
     }
     const scope = { key: watcher.key, end: watcher.walkEnd, from, to: last, isCompacted: from === watcher.compactRev };
@@ -88,13 +88,13 @@ export class Plans {
     return isRefused() ? 'no-memory' : 'walking';
   }
 
-  /** Does one slice of the walk, whoever has begun it. */
+  /** Does one slice of the running walk, even if the walk is for another watcher. */
   #walkOn({ watcher, scope, task }: Walk): void {
     const { done, value: plan } = task.next();
     if (done !== true) return;
     this.#walk = null;
     if (plan !== null) this.#give(watcher, plan);
-    // Memory may have become free during the walk.
+    // Record the refusal only if memory is still used up: some may have become free during the walk.
     else if (this.isUsedUp) this.#refused.set(watcher, scope);
   }
 
@@ -119,13 +119,13 @@ export class Plans {
     if (this.#walk?.watcher === watcher) this.#walk = null;
   }
 
-  /** Takes from a watcher the plans that it has passed. */
+  /** Drops the plans of a watcher that end before its position. */
   dropPassed(watcher: Watcher): void {
     if (this.#walk !== null && this.#walk.scope.from < watcher.next) this.#endWalkOf(watcher);
     this.#keepOnly(watcher, (plan) => plan.scope.to >= watcher.next);
   }
 
-  /** Takes from a watcher the plans that can be made again, since no compaction has reached their revisions. */
+  /** Drops the plans of a watcher that can be made again, since no compaction has reached their revisions. */
   dropRepeatable(watcher: Watcher): void {
     this.#endWalkOf(watcher);
     this.#keepOnly(watcher, (plan) => plan.scope.from <= plan.space.cutRev);
@@ -176,7 +176,7 @@ export class Plans {
     this.#onFreed();
   }
 
-  /** Keeps the rows of the plans that begin up to a revision readable, whatever is deleted from now on. */
+  /** Pins the plans that begin at or before `revision`, so that their rows stay readable whatever is deleted from now on. */
   pinUpTo(revision: number, putBytes: number): void {
     let pin: Pin | null = null;
     for (const plans of this.#byRange.values()) {

@@ -6,8 +6,8 @@ import type { Watcher } from './watcher.js';
 /** Time for which a compaction waits for memory to plan the events of late watchers, ms. */
 export const MEMORY_WAIT_MS = 10_000;
 /**
- * Bytes that may be put into the store between the first and the last compaction through which a watcher is kept at once.
- * So a slow watcher keeps at most this much on the disk, beyond what the store had at the first of them.
+ * A watcher that still reads from the view of an earlier compaction is kept through the next compaction only if at most this many bytes
+ * were put in between. So a slow watcher keeps at most this much on disk, beyond what the store had at the earlier compaction.
  */
 export const PINNED_PUT_BYTES_MAX = 64 << 20;
 /** Plans that one step makes or finds for a compaction. */
@@ -53,7 +53,7 @@ export class Retention {
     let plansLeft = STEP_PLANS;
     for (const watcher of unplanned) {
       if (!this.#deservesPlans(watcher, putBytes)) this.giveUp(watcher, revision);
-      // A waiting watcher may get a plan here, which it then has to read.
+      // Queue a waiting watcher again: it may get a plan here, and must then read that plan's events.
       if (watcher.state === 'waiting') roster.move(watcher, 'behind');
       while (this.#lacksPlan(watcher, revision)) {
         const hadMemory = !plans.isUsedUp;
@@ -91,7 +91,7 @@ export class Retention {
     );
   }
 
-  /** Lets a compaction take its course with a late watcher, which is cancelled if it is below that revision. */
+  /** Stops keeping a late watcher through a compaction: drops its plans, and cancels it if its position is below the compact revision. */
   giveUp(watcher: Watcher, compactRev: number): void {
     const { roster, plans, space } = this.#hub;
     if (watcher.state === 'cancelled') return;
@@ -100,7 +100,7 @@ export class Retention {
     if (watcher.next < watcher.compactRev) roster.cancelCompacted(watcher, space.compactRev);
   }
 
-  /** Takes plans from watchers that do not read. @param now ms on the monotonic clock; call it about once a second */
+  /** Drops the plans of watchers whose clients do not read. @param now ms on the monotonic clock; call it about once a second */
   sweep(now: number): void {
     const { roster, plans, space } = this.#hub;
     this.#now = now;

@@ -51,8 +51,8 @@ export class Roster {
   }
 
   /**
-   * Finds the live watchers that want some of these changes, each with those changes.
-   * @param eventsMax bound for all lists together, beyond the first change in each; watchers that exceed it get null
+   * Maps each live watcher that wants some of these changes to the changes that it wants.
+   * @param eventsMax bound for all lists together, not counting the first change of each; watchers that exceed it get null
    */
   matchLive(changes: readonly RecordedChange[], eventsMax: number): Map<Watcher, RecordedChange[] | null> {
     const matched = new Map<Watcher, RecordedChange[] | null>();
@@ -83,13 +83,13 @@ export class Roster {
     this.#enter(watcher, state);
   }
 
-  /** Takes a live watcher off the live events. @param main first revision that it was not sent */
+  /** Moves a live watcher to the state 'behind'. @param main the first revision that the watcher was not sent */
   fallBehind(watcher: Watcher, main: number): void {
     watcher.next = Math.max(watcher.next, main);
     this.move(watcher, 'behind');
   }
 
-  /** Cancels a watcher whose events a compaction has taken. Its id stays taken (W6). */
+  /** Cancels a watcher whose events a compaction has removed. Its id stays in use (W6). */
   cancelCompacted(watcher: Watcher, compactRev: number): void {
     this.move(watcher, 'cancelled');
     watcher.stream.send(compactedPart(watcher.id, compactRev));

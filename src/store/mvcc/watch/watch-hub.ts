@@ -19,11 +19,11 @@ import type { Watcher } from './watcher.js';
 
 /** A revision is not recorded if its changes exceed this many chunks, or the size of the event log. */
 const RECORDED_CHUNKS_MAX = 12;
-/** Events of one revision, over all watchers, that are sent in the turn of its apply. The others follow in steps. */
+/** Maximum events of one revision, over all watchers, that are sent in the turn of its apply. The other events follow in steps. */
 const LIVE_EVENTS_MAX = 100_000;
 /**
- * After this many events in one turn, further revisions are sent in steps. The limit is lower, since each event may be a separate
- * response.
+ * After this many events in one turn, further revisions are sent in steps. The limit is lower than LIVE_EVENTS_MAX, since each event may
+ * be a separate response.
  */
 const TURN_EVENTS_MAX = 10_000;
 /** Bytes of the event log while no watcher is late. Events that are dropped this soon cost no full garbage collection. */
@@ -37,7 +37,7 @@ export interface WatchHubOptions extends CatchUpOptions, PlansOptions {
 }
 
 /**
- * All watchers of a member. A live watcher gets each revision as it leaves the live queue. Any other has only a position
+ * All watchers of a member. A live watcher gets each revision as it leaves the live queue. A late watcher has only a position
  * (`Watcher.next`), from which it catches up. So a slow client has no queue here.
  */
 export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
@@ -145,7 +145,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     const sentSinceStep = this.eventsSent - this.#sentAtStep;
     if (changes === null) return this.#leaveBehind(main);
     if (sentSinceStep >= TURN_EVENTS_MAX) return this.#leaveBehindOn(main, changes);
-    // A step begins the count again. A quiet member needs none after each of its turns.
+    // Ask for a step, which resets the count. Waiting until half the limit spares a quiet member a step after every turn.
     if (sentSinceStep >= TURN_EVENTS_MAX / 2) this.#options.wake();
     if (changes.length > 1) {
       for (const [watcher, own] of this.roster.matchLive(changes, LIVE_EVENTS_MAX)) this.#offer(watcher, main, own);
@@ -165,7 +165,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     else this.roster.fallBehind(watcher, main);
   }
 
-  /** Lets the live watchers of these changes catch up on them, which takes one response for many revisions. */
+  /** Makes the live watchers of these changes fall behind, because catching up sends many revisions in one response. */
   #leaveBehindOn(main: number, changes: readonly RecordedChange[]): void {
     for (const { key } of changes) for (const watcher of this.roster.liveOf(key)) this.#offer(watcher, main, null);
   }
@@ -226,7 +226,10 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     return hasMore;
   }
 
-  /** Sends due progress notifications, and notices clients that do not read. @param now ms on the monotonic clock; call it about every 100 ms */
+  /**
+   * Sends due progress notifications, and notices clients that do not read.
+   * @param now ms on the monotonic clock; call it about every 100 ms
+   */
   tick(now: number): void {
     this.#now = now;
     for (const stream of this.#streams) stream.tick(now);
@@ -294,13 +297,13 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   }
 
   #newQueue(): LiveQueue {
-    // A fetch takes several turns. It must keep up with all that is applied meanwhile, or the queue grows without end.
+    // Allow large fetches: a fetch takes several turns, and must keep up with the applies of those turns, or the queue grows without end.
     const { readChunkBytes, eventLogBytes } = this.#options;
     return new LiveQueue(this.space, this, Math.max(readChunkBytes, eventLogBytes / 2));
   }
 }
 
-/** A watcher that was created after the apply may want previous rows that nobody wanted then. */
+/** Checks the events too, because a watcher created after the apply may want previous rows that were not recorded. */
 function canTakeNow({ stream, prevKv }: Watcher, changes: readonly RecordedChange[]): boolean {
   return !stream.full && changes.every((change) => change.hasEvent(prevKv));
 }

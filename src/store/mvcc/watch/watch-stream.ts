@@ -81,7 +81,7 @@ export class WatchStream implements WatcherStream {
     if (!this.closed) this.send(refusedPart(this.#hub.space.currentRev, reason));
   }
 
-  /** Cancels a watcher. An unknown id gets no response. @param reason given if the client did not ask for it */
+  /** Cancels a watcher. An unknown id gets no response. @param reason set if the server, not the client, cancels the watcher */
   cancel(watchId: WatchId, reason = ''): void {
     const watcher = this.watchers.get(watchId);
     if (watcher === undefined) return;

@@ -1,7 +1,7 @@
 import { IntervalTree } from './interval-tree.js';
 import type { Watcher } from './watcher.js';
 
-/** Watchers by key: of single keys in a Map, of ranges in a tree. */
+/** Finds watchers by key. Watchers of a single key are in a Map, and watchers of a range in an interval tree. */
 export class WatcherIndex<T extends Pick<Watcher, 'key' | 'end'> = Watcher> {
   readonly #keys = new Map<string, Set<T>>();
   readonly #ranges = new IntervalTree<T>();

@@ -17,9 +17,9 @@ export interface WatcherStream {
   readonly sink: WatchSink;
   /** The sink is full, so that no events are sent. */
   readonly full: boolean;
-  /** Its watchers that are blocked. */
+  /** The stream's watchers that are in the state 'blocked'. */
   readonly blocked: Set<Watcher>;
-  /** Sends a response, to a full sink too. */
+  /** Sends a response, even if the sink is full. */
   send(part: WatchPart): void;
   cancel(watchId: WatchId, reason: string): void;
 }
@@ -73,12 +73,12 @@ export class Watcher {
     return this.end ?? `${this.key}\0`;
   }
 
-  /** Whether its filters let this kind of change pass (W13). */
+  /** Whether the watcher's filters accept this kind of change (W13). */
   accepts(isDelete: boolean): boolean {
     return !(isDelete ? this.noDelete : this.noPut);
   }
 
-  /** Whether it is still to be sent this change of one of its keys. */
+  /** Whether the watcher still needs this change. The change must be of a key in the watcher's range. */
   wants(change: { readonly main: number; readonly isDelete: boolean }): boolean {
     return change.main >= this.next && this.accepts(change.isDelete);
   }
