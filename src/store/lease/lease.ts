@@ -11,15 +11,15 @@ export class Lease {
   /** Seconds left at the last checkpoint. It is 0 without a checkpoint, and the full TTL then applies. */
   remainingTtl: number;
   readonly #keys = new Set<string>();
-  /** Length of all keys together. */
+  /** Total length of the attached keys, in bytes. */
   keyBytes = 0;
-  /** The keys in order. Only checks of permissions need that, so the first of them makes it. */
+  /** The attached keys in order. Only permission checks need the order, so the first check builds this set. */
   #sorted: SortedKeys | null = null;
   /** Time of expiry, ms on the leader's monotonic clock; Infinity on other members. */
   expiry = Number.POSITIVE_INFINITY;
   /** Time at which `expired` returns the lease: the expiry, or later if a revoke was already proposed. */
   due = Number.POSITIVE_INFINITY;
-  /** A checkpoint that this leader proposed may not be applied yet. */
+  /** Whether this leader has proposed a checkpoint of the lease that may not be applied yet. */
   checkpointing = false;
   /** The position in the heap, or -1 if the lease is not in the heap. */
   heapIndex = -1;

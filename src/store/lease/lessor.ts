@@ -37,7 +37,7 @@ export class Lessor {
   #keyBytes = 0;
   readonly #heap = new Heap(isDueBefore);
   #primary = false;
-  /** Leases granted while this member leads whose time does not run yet: apply has no clock. */
+  /** Leases granted while this member leads that have no expiry yet, because an apply has no clock. */
   #unscheduled: Lease[] = [];
   /** Time of each lease's next checkpoint, ms, in ascending order since all intervals are equal. */
   #checkpoints = new Map<Lease, number>();
@@ -77,15 +77,15 @@ export class Lessor {
   // --- replicated: called at apply ---
 
   /**
-   * The TTL to propose where a client asks for `ttl` seconds. The minimum is applied before the proposal, not at apply:
-   * it is this member's own setting, and all members must store the same.
+   * Returns the TTL to propose when a client asks for `ttl` seconds. The minimum is enforced before the proposal, not at apply, because
+   * it is a setting of this member and all members must store the same TTL.
    */
   raised(ttl: number): number {
     return Math.max(ttl, this.#minTtl);
   }
 
   /**
-   * Adds a lease. On the leader its time starts with the next call that passes the time.
+   * Adds a lease. On the leader, its TTL starts to run at the next call that takes `now`.
    * @param ttl seconds, as proposed
    * @returns the stored TTL
    */
@@ -188,7 +188,7 @@ export class Lessor {
     return leases.map((lease) => lease.id);
   }
 
-  /** undefined if there is no such lease. Off the leader the time left is unknown: the largest number. */
+  /** Returns undefined if there is no such lease. Only the leader knows the time left; other members report MAX_SAFE_INTEGER. */
   remaining(id: bigint, now: number): LeaseTimes | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
@@ -200,9 +200,8 @@ export class Lessor {
   // --- leader only ---
 
   /**
-   * Makes this member the leader. Every lease gets its full time again, since renewals are not logged, and `extendMs`,
-   * the election timeout, on top. Leases that would expire together are spread, so that their revokes do not crowd out
-   * other proposals.
+   * Makes this member the leader. Renewals are not logged, so every lease restarts with its full or checkpointed TTL, plus `extendMs`
+   * (the election timeout). Expiries that would coincide are spread out, so that their revokes do not crowd out other proposals.
    */
   promote(now: number, extendMs: number): void {
     this.#primary = true;
@@ -225,7 +224,7 @@ export class Lessor {
     }
   }
 
-  /** Ends this member's leadership. It forgets all times of expiry, and pending callers must ask the new leader. */
+  /** Ends this member's leadership. All expiry times are forgotten, and callers that wait in `whenRevoked` must ask the new leader. */
   demote(): void {
     if (!this.#primary) return;
     this.#primary = false;
@@ -241,8 +240,8 @@ export class Lessor {
   }
 
   /**
-   * Restarts the time of a lease.
-   * @param from start of the new time, if before `now`: when leadership was last confirmed
+   * Restarts the TTL of a lease.
+   * @param from the time from which the TTL runs, if earlier than `now`: when leadership was last confirmed
    * @returns the granted TTL in seconds
    */
   renew(id: bigint, now: number, from = now): number | RenewRefusal {
@@ -258,7 +257,7 @@ export class Lessor {
     return lease.ttl;
   }
 
-  /** Restarts the time of a live lease whose renewal has arrived, but cannot be promised yet. */
+  /** Restarts the TTL of an unexpired lease as soon as a renewal arrives, before the renewal can be confirmed to the client. */
   hold(id: bigint, now: number): void {
     const lease = this.#leases.get(id);
     if (!this.#primary || lease === undefined) return;
@@ -266,7 +265,7 @@ export class Lessor {
     if (lease.expiry > now) this.#schedule(lease, Math.max(lease.expiry, now + this.#lifeMs(lease)));
   }
 
-  /** Gives leases back the `ms` in which they could not be renewed, but no time after `limit`. Not if a revoke was proposed. */
+  /** Extends leases by the `ms` in which they could not be renewed, but not beyond `limit`. Skips leases whose revoke was proposed. */
   postpone(ms: number, limit: number): void {
     const near: Lease[] = [];
     for (let lease = this.#heap.peek(); lease !== undefined && lease.due < limit; lease = this.#heap.peek()) {
@@ -279,7 +278,7 @@ export class Lessor {
     }
   }
 
-  /** Calls back once, when an expired lease is revoked or this member stops leading; at once if that is so already. */
+  /** Calls back once, when an expired lease is revoked or this member stops leading. Calls back at once if either has already happened. */
   whenRevoked(id: bigint, cb: (outcome: RevokeOutcome) => void): void {
     if (!this.#leases.has(id) || !this.#primary) {
       cb(this.#primary ? 'not-found' : 'not-primary');
@@ -329,8 +328,8 @@ export class Lessor {
   }
 
   /**
-   * Whether a checkpoint of 0 must be logged before a renewal is promised. A stored or pending checkpoint with less
-   * time would otherwise count under the next leader.
+   * Whether a checkpoint of 0 must be logged before a renewal is confirmed. Otherwise the next leader would use the shorter TTL of a
+   * stored or pending checkpoint.
    */
   mustClear(id: bigint): boolean {
     const lease = this.#leases.get(id);
@@ -382,7 +381,7 @@ export class Lessor {
     this.#unscheduled = [];
   }
 
-  /** An etcd logs the TTL as it was asked for, and promises its client the minimum. */
+  /** Enforces the minimum TTL again, because an etcd member logs the requested TTL but promises its client at least the minimum. */
   #lifeMs(lease: Lease): number {
     return this.raised(lease.ttl) * 1000;
   }

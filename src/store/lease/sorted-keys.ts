@@ -1,7 +1,6 @@
-/** Keys in a run, from which it is cut in two. An insertion moves at most that many. */
+/** A run is split in two when it reaches this many keys, which bounds the keys that an insertion moves. */
 const RUN_MAX = 512;
 
-/** Set of keys in ascending order. */
 export class SortedKeys {
   /** Sorted runs, none of them empty. Each key of a run is below all keys of the next. */
   readonly #runs: string[][] = [];

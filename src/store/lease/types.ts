@@ -22,7 +22,7 @@ export interface LessorOptions {
   readonly minTtl?: number;
   /** An expired lease is reported again after this many ms without its revoke. Default 3000. */
   readonly retryMs?: number;
-  /** Leases that a new leader lets expire per second, where more would expire together. Default 750. */
+  /** A new leader spreads out expiries so that at most this many leases expire per second. Default 750. */
   readonly promotedExpiriesPerSecond?: number;
   /**
    * The interval between checkpoints in ms. Only leases with more time left than one interval get a checkpoint. The default, 0,
