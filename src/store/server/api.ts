@@ -22,7 +22,7 @@ export interface MemberApi {
   readonly isLearner: boolean;
 
   /**
-   * Checks the quota before a write is validated. Without room, `done` fails once the alarm is raised.
+   * Checks the quota before a write is validated. If the write does not fit, `done` fails once NOSPACE is raised.
    * @param cost bytes that the write may add: putCost, txnCost, GRANT_COST
    * @returns whether to continue
    */
@@ -47,9 +47,9 @@ export interface MemberApi {
   readonly lessor: { exists(id: bigint): boolean; leaseOf(key: string): bigint };
 
   memberList(linearizable: boolean, ctx: CallContext, done: Completion<MemberInfo[]>): void;
-  /** Members as applied here. */
+  /** The members, as of the entries that this member has applied. */
   members(): MemberInfo[];
-  /** Answers with the members after the change, as do the next three. */
+  /** Answers with the members after the change, as do memberRemove, memberUpdate and memberPromote. */
   memberAdd(
     req: { readonly peerUrls: readonly string[]; readonly isLearner: boolean },
     ctx: CallContext,
@@ -61,14 +61,14 @@ export interface MemberApi {
   memberPromote(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void;
   /** Transfers leadership to a voter, and answers once it leads. Fails on followers. */
   moveLeader(target: bigint, ctx: CallContext, done: Completion<void>): void;
-  /** Writes a snapshot to --backup-url, and answers once it is checked. That has no time limit. */
+  /** Writes a snapshot to --backup-url, and answers once the snapshot is checked. The call has no time limit. */
   backupNow(ctx: CallContext, done: Completion<BackupSnapshot>): void;
 
   status(): StatusInfo;
   /** Counters and gauges, for metrics. */
   metrics(): MemberMetrics;
   alarm(req: AlarmRequest, ctx: CallContext, done: Completion<AlarmMember[]>): void;
-  /** Answers with the cluster's version, major.minor. ENABLE is always refused. */
+  /** Validates, enables or cancels a downgrade. Answers with the cluster's version before the call, as major.minor. */
   downgrade(
     req: { readonly action: number; readonly version: string },
     ctx: CallContext,
@@ -101,7 +101,7 @@ export interface TrafficApi {
   /** Makes this member's report, an encoded TopResponse. Set by the router, which does the counting. */
   report: (sort: string) => Buffer;
   askAll(sort: string, done: Completion<MemberTraffic[]>): void;
-  /** Carries an encoded LimitRequest out at this member. Its report is an encoded TopMember. Set by the router. */
+  /** Executes an encoded LimitRequest at this member, and returns an encoded TopMember. Set by the router. */
   limit: (request: Buffer) => Buffer;
   limitAll(request: Buffer, done: Completion<MemberTraffic[]>): void;
 }
@@ -119,7 +119,9 @@ export interface Refused {
   fail(err: ServerError): void;
 }
 
-/** Permission checks (requests/auth-gate.ts). Call `go` if permitted, at once while auth is disabled. */
+/**
+ * Permission checks (requests/auth-gate.ts). Each check calls `go` if the caller is permitted, and does so at once while auth is disabled.
+ */
 export interface AuthGuard {
   readonly enabled: boolean;
   asUser(ctx: CallContext, refused: Refused, go: () => void): void;
@@ -128,7 +130,7 @@ export interface AuthGuard {
   toRead(key: string, rangeEnd: string, ctx: CallContext, refused: Refused, go: (who: Identity) => void): void;
   /** @param keys whether the leases' keys are listed too, which requires READ on each */
   toSeeLeases(ids: readonly bigint[], keys: boolean, ctx: CallContext, refused: Refused, go: () => void): void;
-  /** Whether a user may read a range by the current users and roles, for open watchers. */
+  /** Whether the current users and roles let a user read a range. Used to check open watchers again. */
   mayStillRead(username: string, key: string, rangeEnd: string): boolean;
   hasUser(username: string): boolean;
   /** Whether a user has the role root. */
@@ -141,7 +143,7 @@ export interface AuthGuard {
   onRulesChanged(cb: () => void): { end(): void };
 }
 
-/** Who makes a call. Permissions, limits, the audit log and `keelctl top` all go by it. */
+/** Who makes a call. Permissions, limits, the audit log and `keelctl top` all use this identity. */
 export interface CallIdentity {
   /**
    * The user of the token, or else the name in the certificate; '' if anonymous. The name stays when the token expires or the
@@ -150,17 +152,16 @@ export interface CallIdentity {
   readonly user: string;
   /** The token is from a login that this member has not applied yet, so `user` is still empty. */
   readonly isPending: boolean;
-  /** Returns the caller for a check of permissions at this auth revision, or null if its token must be looked at again. */
+  /** Returns the caller for a permission check at this auth revision, or null if the caller's token must be verified again. */
   provenAt(authRevision: number): Identity | null;
 }
 
-/** Auth service. */
 export interface AuthApi {
   /** Answers with a token. */
   authenticate(name: string, password: string, ctx: CallContext, done: Completion<string>): void;
   userAdd(req: AuthUserAddRequest, ctx: CallContext, done: Completion<void>): void;
   userChangePassword(req: AuthUserChangePasswordRequest, ctx: CallContext, done: Completion<void>): void;
-  /** Proposes any other auth request, and answers as AuthResponses. @param kind of InternalKind @param request its bytes */
+  /** Proposes any other auth request, and answers as AuthResponses. @param kind an InternalKind @param request the encoded request */
   ask<T>(kind: number, request: Buffer, ctx: CallContext, done: Completion<T>): void;
 }
 
@@ -184,7 +185,7 @@ export interface CallContext {
   readonly deadline: number;
   /** The client has cancelled, or was told that its deadline has passed. */
   readonly isOver?: boolean | undefined;
-  /** Set by a caller that takes a large response in chunks (mvcc/types.ts). */
+  /** Set by a caller that accepts a large response in chunks (mvcc/types.ts). */
   readonly delivery?: 'streamed' | undefined;
   /** Set by a caller that reads a range page by page (mvcc/types.ts). */
   readonly pageSize?: number | undefined;
@@ -194,7 +195,7 @@ export interface CallContext {
   readonly certificateName?: string | undefined;
   /** host:port of the client, for logs and limits. */
   readonly remote?: string | undefined;
-  /** Absent in calls that have not passed the router. */
+  /** Absent in calls that did not come through the router. */
   readonly identity?: CallIdentity | undefined;
   /** Counts the work for this call, for `keelctl top`. */
   readonly meter?: CostMeter | undefined;
@@ -283,7 +284,7 @@ import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../mv
 /** A snapshot in the backup. */
 export interface BackupSnapshot {
   readonly revision: number;
-  /** Its name below --backup-url. */
+  /** Name of the snapshot's file, relative to --backup-url. */
   readonly file: string;
   readonly size: number;
 }

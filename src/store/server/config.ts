@@ -51,9 +51,9 @@ export interface MemberConfig {
   readonly compactHashCheckMs: number;
   /** The leader writes remaining TTLs to the log, so that a new leader does not restart leases with their full TTL. */
   readonly leaseCheckpoint: boolean;
-  /** The leader renews a lease that it knows without a wait for entries that are not applied yet. */
+  /** The leader renews a known lease without waiting for committed entries to be applied. */
   readonly fastLeaseKeepAlive: boolean;
-  /** A member that is behind in applying still takes revokes of leases, up to twice the usual gap. */
+  /** A member that is behind in applying still accepts lease revokes, up to twice `maxApplyGap` unapplied entries. */
   readonly priorityRequest: boolean;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
@@ -77,7 +77,7 @@ export interface MemberConfig {
   readonly restoreFrom?: string;
   /** Time of the state to restore, with its zone; default '': the newest state */
   readonly restoreTime?: string;
-  /** The history to restore; default '': the only one */
+  /** The history to restore; default '': the backup's only history */
   readonly restoreHistory?: string;
   /** File with the secret keys of an encrypted backup. Only a restore reads it; default '' */
   readonly restoreIdentityFile?: string;
@@ -132,13 +132,13 @@ export interface MemberTuning {
   /** Bytes queued for a peer above which raft messages are dropped; raft sends them again. */
   readonly peerPendingBytesMax: number;
   readonly maxCommittedBytesPerReady: number;
-  /** Committed but unapplied entries above which proposals are refused (etcd: 5,000) */
+  /** Proposals are refused while more entries than this are committed but not applied (etcd: 5,000) */
   readonly maxApplyGap: number;
-  /** Number and bytes of this member's pending proposals above which more are refused. */
+  /** Limits on the number and bytes of this member's pending proposals. Further proposals are refused. */
   readonly maxPendingProposals: number;
   readonly maxPendingBytes: number;
   readonly readIndexRetryMs: number;
-  /** Mean time between a leader's rounds below which it replicates lazily to followers without local clients. */
+  /** If the mean time between its rounds is below this, a leader replicates lazily to followers without local clients. */
   readonly spareGapMs: number;
   readonly leaseCheckMs: number;
   /** Maximum number of leases revoked per second (etcd: 1,000) */
@@ -147,16 +147,16 @@ export interface MemberTuning {
   readonly leaseCheckpointMs: number;
   /** Entries between the indexes at which members hash their state (maintenance/divergence.ts). */
   readonly stateHashEvery: number;
-  /** Interval at which the leader compares those hashes, ms; 0: never */
+  /** Interval at which the leader compares the state hashes, ms; 0: never */
   readonly stateHashCheckMs: number;
   readonly valueCacheBytes: number;
   /** Approximate number of keys that a transaction reads or deletes in one turn. */
   readonly txnSliceKeys: number;
   /** Memory of all ranges and read-only transactions, in bytes. */
   readonly readMemoryBytes: number;
-  /** Approximate number of keys that such a read looks at in one turn. */
+  /** Approximate number of keys that a range or read-only transaction visits in one turn. */
   readonly readSliceKeys: number;
-  /** Bytes of rows that such a read fetches and delivers at a time. mvcc calls it `readChunkBytes`. */
+  /** Bytes of rows that a range or read-only transaction fetches and delivers at a time. mvcc calls it `readChunkBytes`. */
   readonly readPieceBytes: number;
   /** Maximum size of a watch response for watchers with `fragment`. */
   readonly watchFragmentBytes: number;
@@ -168,7 +168,7 @@ export interface MemberTuning {
   readonly backupTailBytes: number;
   /** Bytes of log in the backup after which a new snapshot is written, unless the store is larger. */
   readonly backupLogBytes: number;
-  /** Interval at which a cluster shows in its backup that it is running. */
+  /** Interval of the heartbeat that a running cluster writes to its backup. */
   readonly backupPulseMs?: number;
 }
 
@@ -337,7 +337,7 @@ export function restoreTargetOf({ restoreTime }: MemberConfig): { readonly time:
   return { time };
 }
 
-/** Returns the keys of --backup-encrypt-to. An empty one among them stays, so that it is refused. */
+/** Returns the keys of --backup-encrypt-to. An empty key stays in the list, so that it is refused later. */
 export function recipientsOf({ backupEncryptTo }: MemberConfig): string[] {
   return backupEncryptTo ? backupEncryptTo.split(',').map((key) => key.trim()) : [];
 }
@@ -358,7 +358,7 @@ export function leaseTtlMin(config: MemberConfig): number {
   return Math.ceil((3 * config.electionMs) / 2 / 1000);
 }
 
-/** Time for one peer's response, with the look-up of its name, ms. etcd waits 10 s. */
+/** Timeout for one peer's response, including the DNS lookup, in ms. etcd waits 10 s. */
 export function joinTimeoutMs(config: MemberConfig): number {
   return Math.max(10_000, 5 * config.electionMs);
 }

@@ -1,6 +1,6 @@
 /**
- * Error of a member. `code` is stable; src/store/rpc/errors.ts maps it to a gRPC status and etcd's text. Has no stack, and expected
- * errors are shared instances (refusal()), since they are frequent.
+ * Error of a member. `code` is stable; src/store/rpc/errors.ts maps it to a gRPC status and etcd's text. Because these errors are frequent,
+ * they have no stack trace, and expected errors are shared instances (refusal()).
  */
 export class ServerError extends Error {
   override readonly name = 'ServerError';

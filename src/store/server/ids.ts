@@ -13,8 +13,8 @@ export function memberIdOf(peerUrls: readonly string[], token: string, addedAtSe
 }
 
 /**
- * Id of a member that rejoins: 32 bits of a hash, followed by the 32-bit nonce that the member has drawn. Any later leader can so
- * tell from a learner's record alone that it replaces a voter, although etcd's record has no field for that.
+ * Id of a member that rejoins: 32 bits of a hash, followed by the 32-bit nonce that the member has drawn. The hash lets any later leader
+ * tell from the id alone that a learner replaces a voter. etcd's member record has no field for that.
  */
 export function rejoinIdOf(peerUrls: readonly string[], nonce: number, isVoter: boolean): bigint {
   const urls = peerUrls.map((url) => canonicalUrl(url));
@@ -22,7 +22,7 @@ export function rejoinIdOf(peerUrls: readonly string[], nonce: number, isVoter: 
   return ((hash >> 32n) << 32n) | BigInt(nonce);
 }
 
-/** Returns both ids that a leader may make of a nonce, in hexadecimal. */
+/** Returns the two ids that a leader may derive from a nonce, for a voter and for a learner, in hexadecimal. */
 export function rejoinIdsOf(peerUrls: readonly string[], nonce: number): string[] {
   return [true, false].map((isVoter) => hex(rejoinIdOf(peerUrls, nonce, isVoter)));
 }
@@ -67,7 +67,7 @@ export class RequestIds {
     return (this.#hi16 << 48n) | BigInt(low48);
   }
 
-  /** Whether this process gave the id, or one with the same end of the member id. */
+  /** Whether the id was issued by this member, or by a member whose id has the same low 16 bits. */
   isOwn(id: bigint): boolean {
     return id >> 48n === this.#hi16;
   }

@@ -20,20 +20,20 @@ export interface MemberMetrics {
   readonly readIndexesFailed: number;
   /** Heartbeats that this member, as leader, sent late because its event loop was busy. */
   readonly heartbeatsLate: number;
-  /** How much later than planned the event loop came round. */
+  /** Event loop lag: how much later than planned a timer ran. */
   readonly lag: { readonly stalledSeconds: number; quantile(part: number): number };
   /** Applies and reads that took longer than --warning-apply-duration. */
   readonly appliesSlow: number;
-  /** By InternalKind. */
+  /** Durations of applies, by InternalKind. */
   readonly applies: ReadonlyMap<number, Durations>;
   /** The time from each of this member's proposals until its apply, by InternalKind. */
   readonly proposalTimes: ReadonlyMap<number, Durations>;
-  /** A Range with its wait for a quorum, a Range without that wait, and a transaction that only reads. */
+  /** Durations of Range calls including the wait for a quorum, of ranges without that wait, and of read-only transactions. */
   readonly readTimes: Readonly<Record<'rangeRequests' | 'ranges' | 'txns', Durations>>;
-  /** By peer. */
+  /** Durations of snapshot transfers, by peer. */
   readonly snapshotsSent: ReadonlyMap<bigint, Durations>;
   readonly snapshotsReceived: ReadonlyMap<bigint, Durations>;
-  /** Unix time at which the last compaction ended, and the durations of all, ms. */
+  /** Unix time in seconds at which the last compaction ended, and the durations of all compactions in ms. */
   readonly compactedAt: number;
   readonly compactionTimes: Histogram;
   /** Feature gates by name. */
@@ -74,7 +74,7 @@ export interface MemberMetrics {
   readonly walBatches: Histogram;
   /** Entries applied in one turn. */
   readonly applyBatches: Histogram;
-  /** Duration of such a turn. */
+  /** Time spent applying entries in one turn. */
   readonly applyTimes: Histogram;
   /** Duration of each fdatasync of the log. */
   readonly walSync: Histogram;
@@ -90,11 +90,11 @@ export interface BackupMetrics {
   readonly revision: number;
   /** Age of the newest entry that can be restored; null if none is known. It grows in an idle cluster. */
   readonly ageSeconds: number | null;
-  /** Age of the oldest applied entry that cannot be restored, or of the last check of the files if that is overdue; else 0. */
+  /** Age of the oldest applied entry that cannot be restored, or of the last check of the backup's files if a check is overdue; else 0. */
   readonly lagSeconds: number;
   /** Uploads and lists of this member that failed. */
   readonly failures: number;
-  /** Distance of this member's clock from the nearest of its peers' and the destination's; 0 if one agrees with it. */
+  /** Skew between this member's clock and the closest clock of a peer or of the destination; 0 if any of those clocks agrees. */
   readonly clockSkewSeconds?: number;
   /** Files that this member's last inspection could only check by their size, since it may not read them. */
   readonly uncheckedFiles?: number;
