@@ -189,12 +189,12 @@ export function makeMember(opened: MemberParts): Member {
   backend.beforeFlush = (index, proceed) =>
     index <= raft.stableIndex ? proceed(null) : opened.wal.afterSaves(proceed);
 
-  // Time, in the order of the ticks
+  // Timed parts, in the order in which they are ticked
   const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
   const withheld = new WithheldVote(opened, log);
   const stalls = new Stalls({ ...base, publisher });
   const requests = [proposer, reads, tokens, gate, initialAuth];
-  // A promoted member of a trial must be able to win an election, since its log may be the longest. It never acts as the leader.
+  // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.
   const stepDown = { tick: () => handOver(opened, longestConnected(raft, opened.hub), electionMs, () => {}) };
   const leading = config.trial ? [stepDown] : [leases, jobs, versions];
   const state = [

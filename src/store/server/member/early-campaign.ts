@@ -2,8 +2,8 @@ import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 
 /**
- * Campaigns soon after a start without a leader, a few random ticks after a quorum is reachable, instead of after an
- * election timeout. PreVote keeps that from disturbing a leader that this member has not heard from yet.
+ * After a start without a leader, campaigns a few random ticks after a quorum is reachable, instead of waiting for an election timeout.
+ * PreVote keeps the campaign from disturbing a leader that this member has not heard from yet.
  */
 export class EarlyCampaign {
   readonly #raft: Raft;

@@ -27,8 +27,8 @@ const BEFORE_AUTH_ENABLE: readonly number[] = [
 ];
 
 /**
- * Turns authentication on in a cluster that was founded with --initial-root-password-file. The entries for that come before all
- * proposals, so every member applies them before it has published itself and serves clients (start/DESIGN.md).
+ * Turns authentication on in a cluster that was founded with --initial-root-password-file. The entries that do so precede all proposals, so
+ * every member applies them before it has published itself and serves clients (start/DESIGN.md).
  */
 export class InitialAuth {
   readonly #parts: InitialAuthParts;
@@ -51,7 +51,7 @@ export class InitialAuth {
       encodeInternalRequest(ids.full(ids.next()), '', 0, kind, body);
     const hashedPassword = Buffer.from(this.#hash).toString('base64');
     const user = { name: ROOT, password: '', hashedPassword, options: { noPassword: false } };
-    // An earlier leader may have replicated only some of these. Applying one a second time changes nothing.
+    // An earlier leader may have replicated only some of these entries. Applying an entry twice changes nothing.
     return [
       entry(InternalKind.AUTH_USER_ADD, AuthUserAddRequest.encode(user)),
       entry(InternalKind.AUTH_ROLE_ADD, AuthRoleAddRequest.encode({ name: ROOT })),
@@ -60,7 +60,10 @@ export class InitialAuth {
     ];
   }
 
-  /** Calls `serve` for a member that has published itself: at once, unless the first leader lacked this founder's setting. */
+  /**
+   * Calls `serve` once this member has published itself. If this founder has --initial-root-password-file and the first leader did not,
+   * `serve` waits until authentication is on.
+   */
   beforeServing(serve: () => void): void {
     const { config, log } = this.#parts;
     if (this.#hash === null || !config.initialRootPasswordFile || this.#wasEnabled()) return this.#finish(serve);

@@ -41,7 +41,7 @@ export class Lifecycle {
     finder.start();
   }
 
-  /** Refuses new and pending requests, transfers leadership, and closes the parts. Every caller's `cb` runs after the end. */
+  /** Refuses new and pending requests, transfers leadership, and closes the parts. Every caller's `cb` runs once all are closed. */
   stop(cb: () => void): void {
     if (this.#stopCallbacks === null) return cb();
     if (this.#stopCallbacks.push(cb) > 1) return;

@@ -139,7 +139,7 @@ export class Member implements MemberApi, MemberEvents {
     this.#services.lifecycle.start();
   }
 
-  /** Refuses new and pending requests, transfers leadership, and closes the member. Every caller's `cb` runs after the end. */
+  /** Refuses new and pending requests, transfers leadership, and closes the member. Every caller's `cb` runs once it is closed. */
   stop(cb: () => void): void {
     this.#services.lifecycle.stop(cb);
   }
@@ -214,7 +214,7 @@ export class Member implements MemberApi, MemberEvents {
     });
   }
 
-  /** This is decided before the proposal, since every member must apply what is in the log, and again after each restart. */
+  /** Whether a write fits in memory. Checked before the proposal: every member must apply a logged entry, even after a restart. */
   #fits(writtenBytes: number): boolean {
     return writtenBytes <= Math.max(this.memory.writeBytesMax, alwaysFittingBytes(this.config.maxRequestBytes));
   }
@@ -230,7 +230,7 @@ export class Member implements MemberApi, MemberEvents {
   leaseGrant(req: { id: bigint; ttl: number }, ctx: CallContext, done: Completion<{ id: bigint; ttl: number }>): void {
     const { ids } = this.#services;
     let { id } = req;
-    // Choose the id before the proposal, so that every member applies the same one. Positive, as in etcd.
+    // Choose the id before the proposal, so that every member applies the same id. It is positive, as in etcd.
     while (id === 0n) id = ids.full(ids.next()) & MAX_INT64;
     const body = LeaseGrantRequest.encode({ id, ttl: this.inside.lessor.raised(req.ttl) });
     this.#gate.asUser(ctx, done, () => this.#proposer.propose(InternalKind.LEASE_GRANT, body, done, ctx));
@@ -286,7 +286,7 @@ export class Member implements MemberApi, MemberEvents {
     this.#reads.whenCurrent(done, respond);
   }
 
-  /** Members as applied here. */
+  /** The members, as of the entries that this member has applied. */
   members(): MemberInfo[] {
     return this.inside.membership.list();
   }
@@ -325,16 +325,16 @@ export class Member implements MemberApi, MemberEvents {
     const { calls, changes, deadlines } = this.#services;
     const until = deadlines.of(ctx);
     const fail = (err: ServerError): void => {
-      // An earlier attempt has promoted it, and its response was lost.
+      // An earlier attempt promoted the learner, but the response was lost.
       if (mayBeDone && err.code === 'ERR_MEMBER_NOT_LEARNER')
         this.#reads.whenCurrent(done, () => done.ok(this.members()));
-      // The new leader's refusal does not take back an attempt that the old one has accepted.
+      // Report an unknown outcome: the old leader may have accepted an earlier attempt, although the new leader refuses.
       else if (mayBeDone && err.code === 'ERR_LEARNER_NOT_READY') done.fail(refusal('ERR_TIMEOUT_LEADER_FAIL'));
       else done.fail(err);
     };
     calls.call(
       'member-promote',
-      // An etcd that leads checks the caller again.
+      // Pass the token on, because an etcd leader checks the caller again.
       { id: id.toString(), token: this.#gate.enabled ? (ctx.token ?? '') : '' },
       until,
       (cb) => changes.promote(id, { ok: (members) => cb(null, members), fail: (err) => cb(err, null) }),
@@ -355,7 +355,8 @@ export class Member implements MemberApi, MemberEvents {
     this.#gate.asRoot(ctx, done, () => {
       const until = this.#services.deadlines.of(ctx);
       const move = (): void => moveLeader(this.inside, target, until, done);
-      // The target's promotion may not be applied here yet. A known voter does not wait, since the disk may be the reason to move.
+      // Catch up first if the target is not a known voter: its promotion may not be applied here yet. Otherwise do not wait, since a
+      // hanging disk may be the reason for the transfer.
       if (this.inside.raft.isLeader && !this.configuration.voters.includes(target)) this.#reads.whenCurrent(done, move);
       else move();
     });

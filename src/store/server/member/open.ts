@@ -27,7 +27,7 @@ export interface Opened {
   readonly backend: StoredBackend;
   readonly log: WalOpened<Wal>;
   readonly tokens: TokenProvider;
-  /** The vote is withheld, and this member has followed a leader before. It must not elect itself while it replays old entries. */
+  /** True if this member withholds its vote and has followed a leader before. It must not elect itself while it replays old entries. */
   readonly hasPeers: boolean;
   readonly wasImported: boolean;
   readonly unlock: () => void;
@@ -73,7 +73,7 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
 function* loadState(env: Env, config: MemberConfig, backend: StoredBackend): Task<ReplicatedState> {
   const { tuning } = config;
   let mvcc: MvccStore | null = null;
-  // Runs a slice of compaction, and of the watchers' catching up, each turn.
+  // Each turn, runs one slice of the compaction and one slice of the watchers' catch-up.
   const step = (): void => {
     try {
       if (mvcc?.step()) env.timers.defer(step);
@@ -100,7 +100,7 @@ function* loadState(env: Env, config: MemberConfig, backend: StoredBackend): Tas
   };
   const state = yield* openState(env.clock, backend, { leases, keys });
   mvcc = state.mvcc;
-  // A compaction that the last run left unfinished has asked for its turn while the state was loaded.
+  // Schedule a step now: a compaction left over from the last run may have called `wake` before `mvcc` was set.
   env.timers.defer(step);
   new IndexCheckpoint(env, folder, { backend, mvcc, storeName }, tuning);
   return state;

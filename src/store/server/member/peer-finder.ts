@@ -10,9 +10,10 @@ import type { PeerList } from '../replication/peer-list.js';
 import type { MembersResponse } from '../replication/peer-request-shapes.js';
 
 /**
- * Finds the peers of a member that does not know the current ones, because it joins, was repaired or lags far behind. Without
+ * Finds the current peers for a member that does not know them, because it joins, was repaired or lags far behind. Without
  * their addresses it cannot answer the leader that would catch it up. Asks the URLs of the initial cluster in turn, until
- * this member has published itself. With --members-file it asks those of the list, and does so whenever it has no leader.
+ * this member has published itself. With --members-file it asks the URLs in that file instead, and also asks whenever the member has no
+ * leader.
  */
 export class PeerFinder {
   readonly #env: Env;

@@ -15,8 +15,8 @@ export interface PublisherParts {
 }
 
 /**
- * Interval between attempts, ms. An attempt lost with its leader fails only after the whole request timeout, so the next
- * one does not wait for it: publishing is idempotent.
+ * Interval between attempts, ms. An attempt lost with its leader fails only after the whole request timeout, so the next attempt does not
+ * wait for that failure. Publishing is idempotent.
  */
 const RETRY_MS = 1000;
 
