@@ -1,4 +1,4 @@
-/** Damaged files: how they are recognized, noted for the next start, and set aside by it. */
+/** Damaged files: how they are recognized, noted for the next start, and set aside during that start. */
 import { basename } from 'node:path';
 import type { Disk, Env } from '../../../base/util/env.js';
 import { BackendError } from '../../storage/backend/index.js';
@@ -58,7 +58,7 @@ export function noteDamage(disk: Disk, dataDir: string, part: DamagedPart, reaso
   bestEffort(() => writeFile(disk, notePath(dataDir, `${part}.damaged`), `${reason}\n`));
 }
 
-/** Notes that the state differs from the cluster's, which the log would only repeat. The member does not start again. */
+/** Notes that the state differs from the cluster's. The member does not start again, since a replay would reach the same state. */
 export function noteDiffering(disk: Disk, dataDir: string, reason: string): void {
   bestEffort(() => writeFile(disk, notePath(dataDir, 'state.differs'), `${reason}\n`));
 }
@@ -72,7 +72,7 @@ export function readNotedDamage(disk: Disk, folders: Folders): Damage | null {
   return null;
 }
 
-/** Runs a write about damage. The disk may be full or failing, and that must neither hide the damage nor prevent its repair. */
+/** Runs a write and ignores its errors. A full or failing disk must neither hide the damage being noted nor prevent its repair. */
 export function bestEffort(write: () => void): void {
   try {
     write();
@@ -81,7 +81,9 @@ export function bestEffort(write: () => void): void {
   }
 }
 
-/** Lets a single voter start from a copy that was made while it ran, by removing the mark, which is newer than the log. */
+/**
+ * Removes the log's mark, so that a single voter can start from a copy made while it ran. In such a copy the mark is newer than the log.
+ */
 export function acceptCopy({ disk, log }: Env, folders: Folders, lastIndex: number): void {
   disk.unlink(markFile(folders.dataDir));
   disk.fsyncDir(memberFolder(folders.dataDir));
@@ -92,7 +94,7 @@ export function acceptCopy({ disk, log }: Env, folders: Folders, lastIndex: numb
 }
 
 /**
- * Moves parts to member/damaged-<n>, where they can be examined or taken back. After a crash in between, the next start
+ * Moves parts to member/damaged-<n>, where they can be examined or restored. After a crash during the move, the next start
  * finds files missing and continues the repair.
  */
 export function setAside(env: Env, config: Folders, parts: readonly DamagedPart[], damage: Damage): void {
@@ -112,9 +114,9 @@ export function setAside(env: Env, config: Folders, parts: readonly DamagedPart[
     const mark = markFile(dataDir);
     // Copy the mark, since it holds our vote and the new log needs it.
     bestEffort(() => writeFile(disk, `${aside}/wal.synced`, disk.read(mark, 0, Math.max(0, disk.size(mark)))));
-    // Until there is a new log, an empty --wal-dir does not mean that its disk is missing.
+    // Leave a note until the new log exists, or the next start would mistake the empty --wal-dir for a missing disk.
     setNote(disk, dataDir, 'wal.replacing', '');
-    // Other files in the folder of --wal-dir are not ours.
+    // Move only the segments: other files in --wal-dir are not ours.
     const segments = segmentsAmong(disk.list(log)).map(({ name }) => name);
     places.add(moveContent(disk, log, segments, aside, 'wal'));
   }
@@ -137,10 +139,10 @@ export function setAside(env: Env, config: Folders, parts: readonly DamagedPart[
 /**
  * Moves `names` in `from` to `aside/name`. Keeps the folder itself, which may be a mount point or a link to another disk; in
  * that case the files move to a new folder within it.
- * @returns the folder that now holds the files: `aside`, or the new one
+ * @returns the folder that now holds the files: `aside`, or the new folder within `from`
  */
 export function moveContent(disk: Disk, from: string, names: string[], aside: string, name: string): string {
-  // Move the last files first: after a crash the rest is incomplete, which the next start detects as damage.
+  // Move the last files first: the files left after a crash are then incomplete, which the next start detects as damage.
   const files = names.filter((file) => file !== 'lost+found' && !SET_ASIDE.test(file) && !REMOVED_DATA.test(file));
   const [first, ...others] = files.reverse();
   if (first === undefined) return aside;

@@ -19,13 +19,13 @@ export interface Files {
   readonly marker: Marker | null;
   /** etcd's files in `member/snap`. An etcd that failed to start leaves a database that is `unused`. */
   readonly etcd: 'none' | 'unused' | 'used';
-  /** There is a name that only Keel makes: the store's folder, or the log's mark. */
+  /** `member/` has an entry that only Keel creates: the store's folder, or the log's mark. */
   readonly hasOwnFiles: boolean;
   readonly hasStore: boolean;
   readonly hasLog: boolean;
-  /** Owner by the log's mark, or else by the store's file KEEL; null if neither tells. */
+  /** Owner according to the log's mark, or else to the store's file KEEL; null if neither names an owner. */
   readonly owner: Metadata | null;
-  /** Owner of the log; null if no segment has a sound head. */
+  /** Owner of the log; null if no segment has an intact header. */
   readonly logOwner: Metadata | null;
   /** Owner, term and vote from the log's mark; null if nothing was ever written to a log, or the mark is unreadable. */
   readonly promise: WalPromise | null;
@@ -66,7 +66,7 @@ export function inspect(disk: Disk, folders: Folders): Files {
   const marker = readMarker(disk, dataDir);
   const hasStore = disk.list(store).some((name) => name === 'KEEL' || name.startsWith('db-'));
   const kept = [paths.keptSnapFolder(dataDir), paths.keptLogFolder(folders)].filter((dir) => disk.isDirectory(dir));
-  // A first start makes its store before the marker.
+  // A marker without a store means that data was lost, since a first start creates the store before the marker.
   const isTrace = (name: string): boolean =>
     paths.SET_ASIDE.test(name) || name === 'backup.history' || (name === 'snap' && marker !== null && !hasStore);
   return {
@@ -97,7 +97,7 @@ function storeOwner(disk: Disk, store: string): Metadata | null {
     const owner = readKeelFile(disk, store)?.owner;
     return owner ? { nodeId: owner.memberId, clusterId: owner.clusterId } : null;
   } catch (err) {
-    // Opening the store reports the damage.
+    // Ignore damage here: opening the store reports it.
     if (err instanceof BackendError && err.code === 'ERR_CORRUPT') return null;
     throw err;
   }
@@ -146,7 +146,7 @@ export function unfinishedTask(disk: Disk, dataDir: string): Files['unfinished']
   return readNote(disk, dataDir, 'wal.replacing') === null ? null : 'repair';
 }
 
-/** The facts that can still be read from a damaged directory. They take a pass over the whole log, so they are read only for a repair. */
+/** The facts that can still be read from a damaged directory. Reading them scans the whole log, so only a repair does it. */
 export interface Remains {
   /** The log is intact and has every entry, so that it can rebuild the store. */
   readonly isLogComplete: boolean;
@@ -156,7 +156,7 @@ export interface Remains {
   readonly logHasPeers: boolean | null;
   /** A repair has set a log aside here, which only a member with peers does. */
   readonly hadPeers: boolean;
-  /** The log's last index, if it looks as in a copy of a running member: it is sound, but ends before its mark. */
+  /** The log's last index if the log is intact but ends before its mark, as in a copy of a running member; else null. */
   readonly endOfCopy: number | null;
 }
 

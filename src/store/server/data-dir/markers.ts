@@ -39,7 +39,7 @@ export function lockDataDir(disk: Disk, folders: Folders): Unlock {
   }
 }
 
-/** Locks the folder of --wal-dir or of an import, by the same file as Keel 0.3.0. @returns null if another process has it */
+/** Locks the folder of --wal-dir or of an import, with the same lock file as Keel 0.3.0. @returns null if another process holds it */
 export function lockFolder(disk: Disk, dir: string): Unlock | null {
   disk.mkdirp(`${dir}/lock`);
   return disk.lock(`${dir}/lock/LOCK`, 'exclusive');
@@ -50,10 +50,10 @@ function inUse(flag: string): BackendError {
   return new BackendError('ERR_LOCKED', text);
 }
 
-/** Texts that take the place of etcd's database. etcd cannot open them and exits, where it would otherwise serve an empty store. */
+/** Texts that take the place of etcd's database. etcd cannot open such a file and exits, instead of serving an empty store. */
 const MARKERS = {
   own: 'This is a data directory of Keel. Keep this file: it stops etcd from starting here.\n',
-  // Keel 0.3.0 knows an imported directory by exactly this text.
+  // Keel 0.3.0 recognizes an imported directory by exactly this text.
   imported:
     'Keel has imported this data directory (--import-etcd-data). Keep this file: it stops etcd from starting here.\n',
 };
@@ -65,7 +65,7 @@ export function readMarker(disk: Disk, dataDir: string): Marker | null {
   return text === MARKERS.own ? 'own' : text === MARKERS.imported ? 'imported' : null;
 }
 
-/** Writes the marker whole or not at all, since etcd takes an empty file for a new database. */
+/** Writes the marker atomically, since etcd would treat an empty file as a new database. */
 export function writeMarker(disk: Disk, snap: string, marker: Marker): void {
   disk.mkdirp(snap);
   writeFile(disk, `${snap}/db.new`, MARKERS[marker]);
@@ -78,7 +78,7 @@ export function readNote(disk: Disk, dataDir: string, note: Note): string | null
   return readText(disk, notePath(dataDir, note))?.trimEnd() ?? null;
 }
 
-/** Durably writes a note, or removes it if `text` is null. Writes nothing if the note is as wanted. */
+/** Durably writes a note, or removes it if `text` is null. Writes nothing if the note is unchanged. */
 export function setNote(disk: Disk, dataDir: string, note: Note, text: string | null): void {
   if (readNote(disk, dataDir, note) === text) return;
   if (text !== null) return writeFile(disk, notePath(dataDir, note), `${text}\n`);
@@ -97,7 +97,7 @@ export function readFounders(disk: Disk, dataDir: string): string[] {
   return readNote(disk, dataDir, 'founders')?.match(/\b[0-9a-f]{16}\b/g) ?? [];
 }
 
-/** Writes a small file, and syncs it and its name. */
+/** Writes a small file, and syncs the file and its directory. */
 export function writeFile(disk: Disk, path: string, content: string | Buffer): void {
   const bytes = Buffer.from(content);
   const file = disk.open(path, { create: true });

@@ -22,7 +22,7 @@ export const lockFile = (dataDir: string): string => `${dataDir}/member/lock`;
 /** The folder of etcd's database. In Keel's own directory it holds the marker that keeps etcd out. */
 export const snapFolder = (dataDir: string): string => `${dataDir}/member/snap`;
 
-/** A restore builds its store here. No member starts beside this folder until that store is in its place. */
+/** A restore builds its store here. While this folder exists, no member starts until that store has been moved into place. */
 export const restoreFolder = (dataDir: string): string => `${dataDir}/member.restoring`;
 
 /** --restore-from builds its store here. The folder is not part of the member's data, and any start may delete it. */

@@ -7,7 +7,10 @@ import { Lineage } from '../../peer/index.js';
 import { bestEffort } from './damage.js';
 import { readNote, setNote } from './markers.js';
 
-/** Gives a new stamp to a data directory that was just restored or forced, and forgets the stamps of its former peers. */
+/**
+ * Gives a new stamp to a data directory that was just restored or started with --force-new-cluster, and forgets the stamps of its former
+ * peers.
+ */
 export function stampAnew({ disk, crypto }: Env, dataDir: string, memberId: bigint): void {
   writeStamps(disk, dataDir, [[hex(memberId), crypto.randomBytes(8).toString('hex')]]);
 }
@@ -21,7 +24,7 @@ function writeStamps(disk: Disk, dataDir: string, stamps: readonly Stamp[]): voi
   setNote(disk, dataDir, 'stamps', withSum(JSON.stringify(stamps)));
 }
 
-/** A damaged note counts as an empty one, since a wrong stamp would lock the member out of its own cluster. */
+/** Returns no stamps if the note is damaged, since a wrong stamp would lock the member out of its own cluster. */
 function readStamps(disk: Disk, dataDir: string): Stamp[] {
   const note = readNote(disk, dataDir, 'stamps') ?? '';
   const [json = ''] = note.split('\n');
