@@ -36,13 +36,13 @@ interface LearnerVerdict {
   readonly id: bigint;
   readonly index: number;
   readonly isAccepted: boolean;
-  /** Lists of members in which it was missing. */
+  /** Number of the leader's member lists that have lacked this learner. */
   misses: number;
 }
 
 /** Interval at which a peer is asked for its members, ms. */
 const ASK_MS = 500;
-/** Lists without a learner after which the peer counts as having refused it, and not as slow to apply it. */
+/** Once this many of a peer's member lists have lacked a learner, the peer is taken to have refused the learner, not to be lagging. */
 const MISSES_MAX = 10;
 
 const SECOND_LEARNER: Dispute = { what: 'a second learner, allowed by --max-learners', agreedSince: ['3.6.0'] };
@@ -52,7 +52,7 @@ const SECOND_LEARNER: Dispute = { what: 'a second learner, allowed by --max-lear
  * affect the outcome of an entry. They affect only whether this member keeps running.
  */
 export class Agreement {
-  /** The kinds of disputed entries that the member of a trial has met. It serves no client, so it goes on. */
+  /** The kinds of disputed entries that the member of `keel try` has met. That member serves no client, so it keeps running. */
   readonly met = new Set<Dispute>();
   readonly #parts: AgreementParts;
   readonly #doubts = new Map<Dispute, DisputedEntry>();
@@ -104,7 +104,7 @@ export class Agreement {
       .metrics()
       .map(({ id }) => id)
       .filter((id) => !(dispute.proposerAgrees === true && isProposer(id)));
-    // The learner of an old entry shows in the list of members.
+    // A second learner never counts as old, since the list of members shows whether the peers accepted it.
     const isOld = membership.get(raft.id) === undefined && dispute !== SECOND_LEARNER;
     const doubt = { dispute, index, isOld, peers };
     this.#doubts.set(dispute, doubt);
@@ -112,7 +112,10 @@ export class Agreement {
     if (err !== null) throw err;
   }
 
-  /** Keeps a doubt until the versions of its peers are known. After a start, entries are applied before any is connected. */
+  /**
+   * Checks a disputed entry against the peers' versions, and keeps it until all of them are known. After a start, entries are applied
+   * before any peer is connected.
+   */
   #settle(doubt: DisputedEntry): Error | null {
     const { hub, membership } = this.#parts;
     const { dispute, index, isOld } = doubt;
@@ -144,7 +147,7 @@ export class Agreement {
     if (this.#judged.length > 0 && now >= this.#nextAsk) this.#ask();
   }
 
-  /** Asks the leader for its members. A leader compares with nobody, or both sides of a difference would stop. */
+  /** Asks the leader for its members. The leader itself asks nobody, or both members would stop when they differ. */
   #ask(): void {
     const { env, hub, raft, reads, config } = this.#parts;
     const peer = raft.leader;
@@ -155,7 +158,7 @@ export class Agreement {
     };
     hub.request(peer, 'members', {}, 5 * config.electionMs, (err, body) => {
       if (err !== null) return later();
-      // Once current, this member has applied every change that the response shows.
+      // Catch up first, so that this member has applied every change that the response shows.
       reads.whenCurrent({ fail: later }, () => {
         later();
         this.#compare(peer, body as MembersResponse);

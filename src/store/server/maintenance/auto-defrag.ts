@@ -5,7 +5,7 @@ import type { MemberParts } from '../replication/parts.js';
 import { AlarmAction, AlarmType } from '../state/alarms.js';
 import type { Quota } from '../state/quota.js';
 
-/** Interval between looks at the alarms, ms. */
+/** Interval between checks of the alarms, ms. */
 const CHECK_MS = 1000;
 /** Time after which the leader clears the alarm of a member that it cannot reach, ms. A restart takes less. */
 const AWAY_MS = 30_000;
@@ -20,14 +20,14 @@ export interface AutoDefragParts
 
 /**
  * --auto-defrag: lets the database's size fall with a compaction, and clears NOSPACE through the log once there is room. The
- * store frees its disk space without this, so nothing is rewritten.
+ * store frees its disk space even without the flag, so nothing is rewritten.
  *
- * Only a member itself knows its quota and its size, so each clears its own alarm. That of an etcd, or of a member without the
- * flag, stays. The leader also clears those of members that are gone or away; one that returns without room raises its own again.
+ * Only a member itself knows its quota and its size, so each clears its own alarm. The alarm of an etcd, or of a member without the flag,
+ * stays. The leader also clears the alarms of removed or unreachable members. A member that returns without room raises its alarm again.
  */
 export class AutoDefrag {
   readonly #parts: AutoDefragParts;
-  /** When this member, as leader, first missed each member that has an alarm; ms, monotonic. */
+  /** For each member with an alarm, when this leader first found it unreachable; ms, monotonic. */
   #awaySince = new Map<bigint, number>();
   #next = 0;
   #isBusy = false;
@@ -47,7 +47,8 @@ export class AutoDefrag {
     const end = (): void => {
       this.#isBusy = false;
     };
-    // A member that lags sees an old alarm and an old size. When its compaction has ended, the others' have room as well.
+    // Catch up first, since a lagging member sees an old alarm and an old size. Then wait for the running compaction: once it has ended
+    // here, the other members have room as well.
     reads.whenCurrent({ fail: end }, () => mvcc.onCompacted(() => this.#clear(this.#due(now), end)));
   }
 
@@ -58,7 +59,7 @@ export class AutoDefrag {
     this.#awaySince = new Map(away.map(({ memberId }) => [memberId, this.#awaySince.get(memberId) ?? now]));
   }
 
-  /** Returns the id of a member whose alarm this one should clear. */
+  /** Returns the id of a member whose alarm this member should clear. */
   #due(now: number): bigint | undefined {
     const { alarms, quota, memberId, membership } = this.#parts;
     if (!alarms.noSpace || !quota.hasRoom) return undefined;

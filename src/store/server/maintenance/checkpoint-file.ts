@@ -62,7 +62,7 @@ function readHeader(disk: Disk, path: string): CheckpointHeader | null {
 }
 
 /**
- * Finds the checkpoint of a store that was just opened. Removes other ones and partial files. A failure is only logged: a
+ * Finds the checkpoint of a store that was just opened. Removes other checkpoints and partial files. A failure is only logged: a
  * start without a checkpoint is slower. A refused checkpoint must be deleted, since later compactions drop rows that it
  * needs.
  */
@@ -123,7 +123,7 @@ export function* readCheckpointBlocks(
   }
 }
 
-/** Reads a block each turn. */
+/** Reads a checkpoint file, one block per turn. */
 class CheckpointFile implements CheckpointSource {
   readonly revision: number;
   readonly compacted: number;

@@ -60,7 +60,7 @@ export class CheckpointWriter {
       this.#crc = 0;
       if (block.length === 0) return this.#pause();
     }
-    // Most blocks are a little longer than was asked for.
+    // Write up to twice `bytes`, since most blocks are a little longer than requested.
     this.#write(this.#block.subarray(this.#written, this.#written + 2 * bytes));
     this.#file.sync((err) => (err === null ? this.#pause() : this.#fail(err.message)));
   }

@@ -8,7 +8,7 @@ import { fileVersions } from '../replication/snapshots/storage-version.js';
 import { DOWNGRADE_KEY } from '../state/cluster-version.js';
 import { readBucket } from '../state/rows.js';
 
-/** A cluster that etcdutl restores would continue the downgrade, and would let no member join. */
+/** Leaves out the downgrade's row. Otherwise a cluster that etcdutl restores would continue the downgrade, and let no member join. */
 const NO_DOWNGRADE = { bucket: Bucket.cluster, key: DOWNGRADE_KEY, value: null };
 
 /**

@@ -5,7 +5,7 @@ import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import type { ServerError } from '../errors.js';
 
-/** Hash of a member's keys. `revision` is its newest one. */
+/** Hash of a member's keys. `revision` is that member's newest revision. */
 export type KeysHash = HashKvResult;
 
 export interface CorruptionView {

@@ -10,7 +10,7 @@ const SLICE = 1000;
 
 /**
  * Computes Maintenance.Hash: CRC-32C over every bucket's name, keys and values, in byte order. Reads a pinned store in
- * slices, so that nothing waits for it. Leaves out tombstones that a member keeps after a compaction for its own restart
+ * slices, so that other work is not blocked. Leaves out tombstones that a member keeps after a compaction for its own restart
  * (mvcc), since members differ in them.
  */
 export function hashDatabase(backend: StoredBackend, cb: (err: Error | null, hash: number) => void): void {

@@ -77,7 +77,7 @@ export class Divergence {
         if (err === null && response?.format === FORMAT) trails.set(id, response.points);
         if (--left > 0) return;
         this.#asking = false;
-        // Take our own points last: the others may have been ahead of us when they answered.
+        // Read our own points last: the others may have been ahead of us when they answered.
         trails.set(this.#view.memberId, this.#trail.points());
         this.#judge(trails);
       });
@@ -113,7 +113,7 @@ export class Divergence {
     if (kind !== 'diverged') return false;
     const { format, index, sound } = body as { format: number; index: number; sound: string[] };
     settle(null, {});
-    // Ignore a verdict on a state that was replaced meanwhile, or that is not our leader's.
+    // Ignore a verdict on a state that was replaced meanwhile, and a verdict that does not come from our leader.
     if (from !== this.#view.raft.leader || format !== FORMAT || this.#off) return true;
     if (this.#trail.at(index) !== undefined) this.#view.diverged(index, sound.map(BigInt));
     return true;

@@ -6,7 +6,7 @@ import { checkpointPath, headerBytes, partPath } from './checkpoint-file.js';
 import { CheckpointWriter } from './checkpoint-writer.js';
 
 const CHECK_MS = 1000;
-/** Time between checks of a member that has been idle for longer. */
+/** Time between checks once the member has been idle for more than IDLE_CHECKS checks. */
 const REST_MS = 5000;
 /** A member with fewer new rows since the last check counts as idle. */
 const IDLE_ROWS = 200;
@@ -14,11 +14,14 @@ const IDLE_ROWS = 200;
 const IDLE_CHECKS = 2;
 /** A busy member writes a checkpoint early after this many times `checkpointRows` rows, which would add about a second to a restart. */
 const MANY_ROWS = 10;
-/** Bytes of checkpoint that a new row pays for then: a large index is written less often, at a fixed part of the CPU time. */
+/**
+ * An early checkpoint also needs one new row per this many bytes of the last checkpoint. So a large index is written less often, and takes
+ * a fixed fraction of the CPU time.
+ */
 const BYTES_PER_ROW = 160;
 
 export interface CheckpointTuning {
-  /** Rows written since the last checkpoint before another is worth it. */
+  /** Minimum number of rows written between two checkpoints. */
   readonly checkpointRows: number;
   /** Longest time between checkpoints on a member that is never idle, ms. */
   readonly checkpointIntervalMs: number;
@@ -131,7 +134,7 @@ export class IndexCheckpoint {
     }).next();
   }
 
-  /** Name of the current store; undefined if it cannot be read: then no checkpoint is written. */
+  /** Returns the name of the current store, or undefined if the name cannot be read. No checkpoint is written in that case. */
   #nameOfStore(): string | undefined {
     try {
       return this.#storeName();

@@ -20,7 +20,7 @@ export function memberStatus(parts: StatusParts, quota: number): StatusInfo {
   const errors: string[] = [];
   if (raft.leader === 0n) errors.push('etcdserver: no leader');
   for (const { memberId, alarm } of alarms.list()) {
-    // etcd up to 3.6 has this trailing blank too.
+    // etcd up to 3.6 ends this text with a blank, which Keel leaves out.
     errors.push(`memberID:${memberId} alarm:${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'}`);
   }
   return {

@@ -42,7 +42,7 @@ export class VersionMonitor {
   readonly #electionMs: number;
   /** Log position of this member's last decision. */
   #proposed = { term: 0, index: 0 };
-  /** When this member first missed another while it led a cluster without a version; ms, monotonic. */
+  /** When this member, as leader of a cluster without a version, first found another member disconnected; ms, monotonic. */
   #missingSince: number | null = null;
   #hasSaid = false;
 
@@ -56,7 +56,7 @@ export class VersionMonitor {
     const { raft, backend, clusterVersion, proposer } = this.#parts;
     if (!raft.isLeader || !proposer.open) return;
     if (this.#proposed.term === raft.term && this.#proposed.index > backend.appliedIndex) return;
-    // Entries of earlier terms that are not applied yet may hold a decision. Term 1 has only the first members.
+    // Wait until the entries of earlier terms are applied, since they may hold a decision. Term 1 only adds the first members.
     if (raft.term > 2 && raft.termAt(Math.min(backend.appliedIndex + 1, raft.lastIndex)) !== raft.term) return;
     const wanted = this.#wanted();
     if (wanted !== null && wanted !== clusterVersion.decided) {
@@ -75,7 +75,7 @@ export class VersionMonitor {
 
   /**
    * Drops the log's first entry once the version was lowered, as every restart does. A new member then gets a snapshot, and
-   * not the entry that set the higher version, at which an older etcd would end.
+   * not the entry that set the higher version, which would crash an older etcd.
    */
   turnEnded(): void {
     const { raft, clusterVersion } = this.#parts;
@@ -94,13 +94,13 @@ export class VersionMonitor {
     this.#parts.proposer.propose(InternalKind.DOWNGRADE_INFO_SET, body, done);
   }
 
-  /** Whether a member was last seen as a Keel that reports 3.6. It would end at an entry of `setDowngrade`, at every start. */
+  /** Whether a member was last seen as a Keel that reports 3.6. An entry of `setDowngrade` would crash it at every start. */
   hasOlderKeel(): boolean {
     const { hub, membership } = this.#parts;
     return membership.all().some(({ id }) => !hub.runsEtcd(id) && compareVersions(hub.versionOf(id) ?? '', '3.7') < 0);
   }
 
-  /** Highest version that all members and the flag allow; null while a member is away, which may return as another. */
+  /** Highest version that all members and the flag allow; null while a member is disconnected, since it may return with another version. */
   highest(): string | null {
     const versions = this.#versions();
     return versions.every((version) => version !== null) ? clusterVersionOf(versions, this.#max) : null;
@@ -140,8 +140,8 @@ export class VersionMonitor {
   }
 
   /**
-   * Whether rising closes no way back that the user may want. A cluster that has come from etcd has imported or removed
-   * members. No release of Keel begins a cluster at 3.5 unasked.
+   * Whether the version may rise without blocking a return to etcd that the user may want. A cluster that has come from etcd has imported
+   * or removed members. No release of Keel begins a cluster at 3.5 unasked.
    */
   #mayRise(decided: string): boolean {
     if (this.#max !== null) return true;
@@ -150,8 +150,8 @@ export class VersionMonitor {
   }
 
   /**
-   * Whether an etcd runs the target of the downgrade, and so holds the version down by itself. etcd waits for all members,
-   * but lets no other join meanwhile, and an etcd takes the place of a Keel only by joining.
+   * Whether some etcd runs the target version of the downgrade, and so keeps the cluster's version down by itself. etcd instead waits until
+   * all members run that version, and lets no member join meanwhile. That cannot work here, since an etcd replaces a Keel only by joining.
    */
   #isDowngraded(): boolean {
     const { decided, downgradeTo } = this.#parts.clusterVersion;
