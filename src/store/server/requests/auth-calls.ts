@@ -28,7 +28,7 @@ export interface AuthCallsParts {
 
 const LOGGED_CHARS_MAX = 256;
 
-/** Auth service of the member. Hashes and checks passwords before it proposes anything, so that none is in the log. */
+/** Auth service of the member. Hashes and checks passwords before it proposes anything, so that no password is in the log. */
 export class AuthCalls implements AuthApi {
   readonly #auth: AuthStore;
   readonly #tokens: TokenProvider;
@@ -43,7 +43,7 @@ export class AuthCalls implements AuthApi {
   readonly #verified: VerifiedPasswords;
   #isClosed = false;
 
-  /** @param cost of a password's hash */
+  /** @param cost bcrypt cost of new password hashes */
   constructor(parts: AuthCallsParts, cost: number) {
     this.#auth = parts.auth;
     this.#tokens = parts.tokens;
@@ -68,7 +68,7 @@ export class AuthCalls implements AuthApi {
       this.#proposer.propose(InternalKind.AUTH_USER_ADD, body, done, ctx);
     };
     if (req.options?.noPassword === true) return propose('');
-    // Checked again at apply. Checked here too, so that nobody without permission can make us hash passwords.
+    // Check the permission here as well as at apply, so that nobody without it can make us hash passwords.
     this.#gate.asRoot(ctx, done, () => this.#hash(req.password, ctx, done, propose));
   }
 
@@ -106,8 +106,8 @@ export class AuthCalls implements AuthApi {
       this.#limiter.succeeded(who);
       this.#assign(name, password, who, revision, ctx, done);
     };
-    // The cache is asked only in the login's turn, and a miss is hashed and counted even if its caller has left. If the cache
-    // were asked earlier, the lack of a quick response would tell a caller that its guess is wrong, at no cost.
+    // Consult the cache only when the login leaves the queue, and hash and count a wrong guess even if its caller has left. If the cache
+    // were consulted earlier, the lack of a quick response would tell a caller that its guess is wrong, at no cost.
     this.#queue({ user: name, isLogin: true }, ctx, done, (release) => {
       const isVerified = this.#verified.matches(user, password);
       const isMiss = !isVerified && this.#verified.has(user);
@@ -127,7 +127,7 @@ export class AuthCalls implements AuthApi {
     });
   }
 
-  /** Proposes the token. The password was right at `revision`: if users changed before the token was assigned, checks again. */
+  /** Proposes the token. Checks the password again if users or roles have changed since `revision`, at which it was right. */
   #assign(
     name: string,
     password: string,

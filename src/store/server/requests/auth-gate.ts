@@ -38,7 +38,7 @@ const WAITING_MAX = 10_000;
  *   Permissions on keys are checked at apply, on replicated state (auth-checks.ts). The member's own proposals have no ctx
  *   and are permitted.
  * - An rpc for root, or for any user, says so in its route: `unary(Maintenance.Hash, 'root', hash)` (rpc/services/route.ts). The
- *   member checks again for callers that pass no route.
+ *   member checks again for callers that bypass the routes.
  * - A read is checked after its round of ReadIndex, and again when it is done (requests/range-read.ts).
  * While auth is disabled, every check passes at once.
  */

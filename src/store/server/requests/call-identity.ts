@@ -8,7 +8,7 @@ export class KnownCaller implements CallIdentity {
   readonly #proof: Identity | null;
   readonly #authRevision: number;
 
-  /** @param proof spares the checks of permissions a second look at the token, until users or roles change */
+  /** @param proof the verified identity, which permission checks use instead of the token until users or roles change */
   constructor(user: string, proof: Identity | null = null, authRevision = 0) {
     this.user = user;
     this.#proof = proof;

@@ -3,7 +3,7 @@ import type { PeerHub, PeerResponder } from '../../peer/index.js';
 import type { Completion, MemberTraffic, TrafficApi } from '../api.js';
 import type { Membership } from '../state/membership.js';
 
-/** Wait for another member, ms. It is shorter than the time for which keelctl and the web UI wait. */
+/** Timeout of a request to another member, ms. It is shorter than the timeouts of keelctl and the web UI. */
 const REQUEST_TIMEOUT_MS = 3000;
 
 /** Requests to other members, with the first release that answers each. */

@@ -4,8 +4,8 @@ import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
 
 /**
- * Picks the error for a proposal that was sent and not applied in time: a leader was lost around then, or the connection
- * to the leader or the quorum. Same rules as etcd's parseProposeCtxErr.
+ * Picks the error for a proposal that was sent and not applied in time: either a leader was lost around then, or the connection to the
+ * leader or to the quorum was lost. Same rules as etcd's parseProposeCtxErr.
  * @param times.start time of the proposal, ms monotonic
  * @param times.electedAt time at which the current leader was elected
  */

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/util/env.js';
 import type { CallContext } from '../api.js';
 
-/** Deadlines of calls that may wait for another member: the client's, but at most the member's request timeout. */
+/** Deadlines of calls that may wait for another member: the client's deadline, capped by the member's request timeout. */
 export class Deadlines {
   readonly #clock: Clock;
   readonly #timeoutMs: number;

@@ -38,11 +38,11 @@ const RETRY_MS = 50;
 
 /**
  * Sends the calls that only a leader can answer (lease renewal, remaining TTL, promotion) to the current leader, and retries
- * with the next one until there is a response or the deadline passes.
+ * with the next leader until there is a response or the deadline passes.
  */
 export class LeaderCalls {
   readonly #parts: LeaderCallsParts;
-  /** For each attempt without a response, the function that gives it up and makes the next. */
+  /** For each attempt without a response, the function that abandons the attempt and starts the next. */
   readonly #open = new CallTable<() => void>();
   #attempts = 0;
 
@@ -60,7 +60,7 @@ export class LeaderCalls {
   /**
    * @param local answers if this member leads; fails with ERR_NOT_LEADER if it loses leadership meanwhile
    * @param until ms on the monotonic clock
-   * @param onRetry called when an attempt is given up that a leader may have executed
+   * @param onRetry called before the retry of an attempt that a leader may have executed
    */
   call(
     kind: string,
@@ -99,7 +99,7 @@ export class LeaderCalls {
         onRetry?.();
         retry();
       } else if (isServerCode(err.code)) cb(refusal(err.code), null);
-      // Code of another version, or a bug of the leader.
+      // An unknown error code comes from another version, or from a bug in the leader.
       else cb(new ServerError('ERR_INTERNAL', err.message), null);
     });
   }

@@ -25,7 +25,7 @@ export interface LeaseExpiryOptions {
   readonly revokeRate: number;
   /** The time in ms that a new leader adds to every TTL, because the old leader may have just renewed the lease. */
   readonly extendMs: number;
-  /** FastLeaseKeepAlive: a lease that is known is renewed without a wait for entries that are not applied yet. */
+  /** FastLeaseKeepAlive: a known lease is renewed without waiting for committed entries to be applied. */
   readonly renewsEarly?: boolean;
 }
 
@@ -34,7 +34,7 @@ type Callback<T> = (err: ServerError | null, value: T | null) => void;
 /**
  * Expires and renews leases on the leader, the only member that measures their time. Revokes go through the log.
  *
- * Both decisions wait for a round of ReadIndex: a leader that was paused may have been deposed without knowing it. It would
+ * Both expiry and renewal wait for a round of ReadIndex: a leader that was paused may have been deposed without knowing it. It would
  * confirm renewals that the new leader does not know, and revoke leases that were renewed there.
  *
  * A lease does not age while it cannot be renewed: while this process is paused, or applies nothing because its disk hangs.
@@ -108,7 +108,7 @@ export class LeaseExpiry {
     );
   }
 
-  /** After a stall, gives the renewals that it held up time to get through. */
+  /** Notes that renewals can be answered. After a stall, postpones expiry so that the delayed renewals can get through. */
   #noteAble(): void {
     const now = this.#clock.now();
     const { extendMs } = this.#options;
@@ -146,7 +146,7 @@ export class LeaseExpiry {
       else if (ttl === 'expired-pending-revoke') this.#lessor.whenRevoked(id, (outcome) => renewRefused(outcome, cb));
       else renewRefused(ttl, cb);
     };
-    // An unknown lease may be among the entries that wait.
+    // Only a known lease is renewed early: the grant of an unknown lease may be among the unapplied entries.
     const isKnown = (): boolean => this.#lessor.remaining(id, this.#clock.now()) !== undefined;
     this.#onLeader(cb, act, this.#options.renewsEarly === true ? isKnown : undefined);
   }
@@ -201,7 +201,7 @@ export class LeaseExpiry {
 const CHECKPOINTS_AT_ONCE = 1000;
 /** A gap between ticks counts as a stall if it lasts this many election timeouts. Ticks normally come at least five times per timeout. */
 const STALL_TIMEOUTS = 0.5;
-/** Election timeouts after a stall until which leases are postponed at most. */
+/** Expiry is postponed to at most this many election timeouts after the end of a stall. */
 const GRACE_TIMEOUTS = 2;
 
 function renewRefused(why: 'not-found' | 'not-primary', cb: Callback<number>): void {

@@ -20,7 +20,7 @@ export interface LeaseLogParts {
   readonly wake: () => void;
 }
 
-/** Leader: proposes what it decides on leases by itself. */
+/** Leader: proposes the lease entries that no client asks for, which are revokes of expired leases and checkpoints. */
 export class LeaseLog {
   readonly #parts: LeaseLogParts;
 

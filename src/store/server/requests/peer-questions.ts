@@ -70,7 +70,10 @@ export class PeerQuestions {
     }
   }
 
-  /** An etcd that joins gives up if it hears of a downgrade. It is let in once the cluster has the target's version. */
+  /**
+   * Whether to hide the downgrade, since a joining etcd gives up if it hears of one. True once the cluster has the target version, while
+   * some member has not started yet.
+   */
   #awaitsOlderMember(): boolean {
     const { decided, downgradeTo } = this.#parts.clusterVersion;
     return decided === downgradeTo && this.#parts.membership.all().some(({ name }) => name === '');

@@ -18,8 +18,8 @@ export function checkPeerUrls(urls: readonly string[]): string[] | null {
 }
 
 /**
- * Whether another member has one of these URLs in a different spelling. Asked before a change is proposed: applying it compares
- * text, as in etcd.
+ * Whether another member has one of these URLs in a different spelling. Checked before a change is proposed, since the apply compares URLs
+ * only as text, as in etcd.
  */
 export function isRespelled(
   urls: readonly string[],
@@ -44,9 +44,9 @@ const NAME_RETRY_MS = 1000;
 
 /**
  * Finds the list in `lists` with the same addresses as `urls`. Host names are resolved, as in etcd, but only if no list is
- * equal without that. The first match ends the search, so a silent name in another list delays nothing.
+ * equal as text. The first match ends the search, so an unanswered lookup for another list delays nothing.
  * @param cb receives the index in `lists`, or -1 and the hosts that have no address
- * @param env with it, hosts without an address are asked for again until NAME_WAIT_MS are over
+ * @param env if given, hosts without an address are looked up again for up to NAME_WAIT_MS
  */
 export function findSameUrls(
   net: Pick<Net, 'lookup'>,
@@ -68,7 +68,7 @@ export function findSameUrls(
   const exact = lists.findIndex((list) => text(list) === text(urls));
   if (exact >= 0) return cb(exact, []);
 
-  // No address makes up for another scheme or port.
+  // Resolve only the lists with the same schemes and ports, since no other list can match.
   const shape = (list: readonly string[]): string => text(list.map((url) => canonicalUrl(url, '')));
   const possible = lists.filter((list) => shape(list) === shape(urls)).flat();
   const unresolved = new Set([...urls, ...possible].map(hostOfUrl).filter((host) => host !== ''));

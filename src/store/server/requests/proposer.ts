@@ -29,20 +29,20 @@ export interface ProposerParts {
 
 export interface ProposerLimits {
   readonly maxRequestBytes: number;
-  /** Committed but unapplied entries above which proposals are refused. */
+  /** Proposals are refused while more entries than this are committed but not applied. */
   readonly maxApplyGap: number;
-  /** PriorityRequest: LeaseRevoke is taken up to twice that gap. */
+  /** PriorityRequest: LeaseRevoke is accepted up to twice `maxApplyGap`. */
   readonly priorityRequest?: boolean;
   readonly requestTimeoutMs: number;
   readonly electionMs: number;
 }
 
-/** Makes log entries of requests, and queues them for the pump. */
+/** Encodes requests as log entries, and queues them for the pump. */
 export class Proposer {
   readonly #parts: ProposerParts;
   readonly #limits: ProposerLimits;
   #open = true;
-  /** ms, monotonic; for the cause of a timeout */
+  /** When the current leader became known; ms, monotonic. Used to find the cause of a timeout. */
   #leaderElectedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ProposerParts, limits: ProposerLimits) {
@@ -62,7 +62,10 @@ export class Proposer {
     gate.identify(ctx, done, (who) => this.#proposeAs(who ?? NOBODY, kind, body, done, ctx));
   }
 
-  /** Proposes a request unless it is disputed. A refusal is final only if it is based on the current state, like a refusal at apply. */
+  /**
+   * Proposes a request unless it is disputed. Before it refuses, catches up and checks again, so that the refusal is based on the current
+   * state, like a refusal at apply.
+   */
   #screen(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext, isCurrent: boolean): void {
     const { gate, agreement, reads } = this.#parts;
     gate.identify(ctx, done, (named) => {

@@ -93,7 +93,7 @@ function respond<T extends object>(result: T | ReadRefusal | ReadAbortReason, do
   else done.ok(result as T);
 }
 
-/** Refuses the response of a read over several turns if users or roles changed meanwhile. */
+/** Fails a read if users or roles have changed while it ran, which can take several turns. */
 function stillCurrent<T extends RangeResult | TxnResult>(
   done: Completion<T>,
   gate: AuthGate,

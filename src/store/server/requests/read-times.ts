@@ -29,7 +29,7 @@ export class TimedRead<T> implements Completion<T> {
   readonly #isPage: boolean;
   readonly #done: Completion<T>;
   readonly #askedAt: number;
-  /** Time at which the store was asked; -1 before. */
+  /** Time at which the read from the store began; -1 until then. */
   #readAt = -1;
 
   constructor(times: ReadTimes, request: RangeRequest | TxnRequest, ctx: CallContext, done: Completion<T>) {

@@ -45,7 +45,7 @@ export class ReadRequests {
     wake();
   }
 
-  /** Whether clients read this member's state without asking the leader, who then cannot know of them. */
+  /** Whether this member has recently served serializable reads. They bypass the leader, which therefore cannot know of these clients. */
   expectsSerializable(now: number): boolean {
     return now - this.#serializableAt < EXPECTED_MS;
   }

@@ -22,7 +22,7 @@ import { HEALTH_MS, strictRefusal } from './strict-reconfig.js';
 const READY_FRACTION = 0.9;
 /** Delay before a change is offered to the leader again, ms. */
 const RETRY_MS = 50;
-/** Timeout of the request to the leader, ms. It answers at once. */
+/** Timeout of the request to the leader, ms. The leader answers without waiting for the commit. */
 const REQUEST_MS = 10_000;
 
 export interface ReconfigurationParts {
@@ -36,7 +36,7 @@ export interface ReconfigurationParts {
   readonly ids: RequestIds;
   readonly proposals: Proposals;
   readonly reads: ReadRequests;
-  /** Refuses changes once it is closed. */
+  /** Changes are refused once the proposer is closed. */
   readonly proposer: { readonly open: boolean };
   readonly wake: () => void;
 }
@@ -53,9 +53,9 @@ interface WireChange {
 
 /**
  * Adds, removes, updates and promotes members. Checks a change against the cluster as this member sees it, sends it to the
- * leader, and answers when it is applied here. The leader accepts one change at a time, and others wait. It checks them
- * again, since it knows all earlier changes: two that are harmless alone may together cost the quorum. A change that a leader
- * may have accepted is never sent again.
+ * leader, and answers when it is applied here. The leader accepts one change at a time, and further changes wait. The leader checks each
+ * change again, since it knows all earlier changes: two changes that are harmless alone may together cost the quorum. A change that a
+ * leader may have accepted is never sent again.
  */
 export class Reconfiguration implements ClusterHealth {
   readonly memberId: bigint;
@@ -112,7 +112,7 @@ export class Reconfiguration implements ClusterHealth {
   update(id: bigint, peerUrls: readonly string[], done: Completion<MemberInfo[]>): void {
     this.#parts.reads.whenCurrent(done, () => {
       if (isRespelled(peerUrls, id, this.membership.all())) return done.fail(refusal('ERR_PEER_URL_EXIST'));
-      // An etcd before 3.5.31 takes the member's role from the change too.
+      // Include the member's current role: an etcd before 3.5.31 overwrites the role with the one in the change.
       const member = new MemberRecord(id, peerUrls, this.membership.get(id)?.isLearner);
       this.#configure('any', ConfChangeType.UPDATE_NODE, id, member.json(), done);
     });
@@ -127,7 +127,7 @@ export class Reconfiguration implements ClusterHealth {
   /** Leader: promotes a learner. Fails with ERR_NOT_LEADER on followers. */
   promote(id: bigint, done: Completion<MemberInfo[]>): void {
     if (!this.#parts.raft.isLeader) return done.fail(refusal('ERR_NOT_LEADER'));
-    // A follower with a faster disk may have added the learner, and answered its client, before this member knows it.
+    // Catch up first: a follower with a faster disk may have applied the learner's addition, and answered its client, before us.
     this.#parts.reads.whenCurrent(done, () => {
       const refused = this.readiness(id);
       if (refused !== null) return done.fail(refused);
@@ -136,10 +136,10 @@ export class Reconfiguration implements ClusterHealth {
   }
 
   /**
-   * Promotes a learner under an etcd leader that does not take the request: etcd 3.5.16 reads no token from a peer, and no
-   * etcd a client's certificate. Only the leader knows the learner's log, so the learner is asked for a hash, the one request
-   * of etcd's peers that shows how far it is.
-   * @param revision of this member, which is current
+   * Promotes a learner when an etcd leader rejects the forwarded request: etcd 3.5.16 reads no token from a peer, and no etcd accepts a
+   * client's certificate from a peer. Only the leader knows the learner's progress, so this member asks the learner for a hash. That is the
+   * only peer request of etcd that shows how far the learner has caught up.
+   * @param revision this member's revision, read after a round of ReadIndex
    * @param until ms on the monotonic clock
    */
   promoteAsFollower(id: bigint, revision: number, until: number, done: Completion<MemberInfo[]>): void {
@@ -172,7 +172,7 @@ export class Reconfiguration implements ClusterHealth {
     if (leader === undefined) return refusal('ERR_NOT_LEADER');
     const learner = progress.find((peer) => peer.id === id);
     if (learner === undefined) return refusal('ERR_MEMBER_NOT_FOUND');
-    // A voter is refused when the change is applied, with the right reason, whether it lags or not.
+    // Let a voter through, even if it lags: the apply refuses its promotion with the right error.
     if (this.membership.get(id)?.isLearner === false) return null;
     return learner.match < READY_FRACTION * leader.match ? refusal('ERR_LEARNER_NOT_READY') : null;
   }
@@ -236,7 +236,7 @@ export class Reconfiguration implements ClusterHealth {
   #append(change: ConfChange, rule: StrictRule): { readonly code: string; readonly message: string } | null {
     const { raft } = this.#parts;
     if (raft.confChangeRefusal() !== null) return NOT_TAKEN;
-    // The age of the connections was checked by the member that was asked. A leader that has just started has only new ones.
+    // Ignore the age of the connections: the member that the client asked has checked it, and a newly started leader has no old ones.
     const refused = this.#refusal(rule, change.nodeId, 0);
     if (refused !== null) return refused;
     const isLearner = change.type === ConfChangeType.ADD_LEARNER_NODE;
@@ -247,7 +247,7 @@ export class Reconfiguration implements ClusterHealth {
     return null;
   }
 
-  /** Leader: the limit of learners for the whole cluster. An etcd 3.5 accepts one, whatever the entry says. */
+  /** Leader: the limit of learners for the whole cluster. An etcd 3.5 accepts only one learner, whatever the entry says. */
   maxLearners(): number {
     const { hub, config, clusterVersion } = this.#parts;
     const versions = this.membership

@@ -2,7 +2,7 @@ import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
 import type { Membership } from '../state/membership.js';
 
-/** A voter counts as connected when it has been so for this long, ms (etcd: HealthInterval). */
+/** A voter counts as connected only once its connection is this old, ms (etcd: HealthInterval). */
 export const HEALTH_MS = 5000;
 
 /** Input of the checks. `activeSince` is PeerHub's. */
@@ -46,7 +46,7 @@ function mayRemove(view: ClusterHealth, id: bigint, before: number): ServerError
   const voters = voterIds(view);
   const left = voters.filter((voter) => voter !== id);
   if (started(view, left) < quorum(left.length)) return refusal('ERR_NOT_ENOUGH_STARTED');
-  // Removing a disconnected voter cannot cost the quorum a connected one.
+  // Removing a disconnected voter leaves the number of connected voters unchanged.
   if (id !== view.memberId && view.activeSince(id) < 0) return null;
   const needed = 1 + Math.floor((voters.length - 1) / 2);
   return connected(view, voters, before) - 1 < needed ? refusal('ERR_UNHEALTHY') : null;
@@ -71,7 +71,7 @@ function voterIds({ membership }: ClusterHealth): bigint[] {
   return membership.all().flatMap((member) => (member.isLearner ? [] : [member.id]));
 }
 
-/** A member that was started has published its name. */
+/** Counts the members that have been started, which shows in their published names. */
 function started({ membership }: ClusterHealth, ids: readonly bigint[]): number {
   return ids.filter((id) => membership.get(id)?.name !== '').length;
 }

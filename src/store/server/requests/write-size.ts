@@ -1,6 +1,6 @@
 /**
- * Memory of the rows that a request writes without having them in it. Such a request is tiny in the log, but nothing of an entry
- * can be flushed before all of it is applied, so every member must hold its rows in memory.
+ * Estimates the memory of rows that a request writes but does not contain, such as the tombstones of a range deletion. Such a request is
+ * tiny in the log. But an entry is flushed only once it is fully applied, so every member must hold all its rows in memory.
  */
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../base/wire/index.js';
 import { OpKind } from '../../../base/wire/index.js';
@@ -26,7 +26,7 @@ export interface LeaseSizes {
  */
 const TOMBSTONE_BYTES = 160;
 const KEY_COPIES = 4;
-/** A value that is kept is also read first. */
+/** A value that a put with ignore_value keeps has one more copy, since it is read first. */
 const VALUE_COPIES = 5;
 
 /**
@@ -46,7 +46,8 @@ export function deleteBytes({ key, rangeEnd }: DeleteRangeRequest, store: Stored
 }
 
 /**
- * The end of a lease deletes all its keys in one entry, and cannot be refused. So the size of that entry is checked when a put adds a key to the lease.
+ * The end of a lease deletes all its keys in one entry, and cannot be refused. So the size of that entry is checked when a put adds a key
+ * to the lease.
  * @returns the memory that the end of that lease would need before this put; 0 if the put adds no key to a lease
  */
 export function leaseEndBytes({ key, lease }: PutRequest, leases: LeaseSizes): number {
