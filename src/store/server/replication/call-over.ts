@@ -11,7 +11,7 @@ export function isCallAbandoned(ctx: CallContext | null, now: number): boolean {
   return ctx !== null && (ctx.isOver === true || (ctx.deadline > 0 && ctx.deadline <= now));
 }
 
-/** Error for a call that isCallAbandoned(). */
+/** Returns the error for a call for which isCallAbandoned() is true. */
 export function overError(ctx: CallContext | null, now: number): ServerError {
   return refusal(ctx !== null && ctx.deadline > 0 && ctx.deadline <= now ? 'ERR_DEADLINE' : 'ERR_CANCELED');
 }

@@ -1,8 +1,8 @@
 import type { Env } from '../../../base/util/env.js';
 
 /**
- * Runs an action `ms` after schedule(), unless cancelled. Nearly every one is cancelled, so one timer serves them all: it is
- * neither cleared nor set anew each time.
+ * Runs an action `ms` after schedule(), unless cancelled. Nearly every scheduled run is cancelled, so all runs share one timer, which is
+ * not cleared and set again each time.
  */
 export class DelayedAction {
   readonly #env: Env;
@@ -18,7 +18,7 @@ export class DelayedAction {
     this.#act = act;
   }
 
-  /** Schedules the action; keeps the time if it is scheduled already. */
+  /** Schedules the action; keeps the earlier time if the action is already scheduled. */
   schedule(now: number): void {
     if (this.#since < 0) this.#since = now;
     if (!this.#armed) this.#arm(this.#ms);

@@ -11,7 +11,7 @@ export interface DiskWatchParts {
   readonly config: { readonly electionMs: number; readonly heartbeatMs: number };
 }
 
-/** Election timeouts for which the log, and the store, may hang. LevelDB also stops writes for a while to compact. */
+/** How long the log and the store may hang, in election timeouts. The store gets longer, since LevelDB pauses writes to compact. */
 const LOG_TIMEOUTS = 0.5;
 const STORE_TIMEOUTS = 3;
 /** The number of election timeouts between attempts to transfer leadership. A failed attempt blocks proposals for one timeout. */
@@ -20,10 +20,11 @@ const RETRY_TIMEOUTS = 3;
 const ELECTION_MS_MIN = 1000;
 
 /**
- * Tells a slow disk from one that hangs. A member with a slow disk applies what a quorum has synced. If its disk hangs and
- * another's does not, it stops doing so, and a leader hands leadership over: heartbeats need no disk, so nobody would be elected.
+ * Tells a slow disk from one that hangs. A member with a slow disk applies what a quorum has synced. If its disk hangs and another member's
+ * does not, it stops applying ahead of its own log. A leader then also transfers leadership: heartbeats need no disk, so no election would
+ * start by itself.
  *
- * Waits are counted in ticks and not time: after a pause of the process, a tick comes before the news of the disk.
+ * Waits are counted in ticks and not time: after a pause of the process, a tick fires before the disk's completions are delivered.
  */
 export class DiskWatch {
   readonly #parts: DiskWatchParts;
@@ -50,12 +51,12 @@ export class DiskWatch {
     const storeWaits = raft.appliedIndex === this.#applied && backend.full;
     this.#stable = raft.stableIndex;
     this.#applied = raft.appliedIndex;
-    // Where all disks are slow, no other member is ahead for long.
+    // Count a wait only while other voters are ahead. If all disks are slow, no voter is ahead for long.
     const ahead = logWaits || storeWaits ? this.#votersAfter(logWaits ? this.#stable : this.#applied) : [];
     const isBehind = ahead.length > 0 || raft.commitIndex > this.#stable;
     this.#logTicks = logWaits && isBehind ? this.#logTicks + 1 : 0;
     this.#storeTicks = storeWaits && ahead.length > 0 ? this.#storeTicks + 1 : 0;
-    // These bytes count as pending writes, and must leave room for the admission of new ones.
+    // Entries applied ahead of the log count as pending writes, so limit them to leave room for the admission of new writes.
     raft.applyAhead(this.logHangs ? 0 : memory.pools.buffer / 2);
     this.#maybeHandOver(ahead);
   }
@@ -75,7 +76,7 @@ export class DiskWatch {
     raft.transferLeadership(target);
   }
 
-  /** Leader: the other voters that have entries after `index` on their disks, the most first. */
+  /** Leader: the other voters that have entries after `index` on their disks, the furthest ahead first. */
   #votersAfter(index: number): bigint[] {
     const { progress, id: own } = this.#parts.raft.status();
     return progress

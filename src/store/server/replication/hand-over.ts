@@ -5,8 +5,9 @@ const POLL_MS = 10;
 const LINGER_MS = 50;
 
 /**
- * Transfers leadership to `target`, and calls back when this member is no longer needed, after `timeoutMs` at the latest. Until
- * then it votes, and passes on to the new leader what an etcd or an older Keel has forwarded: those never repeat a proposal.
+ * Transfers leadership to `target`, and calls back when this member is no longer needed, after `timeoutMs` at the latest. Until then the
+ * member votes, and relays to the new leader the proposals that an etcd or an older Keel has forwarded, since those senders never repeat a
+ * proposal.
  */
 export function handOver(
   parts: Pick<MemberParts, 'raft' | 'env' | 'hub'>,

@@ -18,7 +18,7 @@ export interface LeadershipParts {
 
 /** Tells the parts of a member who leads. */
 export class Leadership {
-  /** Ticks every interval again after a change. Made later than this object. */
+  /** Told to tick every interval again after a change of leadership. Set later, since the ticker is created after this object. */
   ticker: { hurry(): void } | null = null;
   readonly #parts: LeadershipParts;
   #leader = 0n;

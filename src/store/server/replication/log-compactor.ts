@@ -16,7 +16,7 @@ export interface LogCompactorOptions {
 /** The log as the compactor sees it, including the entries that are no longer in memory (trimmed-log.ts). */
 type Log = Pick<Raft, 'logBytes' | 'appliedIndex' | 'firstIndex' | 'compact'>;
 
-/** Bytes of entries above which fewer are kept. */
+/** A log of more bytes than this is compacted early, and keeps fewer entries for lagging members. */
 const LOG_BYTES_MAX = 64 << 20;
 
 /** Minimum number of entries to keep, whatever their size. */

@@ -5,7 +5,7 @@ import type { Logger } from '../../../base/util/log.js';
 const PERIOD_MS = 10_000;
 /** The number of periods that cover the last minute, including the current period. */
 const PERIODS = 7;
-/** A delay from this length on is a stall, ms. */
+/** A delay of at least this length is a stall, ms. */
 const STALL_MS = 50;
 /** Sum of the stalls of one period at which a warning is logged, ms. */
 const WARNING_MS = 1000;
@@ -40,7 +40,7 @@ export class LoopLag {
     });
   }
 
-  /** @returns the delay in seconds that this part of the last minute's delays did not exceed; 1 gives the longest */
+  /** @returns the delay in seconds that the fraction `part` of the last minute's delays did not exceed; 1 gives the longest */
   quantile(part: number): number {
     const { delays } = newPeriod(0);
     for (const period of this.#periods)

@@ -2,13 +2,16 @@ import type { Env } from '../../../base/util/env.js';
 import type { Raft } from '../../raft/index.js';
 import { DelayedAction } from './delayed-action.js';
 
-/** Longest wait for the next round, before what was held back is sent alone. */
+/** Longest wait for the next round. After that, the messages that were held back are sent on their own. */
 const HOLD_MS = 5;
 /** Time after which a round goes to all members again, which also shows which of them are the fastest now. */
 const FULL_ROUND_MS = 10;
-/** Time after which the commit index is written to our log alone, in the next turn. A flush may be ahead of it, which a start allows. */
+/**
+ * Time after which the commit index is written to our log alone, in the next turn. Until then a flush of the store may be ahead of the
+ * logged commit index, which a start accepts.
+ */
 const SAVE_MS = 100;
-/** Upper bound of one gap in the mean. */
+/** Cap on each gap between writes that enters the moving average. */
 const GAP_MS_MAX = 50;
 const GAP_WEIGHT = 0.25;
 
@@ -27,7 +30,7 @@ export class Pacer {
   /** Sends the followers what was held back. */
   readonly #release: DelayedAction;
   readonly #saveCommit: () => void;
-  /** Time since which the commit index is not in our log. */
+  /** When the commit index moved past the one in our log; Infinity if the log has the current commit index. */
   #commitMovedAt = Number.POSITIVE_INFINITY;
 
   /**
@@ -63,7 +66,7 @@ export class Pacer {
     this.#commitMovedAt = Number.POSITIVE_INFINITY;
   }
 
-  /** Called when only the commit index has to be written. That wakes two threads, so it waits for the next entries. */
+  /** Called when only the commit index has to be written. A write wakes two threads, so the index waits for the next entries. */
   commitMoved(now: number): void {
     this.#commitMovedAt = Math.min(this.#commitMovedAt, now);
   }

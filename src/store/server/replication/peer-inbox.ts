@@ -23,11 +23,11 @@ export interface PeerInboxParts {
   readonly backup: { onRequest(from: bigint, body: unknown, reply: PeerResponder): void } | null;
   readonly ticker: { heartbeat(): void; appended(): void; hurry(): void };
   readonly wake: () => void;
-  /** Bytes of entries in memory above which a member that is behind in syncing or applying takes no more. */
+  /** A member that is behind in syncing or applying drops further entries while it has more bytes of entries than this in memory. */
   readonly backlogBytes: () => number;
 }
 
-/** Hands on what arrives from the other members. */
+/** Dispatches the messages, requests and snapshots that arrive from other members. */
 export class PeerInbox implements PeerHandlers {
   readonly #parts: PeerInboxParts;
   readonly #requestTimeoutMs: number;
@@ -50,7 +50,7 @@ export class PeerInbox implements PeerHandlers {
     if (!tellsNothingNew || raft.hasReady()) wake();
   }
 
-  /** Whether a member that lacks nothing answers a leader that has committed all, as the slower follower does for each write. */
+  /** Whether a message only confirms a log that is already fully committed. The slower follower sends such a response for each write. */
   #isLateResponse({ kind, index, commit }: Message): boolean {
     const { lastIndex, commitIndex } = this.#parts.raft;
     if (commitIndex !== lastIndex) return false;
@@ -59,7 +59,7 @@ export class PeerInbox implements PeerHandlers {
       : kind === MessageKind.HeartbeatResp && commit === lastIndex;
   }
 
-  /** A leader waits only for a quorum, so a slow follower would pile up entries. Raft sends dropped ones again. */
+  /** Whether to drop an append. A leader waits only for a quorum, so entries would pile up on a slow follower. Raft resends them. */
   #hasNoRoomFor({ kind, entries }: Message): boolean {
     const { raft, backlogBytes } = this.#parts;
     if (kind !== MessageKind.App || entries.length === 0) return false;
@@ -67,8 +67,8 @@ export class PeerInbox implements PeerHandlers {
   }
 
   /**
-   * Stops the member if its log lacks entries that it had acknowledged. A heartbeat's commit index is never above those. The
-   * log can lose its end unnoticed if a power cut reverts the mark: damage then looks like a torn tail.
+   * Stops the member if its log lacks entries that it had acknowledged. A heartbeat's commit index is never above the acknowledged entries.
+   * The log can lose its end unnoticed if a power cut reverts the mark: damage then looks like a torn tail.
    */
   #checkLogEnd({ commit, term }: Message): void {
     const { raft, env, config } = this.#parts;

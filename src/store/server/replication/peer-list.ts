@@ -9,7 +9,7 @@ export interface PeerListParts {
 }
 
 /**
- * Keeps the hub's peers: the applied members, and those found by PeerFinder until this member has published itself. While it
+ * Keeps the hub's peers: the applied members, and those found by PeerFinder until this member has published itself. While this member
  * replays the log from the start, the applied members may not include the leader.
  */
 export class PeerList {
@@ -28,7 +28,7 @@ export class PeerList {
     const { removed } = membership;
     const others = membership.all().filter((member) => member.id !== memberId);
     const peers: PeerAddress[] = others.map(({ id, name, peerUrls }) => {
-      // When all members have moved, nobody can record their new URLs before they have found each other.
+      // Dial the listed URLs too: if all members have moved, they must find each other before they can record their new URLs.
       const listedUrls = this.listed?.find((entry) => entry.name === name)?.peerUrls ?? [];
       return { id, urls: [...new Set([...listedUrls, ...peerUrls])] };
     });

@@ -23,17 +23,17 @@ export interface MembersResponse {
 }
 
 export interface ListReport {
-  /** The member's list, by listKey; empty if its file is bad. */
+  /** The listKey of the member's --members-file; empty if that file is invalid. */
   readonly key: string;
-  /** The peer URLs in its flags, by urlsKey. */
+  /** The urlsKey of the peer URLs in the member's flags. */
   readonly peerUrls: string;
-  /** The IDs of the members to which it is connected. */
+  /** The IDs of the members to which the member is connected. */
   readonly connected: readonly string[];
   readonly state: 'starting' | 'serving' | 'stopping';
 }
 
 export interface RejoinState {
-  /** The member would take part in founding the cluster. Keel 0.3.0 goes by this, and later releases by `volume`. */
+  /** The member would take part in founding the cluster. Keel 0.3.0 reads this field, and later releases read `volume`. */
   readonly isFresh: boolean;
   /** The ID of the member's empty volume, if it would take part in founding the cluster. */
   readonly volume?: string;

@@ -30,7 +30,7 @@ export interface Queued {
   /** Low 48 bits of the id; -1 for proposals of other members. */
   readonly id: number;
   readonly data: Buffer;
-  /** Deadline of another member's proposal, ms, monotonic; Infinity for our own, which expire by the table. */
+  /** Deadline of another member's proposal, ms, monotonic; Infinity for our own proposals, whose expiry the table tracks. */
   readonly until: number;
   readonly isUrgent: boolean;
   /** The only term in which another member's proposal may be appended; 0 for any. */
@@ -52,8 +52,8 @@ export function isUrgentKind(kind: number): boolean {
 }
 
 /**
- * Holds proposals until they are applied: a queue of those not submitted yet, and a table of this member's own by the low 48
- * bits of their id. The table is in order of expiry, since all have the same timeout.
+ * Holds proposals until they are applied: a queue of the proposals not submitted yet, and a table of this member's own proposals, keyed by
+ * the low 48 bits of their id. The table is in order of expiry, since all proposals have the same timeout.
  */
 export class Proposals {
   readonly #table = new CallTable<Pending>();
@@ -184,10 +184,10 @@ export class Proposals {
   }
 
   /**
-   * Queues the proposals again that were lost with their leader. Terms never fall along the log, so a proposal of an earlier
+   * Requeues the proposals that were lost with their leader. Terms never fall along the log, so a proposal of an earlier
    * term that was not applied up to here never will be.
    * @param term of the last entry that was applied completely
-   * @returns whether there were any
+   * @returns whether any proposal was requeued
    */
   repeatLost(term: number): boolean {
     if (term <= this.#appliedTerm) return false;
@@ -229,8 +229,8 @@ export class Proposals {
   }
 
   /**
-   * Fails proposals that are older than `timeoutMs`, or whose call has ended early. `cause` gives the error of submitted ones;
-   * those still in the queue fail with a missed deadline.
+   * Fails proposals that are older than `timeoutMs`, or whose call has ended early. `cause` gives the error for a submitted proposal. A
+   * proposal that is still queued fails with a missed deadline.
    */
   expire(now: number, timeoutMs: number, cause: (start: number) => ServerError): void {
     for (const [id, pending] of this.#table) {

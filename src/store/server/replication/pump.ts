@@ -81,13 +81,13 @@ export class Pump {
   readonly walBatches = exponential(1, 4, 8);
   /** Entries applied in one turn. */
   readonly applyBatches = exponential(1, 4, 8);
-  /** Duration of such a turn, seconds. */
+  /** Time spent applying entries in one turn, seconds. */
   readonly applyTimes = exponential(0.0001, 2, 16);
   readonly #toApply = new RingBuffer<readonly Entry[]>();
   /** Entries whose apply takes more than a turn. */
   #halfApplied: readonly Entry[] | null = null;
   #installing = false;
-  /** Commit index of the last hard state written. An install keeps it until the new store is in place. */
+  /** Commit index of the last hard state written. It stays unchanged during a snapshot's install, until the new store is in place. */
   #commitWritten: number;
 
   /** @param commit commit index of the hard state in the log */
@@ -167,7 +167,7 @@ export class Pump {
     this.#inFlight.push(flight);
     if (ready.snapshot !== null) this.#install(ready, flight);
     else if (ready.mustSync) {
-      // The way to a follower's disk and back is longer than that to ours.
+      // Send before writing: the round trip to a follower's disk takes longer than the write to our own.
       if (ready.messages.length > 0) this.#hub.flush();
       this.#persist(ready, flight);
     } else {
@@ -183,7 +183,7 @@ export class Pump {
 
   /**
    * Defers the write of a new commit index, which no promise depends on: under load it is written with the next entries. A
-   * write of its own would wake the disk's thread and this one as often as a write of entries.
+   * write of its own would wake the disk's thread and the main thread as often as writes of entries do.
    */
   #defer(hardState: HardState): void {
     this.#commitWritten = hardState.commit;
@@ -208,7 +208,7 @@ export class Pump {
       if (err !== null) return this.#env.fatal(err);
       failpoint('raftAfterSave');
       this.#durable(flight);
-      // Acknowledgements leave in this turn, unless others are about to follow.
+      // Send the acknowledgements in this turn, unless further Readys are about to add more.
       const isLast = this.#inFlight.length === 0;
       if (isLast) this.#hub.flush();
       if (!isLast || this.#raft.hasReady()) this.#parts.waker.wake();
@@ -275,7 +275,7 @@ export class Pump {
 
   #apply(): void {
     if (this.#halfApplied !== null || (this.#toApply.length > 0 && !this.#parts.backend.full)) this.#applyTimed();
-    // The probes are reads, and must fail once a write is stuck on the disk.
+    // While the log hangs, reads see only synced entries as applied. Health probes are reads, and must fail once a write is stuck.
     this.#reads.applied(this.#parts.disk.logHangs ? this.#raft.appliedStableIndex : this.#raft.appliedIndex);
   }
 

@@ -29,13 +29,16 @@ interface Round {
   index: number;
 }
 
-/** Longest time that reads wait for the round in flight, ms. On a high-latency link, waiting for all of it would double a read's time. */
+/**
+ * Longest time that reads wait for the round in flight, ms. On a high-latency link, waiting for the whole round would double a read's
+ * latency.
+ */
 const GATHER_MS = 25;
 
 /**
- * Batches linearizable reads into rounds of ReadIndex (Raft thesis 6.4). Reads added while a round is in flight share the next.
- * Each attempt has a new number, and its response confirms the rounds that had begun by then and no later one. On a high-latency link
- * every response comes after further attempts.
+ * Batches linearizable reads into rounds of ReadIndex (Raft thesis 6.4). Reads added while a round is in flight share the next round. Each
+ * attempt has a new number, and its response confirms only the rounds that had begun before the attempt. On a high-latency link, further
+ * attempts have always started by the time a response arrives.
  */
 export class ReadIndexer {
   #waiting: Waiting[] = [];
@@ -65,12 +68,12 @@ export class ReadIndexer {
     this.#waiting.push({ reader, since: now });
   }
 
-  /** Whether reads wait although the round that they waited for is over. */
+  /** Whether reads are waiting and no round is in flight. */
   get isRoundDue(): boolean {
     return this.#waiting.length > 0 && this.#inFlight.length === 0;
   }
 
-  /** Starts a round if reads wait and none has just begun; called once a turn. */
+  /** Starts a round if reads are waiting and no round has just begun; called once a turn. */
   startRound(now: number): void {
     if (this.#waiting.length === 0 || (this.#inFlight.length > 0 && now - this.#attemptedAt < GATHER_MS)) return;
     const readers = dropAbandoned(this.#waiting, now);

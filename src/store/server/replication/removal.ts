@@ -4,13 +4,13 @@ import type { Logger } from '../../../base/util/log.js';
 import type { Raft } from '../../raft/index.js';
 import { REMOVED } from '../state/membership.js';
 
-/** Delay between applying the removal and the end, ms; as etcd's. */
+/** Delay before a removed member stops, ms. It is the same as in etcd. */
 const DELAY_MS = 1000;
 
 /**
- * Stops a member that was removed from its cluster. etcd's ends a second after applying the change. Ours stays until another
- * voter refuses its messages, which proves that this voter has applied the change too. A voter that crashed before it knew
- * the change as committed may still need our vote, by the old configuration, and could otherwise never elect a leader.
+ * Stops a member that was removed from its cluster. An etcd member exits a second after applying the change. A Keel member stays until
+ * another voter refuses its messages, which proves that this voter has applied the change too. A voter that crashed before it knew the
+ * change as committed may still need our vote, by the old configuration, and could otherwise never elect a leader.
  */
 export class Removal {
   /** Whether the member has been told to stop because of its removal. */
@@ -71,7 +71,7 @@ export class Removal {
     this.#log.warn(this.#wayOut);
   }
 
-  /** Ends after a delay, so that pending messages still reach the peers. */
+  /** Stops the member after a delay, so that pending messages still reach the peers. */
   #endSoon(): void {
     this.#state = 'ending';
     this.#timers.set(DELAY_MS, () => {

@@ -14,8 +14,8 @@ export interface Tickable {
 const SLEEP = 3;
 
 /**
- * Ticks the parts of a member in order, every heartbeat interval. A follower ticks when it hears its leader, and its timer
- * only makes up for silence: an idle follower then wakes once an interval and not twice.
+ * Ticks the parts of a member in order, every heartbeat interval. A follower ticks when it hears its leader, and by its timer only while
+ * the leader is silent. So an idle follower wakes once an interval and not twice.
  */
 export class Ticker {
   /** Heartbeats that this member, as leader, sent late because its event loop was busy. */
@@ -29,7 +29,7 @@ export class Ticker {
   #dueAt = 0;
   #stopped = false;
   #tickedAt = Number.NEGATIVE_INFINITY;
-  /** Heartbeats after the last tick at which the timer ticks. */
+  /** Number of heartbeat intervals from the last tick until the timer ticks. */
   #sleep = 1;
 
   /** @param parts ticked after raft */
@@ -91,7 +91,7 @@ export class Ticker {
     // Timers may fire slightly early.
     if (left >= 1) return this.#arm(left);
     if (this.#raft.isLeader && now - this.#tickedAt > 2 * this.#heartbeatMs) this.lateHeartbeats++;
-    // Heartbeats are missing: the election timeout has run on while the timer slept.
+    // No heartbeat has arrived. Give raft the ticks that the timer slept through, so that its election timeout is on time.
     for (; this.#sleep > 1; this.#sleep--) this.#raft.tick(now);
     this.#arm(this.#heartbeatMs);
     this.#tick(now);

@@ -18,7 +18,7 @@ export interface TrimmedLogParts {
 
 /**
  * Keeps raft's memory small without shortening the log. Applied entries are dropped from memory early, and a follower
- * that needs them gets them from the WAL's segments, until the log compactor gives them up.
+ * that needs them gets them from the WAL's segments, until the log compactor discards them.
  *
  *     compacted | in the WAL alone | in raft's memory
  *   ------------+------------------+------------------>
@@ -28,12 +28,12 @@ export class TrimmedLog implements OlderLog {
   readonly #parts: TrimmedLogParts;
   readonly #memory: Pick<MemoryBudget, 'pools' | 'scale'>;
   #base = 0;
-  /** Nothing is trimmed unless raft's memory begins right after this index: a snapshot may have replaced the log. */
+  /** Last trimmed index. It is valid only if raft's memory begins right after it, since a snapshot may have replaced the log. */
   #end = -1;
   #bytes = 0;
   /** Terms from #base to #end, each with the first index that has it. */
   #terms: { readonly index: number; readonly term: number }[] = [];
-  /** Raft's bytes after the last attempt to trim. */
+  /** Bytes of entries left in raft's memory after the last attempt to trim. */
   #left = 0;
   readonly #cursors = new Map<bigint, WalCursor>();
   /** Followers for which entries were read in this turn. */
@@ -61,7 +61,7 @@ export class TrimmedLog implements OlderLog {
     return this.#parts.raft.logBytes + (this.#hasTrimmed ? this.#bytes : 0);
   }
 
-  /** Gives up the entries up to `index`. */
+  /** Discards the entries up to `index`. */
   compact(index: number): void {
     if (!this.#hasTrimmed || index >= this.#end) {
       this.#end = -1;
@@ -78,7 +78,7 @@ export class TrimmedLog implements OlderLog {
   }
 
   read(id: bigint, from: number, last: number, maxBytes: number): readonly Entry[] {
-    // A turn has one read for a follower, so that clients and heartbeats are served in between.
+    // Read at most once per turn for each follower, so that clients and heartbeats are served in between.
     if (this.#served.has(id)) return [];
     this.#served.add(id);
     const cursor = this.#cursors.get(id) ?? this.#parts.wal.cursor();
@@ -110,7 +110,7 @@ export class TrimmedLog implements OlderLog {
     if (raft.logBytes <= Math.max(wanted, this.#left + wanted / 4)) return;
     const forced = raft.compactableTo((pools.caches / 2) * scale);
     this.#trim(Math.max(forced, Math.min(raft.compactableTo((3 * wanted) / 4), this.#replicated())));
-    // Entries that are not applied and synced yet are trimmed as soon as they are, even if no further ones come.
+    // If entries stayed only because they are not applied and synced yet, try again next turn, even if no new entries arrive.
     this.#left = forced === raft.appliedStableIndex && forced < raft.commitIndex ? 0 : raft.logBytes;
   }
 

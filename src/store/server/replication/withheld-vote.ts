@@ -6,7 +6,7 @@ import type { Wal } from '../../storage/wal/index.js';
 const LOG_EVERY_MS = 10_000;
 
 /**
- * Follows the withheld vote of a member whose log may have lost acknowledged entries. Raft gives no vote until a leader has
+ * Tracks the withheld vote of a member whose log may have lost acknowledged entries. Raft gives no vote until a leader has
  * caught the member up; the log's mark is cleared then. If too many members wait, there is no quorum, on purpose: a leader
  * elected by them could lack acknowledged writes.
  */

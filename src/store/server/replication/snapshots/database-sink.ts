@@ -9,7 +9,7 @@ import { memberRowsOf } from './v2-store.js';
 /** Contents of an etcd leader's MsgSnap. */
 type DatabaseMeta = SnapshotMeta & { readonly v2Store: string };
 
-/** Bytes that are read of the file at once. */
+/** Size of each read from the file, in bytes. */
 const READ_BYTES = 256 << 10;
 
 /**

@@ -7,7 +7,7 @@ import type { Wal, WalCursor } from '../../../storage/wal/index.js';
 import type { MemberConfig } from '../../config.js';
 import { defaultQuotaBytes } from '../../config.js';
 
-/** Election timeouts without a connection after which nothing is kept for a member any more. */
+/** The log is no longer kept for a member that has been disconnected for this many election timeouts. */
 const AWAY_CHECKS = 30;
 /** Segments of the log that must still fit on its disk, since a full disk stops the member. */
 const SPARE_SEGMENTS = 4;
@@ -39,8 +39,8 @@ interface Hold {
 
 /**
  * Leader: keeps the log after a snapshot until its receiver has caught up. Otherwise the member would need the next snapshot as
- * soon as it had installed one. Raft's memory is cut as always; the entries stay in the WAL's segments, and are read back from
- * there.
+ * soon as it had installed one. Raft's in-memory log is compacted as usual, but the entries stay in the WAL's segments, and are read back
+ * from there.
  */
 export class KeptLog implements OlderLog {
   readonly #parts: KeptLogParts;
@@ -87,7 +87,7 @@ export class KeptLog implements OlderLog {
   read(id: bigint, from: number, last: number, maxBytes: number): readonly Entry[] {
     const hold = this.#holds.get(id);
     if (hold === undefined) return this.#rest.read(id, from, last, maxBytes);
-    // A turn has one read, so that clients and heartbeats are served in between.
+    // Read at most once per turn, so that clients and heartbeats are served in between.
     if (hold.hasRead) return [];
     hold.hasRead = true;
     try {

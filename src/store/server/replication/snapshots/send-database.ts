@@ -27,7 +27,7 @@ export function sendDatabase(
     read(Bucket.membersRemoved, (removed) =>
       read(Bucket.cluster, (cluster) => {
         const { cluster: version, edits } = fileVersions(cluster);
-        // The receiver may be of any version while none is decided, and every etcd reads the schema of 3.5.
+        // While no cluster version is decided, the receiver may be any etcd. Send the schema of 3.5 then, which every etcd reads.
         const isDecided = version !== null && version !== MIN_CLUSTER_VERSION;
         const file = new BboltExport(pin, env.timers, isDecided ? edits : []);
         file.measure((err) => {

@@ -20,7 +20,7 @@ export interface SnapshotInstallerParts extends ReplicatedState {
  */
 export class SnapshotInstaller {
   readonly #parts: SnapshotInstallerParts;
-  /** The applied index from before the snapshot, while one is installed. */
+  /** The applied index from before the snapshot, while a snapshot is being installed; else null. */
   #indexBefore: number | null = null;
 
   constructor(parts: SnapshotInstallerParts) {

@@ -179,7 +179,7 @@ export class SnapshotTransfer {
     arrived.rows.abort();
   }
 
-  /** Swaps in the snapshot of a Ready, and calls back with its index. */
+  /** Swaps in the snapshot of a Ready, and calls back with the key index that was built while the snapshot arrived. */
   install(ready: Ready, cb: (err: Error | null, preload?: Preload) => void): void {
     const arrived = this.#arrived;
     if (arrived === null || arrived.header.index !== ready.snapshot?.index) {

@@ -8,7 +8,7 @@ import { CLUSTER_VERSION_KEY } from '../../state/cluster-version.js';
 export interface FileVersions {
   /** null: not decided yet. */
   readonly cluster: string | null;
-  /** Empty for the schema of etcd 3.5, which does not name itself. */
+  /** Empty for the schema of etcd 3.5, which stores no storage version. */
   readonly storage: string;
   /** The row that names the schema, which our store does not have. */
   readonly edits: readonly RowEdit[];

@@ -16,8 +16,8 @@ interface V2Node {
 type Tree = { readonly [name: string]: Tree | string };
 
 /**
- * Writes the v2 store that an etcd snapshot has beside the database. Since etcd 3.5 it only repeats the members and the cluster's
- * version, but a member that lacks them there panics when they change.
+ * Writes the v2 store that an etcd snapshot has beside the database. Since etcd 3.5 that store only repeats the members and the cluster's
+ * version. But an etcd whose v2 store lacks them panics when they change.
  */
 export function v2StoreJson(
   members: readonly MemberRecord[],
@@ -36,8 +36,8 @@ export function v2StoreJson(
 }
 
 /**
- * Reads the members of a v2 store, as rows of their buckets. etcd 3.5 takes its members from there, and its database may be wrong:
- * before 3.5.20 a member's row never changes, so it lacks the name, a promotion and new URLs.
+ * Reads the members of a v2 store, as rows of their buckets. etcd 3.5 takes its members from the v2 store, and its database may be wrong:
+ * before 3.5.20 a member's row never changes, so the row lacks the name, a promotion and new URLs.
  * @returns no bucket if the store lists no members
  * @throws SyntaxError
  */
