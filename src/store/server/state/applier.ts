@@ -162,7 +162,7 @@ export class Applier {
 
   #finish(outcome: unknown, pending: PendingProposal | undefined): void {
     this.#unfinished = outcome === UNFINISHED ? { pending } : null;
-    // The meter would keep its call in memory.
+    // Drop the cost meter: it references the call, which could then not be collected.
     if (outcome !== UNFINISHED) this.#state.mvcc.applyMeter = undefined;
     this.#isSuccess = true;
     if (outcome instanceof ServerError) {
@@ -269,7 +269,7 @@ export class Applier {
       }
       default:
         if (isAuthKind(request.kind)) return applyAuth(auth, tokens, request, index, needsResponse);
-        // Stop rather than skip the entry, or this member diverges from newer ones.
+        // Stop rather than skip the entry, or this member would diverge from members of a newer version.
         throw new Error(`apply: this version knows no request of kind ${request.kind}`);
     }
   }
@@ -307,7 +307,7 @@ export class Applier {
     return LATER;
   }
 
-  /** Most of the work of a compaction is known only at its end. */
+  /** Adds a compaction's cost to the caller's meter. Most of that cost is known only when the compaction ends. */
   #countCompaction(meter: CostMeter): void {
     const { mvcc, backend } = this.#state;
     const rowsBefore = mvcc.compactedRows;

@@ -33,7 +33,7 @@ export function isAuthKind(kind: number): boolean {
 /**
  * Applies an auth request. The caller's permission was checked before (auth-checks.ts), except for UserGet and RoleGet.
  * @param index of the entry
- * @param wanted whether a call waits for the result on this member; only then a token is signed
+ * @param wanted whether a call waits for the result on this member. A token is signed only in that case.
  * @returns a ServerError, one of AuthResponses, or undefined
  */
 export function applyAuth(

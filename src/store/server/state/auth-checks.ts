@@ -46,8 +46,8 @@ export function checkEntry(state: CheckedState, request: InternalRequest): AuthR
 }
 
 /**
- * Requests that need the root role. UserGet and RoleGet are checked in auth-apply.ts, since users may read their own entries;
- * Authenticate and the remaining ones are open to all.
+ * Requests that need the root role. UserGet and RoleGet are checked in auth-apply.ts, since users may read their own entries. Authenticate
+ * and the remaining auth requests are open to everyone.
  */
 const ADMIN: ReadonlySet<number> = new Set([
   InternalKind.AUTH_ENABLE,
@@ -80,7 +80,7 @@ function checkDelete(state: CheckedState, who: Identity, request: DeleteRangeReq
   return permissions.mayWrite(who, key, rangeEnd) ?? (prevKv ? permissions.mayRead(who, key, rangeEnd) : null);
 }
 
-/** Requires READ on the compared keys, and for each operation of both branches the same as if it stood alone. */
+/** Requires READ on the compared keys, and checks each operation of both branches as if it were a request of its own. */
 export function checkTxn(state: CheckedState, who: Identity, txn: TxnRequest): AuthRefusal | null {
   for (const { key, rangeEnd } of txn.compare) {
     const refused = state.auth.permissions.mayRead(who, key, rangeEnd);

@@ -34,8 +34,8 @@ export class ConfChanges {
   }
 
   /**
-   * Checks a change against the current members, then applies it to raft and to them. Every member refuses the same changes. A
-   * refused one still goes to raft, without effect: raft accepts no other before it is applied.
+   * Checks a change against the current members, then applies it to raft and to the members. Every member refuses the same changes. A
+   * refused change still goes to raft, as a no-op, since raft accepts no further change until this one is applied.
    */
   apply(entry: Entry): void {
     const { raft, membership, backend, log, peers, removal } = this.#parts;
@@ -46,7 +46,7 @@ export class ConfChanges {
     if (refused === null) {
       membership.apply(change);
       backend.setConfState(Buffer.from(confStateJson(confState)));
-      // A member whose log is damaged knows its peers from the store alone.
+      // Flush now: a member whose log is damaged knows its peers from the store alone.
       backend.flush();
     }
     peers.update();
@@ -75,7 +75,7 @@ export class ConfChanges {
   }
 }
 
-/** Whether `ConfChanges` can apply a change. One that it cannot would stop every member, at every start. */
+/** Whether `ConfChanges` can apply a change. A logged change that cannot be applied would stop every member, at every start. */
 export function isApplicable(cc: ConfChange): boolean {
   try {
     memberChange(cc);

@@ -16,9 +16,9 @@ import { checkEntry, checkTxn } from './auth-checks.js';
 import { authRefusal } from './auth-errors.js';
 import { txnCost } from './quota.js';
 
-/** A kind of entry after which some versions of etcd have another state than Keel. */
+/** A kind of entry after which some versions of etcd have a different state from Keel's. */
 export interface Dispute {
-  /** Completes "entry 7 is". */
+  /** Description for error messages. It completes the sentence "entry 7 is ...". */
   readonly what: string;
   /** First versions that agree with Keel, at most one for each minor version, ascending. Later minor versions agree too. */
   readonly agreedSince: readonly string[];
@@ -59,12 +59,12 @@ export interface DisputedState extends CheckedState {
 
 export interface Disputed {
   readonly dispute: Dispute;
-  /** Response to a client that asks Keel for this. */
+  /** The error that Keel returns to a client that sends this request. */
   readonly refusal: ServerError;
 }
 
 /**
- * Finds out whether some etcd would apply a request otherwise than Keel in this state.
+ * Finds out whether some etcd would apply a request differently from Keel in this state.
  * @param withRevisions whether to look at the revisions that a transaction reads, in both branches
  */
 export function disputeOf(state: DisputedState, request: InternalRequest, withRevisions: boolean): Disputed | null {
@@ -77,7 +77,7 @@ export function disputeOf(state: DisputedState, request: InternalRequest, withRe
     const disputed = (dispute: Dispute): Disputed => ({ dispute, refusal: authRefusal(forbidden) });
     if (txn !== null && checkTxn(state, who, only(txn, plainOp)) === null) return disputed(UNCHECKED_PUT);
     if (txn !== null && checkTxn(state, who, only(txn, plainWrite)) === null) return disputed(UNCHECKED_READ);
-    // An alarm takes the place of etcd 3.5's checks of permissions.
+    // While an alarm is active, etcd 3.5 skips its permission checks.
     return (alarms.noSpace || alarms.corrupt) && changesDespiteAlarms(alarms, kind, txn)
       ? disputed(UNCHECKED_IN_ALARM)
       : null;

@@ -16,7 +16,7 @@ import { parseConfState } from './conf-changes.js';
 import { Membership } from './membership.js';
 import { readBucket } from './rows.js';
 
-/** All that entries change. The objects stay the same when the state is loaded again. */
+/** All the state that applying entries changes. A reload refills these objects, and does not replace them. */
 export interface ReplicatedState {
   readonly backend: StoredBackend;
   readonly mvcc: MvccStore;

@@ -90,7 +90,7 @@ function strings(value: unknown): string[] {
   return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
 }
 
-/** A member for msgpack, which has no 64-bit ids. */
+/** Converts a member for msgpack, which has no u64, by writing the id as a decimal string. */
 export function memberToWire(member: MemberInfo): Record<string, unknown> {
   return { ...member, id: member.id.toString() };
 }

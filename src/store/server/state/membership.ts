@@ -15,12 +15,12 @@ export interface MemberChange {
   readonly id: bigint;
   /** null for remove */
   readonly member: MemberRecord | null;
-  /** add-learner: the limit of the leader that wrote the entry, if it names one. */
+  /** add-learner: the limit of the leader that wrote the entry, if the entry has a limit. */
   readonly maxLearners?: number | undefined;
 }
 
 /**
- * Members of the cluster, and the ids of removed ones, which may never return. Replicated: changed only when entries are
+ * Members of the cluster, and the ids of removed members, which can never be used again. Replicated: changed only when entries are
  * applied, and flushed together with the applied index.
  */
 export class Membership {

@@ -9,6 +9,6 @@ export interface PendingProposal {
 
 /** This member's proposals, as the code that applies entries sees them. */
 export interface OwnProposals {
-  /** Takes out the proposal whose entry is being applied. @param id low 48 bits of the request's id */
+  /** Removes and returns the proposal whose entry is being applied. @param id low 48 bits of the request's id */
   applied(id: number): PendingProposal | undefined;
 }

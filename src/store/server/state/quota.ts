@@ -28,12 +28,12 @@ function branchCost(ops: readonly RequestOp[]): number {
   return cost;
 }
 
-/** Fraction of the quota below which --auto-defrag clears the alarm. With less room the next writes would raise it again. */
+/** Fraction of the quota below which --auto-defrag clears the alarm. With less room, the next writes would raise the alarm again. */
 const ROOM_BELOW = 0.95;
 
 export interface QuotaView {
   readonly memberId: bigint;
-  /** Bytes of the database: the high-water mark since the last defragmentation, or with --auto-defrag those in use. */
+  /** Bytes of the database: the high-water mark since the last defragmentation, or with --auto-defrag the bytes in use. */
   readonly size: number;
   /** Whether this member clears its alarm as soon as it `hasRoom`. */
   readonly clearsAlarm?: boolean;
@@ -73,7 +73,7 @@ export class Quota {
   }
 
   /**
-   * Checks a request before it is validated. Without room, `done` fails once the alarm is raised.
+   * Checks a request before it is validated. If the request does not fit, `done` fails once NOSPACE is raised.
    * @returns whether there is room
    */
   admits(cost: number, done: Completion<never>): boolean {
@@ -89,7 +89,7 @@ export class Quota {
   }
 
   #raise(done: Completion<never> | null): void {
-    // The request alone is too large. An alarm would be cleared at once, and raised again by each retry.
+    // Refuse without an alarm if only this request is too large. The alarm would be cleared at once, and raised again by each retry.
     if (this.#view.clearsAlarm && this.hasRoom) return done?.fail(refusal('ERR_NO_SPACE'));
     if (this.#waiting !== null) {
       if (done !== null) this.#waiting.push(done);

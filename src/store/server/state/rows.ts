@@ -2,7 +2,7 @@ import type { KvRow } from '../../../base/util/env.js';
 import type { Backend, BackendError, Bucket } from '../../storage/backend/index.js';
 
 const SLICE = 1000;
-/** Upper bound of every bucket's keys: none begins with 64 bytes of 0xff. */
+/** Upper bound of every bucket's keys: no key begins with 64 bytes of 0xff. */
 const TOP = Buffer.alloc(64, 0xff);
 const BOTTOM = Buffer.alloc(0);
 

@@ -14,13 +14,13 @@ import {
 } from '../../../base/wire/index.js';
 import type { Entry } from '../../raft/index.js';
 
-/** Times each apply, and counts and logs the applies that exceed --warning-apply-duration. Only their entries are decoded again. */
+/** Times each apply, and counts and logs the applies that exceed --warning-apply-duration. Only slow entries are decoded again. */
 export class SlowApplies {
   /** Number of slow applies and reads since the start. */
   count = 0;
-  /** By InternalKind. */
+  /** Durations of applies, by InternalKind. */
   readonly durations = new DurationsBy<number>(0.0001, 20);
-  /** Unix time at which the last compaction ended, and the durations of all, ms. */
+  /** Unix time in seconds at which the last compaction ended, and the durations of all compactions in ms. */
   compactedAt = 0;
   readonly compactionTimes = exponential(100, 2, 14);
   readonly #clock: Clock;
@@ -63,7 +63,7 @@ export class SlowApplies {
     this.#at = this.#clock.now();
   }
 
-  /** Counts and logs a read if it was slow. etcd calls that an apply too. */
+  /** Counts and logs a read if it was slow. etcd reports slow reads as slow applies too. */
   read(prefix: string, request: object, tookMs: number): void {
     if (tookMs > this.#expectedMs) this.#warn(tookMs, () => ({ prefix, request: describeRequest(request) }));
   }

@@ -4,7 +4,7 @@ import type { PendingProposal } from './own-proposals.js';
 
 /**
  * Answers a write once the rows of its response are read. The write stays applied whatever happens here. So if the rows are gone, the
- * client gets a timeout, which it takes as an unknown outcome, and not a refusal, which would say that nothing has changed.
+ * client gets a timeout, which means an unknown outcome. A refusal would wrongly say that nothing has changed.
  */
 export function respondWithRows(mvcc: MvccStore, applied: WriteResult, { done, ctx }: PendingProposal): void {
   const onRead: ReadCallback<WriteResult> = (err, result) => {
