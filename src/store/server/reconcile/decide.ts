@@ -32,7 +32,7 @@ export function decideChange(facts: Facts): Decision {
   if (unlisted.length + absent.length + moved.length + learners.length === 0) return { kind: 'done' };
   if (!facts.hasAsked) return { kind: 'ask' };
   const withoutFlag = members.find(({ isLearner, report }) => !isLearner && report !== null && !report.list);
-  // A rejoin is finished even then, since it may happen while the members get the flag one by one.
+  // Finish a rejoin even if a voter lacks --members-file, since a rejoin may happen while the members get the flag one by one.
   if (withoutFlag !== undefined) {
     const text = `${label(withoutFlag)} runs without --members-file; give all members the flag`;
     return promotion(learners.filter(awaitsPromotion)) ?? wait('flag-missing', text);
@@ -41,7 +41,7 @@ export function decideChange(facts: Facts): Decision {
   return change ?? explain(facts, comparison);
 }
 
-/** @returns a text if the list must not be followed */
+/** @returns the reason as a string, if the list must not be followed */
 function compare({ entries, error }: MemberList, members: readonly MemberFacts[]): Comparison | string {
   if (error !== null) return error;
   const pairs = entries.map((entry) => ({ ...entry, member: memberOf(entry, entries, members) }));
@@ -139,7 +139,7 @@ function explain(facts: Facts, comparison: Comparison): Wait {
 
 /**
  * Decides on an empty member that asks for an ID.
- * @param knownSeat the seat with its peer URLs, if the cluster has ever had one. A list takes its place.
+ * @param knownSeat the seat with its peer URLs, if the cluster has ever had one. It is ignored with --members-file.
  */
 export function decideAdmission(facts: Facts, peerUrls: readonly string[], knownSeat: Seat | undefined): Admission {
   const { members } = facts;
@@ -158,7 +158,7 @@ export function decideAdmission(facts: Facts, peerUrls: readonly string[], known
   if (learners.length >= facts.maxLearners) {
     return 'the cluster has as many learners as --max-learners allows; promote or remove one';
   }
-  // Any voter may be the leader that has to finish the job.
+  // Every connected voter needs --auto-rejoin, since any of them may become the leader that has to finish the rejoin.
   for (const { id, report } of members.filter(({ isLearner, isConnected }) => !isLearner && isConnected)) {
     if (report === null) return `member ${hex(id)} does not answer the leader`;
     if (report.rejoin === undefined) return `member ${hex(id)} runs without --auto-rejoin`;
@@ -172,7 +172,7 @@ function findSeat({ list, members }: Facts, key: string, knownSeat: Seat | undef
     if (knownSeat !== undefined) return { seat: knownSeat, old: members.find(isThere) };
     return `the cluster has no member with the peer URLs ${key}; add it (keelctl member add --learner)`;
   }
-  // The error may quote the file, and anybody may have sent this request.
+  // Do not pass the error on: it may quote the file, and anybody may have sent this request.
   if (typeof compare(list, members) === 'string')
     return "the leader cannot use its --members-file; see the leader's log";
   const entry = list.entries.find(isThere);
@@ -190,7 +190,10 @@ export function isNeeded({ members }: Pick<Facts, 'members'>): boolean {
   return !hasQuorum(voters, size);
 }
 
-/** Whether one of these voters could lead a cluster of `size` voters. Two members that have both moved may not know where the other is. */
+/**
+ * Whether one of these voters could lead a cluster of `size` voters. Connections between them count too, since two members that have both
+ * moved may not know each other's address.
+ */
 function hasQuorum(voters: readonly MemberFacts[], size = voters.length): boolean {
   const serving = voters.filter(serves);
   const reaches = (a: MemberFacts, b: MemberFacts): boolean =>

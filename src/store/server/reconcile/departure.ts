@@ -29,7 +29,7 @@ function* keepVoting({ env, log, raft, inspector, removal, wake }: DeparturePart
   const until = env.clock.now() + VOTING_MS;
   for (let polls = 0; env.clock.now() < until; polls++) {
     const facts = yield* inspector.ask();
-    // `Removal` ends a removed member, and must not outlast its lock on the data directory.
+    // If this member was removed, wait for `Removal` to end it. That must happen while the data directory is still locked.
     if (removal.isKnown ? removal.isOver : !isNeeded(facts)) return;
     if (polls === 1 && !removal.isKnown) {
       const wayOut = 'it stops once it is removed from --members-file, or the other members are back or stop too';

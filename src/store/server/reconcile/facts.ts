@@ -22,7 +22,7 @@ export interface MemberFacts {
   readonly peerUrls: readonly string[];
   readonly isLearner: boolean;
   readonly isConnected: boolean;
-  /** Only a leader knows this. */
+  /** Whether a learner is ready for promotion. Only a leader knows this. */
   readonly isCaughtUp: boolean;
   /** Null if the member was not asked, or has not answered. */
   readonly report: Report | null;
@@ -56,5 +56,5 @@ export interface Wait {
 
 export type Decision = Change | Wait | { readonly kind: 'ask' } | { readonly kind: 'done' };
 
-/** The seat of an empty member, with the member that it replaces. A text is a refusal. */
+/** The seat of an empty member, with the member that it replaces. A string is the reason for a refusal. */
 export type Admission = { readonly seat: Seat; readonly old: MemberFacts | undefined } | string;

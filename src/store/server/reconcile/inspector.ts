@@ -37,7 +37,10 @@ export class Inspector {
     if (config.membersFile) this.#list = readMembersFile(env.disk, config.membersFile);
   }
 
-  /** Followers note the seats too, since the leader may change between the removal of a member and its addition. */
+  /**
+   * Notes the members' seats, and reads --members-file again. Followers note the seats too, since the leader may change between the removal
+   * of a member and its addition.
+   */
   refresh(): void {
     const { env, config, membership, peers } = this.#parts;
     for (const member of membership.all()) {

@@ -65,7 +65,7 @@ export function memberOf<M extends InitialMember>(
   members: readonly M[],
 ): M | undefined {
   const atUrls = members.find(({ peerUrls }) => urlsKey(peerUrls) === urlsKey(entry.peerUrls));
-  // etcd allows two members to have one name.
+  // Prefer a match of both URLs and name, since etcd allows two members to have the same name.
   if (atUrls?.name === entry.name) return atUrls;
   const named = members.find(({ name }) => name === entry.name);
   return named ?? (entries.some(({ name }) => name === atUrls?.name) ? undefined : atUrls);

@@ -23,7 +23,7 @@ export interface ReconcilerParts extends MemberParts {
   readonly inspector: Inspector;
 }
 
-/** Error code for a new ID that the cluster has already removed. The member then draws another. */
+/** Error code for a new ID that the cluster has already removed. The empty member then draws a new nonce. */
 export const ID_USED = 'ERR_REJOIN_ID_USED';
 
 type Refusal = Parameters<PeerResponder>[0];
@@ -56,7 +56,7 @@ export class Reconciler {
     this.#wake();
   }
 
-  /** Answers the request `rejoin`, once the learner is added or with the reason why it is not. */
+  /** Handles the request `rejoin`. Answers once the learner is added, or with the reason for a refusal. */
   onRequest(peerUrls: readonly string[], reply: PeerResponder): void {
     if (this.#applicant !== null) return reply(refused('the leader is busy with another rejoin'), null);
     this.#applicant = { peerUrls, reply };
@@ -86,7 +86,8 @@ export class Reconciler {
   *#step(): Task<boolean> {
     const { inspector, raft } = this.#parts;
     const facts = inspector.facts();
-    // A member that replays its log has old members, but an error in its file may be what keeps it from its peers.
+    // Decide nothing while this member replays its log, since its view of the members is old. But do report an error in its file, which may
+    // be why the member cannot reach its peers.
     if (inspector.state === 'starting' && facts.list?.error === null) return false;
     let decision = decideChange(facts);
     if (decision.kind === 'ask') decision = decideChange(yield* inspector.ask());
