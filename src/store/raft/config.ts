@@ -14,17 +14,17 @@ export interface InitialState {
   readonly hardState: HardState;
   /** Configuration as of `applied`, not of the last entry: later changes are applied again. */
   readonly confState: ConfState;
-  /** The last entry that is no longer in `entries`; 0 if none is missing. */
+  /** Index of the last compacted entry, which precedes `entries`; 0 if the log is complete. */
   readonly snapshotIndex: number;
   readonly snapshotTerm: number;
-  /** From snapshotIndex + 1, without gaps. */
+  /** The log's entries from snapshotIndex + 1 on, without gaps. */
   readonly entries: readonly Entry[];
   /** Last index that the state machine holds durably. snapshotIndex <= applied. */
   readonly applied: number;
   /**
-   * True if this disk may have lost entries that were acknowledged: neither vote nor campaign until a leader has
-   * caught us up to all that it had when it first heard of it. The only voter of a cluster has nobody to wait for: of
-   * it this is not asked, unless `hasPeers` is set. To be remembered across restarts until status().withheld is false. Default false.
+   * True if this disk may have lost acknowledged entries. The member then neither votes nor campaigns until it has every entry that the
+   * leader had when the leader learned of the loss. The only voter of a cluster has nobody to wait for and ignores this flag, unless
+   * `hasPeers` is set. The caller must remember the flag across restarts until status().withheld is false. Default false.
    */
   readonly withholdVote?: boolean;
   /**
@@ -46,15 +46,15 @@ export interface RaftConfig {
   readonly preVote?: boolean;
   /** A leader without a quorum steps down, and followers of a live one refuse votes (thesis 6.2, 4.2.3). Default true. */
   readonly checkQuorum?: boolean;
-  /** Bytes of entries in one MsgApp; one entry always fits. Default 1 MiB. */
+  /** Maximum bytes of entries in one MsgApp; one entry always fits. Default 1 MiB. */
   readonly maxAppendBytes?: number;
-  /** MsgApps in flight to one member. Default 512. */
+  /** Maximum number of MsgApps in flight to one member. Default 512. */
   readonly maxInflightMessages?: number;
-  /** Bytes of entries in flight to one member; one message always fits. Default 64 MiB, >= maxAppendBytes. */
+  /** Maximum bytes of entries in flight to one member; one message always fits. Default 64 MiB, >= maxAppendBytes. */
   readonly maxInflightBytes?: number;
-  /** Bytes of proposals that are not committed; one proposal always fits. Default 256 MiB. */
+  /** Maximum bytes of uncommitted proposals; one proposal always fits. Default 256 MiB. */
   readonly maxUncommittedBytes?: number;
-  /** Bytes of committed entries handed out and not yet applied; one entry always fits. Default 16 MiB. */
+  /** Maximum bytes of committed entries handed out and not yet applied; one entry always fits. Default 16 MiB. */
   readonly maxCommittedBytesPerReady?: number;
   readonly initial: InitialState;
   /** Returns the newest snapshot that can be sent now, or null. Its index must be at least the index of the last compact(). */
@@ -86,7 +86,7 @@ export function validate(config: RaftConfig): ResolvedConfig {
     throw bad(`electionTicks must be an integer above heartbeatTicks (${c.heartbeatTicks}), not ${c.electionTicks}`);
   }
   if (c.preVote && !c.checkQuorum) {
-    // Without leases a one-way cut lets a pre-vote succeed against a live leader, again and again.
+    // Without leader leases, a one-way partition lets a pre-vote succeed against a live leader, again and again.
     throw bad('preVote needs checkQuorum');
   }
   atLeast('maxAppendBytes', c.maxAppendBytes, 1);

@@ -25,7 +25,7 @@ export class Core {
   olderLog: OlderLog | null = null;
   firstEntries: () => readonly Buffer[] = () => [];
 
-  // Durable, with log.committed: the hard state.
+  // Together with log.committed, these two fields are the hard state, which is persisted.
   term: number;
   vote: NodeId;
 
@@ -37,21 +37,21 @@ export class Core {
   heartbeatElapsed = 0;
   /** electionTicks <= electionTimeout < 2 * electionTicks; shorter while `eagerCampaigns` > 0. */
   electionTimeout = 0;
-  /** The leader's process is probably gone (peerDown), so its lease no longer binds our vote. */
+  /** The leader's process is probably gone (peerDown), so its lease no longer keeps us from voting. */
   leaderDown = false;
   /** Campaigns left that start after a short timeout, because peerDown() reported the leader. */
   eagerCampaigns = 0;
   /** TimeoutNow arrived before committed configuration changes were applied: campaign once they are. */
   campaignWhenApplied = false;
-  /** Random number of this run if its disk lost entries, else 0. */
+  /** Random number that identifies this run of the process if the disk has lost entries, else 0. */
   readonly session: number;
   /** No vote is given until a leader reports this session as caught up. */
   withheld: boolean;
   /** Leader: target of a leadership transfer, or NONE. Proposals are refused during a transfer. */
   leadTransferee: NodeId = NONE;
   /**
-   * Leader: the index of the change that took our vote away, or 0 while we are a voter. We keep leading, without counting
-   * ourselves or accepting proposals, until a voter with our whole log knows that the change is committed.
+   * Leader: the commit index at which we stopped being a voter, or 0 while we are a voter. We keep leading until a voter with our whole log
+   * knows that the change is committed. Meanwhile we accept no proposals and do not count toward the quorum.
    */
   leavingIndex = 0;
   /** Leader: no configuration change may be proposed before this index is applied. */
@@ -60,7 +60,7 @@ export class Core {
   mustReplicate = false;
   /** Leader: members without local clients get only the entries that the quorum needs from them, unless `heldIsDue`. */
   replicatesLazily = false;
-  /** Leader: the next appends carry all that was held back. */
+  /** Leader: the next appends carry the entries and the commit index that lazy replication has held back. */
   heldIsDue = false;
   /** No client watches or reads at this member. Its acknowledgements say so. */
   hasNoLocalClients = false;
@@ -83,8 +83,8 @@ export class Core {
       Math.max(Math.min(initial.hardState.commit, initial.snapshotIndex + initial.entries.length), initial.applied),
       initial.applied,
     );
-    // A crash may have torn a write after its entries, before its hard state. No promise of that write was sent, so the
-    // term of its entries is free of our vote.
+    // A crash may have torn a write between its entries and its hard state. Adopt the term of those entries without a vote: no message that
+    // depended on that write was sent, so we have not voted in that term.
     const torn = this.log.lastTerm > initial.hardState.term;
     this.term = torn ? this.log.lastTerm : initial.hardState.term;
     this.vote = torn ? NONE : initial.hardState.vote;
@@ -139,10 +139,10 @@ export class Core {
     self.state = ProgressState.Replicate;
     self.match = this.log.stable;
     self.recentActive = true;
-    // Entries of earlier terms may hold a configuration change: accept no other before they are applied.
+    // Entries of earlier terms may hold a configuration change, so accept no new change before they are applied.
     this.pendingConfIndex = this.log.lastIndex;
     this.trace?.(`becomes leader in term ${this.term}`);
-    // Entries of earlier terms are committed only by one of this term (paper 5.4.2), so append an empty one.
+    // Append an empty entry: entries of earlier terms are committed only through an entry of this term (paper 5.4.2).
     const datas = [EMPTY, ...this.firstEntries()];
     this.appendOwn(datas.map((data, i) => new Entry(EntryType.NORMAL, this.term, this.log.lastIndex + 1 + i, data)));
   }
@@ -183,7 +183,7 @@ export class Core {
       () => `raft: both ${name(this.leader)} and ${name(from)} lead term ${this.term}`,
     );
     const hasJustElectedIt = this.role === Role.Follower && this.vote === from && this.leader === NONE;
-    // A voter has kept its timeout through the election, and that was the longer one: it would delay the next election.
+    // Draw a new timeout. A voter's old timeout was longer than the winner's, and keeping it would delay the next election.
     if (this.eagerCampaigns > 0 || hasJustElectedIt) {
       this.eagerCampaigns = 0;
       this.#resetTimer();
@@ -202,7 +202,7 @@ export class Core {
     return this.tracker.isVoter(this.id) && !this.log.hasPendingSnapshot && !this.withheld;
   }
 
-  /** Leader: sends `id` everything at once for an election timeout, since a client waits there. */
+  /** Leader: suspends lazy replication to `id` for an election timeout, since a client waits at that member. */
   waits(id: NodeId): void {
     const p = this.tracker.get(id);
     if (p === undefined) return;
@@ -220,7 +220,7 @@ export class Core {
     return this.pendingConfIndex > this.log.applied || this.leavingIndex > 0 || this.leadTransferee !== NONE;
   }
 
-  /** Leader: appends entries of its own. */
+  /** Leader: appends new entries to the log, and schedules their replication. */
   appendOwn(entries: readonly Entry[]): void {
     this.log.append(entries);
     const self = this.tracker.get(this.id);

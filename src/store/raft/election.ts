@@ -5,7 +5,7 @@ import { MessageKind } from './message.js';
 import { VoteResult } from './quorum.js';
 import { NONE, Role } from './types.js';
 
-/** Message.context of a vote request that the leader itself wanted: its lease does not forbid the vote. */
+/** Message.context of a vote request in a leadership transfer. The leader's lease does not forbid such a vote. */
 export const FOR_TRANSFER = 1;
 
 /** Starts an election, if this member may campaign now. */
@@ -29,7 +29,7 @@ export function maybeCampaign(r: Core, { transfer = false } = {}): void {
 function campaignPreVote(r: Core): void {
   r.becomePreCandidate();
   askForVotes(r, MessageKind.PreVote, r.term + 1, 0);
-  // A pre-vote promises nothing, so our own counts before any write.
+  // Count our own pre-vote at once: it promises nothing, so it need not wait for the disk.
   r.tracker.recordVote(r.id, true);
   countVotes(r);
 }
@@ -67,7 +67,7 @@ export function countVotes(r: Core): void {
 export function handleVoteResp(r: Core, m: Message): void {
   const mine = r.role === Role.PreCandidate ? MessageKind.PreVoteResp : MessageKind.VoteResp;
   if ((r.role !== Role.Candidate && r.role !== Role.PreCandidate) || m.kind !== mine) return;
-  // A granted pre-vote carries the term that we asked for. Ignore one of an earlier campaign.
+  // Ignore a pre-vote that was granted for an earlier campaign. A grant carries the term that we asked for.
   if (m.kind === MessageKind.PreVoteResp && !m.reject && m.term !== r.term + 1) return;
   r.trace?.(
     `${m.reject ? 'is refused' : 'gets'} the ${r.role === Role.PreCandidate ? 'pre-vote' : 'vote'} of ${name(m.from)}`,
@@ -78,9 +78,9 @@ export function handleVoteResp(r: Core, m: Message): void {
 }
 
 /**
- * Commits up to an entry that another member knows to be committed, if ours has the same index and term. Otherwise a
- * candidate that has not heard of a committed configuration change could campaign for ever in the old configuration, in
- * vain. raft-rs sends the commit index with votes for the same reason.
+ * Commits up to an entry that another member knows to be committed, if our log has the same term at that index. Otherwise a candidate that
+ * has not heard of a committed configuration change could campaign for ever in the old configuration, in vain. raft-rs sends the commit
+ * index with votes for the same reason.
  */
 function learnCommit(r: Core, index: number, term: number): void {
   if (index > r.log.committed && term > 0 && r.log.term(index) === term) {
@@ -90,8 +90,8 @@ function learnCommit(r: Core, index: number, term: number): void {
 }
 
 /**
- * Whether we have heard from a leader within the election timeout. Vote requests of higher terms are then ignored, so
- * that a member that returns from a partition cannot depose it (thesis 4.2.3).
+ * Whether we have heard from a leader within the election timeout. Vote requests of higher terms are then ignored, so that a member that
+ * returns from a partition cannot depose the leader (thesis 4.2.3).
  */
 export function inLease(r: Core): boolean {
   return r.config.checkQuorum && r.leader !== NONE && !r.leaderDown && r.electionElapsed < r.config.electionTicks;
@@ -120,7 +120,7 @@ export function handleVote(r: Core, m: Message): void {
   }
   r.send(resp);
   if (isPre && free && !grant && r.leaderDown && r.eagerCampaigns > 0 && r.role === Role.Follower) {
-    // The voter whose turn came first after the leader's death lacks entries, so our turn moves up by one.
+    // Campaign two ticks sooner: the voter that campaigned before us after the leader went down lacks entries.
     r.electionTimeout -= 2;
     if (r.electionElapsed >= r.electionTimeout) maybeCampaign(r);
   }

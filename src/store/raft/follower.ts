@@ -7,7 +7,7 @@ import type { SnapshotMeta } from './types.js';
 import { NONE, Role } from './types.js';
 
 export function handleAppend(r: Core, m: Message): void {
-  // Committed entries match in any case: report how far we are.
+  // The append starts below our commit index. Committed entries always match, so acknowledge the commit index.
   if (m.index < r.log.committed) return acknowledge(r, r.log.committed);
   const last = r.log.maybeAppend(m.index, m.logTerm, m.entries);
   if (last >= 0) {
@@ -15,7 +15,7 @@ export function handleAppend(r: Core, m: Message): void {
     if (m.context !== NEEDS_NO_RESPONSE) acknowledge(r, last);
     return;
   }
-  // The logs can only match up to our end, and not where our term is above the leader's.
+  // Reject with a hint. The logs cannot match beyond our last index, nor where our term is higher than the leader's.
   const hint = r.log.findConflictByTerm(Math.min(m.index, r.log.lastIndex), m.logTerm);
   const resp = r.message(MessageKind.AppResp, m.from);
   resp.index = m.index;
@@ -49,7 +49,7 @@ export function handleHeartbeat(r: Core, m: Message): void {
     r.withheld = false;
     r.trace?.('is caught up and votes again');
   }
-  // The leader sends at most our match index. It may not know yet that our disk lost entries.
+  // The leader sends at most our match index. Cap that index if our disk lost entries, since the leader may not know of the loss yet.
   if (r.log.commitTo(r.withheld ? Math.min(m.commit, r.log.stable) : m.commit))
     r.trace?.(`commits up to ${r.log.committed}`);
   const resp = r.message(MessageKind.HeartbeatResp, m.from);

@@ -1,7 +1,7 @@
 import { assert } from '../../base/util/assert.js';
 
 /**
- * Window of the appends in flight to one member: last index and bytes of each, in a ring that grows up to the limit.
+ * Window of the appends in flight to one member. A ring that grows up to the limit holds each append's last index and bytes.
  */
 export class Inflights {
   readonly #maxCount: number;

@@ -18,7 +18,7 @@ export function handleAppendResp(r: Core, m: Message): void {
     handleRejection(r, p, m);
     return;
   }
-  // An acknowledgement from before that member lost entries no longer holds.
+  // Ignore an acknowledgement that the member sent before it lost entries.
   if (p.session !== 0 && m.session !== p.session) return;
   assert(m.index <= r.log.lastIndex, () => `raft: ${name(m.from)} has ${m.index}, we lead with ${r.log.lastIndex}`);
   if (p.hasNoLocalClients && m.context !== NO_LOCAL_CLIENTS) r.mustReplicate = true;
@@ -117,8 +117,8 @@ export function tickLeader(r: Core): void {
 }
 
 /**
- * Begins to hand over leadership because we are no longer a voter. Stepping down at once could leave the others with the
- * change as an uncommitted entry, waiting for our vote.
+ * Begins to hand over leadership because we are no longer a voter. If we stepped down at once, the other members might not learn that the
+ * change is committed, and would wait for our vote.
  */
 export function startLeaving(r: Core): void {
   if (r.leavingIndex === 0) r.leavingIndex = r.log.committed;

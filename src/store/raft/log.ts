@@ -22,7 +22,7 @@ interface Write {
 }
 
 /**
- * The log, with all entries in memory and the position of each of its users.
+ * The raft log, with all entries in memory. Cursors track how far they are persisted, committed and applied.
  *
  *       compacted   |      entries
  *   ----------------+-------------------------------------------->
@@ -95,7 +95,7 @@ export class RaftLog {
   get applied(): number {
     return this.#applied;
   }
-  /** Last index that is both applied and stable. Only such entries may leave the memory. */
+  /** Last index that is both applied and stable. Only entries up to this index may be compacted. */
   get appliedStable(): number {
     return Math.min(this.#applied, this.#stable);
   }
@@ -207,7 +207,7 @@ export class RaftLog {
     for (const w of this.#writes) if (w.last > last) w.last = last;
   }
 
-  /** @returns true if it moved; it never moves back */
+  /** @returns true if the commit index advanced; it never moves back */
   commitTo(index: number): boolean {
     if (index <= this.#committed) return false;
     assert(
@@ -239,7 +239,7 @@ export class RaftLog {
     return this.#offered < this.lastIndex || (this.#snapshot !== null && !this.#snapshotOffered);
   }
 
-  /** Takes what the disk has not been given yet. A snapshot comes alone, the entries after it with the next call. */
+  /** Takes the snapshot or the entries that were not yet handed to the disk. Entries after a snapshot come with the next call. */
   offer(token: number, candidateTerm: number): { entries: readonly Entry[]; snapshot: SnapshotMeta | null } {
     const snapshot = this.#snapshotOffered ? null : this.#snapshot;
     let entries = NO_ENTRIES;
@@ -254,7 +254,7 @@ export class RaftLog {
 
   /**
    * Marks the oldest write as durable.
-   * @returns that write, or null if it is newer than `token`
+   * @returns that write; null if no write is pending or the oldest is newer than `token`
    */
   maybePersisted(token: number): Readonly<Write> | null {
     const w = this.#writes.peek();
@@ -283,7 +283,7 @@ export class RaftLog {
   get hasUnapplied(): boolean {
     if (this.#applying >= this.#committed || this.#snapshot !== null || this.#applyIsFull) return false;
     if (this.#applying < this.#stable) return true;
-    // A configuration change waits for our own disk, so that a crash cannot take a change that was in force here.
+    // A configuration change waits for our own disk, so that a crash cannot lose a change that was already in effect here.
     return this.#aheadBytes < this.aheadBytesMax && this.at(this.#applying + 1).type === EntryType.NORMAL;
   }
 
@@ -313,7 +313,7 @@ export class RaftLog {
   }
 
   appliedTo(index: number): void {
-    if (index <= this.#applied) return; // a snapshot overtook it
+    if (index <= this.#applied) return; // a snapshot has already covered this index
     assert(index <= this.#applying, () => `raft: ${index} was applied, ${this.#applying} was handed out`);
     for (let i = Math.max(this.#applied + 1, this.firstIndex); i <= index; i++)
       this.#applyingBytes -= entryBytes(this.at(i));
@@ -330,8 +330,8 @@ export class RaftLog {
   }
 
   /**
-   * Finds the last configuration change that has another one after it. It is committed, even if our stored commit index
-   * is lower: a leader appends a change only when the one before it is committed and applied.
+   * Returns the index of the second-to-last configuration change in the log. That change is committed, even if our stored commit index is
+   * lower: a leader appends a change only when the previous change is committed and applied.
    * @returns 0 if there is none
    */
   confChangesProveCommitted(): number {
@@ -345,7 +345,7 @@ export class RaftLog {
     return before;
   }
 
-  /** Lowest index whose compaction leaves at most `bytes`, but none above `appliedStable`. */
+  /** Lowest index whose compaction leaves at most `bytes` in memory, capped at `appliedStable`. */
   compactableTo(bytes: number): number {
     let index = this.#offset;
     for (let left = this.#bytes; left > bytes && index < this.appliedStable; ) left -= entryBytes(this.at(++index));

@@ -12,7 +12,7 @@ export function applyConfChange(r: Core, cc: ConfChange): ConfState {
     const added = r.tracker.apply(cc);
     if (added !== null) {
       added.reset(r.log.lastIndex + 1);
-      // The next quorum check counts it as active: it has had no time to answer.
+      // The new member has had no time to respond, so the next quorum check counts it as active.
       added.recentActive = true;
     }
     afterConfChange(r);
@@ -28,7 +28,7 @@ function afterConfChange(r: Core): void {
     return;
   }
   if (r.leadTransferee !== NONE && !r.tracker.isVoter(r.leadTransferee)) r.leadTransferee = NONE;
-  // Entries may already be on a majority of the new, smaller configuration.
+  // Recheck commits and reads: entries may already be on a majority of the new, smaller configuration.
   r.mustReplicate = true;
   afterMatch(r);
   confirmReads(r);

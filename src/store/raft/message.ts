@@ -41,7 +41,7 @@ export const MESSAGE_NAMES: readonly string[] = [
   'MsgPreVoteResp',
 ];
 
-/** Message.context of an append that only announces the commit index. etcd and Keel 0.2 ignore it, and answer. */
+/** Message.context of an append that only announces the commit index. etcd and Keel 0.2 ignore this flag and respond anyway. */
 export const NEEDS_NO_RESPONSE = 1;
 /** Message.context of an acknowledgement from a member at which no client watches or reads. etcd and Keel 0.2 never send it. */
 export const NO_LOCAL_CLIENTS = 1;
@@ -58,11 +58,11 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]) as readonly Entry[
  * | Vote, PreVote | the candidate's last entry | the candidate's | commitTerm: term of that commit; context 1: a transfer of leadership, leases do not count |
  * | VoteResp, PreVoteResp | logTerm: term of commit | the sender's | reject |
  * | Snap | | | snapshot; the data travels beside |
- * | Heartbeat | | min(match, the leader's) | context: the round of reads, 0 for none; session: the one that is caught up |
- * | HeartbeatResp | if reject, index: what the log has left | the sender's | context: as it came; session; reject: entries may have been lost |
+ * | Heartbeat | | min(match, the leader's) | context: the round of reads, 0 for none; session: the member's, once it is caught up |
+ * | HeartbeatResp | if reject, index: what the log has left | the sender's | context: echoed; session; reject: entries may have been lost |
  * | TimeoutNow | | | |
  * | ReadIndex | | | context: the follower's own |
- * | ReadIndexResp | index: of the read | | context: as it came |
+ * | ReadIndexResp | index: of the read | | context: echoed |
  *
  * A session is the nonzero number of a run whose disk lost entries (InitialState.withholdVote).
  * `term` is the sender's; in PreVote and in a granted PreVoteResp it is the term of the proposed election.

@@ -34,7 +34,7 @@ export class Progress {
   recentActive = false;
   /** Highest commit index sent. */
   sentCommit = 0;
-  /** Ticks left in which the member is not replicated lazily, since a client waits there. */
+  /** Heartbeat intervals left in which the member is not replicated lazily, since a client waits there. */
   waiting = 0;
   /** The member reported that no client watches or reads there. */
   hasNoLocalClients = false;
@@ -44,7 +44,7 @@ export class Progress {
   commit = 0;
   /** Newest round of reads that the member confirmed. */
   readRound = 0;
-  /** Nonzero after a restart that lost entries. Acknowledgements of other sessions do not count. */
+  /** The member's session, which is nonzero after a restart that lost entries. Acknowledgements of other sessions are then ignored. */
   session = 0;
   /** Index that the member must reach before it votes again, after it lost entries. */
   owed = 0;
@@ -155,7 +155,7 @@ export class Progress {
     this.becomeProbe();
   }
 
-  /** Records a sent append with entries up to `last`; next - 1 if it was empty. */
+  /** Records that an append with entries up to `last` was sent. For an empty append, `last` is next - 1. */
   sent(last: number, bytes: number): void {
     if (this.state === ProgressState.Replicate) {
       if (last >= this.next) {

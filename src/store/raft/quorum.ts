@@ -4,7 +4,7 @@ export function majority(n: number): number {
 }
 
 /**
- * Highest value that a majority of `values[0..n)` has reached. Of match indexes, this is the committed one.
+ * Highest value that a majority of `values[0..n)` has reached. For match indexes, this is the highest index that a quorum has.
  * @param values scratch array, sorted in place
  * @returns 0 if there are no voters
  */

@@ -31,7 +31,7 @@ export class Raft {
   readonly #core: Core;
   #token = 0;
   #persistedToken = 0;
-  // As of the last Ready.
+  // The hard state and the soft state as of the last Ready.
   #hardTerm: number;
   #hardVote: NodeId;
   #hardCommit: number;
@@ -51,7 +51,7 @@ export class Raft {
   get term(): number {
     return this.#core.term;
   }
-  /** 0n if none is known. */
+  /** Id of the leader; 0n if no leader is known. */
   get leader(): NodeId {
     return this.#core.leader;
   }
@@ -106,7 +106,6 @@ export class Raft {
   get isLearner(): boolean {
     return this.#core.tracker.get(this.id)?.isLearner === true;
   }
-  /** Current configuration. */
   get confState(): ConfState {
     return this.#core.tracker.confState();
   }
@@ -161,8 +160,8 @@ export class Raft {
     const refused = this.#refusal();
     if (refused !== null) return refused;
     const r = this.#core;
-    // Otherwise leaders of two terms could each have an uncommitted change, and their majorities need not overlap: the
-    // bug that Ongaro reported in 2015 in the published algorithm.
+    // Wait for a commit in this term. Otherwise leaders of two terms could each have an uncommitted change, and their majorities need not
+    // overlap. Ongaro reported this bug of the published algorithm in 2015.
     if (!r.hasCommittedInTerm) return 'dropped-term-not-committed';
     return r.pendingConfIndex > r.log.applied ? 'dropped-conf-pending' : null;
   }
@@ -183,8 +182,8 @@ export class Raft {
   }
 
   /**
-   * Requests a linearizable read. When the leader has confirmed its leadership, `ctx` appears in Ready.readStates with the
-   * index to apply first. It may never do so if the leader changes or a message is lost: ask again. A response holds only for
+   * Requests a linearizable read. When the leader has confirmed its leadership, `ctx` appears in Ready.readStates with the index to apply
+   * first. If the leader changes or a message is lost, `ctx` may never appear, and the caller must ask again. A response is valid only for
    * reads that began before its `ctx` was passed here.
    * @param ctx > 0
    */
@@ -225,9 +224,9 @@ export class Raft {
   }
 
   /**
-   * Reports evidence that the process of `id` is gone, such as a refused connection. If it was our leader, campaign without
-   * waiting for the election timeout: the voter with the lowest id at once, each further one two ticks later, so that
-   * they do not split the vote. If the evidence is wrong, members that hear the leader refuse the pre-vote.
+   * Reports evidence that the process of `id` is gone, such as a refused connection. If `id` was our leader, the voters campaign without
+   * waiting for the election timeout. To avoid a split vote, the voter with the lowest id campaigns at once, and each further voter two
+   * ticks later. If the evidence is wrong, members that still hear the leader refuse the pre-vote.
    */
   peerDown(id: NodeId): void {
     const r = this.#core;
@@ -271,7 +270,7 @@ export class Raft {
     p.paused = true;
   }
 
-  /** Lets committed entries be applied before our own disk has them, until `aheadBytes` reaches this limit. At first it is 0. */
+  /** Lets committed entries be applied before our own disk has them, until `aheadBytes` reaches `bytesMax`. The initial limit is 0. */
   applyAhead(bytesMax: number): void {
     this.#core.log.aheadBytesMax = bytesMax;
   }
@@ -286,7 +285,7 @@ export class Raft {
     this.#core.firstEntries = datas;
   }
 
-  /** Leader: looks again for entries to send, since more of the older log may be at hand. */
+  /** Leader: looks again for entries to send. Call it when more entries of the older log have become readable. */
   replicate(): void {
     this.#core.mustReplicate = true;
   }
@@ -308,13 +307,13 @@ export class Raft {
     return this.#core.role === Role.Leader && hasUnsent(this.#core);
   }
 
-  /** Leader: sends all that was held back with the next Ready. */
+  /** Leader: sends the entries and the commit index that were held back, with the next Ready. */
   sendHeld(): void {
     this.#core.heldIsDue = true;
     this.#core.mustReplicate = true;
   }
 
-  /** Reports whether clients watch or read at this member, so that it needs every commit without delay. At first they do. */
+  /** Reports whether clients watch or read at this member, which then needs every commit without delay. Initially true. */
   setHasLocalClients(hasLocalClients: boolean): void {
     setHasLocalClients(this.#core, hasLocalClients);
   }

@@ -4,7 +4,7 @@ import { MessageKind } from './message.js';
 import { sendHeartbeat } from './replication.js';
 import type { NodeId } from './types.js';
 
-/** Leader: queues a read of its own or of a follower (thesis 6.4). @returns false if too many wait */
+/** Leader: queues a local read or a follower's read (thesis 6.4). @returns false if too many reads are waiting */
 export function leadRead(r: Core, ctx: number, from: NodeId): boolean {
   if (!r.hasCommittedInTerm) {
     // Earlier leaders may have committed more than we know yet, so the read has to wait.

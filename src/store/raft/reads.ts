@@ -11,7 +11,7 @@ export interface PendingRead {
   readonly from: NodeId;
 }
 
-/** Maximum of waiting reads. Further ones are refused, and members retry them. */
+/** Maximum number of waiting reads. Further reads are refused, and members retry them. */
 const READS_MAX = 16_384;
 
 /**
@@ -36,7 +36,7 @@ export class ReadRounds {
     return this.#pending.length > 0;
   }
 
-  /** @returns false if too many wait */
+  /** @returns false if too many reads are waiting */
   add(ctx: number, from: NodeId, index: number): boolean {
     if (this.#pending.length >= READS_MAX) return false;
     this.#pending.push({ round: this.round + 1, index, ctx, from });

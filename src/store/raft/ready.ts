@@ -9,14 +9,14 @@ import type { HardState, ReadState, SnapshotMeta, SoftState } from './types.js';
  * 2. Persist, as one unit and in the order of the Readys: `snapshot`, `entries` (an entry replaces those at and after
  *    its index), `hardState`; with fsync if `mustSync`. Then send `messagesAfterPersist`, then call
  *    `raft.persisted(token)`. Later Readys may be taken while this is under way.
- * 3. Apply `committedEntries` in order (they are durable already), call `raft.applyConfChange` for those that are
+ * 3. Apply `committedEntries` in order (a quorum has them on disk), call `raft.applyConfChange` for those that are
  *    configuration changes, then `raft.applied(index)`.
  * 4. Serve `readStates` once their index is applied.
  */
 export class Ready {
-  /** Ascending by one. `persisted(token)` acknowledges this Ready and all before it. */
+  /** Rises by one with each Ready. `persisted(token)` acknowledges this Ready and all before it. */
   token: number;
-  /** Null if unchanged since the last Ready that had one. */
+  /** Null if the hard state has not changed since the last Ready. */
   hardState: HardState | null;
   /** In order of index, without gaps. */
   entries: readonly Entry[];

@@ -8,7 +8,7 @@ import type { Progress } from './progress.js';
 import { ProgressState } from './status.js';
 import { NONE } from './types.js';
 
-/** Bytes of entries up to which a probe is repeated with them. */
+/** A repeated probe carries its entries only if they total at most this many bytes. */
 const SMALL_PROBE_BYTES = 1024;
 /** Most entries that are held back from one member. */
 const HELD_ENTRIES_MAX = 64;
@@ -39,7 +39,7 @@ export function hasUnsent(r: Core): boolean {
 
 /**
  * Sends one append, or a snapshot if the log no longer has what `p` needs.
- * @param evenIfEmpty sends an append without entries or news, to get a response
+ * @param evenIfEmpty sends an append even without new entries or a new commit index, to get a response
  * @returns true if a message was sent
  */
 function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): boolean {
@@ -54,14 +54,15 @@ function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): bo
   if (isReplicatedLazily(r, p)) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
   if (hasEntries) return sendAppend(r, p);
   if (p.sentCommit >= r.log.committed) return false;
-  // A probe needs its response, and a leader that leaves must learn who knows of the change.
+  // Announce the commit index. Ask for a response only in a probe, or during a change of members or leader: a leader that leaves must learn
+  // which members know of the change.
   return sendAppend(r, p, { isNotice: p.state === ProgressState.Replicate && !r.isChanging });
 }
 
 /** Asks a member where its log is, in case an append or its response was lost. */
 export function nudge(r: Core, p: Progress): void {
   if (p.state === ProgressState.Probe && p.paused && !lacksLittle(r, p)) {
-    // On a slow link the first probe may still be on its way, and a copy for each heartbeat would saturate the link.
+    // Probe without entries. On a slow link the first probe may still be in flight, and a copy per heartbeat would saturate the link.
     sendAppend(r, p, { withEntries: false });
     return;
   }
@@ -76,7 +77,7 @@ function lacksLittle(r: Core, p: Progress): boolean {
   return bytes <= SMALL_PROBE_BYTES;
 }
 
-/** Whether `p` gets only what the quorum needs from it, since no client waits there. */
+/** Whether `p` gets only the entries that the quorum needs from it, since no client waits at that member. */
 function isReplicatedLazily(r: Core, p: Progress): boolean {
   if (!r.replicatesLazily || r.heldIsDue || !p.hasNoLocalClients || p.waiting > 0 || r.isChanging) return false;
   return p.state === ProgressState.Replicate && r.log.lastIndex - p.sentCommit <= HELD_ENTRIES_MAX;
@@ -120,7 +121,7 @@ function entriesFor(r: Core, p: Progress): readonly Entry[] {
 }
 
 function maybeSendSnapshot(r: Core, p: Progress): boolean {
-  // A member that does not answer would not receive the data.
+  // Send no snapshot to an unresponsive member, which would not receive the data.
   if (!p.recentActive) return false;
   const s = r.config.snapshotSource();
   if (s === null) {
@@ -142,10 +143,10 @@ function maybeSendSnapshot(r: Core, p: Progress): boolean {
   return true;
 }
 
-/** @param round of reads to confirm; 0 for none */
+/** @param round the round of reads that the response confirms; 0 for none */
 export function sendHeartbeat(r: Core, p: Progress, round: number): void {
   const m = r.message(MessageKind.Heartbeat, p.id);
-  // The member may have no more than its match index.
+  // Cap the commit index, since the member may have no entries beyond its match index.
   m.commit = Math.min(p.match, r.log.committed);
   m.context = round;
   if (p.match >= p.owed) m.session = p.session;

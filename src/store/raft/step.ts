@@ -54,8 +54,8 @@ function maybeEnterTerm(r: Core, m: Message): boolean {
 }
 
 /**
- * Enters a candidate's term without restarting our election timer: only a leader's message or a granted vote does that
- * (paper 5.2). Otherwise a candidate with a shorter timeout and too old a log could keep us from campaigning for ever.
+ * Enters a candidate's term without restarting our election timer: only a leader's message or a granted vote restarts it (paper 5.2).
+ * Otherwise a candidate with a shorter timeout and an outdated log could keep us from campaigning for ever.
  */
 function enterTermOfCandidate(r: Core, term: number): void {
   const { role, electionElapsed, electionTimeout } = r;
@@ -66,8 +66,9 @@ function enterTermOfCandidate(r: Core, term: number): void {
 }
 
 /**
- * Enters the term of a member that has refused our pre-vote, and waits only half a timeout before we ask again. A member without
- * pre-vote may begin a new term at each timeout without telling us, if its configuration is outdated. We would always be too late.
+ * Enters the term of a member that has refused our pre-vote, and waits only half a timeout before we ask again. A member that has an
+ * outdated configuration and does not use pre-vote may begin a new term at each timeout without telling us. After a full timeout, our
+ * request would always be stale.
  */
 function enterTermOfRefusal(r: Core, term: number): void {
   r.becomeFollower(term, NONE);
@@ -77,13 +78,13 @@ function enterTermOfRefusal(r: Core, term: number): void {
 function respondToStale(r: Core, m: Message): void {
   r.trace?.(`ignores ${kindName(m)} from ${name(m.from)}: term ${m.term} < ${r.term}`);
   if (m.kind === MessageKind.PreVote || m.kind === MessageKind.Vote) {
-    // Tells the candidate our term. It may learn it from nobody else if its configuration is not ours yet.
+    // Tell the candidate our term. If its configuration differs from ours, no other member may tell it.
     const resp = r.message(m.kind === MessageKind.Vote ? MessageKind.VoteResp : MessageKind.PreVoteResp, m.from);
     resp.reject = true;
     r.send(resp);
   } else if (r.config.checkQuorum && (m.kind === MessageKind.App || m.kind === MessageKind.Heartbeat)) {
-    // Our term rose while we were partitioned, and the others ignore our vote requests while this leader lives. Telling
-    // it our term is the only way to meet in one.
+    // Tell the stale leader our term, which rose while we were partitioned. This is the only way to reach a common term, since the other
+    // members ignore our vote requests while that leader lives.
     r.send(r.message(MessageKind.AppResp, m.from));
   }
 }
@@ -120,7 +121,7 @@ function handle(r: Core, m: Message): void {
       handleTimeoutNow(r, m);
       return;
     case MessageKind.ReadIndex:
-      // A sender that is wrong about the leader finds the right one and retries.
+      // Only the leader serves the read. A sender that asked the wrong member finds the leader and retries.
       if (r.role === Role.Leader) {
         r.waits(m.from);
         leadRead(r, m.context, m.from);

@@ -9,8 +9,8 @@ export const Role = { Follower: 0, PreCandidate: 1, Candidate: 2, Leader: 3 } as
 export type Role = (typeof Role)[keyof typeof Role];
 
 /**
- * Outcome of a proposal. An accepted one is in the leader's log and may still be lost with its leadership; any other is
- * in no log.
+ * Outcome of a proposal. An accepted proposal is in the leader's log, and may still be lost if the leader changes. With any other outcome,
+ * the proposal is in no log.
  */
 export type ProposeResult =
   | 'accepted'
@@ -27,7 +27,7 @@ export type ProposeResult =
   /** Configuration changes only: no entry of this leader's term is committed yet. */
   | 'dropped-term-not-committed';
 
-/** Outcome of readIndex(). Only an accepted read is answered; retry others later with a new context. */
+/** Outcome of readIndex(). Only an accepted read is answered. Retry a refused read later, with a new context. */
 export type ReadIndexResult = 'accepted' | 'no-leader' | 'dropped-too-many';
 
 /** Outcome of transferLeadership(). A started transfer is abandoned after one election timeout. */
@@ -72,6 +72,6 @@ export interface SnapshotMeta {
 export interface OlderLog {
   /** @returns -1 unless the entries after `index` are kept for `id` */
   termAt(id: NodeId, index: number): number;
-  /** @returns the first of the entries `from` to `last`; none if they are not at hand: `Raft.replicate` is called later */
+  /** @returns the entries `from` to `last`, or a prefix. If they are not loaded yet, none: `Raft.replicate` is called later */
   read(id: NodeId, from: number, last: number, maxBytes: number): readonly Entry[];
 }
