@@ -9,8 +9,8 @@ import type { BackendError } from './errors.js';
  * writes all closed applies and their index to the store in one durable batch, so a crash leaves exactly the state at
  * some applied index. The WAL has the rest.
  *
- * Buffers passed in belong to the backend and must not change; returned buffers must not be changed. Callbacks never
- * run before the call that took them has returned.
+ * Buffers passed in belong to the backend and must not change, and returned buffers must not be changed. A callback never runs before the
+ * method that received it has returned.
  */
 export interface Backend {
   /** Index and term of the last closed apply; 0 in a new store. */
@@ -62,7 +62,7 @@ export interface Backend {
   peek(bucket: Bucket, key: Buffer): Buffer | null | undefined;
   /**
    * Reads rows as of this call, in the order of `keys`. Does not block.
-   * @param memory may be used for large values, since fresh pages cost the kernel more than the read that fills them
+   * @param memory a buffer that large values may be read into. Faulting in fresh pages costs the kernel more than the read itself
    */
   getMany(
     bucket: Bucket,
@@ -78,8 +78,8 @@ export interface Backend {
   /** Sets the ConfState, as part of the open apply. */
   setConfState(json: Buffer): void;
   /**
-   * Closes an apply, which consists of all writes since the last call. The index never goes back; it stays for local
-   * work (see endLocal).
+   * Closes an apply, which consists of all writes since the last call. The index never decreases, and stays the same for local work (see
+   * endLocal).
    */
   setApplied(index: number, term: number): void;
   /** Closes writes that this member made between applies, such as a slice of a compaction. Index and term stay. */
@@ -99,8 +99,7 @@ export interface Backend {
   defragment(cb?: (err: BackendError | null) => void): void;
 
   /**
-   * Pins the store at its flushedIndex once no flush is in flight; flush first for the newest state. The caller closes
-   * the pin.
+   * Pins the store at its flushedIndex once no flush is in flight. To pin the newest state, flush first. The caller closes the pin.
    */
   pin(cb: (err: BackendError | null, pin: BackendPin | null) => void): void;
 
@@ -109,7 +108,7 @@ export interface Backend {
 }
 
 export interface ScanOptions {
-  /** Lets the cursor overwrite the values of one call of `next` from the second call after it on. Keys stay valid. */
+  /** Lets the cursor reuse memory: the second call of `next` after a value was returned may overwrite that value. Keys stay valid. */
   readonly reuse?: boolean;
 }
 

@@ -1,7 +1,7 @@
 import type { KvBatch, Timers } from '../../../base/util/env.js';
 import type { RowList } from './layer.js';
 
-/** Limit of a slice in bytes, beside its limit in rows. */
+/** A slice ends at this many bytes, even if it has not reached its row limit. */
 const SLICE_BYTES = 1 << 20;
 
 /** Adds rows to a store's batch in slices, one per turn of the event loop, so that a large flush does not block it. */

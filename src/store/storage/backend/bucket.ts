@@ -5,7 +5,7 @@
 export const Bucket = {
   /** Maps a revision to an encoded KeyValue. The revision has 17 bytes (main, `_`, sub), and a tombstone has an extra byte `t`. */
   key: 1,
-  /** consistent_index, term and confState, all written by the backend itself; scheduledCompactRev and others. */
+  /** Holds consistent_index, term and confState, which the backend itself writes, and other rows such as scheduledCompactRev. */
   meta: 2,
   /** Maps an 8-byte big-endian id to an encoded leasepb.Lease. */
   lease: 3,
@@ -22,8 +22,8 @@ export const Bucket = {
 export type Bucket = (typeof Bucket)[keyof typeof Bucket];
 
 /**
- * Keel's own rows: counters and flush numbers. They are not part of etcd's schema, never exported and not counted in
- * sizes.
+ * Keel's own rows: counters, flush numbers and the catalog of value files. They are not part of etcd's schema, never exported and not
+ * counted in sizes.
  */
 export const PRIVATE_BUCKET = 0;
 

@@ -45,7 +45,7 @@ export const COUNTERS_ROW: Buffer = COUNTERS_KEY;
 /** Number rows have gte <= row key < lt. */
 export const NUMBERS_GTE: Buffer = Buffer.from([PRIVATE_BUCKET, 0x66]);
 export const NUMBERS_LT: Buffer = Buffer.from([PRIVATE_BUCKET, 0x67]);
-/** Range without rows: compacting it only makes LevelDB write its log's rows to a table. */
+/** An empty key range. Compacting it only makes LevelDB write the rows in its log to a table. */
 export const NOWHERE_GTE: Buffer = Buffer.from([0xff]);
 export const NOWHERE_LT: Buffer = Buffer.from([0xff, 0xff]);
 

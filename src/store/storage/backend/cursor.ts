@@ -9,8 +9,8 @@ import { CRC_BYTES, unsealed } from './row.js';
 type NextCallback = Parameters<BackendCursor['next']>[1];
 
 /**
- * Merges a scan of the store with the overlay's rows, both as of the cursor's creation: a snapshot of the store, a copy
- * of the overlay's range. An overlay row replaces the stored one; a deletion hides it.
+ * Merges a snapshot of the store with a copy of the overlay's rows, both taken when the cursor is created. An overlay row replaces the
+ * stored row, and a deletion hides the stored row.
  */
 export class MergeCursor implements BackendCursor {
   readonly #scan: KvScan;

@@ -20,7 +20,7 @@ export type BackendErrorCode =
   | 'ERR_STALE'
   | 'ERR_CLOSED';
 
-/** Backend codes by the store's. Unreadable or missing files of the store are damage, like a damaged row. */
+/** Maps the store's error codes to the backend's. An unreadable or missing file of the store is corruption, like a damaged row. */
 const CODES: ReadonlyMap<unknown, BackendErrorCode> = new Map([
   ['ERR_LOCKED', 'ERR_LOCKED'],
   ['ERR_CORRUPT', 'ERR_CORRUPT'],

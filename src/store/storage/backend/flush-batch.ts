@@ -14,7 +14,7 @@ export function startFlush(store: KvStore): KvBatch {
 
 /**
  * Adds the counters to a flush's rows and writes all of it as one synced batch.
- * @param before first flush number that is still stored: those from there to the counters' window are removed
+ * @param before the oldest flush number that is still stored. Number rows from there up to `counters.window` are removed
  */
 export function writeFlush(
   batch: KvBatch,

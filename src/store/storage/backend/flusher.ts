@@ -13,12 +13,12 @@ import type { BackendOptions } from './options.js';
 import type { Overlay } from './overlay.js';
 import { rowCrc } from './row.js';
 
-/** Bytes in LevelDB's log, and so in its memory, that are moved to a table after REST_MS without a flush. */
+/** Once LevelDB's log, and so its memtable, holds this many bytes, they are written to a table after REST_MS without a flush. */
 const REST_BYTES = 4 << 20;
 const REST_MS = 2000;
 /**
- * Once this many bytes of rows are waiting, a flush waits only a tenth of its usual time. Its fixed costs no longer matter then,
- * and rows that stay in memory for long are freed only by a full garbage collection.
+ * Once this many bytes of rows are waiting, a flush waits only a tenth of its usual time. The fixed costs of a flush no longer matter at
+ * that size, and rows that stay in memory for long are freed only by a full garbage collection.
  */
 const HURRY_BYTES = 256 << 10;
 const HURRY_PART = 1 / 10;
@@ -33,7 +33,7 @@ export interface AppliedState {
 
 /** Backend as its flusher sees it. */
 export interface FlusherOwner {
-  /** Whether an apply is open. Its rows must not be flushed without its end. */
+  /** Whether an apply is open. Its rows must not be flushed before the apply is closed. */
   isApplying(): boolean;
   state(): AppliedState;
   beforeFlush(index: number, proceed: IoCallback): void;
@@ -44,8 +44,8 @@ export interface FlusherOwner {
 }
 
 /**
- * Moves the rows of the overlay to the store: a while after an apply, or once there are many. At most one flush is in
- * flight. It is one synced batch, with the counters of the state that it makes durable.
+ * Moves the rows of the overlay to the store, a while after an apply or once the overlay is large. At most one flush is in flight. A flush
+ * is one synced batch, which includes the counters of the state that it makes durable.
  */
 export class Flusher {
   readonly commits = diskTimes();
@@ -62,7 +62,7 @@ export class Flusher {
   /** Last flush known to be in LevelDB's tables, not only in its log. */
   #tableFlush: number;
   #movingLog = false;
-  /** Bytes flushed since the log was last moved. */
+  /** Bytes flushed since we last made LevelDB write its log to a table. */
   #logBytes = 0;
   #restTimer: TimerHandle | null = null;
 
@@ -70,7 +70,7 @@ export class Flusher {
   #dirty = false;
   #wanted = false;
   #timer: TimerHandle | null = null;
-  /** The timer was set for many rows. */
+  /** Whether the flush timer was shortened because HURRY_BYTES of rows are waiting. */
   #isHurried = false;
   /** Callbacks for the end of the flush in flight, and of the next one. */
   #inFlightWaiters: Done[] = [];
@@ -99,17 +99,17 @@ export class Flusher {
     return this.#flushed;
   }
 
-  /** ConfState as of that flush. */
+  /** ConfState as of the last durable flush. */
   get flushedConfState(): Buffer | undefined {
     return this.#flushedConfState;
   }
 
-  /** Whether something was applied that no flush has taken. */
+  /** Whether there are closed applies that no flush has started to write. */
   get isDirty(): boolean {
     return this.#dirty;
   }
 
-  /** Error of the flush that failed. There is none after it. */
+  /** Error of the flush that failed, or null. No flush runs after a failure. */
   get failed(): BackendError | null {
     return this.#failed;
   }
@@ -174,7 +174,7 @@ export class Flusher {
     return waiters;
   }
 
-  /** Refuses further calls of `flush`. Those before it are still done. */
+  /** Refuses further calls of `flush`. Flushes that were requested earlier still run. */
   close(): void {
     this.#closed = true;
     this.#clearTimers();
@@ -282,8 +282,8 @@ export class Flusher {
   }
 
   /**
-   * Makes LevelDB write its log to a table once many flush numbers have accumulated: only numbers of flushes that are in
-   * tables can be removed. So does a rest after much writing, which frees memory and shortens the next start.
+   * Makes LevelDB write its log to a table once many number rows have accumulated, since a number row can be removed only when its flush is
+   * in a table. It does the same in an idle period after heavy writing, which frees memory and shortens the next start.
    */
   #maybeMoveLog(): void {
     const { flush, window } = this.#flushed;
@@ -304,7 +304,7 @@ export class Flusher {
     const store = this.#store;
     store.compactRange(NOWHERE_GTE, NOWHERE_LT, (err) => {
       this.#movingLog = false;
-      // A failure only keeps more numbers; a broken store fails at the next flush.
+      // Ignore a failure, which only keeps more number rows. A broken store fails at the next flush.
       if (err === null && store === this.#store) this.#tableFlush = flush;
     });
   }

@@ -14,7 +14,7 @@ export interface LayerRow {
 const ROW_MEMORY = 200;
 
 /**
- * Rows written since the last flush, or those of the flush in flight. The last write to a row wins.
+ * The rows written since the last flush began, or the rows of the flush in flight. The last write to a row wins.
  *
  * Revisions arrive in order and are appended to a run, which is searched by bisection. Rows out of order (deletions of
  * a compaction, small tables) are in a Map, sorted when a scan needs them.
@@ -104,7 +104,7 @@ export class Layer {
 /** Rows of one bucket for a flush. */
 export interface RowList {
   readonly count: number;
-  /** Adds a row to a store's batch. @returns its bytes */
+  /** Adds a row to a store's batch. @returns the row's size in bytes */
   addTo(position: number, batch: KvBatch): number;
 }
 
@@ -114,7 +114,7 @@ interface RestRow extends LayerRow {
 
 interface BucketRows {
   readonly run: Run;
-  /** Rows out of order; none is in `run` too. */
+  /** Rows that arrived out of order. None of them is also in `run`. */
   readonly rest: Map<string, RestRow>;
   /** `rest` sorted by key; null until a scan needs it. */
   sorted: RestRow[] | null;

@@ -110,7 +110,7 @@ function checked(store: ValueStore, counters: Counters): Loaded {
   return { store, counters, confState: conf === undefined ? undefined : unsealed(CONF_STATE_KEY, conf) };
 }
 
-/** Initializes an empty store with its first flush. Rows without counters are left over by a lost flush. */
+/** Initializes an empty store with its first flush. Fails if the store has rows without counters, which means that a flush was lost. */
 function createRows(store: ValueStore, cb: LoadCallback, fail: (what: unknown) => void): void {
   const scan = store.scan({ gte: Buffer.alloc(1), lt: bucketEnd(Bucket.cluster) });
   scan.next(1, (err, rows) => {

@@ -10,7 +10,7 @@ import { StoredBackend } from './stored-backend.js';
 type OpenCallback = (err: BackendError | null, backend: StoredBackend | null) => void;
 
 interface OpenOptions extends Partial<BackendOptions> {
-  /** Lowest index of a flush that the write-ahead log can repeat, should its values be missing (rewind.ts). Default: none. */
+  /** Lowest index of a flush that can be replayed from the WAL if the flush's values are missing (rewind.ts). Default: no flush can. */
   readonly replayFrom?: number;
 }
 
@@ -63,8 +63,8 @@ export function openBackend(
 }
 
 /**
- * Creates a backend in a new folder, with the rows that `fill` puts. Nothing is applied to it, and it has no file KEEL until
- * its `adopt`.
+ * Creates a backend in a new folder, with the rows that `fill` puts. Its applied index is 0, and the file KEEL is not written until `adopt`
+ * is called.
  * @param stateHash start of the running hash, which must be equal on members that start with the same rows
  */
 export function buildBackend(

@@ -4,15 +4,14 @@ import type { ValueOptions } from './values/value-store.js';
 export interface BackendOptions extends ValueOptions {
   /** A flush starts this many milliseconds after the first unflushed write. Default 100. */
   readonly flushMs: number;
-  /** Bytes in memory that start a flush earlier. Default 4 MiB. */
+  /** A flush starts before `flushMs` once this many unflushed bytes are in memory. Default 4 MiB. */
   readonly flushBytes: number;
   /** `full` is true once this many bytes are in memory. The default is 32 MiB, and the minimum is 2 * flushBytes. */
   readonly overlayBytesMax: number;
   /** Rows added to a batch in one turn of the event loop. Default 1000, about one millisecond. */
   readonly sliceRows: number;
   /**
-   * Flush numbers that may accumulate before the store writes its log to a table, so that they can be removed. Default
-   * 4096.
+   * Once this many number rows have accumulated, the store writes its log to a table, so that they can be removed. Default 4096.
    */
   readonly numbersMax: number;
   /** Expected owner of the folder, if known. */

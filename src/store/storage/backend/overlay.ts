@@ -12,7 +12,7 @@ export class Overlay {
     return this.#active.bytes + (this.#flushing === null ? 0 : this.#flushing.bytes);
   }
 
-  /** Approximate bytes that no flush has taken yet. */
+  /** Approximate bytes in the active layer, which no flush has started to write. */
   get activeBytes(): number {
     return this.#active.bytes;
   }
@@ -54,7 +54,7 @@ export class Overlay {
     this.#flushing = null;
   }
 
-  /** Drops the rows that no flush has taken. */
+  /** Drops the active layer. The rows of a flush in flight stay. */
   drop(): void {
     this.#active = new Layer();
   }

@@ -10,7 +10,7 @@ export type PinCounters = Pick<Counters, 'index' | 'term' | 'sizeInUse' | 'rowCo
 
 /**
  * Makes a pin of the snapshot of a store whose last flush has these counters.
- * @param onError called with any read error before the reader is
+ * @param onError gets any read error before the reader does
  */
 export function pinStore(
   snapshot: Pick<KvSnapshot, 'scan' | 'close'>,

@@ -7,18 +7,18 @@ interface Range {
   readonly store: ValueStore;
   readonly gte: Buffer;
   readonly lt: Buffer;
-  /** Estimate of the bytes that the compaction gives back, some of them before it needs room. */
+  /** Estimate of the bytes that the compaction frees. Some of them are freed before the compaction needs disk space. */
   readonly deadBytes: number;
-  /** Defragmentations that wait for this range. With any, no table may keep a deleted row. */
+  /** Defragmentations that wait for this range. If there are any, no table may keep a deleted row. */
   readonly purges: readonly IoCallback[];
 }
 
 const ALL_ROWS = { gte: Buffer.from([0]), lt: Buffer.from([0xff]), deadBytes: 0 };
 
 /**
- * Frees the space of deleted rows: first in the value files, which may leave LevelDB the room that it needs. LevelDB compacts
- * one range at a time: it has one thread for that, and further calls would only block threads of the pool. Ranges
- * requested meanwhile are merged into one.
+ * Frees the space of deleted rows. The value files come first, which may free the disk space that LevelDB needs. LevelDB compacts one range
+ * at a time: it has one compaction thread, and further calls would only block threads of the pool. Ranges requested meanwhile are merged
+ * into one.
  */
 export class Reclaimer {
   readonly #log: Logger;
@@ -27,7 +27,7 @@ export class Reclaimer {
   #busy = false;
   #next: Range | null = null;
   #deferred: Range | null = null;
-  /** Range that was asked for while each open snapshot kept its rows. */
+  /** For each open snapshot, the range that was reclaimed while the snapshot kept its deleted rows on disk. */
   readonly #holds = new Set<{ range: Range | null }>();
 
   constructor(log: Logger, checkRoom: (deadBytes: number) => Error | null) {
@@ -35,7 +35,10 @@ export class Reclaimer {
     this.#checkRoom = checkRoom;
   }
 
-  /** @param options a range that is not worth rewriting yet is merged into the next range that is rewritten. Value files never wait */
+  /**
+   * @param options unless `isWorthRewriting`, LevelDB compacts this range later, together with the next range that is worth rewriting.
+   *   Value files are collected at once in either case
+   */
   reclaim(store: ValueStore, gte: Buffer, lt: Buffer, deadBytes: number, options = { isWorthRewriting: true }): void {
     const range = merged(this.#deferred, { store, gte, lt, deadBytes, purges: [] });
     this.#deferred = options.isWorthRewriting ? null : range;
@@ -49,7 +52,7 @@ export class Reclaimer {
     store.purgeValues((err) => (err === null ? this.#run({ store, ...ALL_ROWS, purges: [cb] }) : cb(err)));
   }
 
-  /** Notes an open snapshot. @returns the function to call at its close, which repeats the work that it spoiled */
+  /** Registers an open snapshot. @returns the function to call at its close, which compacts the ranges reclaimed meanwhile again */
   hold(): () => void {
     const hold: { range: Range | null } = { range: null };
     this.#holds.add(hold);
@@ -85,7 +88,7 @@ export class Reclaimer {
   }
 }
 
-/** A range of a store that was replaced is dropped. */
+/** Returns a range that covers both ranges. Drops `earlier` if it belongs to a store that was replaced. */
 function merged(earlier: Range | null, range: Range): Range {
   if (earlier?.store !== range.store) return range;
   const { store, gte, lt } = range;

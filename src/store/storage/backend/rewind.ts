@@ -6,8 +6,8 @@ import { CATALOG_ROWS } from './values/catalog.js';
 import { valuePath } from './values/pointer.js';
 
 /**
- * In a copy of a running member, LevelDB's log may be newer than the value files, and point behind their ends. The store then goes
- * back to its last flush whose values are all there, and the write-ahead log brings the rest again.
+ * In a copy of a running member, LevelDB's log may be newer than the value files, and point past their ends. The store is then rewound to
+ * its last flush whose values are all present, and the later entries are replayed from the write-ahead log.
  * @param replayFrom lowest index of a flush that may be dropped
  */
 export function rewindToValues(env: Env, dir: string, replayFrom: number): Pick<KvOpenOptions, 'rewind'> {

@@ -8,12 +8,12 @@ import { BackendError } from './errors.js';
  *   key    | bucket, 1 byte | etcd's key bytes |
  *   value  | etcd's value bytes | CRC-32C over the stored key and the value, 4 bytes big-endian |
  *
- * The binding does not verify LevelDB's block checksums, so this one alone keeps damaged rows from clients. It covers
- * the key: a row found under another row's key fails too.
+ * The binding does not verify LevelDB's block checksums, so only this checksum keeps damaged rows from clients. It covers the key, so a
+ * value found under another row's key fails too.
  */
 export const CRC_BYTES = 4;
 
-/** Bytes of page element that etcd counts for each row. */
+/** Size of bbolt's page element, which etcd's database size includes for each row. */
 export const ROW_OVERHEAD = 16;
 /** Size of a new etcd database: five pages. */
 export const EMPTY_BYTES = 20480;
@@ -40,7 +40,7 @@ export function rowCrc(bucket: number, key: Buffer, value: Buffer): number {
   return update(update(BUCKET_CRCS[bucket]!, key, 0, key.length), value, 0, value.length);
 }
 
-/** Continues a running checksum over a row's key and value, of `bytes` together, given its rowCrc. Reads neither. */
+/** Continues a running checksum over a row's key and value from the row's rowCrc, without reading them. `bytes` is their total length. */
 export function continueCrc(running: number, bucket: number, crc: number, bytes: number): number {
   // The checksum is linear, so the contribution of the bucket's byte cancels out.
   return combine(running ^ BUCKET_CRCS[bucket]!, crc, bytes);
@@ -63,7 +63,7 @@ export function sealed(key: Buffer, value: Buffer): Buffer {
 }
 
 /**
- * Returns the value in a stored one as a view, after checking it.
+ * Verifies the checksum of a stored value, and returns a view of the value without the checksum.
  * @throws BackendError ERR_CORRUPT, naming bucket and key
  */
 export function unsealed(key: Buffer, stored: Buffer): Buffer {

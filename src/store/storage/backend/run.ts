@@ -14,8 +14,8 @@ const DELETED = 0xffff_ffff;
  *
  *   page | bucket, key | value | CRC || bucket, key | value | CRC || ...
  *
- * Bytes are copied here once, and flushed from here. The garbage collector sees pages, not rows: a row lives for a
- * tenth of a second, long enough to make it most expensive.
+ * A row is copied into a page once, and flushed from that page. The garbage collector sees pages, not rows. An object per row would live
+ * for about a tenth of a second, which is the most expensive lifetime to collect.
  */
 export class Run {
   count = 0;
@@ -114,7 +114,7 @@ export class Run {
     return length === DELETED ? null : this.#view(position, length);
   }
 
-  /** Adds a row to a store's batch. @returns its bytes */
+  /** Adds a row to a store's batch. @returns the row's size in bytes */
   addTo(position: number, batch: KvBatch): number {
     const row = position * WORDS;
     const at = this.#rows[row] as number;

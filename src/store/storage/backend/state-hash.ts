@@ -12,10 +12,9 @@ function heads(flag: number): readonly Buffer[] {
 }
 
 /**
- * Running CRC-32C over every row that applies have written or deleted since the first entry. Members that applied the
- * same entries have the same value, however the applies were grouped; after a difference they never match again until
- * one takes the other's state. Left out are local changes (slices of a compaction) and the values of leases, whose TTLs
- * depend on the member's own minimum.
+ * Running CRC-32C over every row that applies have written or deleted since the first entry. Members that applied the same entries have the
+ * same hash, however the applies were grouped. Once two members diverge, their hashes differ until one member installs the other's state.
+ * The hash leaves out local changes (slices of a compaction) and the values of leases, whose TTLs depend on the member's own minimum TTL.
  */
 export class StateHash {
   /** Hash as of the last closed apply. */
@@ -43,7 +42,7 @@ export class StateHash {
     this.open = crc32c(key, crc32c(head, this.open));
   }
 
-  /** @param local the open writes are this member's alone and do not count */
+  /** @param local the open writes are local to this member, and are left out of the hash */
   close(local: boolean): void {
     if (local) this.open = this.closed;
     else this.closed = this.open;

@@ -4,16 +4,16 @@ import type { Counters } from './counters.js';
 import { FORMAT, NOWHERE_GTE, NOWHERE_LT, putCounters } from './counters.js';
 import { CRC_BYTES, EMPTY_BYTES, rowBytes } from './row.js';
 
-/** Bytes of rows in one batch, each of which costs up to three fsyncs. */
+/** Bytes of rows in one batch. Each batch costs up to three fsyncs. */
 const BATCH_BYTES = 8 << 20;
-/** Limits of a bulk batch, which must fit a small container. Each of its rows takes some hundred bytes of the heap. */
+/** Limits of a bulk batch, which must fit in a small container's memory. Each row takes a few hundred bytes of the heap. */
 const BULK_BYTES = 2 << 20;
 const BULK_ROWS = 8000;
 const MEMORY_BYTES_FIRST = 16 << 10;
 
 /**
- * Fills an empty store with the rows of a snapshot, each key once. One batch is filled while the one before is written; the
- * two take turns in the same memory.
+ * Fills an empty store with the rows of a snapshot, each key once. One batch is filled while the previous batch is written, and the batches
+ * alternate between two buffers.
  */
 export class StoreBuilder {
   rowCount = 0;
@@ -37,7 +37,7 @@ export class StoreBuilder {
     this.#isBulk = isBulk;
   }
 
-  /** Adds a copy of a row. @param crc its rowCrc */
+  /** Adds a copy of a row. @param crc the row's checksum (rowCrc) */
   put(bucket: number, key: Buffer, value: Buffer, crc: number): void {
     const bytes = 1 + key.length + value.length + CRC_BYTES;
     if (this.#used + bytes > this.#memory.length) {
@@ -68,7 +68,7 @@ export class StoreBuilder {
     else this.#write(cb);
   }
 
-  /** Makes all rows durable, and then the counters, without which no store is opened. The store stays open. */
+  /** Makes all rows durable, and then the counters. A store without counters is refused at open. The store stays open. */
   finish(
     { index, term, stateHash }: { index: number; term: number; stateHash: number },
     cb: (err: Error | null, counters: Counters) => void,
@@ -82,7 +82,7 @@ export class StoreBuilder {
       putCounters(batch, counters, 1);
       batch.write({ sync: true }, (err) => cb(err, counters));
     };
-    // These batches are not numbered, so nobody would notice if LevelDB skipped one in a damaged log. Move them from the log to a table.
+    // Move the rows from LevelDB's log to a table. Their batches are not numbered, so a batch skipped in a damaged log would go unnoticed.
     const leaveLog = (): void => this.store.compactRange(NOWHERE_GTE, NOWHERE_LT, then(writeCounters));
     this.#write(then(() => this.#write(then(leaveLog))));
   }
@@ -101,7 +101,7 @@ export class StoreBuilder {
     this.#batchRows = 0;
     this.#used = 0;
     this.#isWriting = true;
-    // LevelDB may lose an unsynced batch and keep a later synced one.
+    // Sync every batch: LevelDB may lose an unsynced batch and keep a later synced one.
     batch.write({ sync: true }, (err) => {
       const onWritten = this.#onWritten;
       this.#failure ??= err;

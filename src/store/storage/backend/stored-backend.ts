@@ -30,9 +30,9 @@ const FIRST_KEY = Buffer.alloc(1);
 const PAST_KEYS = Buffer.from([0xff]);
 /** Bytes of tables that one step of LevelDB's compaction writes before it removes the old ones. */
 const TABLE_STEP_BYTES = 32 << 20;
-/** LevelDB rewrites the live rows of a range to free its dead ones. That waits until it costs at most this many bytes for each that it frees. */
+/** LevelDB frees a range's deleted rows by rewriting its live rows. We wait until it rewrites at most this many bytes per byte freed. */
 const REWRITTEN_PER_FREED_MAX = 8;
-/** Rewriting this much is always cheap. */
+/** Rewriting this many bytes is always cheap enough, however little it frees. */
 const REWRITTEN_BYTES_FREE = 1 << 20;
 
 /**
@@ -41,13 +41,13 @@ const REWRITTEN_BYTES_FREE = 1 << 20;
  *   put, del ──> active layer ──(freeze, between applies)──> flushing layer ──(one synced batch)──> store
  *   get      <── active, then flushing, then store
  *
- * The flusher decides when. The rows of a flush are readable from its layer until the batch is durable.
+ * The flusher decides when to freeze the active layer. The rows of a flush are readable from its layer until the batch is durable.
  */
 export class StoredBackend implements Backend {
   onFlushed: ((index: number, term: number) => void) | null = null;
   onError: ((err: BackendError) => void) | null = null;
   onDrain: (() => void) | null = null;
-  /** A flush writes nothing before `proceed` is called, which says that the WAL has the entries up to its index. */
+  /** Hook that calls `proceed` once the WAL has the entries up to the flush's index. The flush writes nothing before that call. */
   beforeFlush = (_index: number, proceed: IoCallback): void => proceed(null);
   readonly #timers: Timers;
   readonly #disk: Disk;
@@ -58,7 +58,7 @@ export class StoredBackend implements Backend {
 
   #store: ValueStore;
   #storeName: string;
-  /** Number of the newest store folder named here. */
+  /** Highest number that this backend has used in the name of a store folder, `db-<n>`. */
   #storeNumber: number;
   #owner: Owner | undefined;
   /** Whether the file KEEL is known to have the format that value files need. */
@@ -163,7 +163,7 @@ export class StoredBackend implements Backend {
 
   /**
    * Records the owner of the folder.
-   * @throws BackendError ERR_OWNER if it is another's
+   * @throws BackendError ERR_OWNER if the folder belongs to another member or cluster
    */
   adopt(owner: Owner): void {
     checkOwner(this.#dir, this.#owner, owner);
@@ -186,7 +186,7 @@ export class StoredBackend implements Backend {
     this.#written();
   }
 
-  /** Migrates a folder of format 1, before its first value file: one rename, after which earlier builds refuse it. */
+  /** Migrates a folder of format 1 with one rename, before its first value file is written. Earlier builds then refuse the folder. */
   #raiseFormat(): void {
     if (readKeelFile(this.#disk, this.#dir)?.format !== KEEL_FORMAT)
       writeKeelFile(this.#disk, this.#dir, { store: this.#storeName, owner: this.#owner });
@@ -234,8 +234,8 @@ export class StoredBackend implements Backend {
   }
 
   /**
-   * Reports the first damage to onError, before the reader gets the error: other rows may be damaged too, so the store
-   * must not be used any more. A read that fails otherwise (EIO) is left to the reader.
+   * Reports the first damage to onError, before the reader gets the error. Other rows may be damaged too, so the store must not be used any
+   * more. Any other read error, such as EIO, goes only to the reader.
    */
   readonly #reportDamage = (err: BackendError): BackendError => {
     if (err.code !== 'ERR_CORRUPT' || this.#damaged || this.#closing !== null) return err;
@@ -393,8 +393,8 @@ export class StoredBackend implements Backend {
   }
 
   /**
-   * LevelDB refuses all writes once a compaction has met a full disk, so none is begun that is likely to. One that frees
-   * much is tried: LevelDB begins with its newest tables, which can make room for the rest.
+   * Refuses a compaction that is likely to fill the disk, since LevelDB would then refuse all writes. A compaction that frees many bytes is
+   * still tried: LevelDB begins with its newest tables, which can free enough space for the other tables.
    */
   #checkRoom(deadBytes: number): BackendError | null {
     const needed = Math.min(TABLE_STEP_BYTES, this.#sizes.inUse - this.#store.liveBytes) - deadBytes;
@@ -415,7 +415,7 @@ export class StoredBackend implements Backend {
     this.shrink();
     const store = this.#store;
     this.#purge(store, (err) => {
-      // A snapshot has replaced the store meanwhile, and it has no deleted rows.
+      // A snapshot has replaced the store meanwhile, and the new store has no deleted rows.
       if (store !== this.#store) return cb(null);
       if (err === null && this.#repeatsPurge(store))
         this.#log.warn('a slow reader keeps deleted values on the disk; the defragmentation is repeated when it ends');
@@ -446,7 +446,7 @@ export class StoredBackend implements Backend {
     });
   }
 
-  /** Returns a new path for a store that replaceWith will take. */
+  /** Returns an unused folder path, in which the caller builds a store for replaceWith. */
   sidePath(): string {
     this.#storeNumber++;
     return `${this.#dir}/db-${this.#storeNumber}`;
@@ -458,9 +458,9 @@ export class StoredBackend implements Backend {
   }
 
   /**
-   * Replaces this backend's store with a complete, closed one in a folder of sidePath(). The overlay is dropped, so the
-   * new store's index must not be below appliedIndex. No write may come before the callback. Until then reads see the
-   * old state; open cursors and pins keep it. A crash leaves the old store or the new one.
+   * Replaces this backend's store with a complete, closed store in a folder of sidePath(). The overlay is dropped, so the new store's index
+   * must not be below appliedIndex. No write may come before the callback, and until then reads see the old state. Open cursors and pins
+   * keep the old state afterwards too. A crash leaves the old store or the new one.
    */
   replaceWith(path: string, cb: Done): void {
     this.#mustTakeWrites();

@@ -19,7 +19,7 @@ const SCAN_BYTES = 512 << 10;
 
 /**
  * Replaces pointers by their values.
- * @param onError gets a failed read of a value file, whose row is then empty. By default it is thrown
+ * @param onError gets the message of a failed read of a value file, and the row's value is then empty. By default the error is thrown
  */
 export function withValues(disk: Disk, dir: string, rows: StoredRows, onError?: (what: string) => void): StoredRows {
   return function* (gte, lt) {

@@ -16,9 +16,9 @@ const FIRST_PAGE = 2;
 const TXID = 1n;
 
 /**
- * Exports a pinned backend as a bbolt file in etcd's schema, in slices. There are two passes: `measure` finds the place
- * of each tree, since the first one names the root and the file's length; `next` then returns the pages in order. Only
- * one page per level of the current tree is in memory, and nothing is written to disk.
+ * Exports a pinned backend as a bbolt file in etcd's schema, in slices. There are two passes, since the file's first page names the root
+ * and the file's length. `measure` assigns the page ids of each tree, and `next` then returns the pages in order. Only one page per level
+ * of the current tree is in memory, and nothing is written to disk.
  *
  *   measure ── next ... next (null: the end)        close at any time; the end closes as well
  */

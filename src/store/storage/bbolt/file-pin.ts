@@ -6,7 +6,7 @@ import { BboltError } from './errors.js';
 import type { BboltReader, FileBucket } from './reader.js';
 import { bucketNumber, mustBeReadable } from './schema.js';
 
-/** Position in the log of the state in a file. etcd's leader names it in its MsgSnap. */
+/** Raft log position of the state in a database file. An etcd leader sends the position in its MsgSnap. */
 export interface FilePosition {
   readonly index: number;
   readonly term: number;
@@ -14,7 +14,7 @@ export interface FilePosition {
   readonly confState: Buffer;
 }
 
-/** Rows and bytes read in one turn, which blocks the member. */
+/** Maximum rows and bytes to read in one turn, since the reads block the event loop. */
 const SLICE_ROWS = 2000;
 const SLICE_BYTES = 1 << 20;
 

@@ -3,7 +3,7 @@ import type { BackendCursor, BackendError, Bucket } from '../backend/index.js';
 import { BUCKET_NAMES } from '../backend/index.js';
 import type { BboltReader, FileBucket } from './reader.js';
 
-/** Reading half of a backend over a file. The file must have been checked before, since reads here report no damage. */
+/** A backend's read methods over a bbolt file. The file must have been checked before, since these reads report no damage. */
 export class FileRows {
   readonly #buckets: ReadonlyMap<string, FileBucket>;
   readonly #timers: Timers;

@@ -25,7 +25,7 @@ export interface FileBucket {
   readonly name: string;
   /**
    * Iterates over the rows in key order, from the start at each call. Buffers are views of a page that stay valid.
-   * @param reuse lets the next row overwrite them
+   * @param reuse lets the next row overwrite the buffers of the current row
    */
   rows(reuse?: boolean): Generator<readonly [key: Buffer, value: Buffer]>;
 }
@@ -82,7 +82,7 @@ export class BboltReader {
   /**
    * Reads the whole file and checks that every page is valid, that none is used twice, and that free pages are not in
    * use.
-   * @param each called with every row, whose buffers the next overwrites
+   * @param each called with every row. The next row may overwrite the buffers
    * @throws BboltError ERR_CORRUPT, ERR_FORMAT
    */
   check(each: (bucket: string, key: Buffer, value: Buffer) => void = () => {}): void {
@@ -181,7 +181,7 @@ export class BboltReader {
       if (!pages.add(i)) throw corrupt(`page ${i}: multiple references`);
     }
     const length = (overflow + 1) * pageBytes;
-    // A branch is still in use while its leaves are read.
+    // Only leaves use the shared buffer, since a branch is still in use while its leaves are read.
     const own = header.readUInt16LE(8) === PageFlag.leaf ? memory : null;
     const page = overflow === 0 && own === memory ? header : this.#file.read(id * pageBytes, length, own?.of(length));
     if (page.length < length) throw corrupt(`page ${id}: the file is cut`);
@@ -209,7 +209,7 @@ export class BboltReader {
   }
 }
 
-/** Returns the valid meta of the newest transaction. If the first is damaged, the page size is unknown: try all. */
+/** Returns the valid meta of the newest transaction. If the first meta page is damaged, every possible page size is tried. */
 function openMeta(file: RandomRead): Meta {
   let failure: unknown = null;
   const metas: Meta[] = [];
@@ -266,7 +266,7 @@ function inOrder(id: number | 'inline', from: Buffer | null, key: Buffer, to: Bu
     throw corrupt(`page ${id}: key ${printable(key)} out of order`);
 }
 
-/** Memory for one leaf after the other. */
+/** A buffer that is reused for each leaf. */
 class LeafMemory {
   #buffer = Buffer.alloc(0);
 

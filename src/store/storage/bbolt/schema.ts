@@ -27,7 +27,7 @@ function uint(key: Buffer, at: number): number {
 }
 
 /**
- * Checks that a member can read a row, which would else stop it at its start.
+ * Checks that a member can read a row. An unreadable row would stop the member at its start.
  * @throws BboltError ERR_FORMAT
  */
 export function mustBeReadable(bucket: string, key: Buffer, value: Buffer): void {

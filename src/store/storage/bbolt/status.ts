@@ -39,7 +39,7 @@ export function fileStatus(reader: BboltReader): FileStatus {
 
 /**
  * Checks a file's pages and revisions in one pass.
- * @param each called with every row, whose buffers the next overwrites; `kv` is null outside of the bucket `key`
+ * @param each called with every row. The next row may overwrite the buffers. `kv` is null outside of the bucket `key`
  * @throws BboltError for a damaged page, else for the first damaged revision
  */
 export function checkFile(

@@ -13,7 +13,7 @@ import {
 
 /** Destination of a tree's pages. */
 export interface PageSink {
-  /** @returns id of the next free page, with room for that many bytes */
+  /** Allocates enough consecutive pages for `bytes`. @returns the id of the first page */
   take(bytes: number): number;
   /** Null in the first pass, which only assigns page ids. */
   readonly write: ((page: Buffer) => void) | null;
@@ -65,7 +65,7 @@ class Leaf {
     this.#used = end;
   }
 
-  /** Fills all of `out`. */
+  /** Encodes the leaf into `out`, and zeroes the unused bytes. */
   writeTo(out: Buffer, id: number, flags: number): void {
     const { count } = this;
     writeHeader(out, id, PageFlag.leaf, count, overflowOf(out));
@@ -89,7 +89,7 @@ class Leaf {
   }
 }
 
-/** Minimum of children in a branch. With one, a tree of very long keys would never reach a root. */
+/** Minimum number of children in a branch. With one child per branch, a tree of very long keys would never reach a root. */
 const CHILDREN_MIN = 2;
 
 /**
@@ -107,7 +107,7 @@ export class TreeWriter {
 
   /**
    * @param flags flags of every element: BUCKET_ELEMENT for a tree of buckets
-   * @param leafBytesMin size that every leaf but the last reaches, in overflow pages
+   * @param leafBytesMin minimum size in bytes of every leaf but the last. A leaf grows to this size with overflow pages
    */
   constructor(sink: PageSink, flags = 0, leafBytesMin = 0) {
     this.#sink = sink;

@@ -7,7 +7,7 @@ import { BUCKET_ELEMENT, KEY_BYTES_MAX, PAGE_BYTES } from './format.js';
 import type { PageSink } from './tree-writer.js';
 import { TreeWriter, treePagesMax } from './tree-writer.js';
 
-/** A row that differs in the file: another value, or null to leave it out. */
+/** A row that differs between the file and the store. `value` is the file's value, or null to leave the row out. */
 export interface RowEdit {
   readonly bucket: Bucket;
   readonly key: Buffer;
@@ -24,7 +24,7 @@ const ROWS_MAX = 512;
 const ROWS_FIRST = 32;
 /** If the store has at least this size, the first pass does not read the revisions. */
 const ESTIMATE_BYTES = 1 << 20;
-/** Size of the leaves of those revisions. Each wastes less than a page, which makes the estimate close. */
+/** Size of a leaf of revisions in such a large store. Each leaf wastes less than a page, which keeps the page estimate close. */
 const LEAF_BYTES = 256 << 10;
 
 const FIRST = Buffer.alloc(1);
@@ -40,8 +40,8 @@ const BUCKETS: readonly { name: Buffer; bucket: Bucket }[] = BUCKET_NAMES.map((n
   .sort((a, b) => a.name.compare(b.name));
 
 /**
- * Writes all buckets of a pinned backend to a page sink, one slice of rows per step. In a large store the first pass leaves
- * the revisions out, and reserves pages for them by the store's counters; the second fills up with free pages.
+ * Writes all buckets of a pinned backend to a page sink, one slice of rows per step. In a large store the first pass skips the revisions,
+ * and reserves pages for them from the store's counters. The second pass writes the unused reserved pages as free pages.
  */
 export class Walk {
   readonly #pin: BackendPin;
@@ -60,7 +60,7 @@ export class Walk {
   #unreadBytes: number;
   /** Pages for the revisions that are not written yet. Null in the first pass, and for a small store. */
   #reserved: number | null;
-  /** Result of the first pass, for the second. */
+  /** Number of pages that the first pass reserved for the revisions, to be passed to the second pass. */
   reserve: number | null = null;
   /** Page id of the tree of buckets, once the walk has ended. */
   root = 0;
@@ -179,7 +179,7 @@ function uncounted(): BboltError {
   return new BboltError('ERR_CORRUPT', 'snapshot: the store has more rows than it has counted');
 }
 
-/** Older versions took names of any length for users and roles. */
+/** Error for a key that is too long for bbolt. Older versions accepted user and role names of any length. */
 function tooLong(bucket: Buffer, key: Buffer): BboltError {
   const found = `${bucket} has a name of ${key.length} bytes that begins with ${JSON.stringify(key.toString('utf8', 0, 40))}`;
   return new BboltError('ERR_FORMAT', `snapshot: ${found}; the file allows ${KEY_BYTES_MAX}: delete that user or role`);

@@ -25,9 +25,8 @@ export function exportSnapshot(pin: BackendPin, timers: Timers, chunkBytes: numb
 }
 
 /**
- * Exports the rows of a pinned backend as chunks, pulled one by one. The stream ends with an error, not its end marker,
- * if number or size of the rows differ from the backend's counters: a store that silently lost rows must not pass on
- * the loss.
+ * Exports the rows of a pinned backend as chunks, pulled one by one. If the number or size of the rows differs from the backend's counters,
+ * the stream ends with an error and no end marker. A store that silently lost rows must not pass on the loss.
  */
 export class SnapshotExport {
   readonly #pin: BackendPin;
@@ -65,7 +64,7 @@ export class SnapshotExport {
     );
   }
 
-  /** Takes back the memory of a chunk that nobody reads any more. */
+  /** Returns a chunk's buffer for reuse. Nobody may read the chunk afterwards. */
   recycle(chunk: Buffer): void {
     this.#writer.recycle(chunk);
   }

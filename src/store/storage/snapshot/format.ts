@@ -46,7 +46,7 @@ export interface ChunkRow {
   readonly bucket: number;
   readonly key: Buffer;
   readonly value: Buffer;
-  /** Its rowCrc. */
+  /** The row's checksum (rowCrc). */
   readonly crc: number;
 }
 
@@ -67,8 +67,8 @@ export class ChunkWriter {
 
   /**
    * Copies a row into the unfinished chunk.
-   * @param crc its rowCrc
-   * @returns false if it does not fit: `endRows` makes room
+   * @param crc the row's checksum (rowCrc)
+   * @returns false if the row does not fit: call `endRows`, and add the row again
    */
   addRow(bucket: number, key: Buffer, value: Buffer, crc: number): boolean {
     const bytes = ROW_BYTES + key.length + value.length;
@@ -101,7 +101,7 @@ export class ChunkWriter {
     return out?.subarray(0, putUint32(out, this.#used, this.#crc)) ?? null;
   }
 
-  /** Takes back the memory of a chunk that nobody reads any more. */
+  /** Returns a chunk's buffer for reuse. Nobody may read the chunk afterwards. */
   recycle(chunk: Buffer): void {
     if (chunk[0] === ChunkType.rows && chunk.buffer.byteLength === this.#rowChunkBytes)
       this.#spare.push(Buffer.from(chunk.buffer));
@@ -127,7 +127,7 @@ export class ChunkReader {
   #number = 0;
 
   /**
-   * @returns the chunk's type and views of its payload and of the rows in that
+   * @returns the chunk's type, and views of its payload and its rows
    * @throws SnapshotError ERR_CORRUPT
    */
   read(chunk: Buffer): { type: number; payload: Buffer; rows: ChunkRow[] } {

@@ -40,7 +40,7 @@ export class SnapshotImport {
   #state: 'open' | 'complete' | 'installed' | 'aborted' = 'open';
 
   /**
-   * @param revisions is shown each row of the bucket `key`, in order; its error fails the import
+   * @param revisions receives each row of the bucket `key`, in order. If it throws, the import fails
    * @param options.isBulk writes small batches, which take less memory and more fsyncs
    */
   constructor(env: Env, backend: StoredBackend, revisions: RowListener | null = null, { isBulk = false } = {}) {

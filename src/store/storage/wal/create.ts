@@ -33,7 +33,7 @@ export interface Tail {
 /** Content of a new log's first records and mark. */
 export interface InitialContent {
   readonly metadata: Metadata;
-  /** Counter of the first mark; creation writes two, with this counter and the next. */
+  /** Counter of the first mark. Creation writes both slots, with this counter and the next. */
   readonly markCounter: number;
   /** Position of the state that the log continues; {0, 0} for a new member. */
   readonly from: WalPoint;
@@ -101,7 +101,7 @@ export function removeTemporary(disk: Disk, dir: string): void {
   for (const name of disk.list(dir)) if (isTemporary(name)) disk.unlink(pathIn(dir, name));
 }
 
-/** Fsyncs a folder and all above it, since their names may be new, even if an earlier process made them. */
+/** Fsyncs a folder and all its ancestors. Their directory entries may not be durable yet, even if an earlier process created them. */
 export function fsyncUpwards(disk: Disk, dir: string): void {
   disk.fsyncDir(dir);
   for (let above = dirname(dir); ; above = dirname(above)) {

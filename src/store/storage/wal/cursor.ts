@@ -14,9 +14,9 @@ const STEP_BYTES = 2 << 20;
 export interface WalRange {
   readonly from: number;
   readonly last: number;
-  /** Bytes of one call's entries; one always fits. */
+  /** Maximum bytes of entries that one call returns; one entry always fits. */
   readonly maxBytes: number;
-  /** Tells an entry from earlier ones of its index, which were overwritten but are still in the files. */
+  /** Returns the term of the current entry at `index`. Overwritten entries with that index are still in the files, and have other terms. */
   termAt(index: number): number;
 }
 
@@ -32,7 +32,7 @@ export class WalCursor {
   /** Running CRC before the record at #offset. */
   #crc = 0;
 
-  /** @param segments the log's own list, which changes */
+  /** @param segments the log's live list of segments, which changes as segments are added and released */
   constructor(disk: Disk, dir: string, segments: readonly SegmentName[]) {
     this.#disk = disk;
     this.#dir = dir;
@@ -40,7 +40,7 @@ export class WalCursor {
   }
 
   /**
-   * @returns the first entries of the range; none if they were not reached yet: call again
+   * @returns the first entries of the range. If the result is empty, the scan has not reached them yet: call again
    * @throws WalError, WireError or an IoError if they are gone or damaged
    */
   read({ from, last, maxBytes, termAt }: WalRange): Entry[] {
@@ -50,7 +50,7 @@ export class WalCursor {
     }
     const entries: Entry[] = [];
     let bytes = 0;
-    // A reader of an earlier call may hold the tail as it was before these entries were written.
+    // Use a new reader: the reader of an earlier call may have cached the tail before these entries were written.
     let reader = this.#reader();
     for (let read = 0; this.#next <= last && read < STEP_BYTES; ) {
       const found = reader.next();

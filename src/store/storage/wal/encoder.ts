@@ -24,7 +24,7 @@ export class WalEncoder {
   #from = 0;
   #chunks: Buffer[] = [];
   #bytes = 0;
-  /** term 10, vote 10, commit 10, and their tags */
+  /** Scratch buffer for a hard state: up to 10 bytes each for term, vote and commit, plus their three tags. */
   readonly #state = Buffer.alloc(33);
   #vote = 0n;
   #voteVarint: Buffer = Buffer.from([0]);

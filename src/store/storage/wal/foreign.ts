@@ -10,7 +10,7 @@ import type { SegmentReader } from './segment-reader.js';
 
 const SECTOR_BYTES = 512;
 
-/** Takes the records of a log in their order. A WireError that it throws counts as damage of the record. */
+/** Receives the records of a log in order. If a method throws a WireError, the record is treated as damaged. */
 export interface LogVisitor {
   entry?(entry: Entry): void;
   hardState?(hardState: HardState): void;
@@ -18,8 +18,8 @@ export interface LogVisitor {
 }
 
 /**
- * Passes on the entries, hard states and snapshot records of the newest segments that follow each other. The only damage that it
- * accepts is an interrupted last write. Any other may hide a vote or an acknowledged entry.
+ * Passes the entries, hard states and snapshot records of the newest consecutive segments to `visitor`. The only damage that is tolerated
+ * is an interrupted last write. Any other damage may hide a vote or an acknowledged entry.
  * @throws WalError
  */
 export function scanForeignLog(disk: Disk, dir: string, visitor: LogVisitor): Metadata {
@@ -61,7 +61,7 @@ function visit(visitor: LogVisitor, type: number, data: Buffer): string | null {
   return null;
 }
 
-/** Whether the frame at the reader's offset was written up to a sector's border, and nothing after that. */
+/** Whether the frame at the reader's offset was written up to a sector boundary, and nothing after that boundary. */
 function endsInInterruptedWrite(disk: Disk, reader: SegmentReader): boolean {
   const { path, offset, size } = reader;
   const isBlankFrom = (at: number): boolean => reader.nonZeroBehind(at, size) < 0;
@@ -69,9 +69,11 @@ function endsInInterruptedWrite(disk: Disk, reader: SegmentReader): boolean {
   if (size - offset < WORD_BYTES) return true;
   const recordBytes = disk.read(path, offset, WORD_BYTES).readUIntLE(0, 6);
   const end = offset + WORD_BYTES + recordBytes + paddingOf(recordBytes);
-  // The write was enlarging a full file. A damaged length in a file with room left also points beyond its end.
+  // A frame past the end of the file is torn only if the write was extending a full file. If the file has room left, the frame's length is
+  // damaged.
   if (end > size) return !isBlankFrom(Math.max(offset, size - SECTOR_BYTES));
-  // A frame that fails only by its CRC has a header that confirms its length. Of another, at most the header was written.
+  // If a frame fails only its CRC, its header confirms its length, and the write may have stopped in its last sector. With any other
+  // damage, the write must have stopped within the header.
   const border = borderBefore(reader.reason === CRC_MISMATCH ? end : Math.min(end, offset + OVERHEAD_BYTES_MAX));
   return border > offset && isBlankFrom(border);
 }

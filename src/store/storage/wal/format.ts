@@ -41,8 +41,8 @@ export function isTemporary(name: string): boolean {
 }
 
 /**
- * Size of a frame's length word. The record follows, then zeros to a multiple of 8; the word's top byte holds their
- * count.
+ * Size of a frame's length word. The record follows, padded with zeros to a multiple of 8. The word's top byte holds the number of padding
+ * bytes.
  */
 export const WORD_BYTES = 8;
 /** Upper bound of a frame's bytes besides data: word, three tags, type, CRC, length, padding. */
@@ -61,7 +61,7 @@ export const TAG_TYPE = 0x08;
 export const TAG_CRC = 0x10;
 export const TAG_DATA = 0x1a;
 
-/** Joins with a slash, which every system takes. On Windows `join` makes backslashes, which the simulated disk does not. */
+/** Joins with a slash, which works on every OS. On Windows `path.join` uses backslashes, which the simulated disk does not accept. */
 export function pathIn(dir: string, name: string): string {
   return `${dir}/${name}`;
 }

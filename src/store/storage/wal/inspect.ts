@@ -1,4 +1,4 @@
-/** Questions about a log that may be damaged or incomplete. Nothing here writes. */
+/** Inspects a log that may be damaged or incomplete. Nothing here writes. */
 import { crc32c } from '../../../base/util/crc32c.js';
 import type { Disk } from '../../../base/util/env.js';
 import type { Entry, WalSnapshot } from '../../../base/wire/index.js';
@@ -19,9 +19,9 @@ import { SegmentReader } from './segment-reader.js';
 export interface LoggedMembers {
   /** Configuration of the newest snapshot record that has one. */
   readonly confState: NonNullable<WalSnapshot['confState']> | null;
-  /** Configuration changes after that record, committed or not. */
+  /** Configuration changes after the snapshot record of `confState`, committed or not. */
   readonly changes: readonly Entry[];
-  /** Whether nothing is missing between the first entry or that record, and the end of the last segment. */
+  /** Whether the log is complete from entry 1, or from the snapshot record of `confState`, to the end of the last segment. */
   readonly isWhole: boolean;
 }
 
@@ -67,11 +67,11 @@ function readRecords(reader: SegmentReader, add: (type: number, data: Buffer) =>
 }
 
 /**
- * Recognizes a log that was copied before its mark, while the member wrote: all records are sound, and the last one ends before
- * the mark. A disk that has lost its last writes leaves the same picture.
+ * Recognizes a log that was copied before its mark while the member was writing: all records are sound, and the last record ends before the
+ * mark. A disk that has lost its last writes looks the same.
  *
- * A copy may also lack the segment that was begun meanwhile, or have later bytes behind a stretch of zeros. A deleted segment or a
- * lost write in the middle looks like that too, so these count only if the store has applied nothing beyond the log's end.
+ * A copy may also lack the segment that was begun meanwhile, or have later bytes after a stretch of zeros. A deleted segment or a lost
+ * write in the middle looks the same, so such a log is accepted only if the store has applied nothing beyond the log's end.
  * @param applied index of the store; 0 if it is unknown
  * @returns the index of the log's last entry; null if the log is not such a copy
  */

@@ -8,7 +8,7 @@ import type { HardState, Metadata } from '../../../base/wire/index.js';
  *
  *   byte  0  "KEELSYNC"
  *         8  version 2, u32      12  flags, u32: bit 0 = uncertain
- *        16  counter, u64: the readable slot with the higher one counts; slot = counter % 2
+ *        16  counter, u64: the readable slot with the higher counter wins; slot = counter % 2
  *        24  sequence of the segment, u64
  *        32  offset, u64: the records before it had been synced
  *        40  the running CRC there, u32

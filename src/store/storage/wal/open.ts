@@ -14,10 +14,10 @@ import type { WalCut, WalPoint } from './types.js';
 /** Older segments are read for lagging members only up to this many bytes, because a member keeps no more in memory. */
 const EARLIER_BYTES = 64_000_000;
 
-/** Bytes behind the end of a log with a mark that are searched for a torn write. Reading a whole empty segment takes 70 ms. */
+/** Bytes past the end of the log to search for a torn write, if there is a mark. Reading a whole empty segment takes 70 ms. */
 const TORN_BYTES = 1 << 20;
 
-/** A log that was read, with its tail repaired, ready for appends. */
+/** Result of reading a log. A torn tail is only reported, in `cut`, and `Wal.open` repairs it. */
 export interface Found {
   readonly metadata: Metadata;
   readonly metadataBytes: Buffer;
@@ -34,8 +34,7 @@ export interface Found {
 }
 
 /**
- * Reads a log and tells rot from a torn tail by the mark (DESIGN.md, "Opening"). Its only write is the repair of a torn
- * tail, which is not synced here.
+ * Reads a log, and uses the mark to tell rot from a torn tail (DESIGN.md, "Opening"). It writes nothing: `Wal.open` repairs a torn tail.
  *
  * Example: frames begin at bytes 400, 480 and 560, and the one at 480 fails its CRC.
  *
@@ -82,7 +81,7 @@ export function readLogWith(
   const tail = log.read(last);
   let cut = tail.reason === '' ? null : { file: tail.path, offset: tail.offset, reason: tail.reason };
   if (cut === null) {
-    // With a mark the finding is only logged: the tail is zeroed in any case.
+    // Look for stray bytes past the end. With a mark, a short search is enough: they are only logged, and the tail is zeroed in any case.
     const at = tail.nonZeroBehind(tail.offset, mark === null ? tail.size : TORN_BYTES);
     if (at >= 0) cut = { file: tail.path, offset: tail.offset, reason: `the log ends, but byte ${at} is not zero` };
   }
@@ -240,7 +239,7 @@ export class LogReader {
   }
 
   /**
-   * Compares the running CRC with the mark's. A mark inside a frame fails later, when the end of the log is checked.
+   * Compares the running CRC with the mark's CRC, if the reader is exactly at the mark. `readLogWith` checks that the log reaches the mark.
    */
   #atMark(reader: SegmentReader, mark: SyncMark): void {
     if (reader.offset === mark.offset && this.crc !== mark.crc) {

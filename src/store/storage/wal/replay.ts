@@ -19,7 +19,7 @@ export class Replay {
   readonly #from: WalPoint;
   /** `entries[i].index == from.index + 1 + i` */
   readonly entries: Entry[] = [];
-  /** The newest entries up to from.index, without gaps, the last at from.index; at most `keep` of them at the end. */
+  /** Consecutive entries that end at from.index. After `settle` there are at most `keep` of them. */
   readonly older: Entry[] = [];
   readonly #keep: number;
   /** Bytes of `older` above which its oldest entries are dropped. */
@@ -78,7 +78,7 @@ export class Replay {
     if (term < before) return `entry ${index} is of term ${term}, the one before it of ${before}`;
     const at = index - this.#from.index - 1;
     if (at >= 0) {
-      // After a gap entries have no place in the array; open() refuses such a log in any case.
+      // Skip entries after a gap, which have no position in the array. open() refuses such a log in any case.
       if (this.gap === 0) {
         if (this.entries.length > at) this.entries.length = at;
         this.entries.push(e);
@@ -139,10 +139,10 @@ export class Replay {
     const from = this.#from.index;
     if (index > this.lastIndex || this.#restored()) this.#restart(index, term);
     else if (index > from && this.gap === 0) {
-      // A snapshot with the term of our entry only marks a compaction; one of another term replaced the log.
+      // A snapshot with the same term as our entry only marks a compaction. A snapshot with another term has replaced the log.
       if (this.entries[index - from - 1]!.term !== term) this.#restart(index, term);
     } else if (index === from && this.#fromTerm !== term && this.#fromTerm !== 0) this.#restart(index, term);
-    // Entries that it replaced must not be kept for members that lag either.
+    // Also drop the `older` entries if the snapshot has replaced them: they must not be sent to members that lag.
     else if (this.older.some((e) => e.index === index && e.term !== term)) this.#restart(index, term);
     return null;
   }
@@ -167,8 +167,8 @@ export class Replay {
   }
 
   /**
-   * Ends the replay and decides whether the log continues from `from`. If a crash followed the swap to a leader's
-   * snapshot, the backend may be ahead of the log, or of another history than its uncommitted end. That end is dropped.
+   * Ends the replay and decides whether the log continues from `from`. After a crash that followed the swap to a leader's snapshot, the
+   * backend may be ahead of the log, or conflict with the log's uncommitted tail. That tail is then dropped.
    * @returns true if a snapshot record at `from` must be written, so that the log has no gap at later opens
    */
   settle(): boolean {
@@ -197,7 +197,7 @@ export function faultOf(e: Entry): string | null {
   return null;
 }
 
-/** @returns the hard state, or why the data are none */
+/** @returns the hard state, or the reason why the data is not a valid hard state */
 export function decodeState(data: Buffer): HardState | string {
   const r = new Reader(data);
   const hs: HardState = { term: 0, vote: 0n, commit: 0 };

@@ -16,7 +16,7 @@ export interface WalPromise {
 export interface WalOptions {
   /** Number of entries up to `from` that open() returns too. Default 0. */
   readonly keepEntries?: number;
-  /** Approximate bytes of those entries, at most. Default: no limit. */
+  /** Approximate limit on the total bytes of the `keepEntries` entries. Default: no limit. */
   readonly keepBytes?: number;
   /** Size in bytes at which a segment ends and the next begins. Default 64,000,000, as in etcd. */
   readonly segmentBytes?: number;
@@ -39,8 +39,8 @@ export interface WalContent {
   /** Member and cluster that own the log. */
   readonly metadata: Metadata;
   /**
-   * Last hard state written, or null. Its `commit` is clamped to from.index and the last index: it is not synced when
-   * it alone changes, so a crash may leave it behind the applied index.
+   * Last hard state written, or null. Its `commit` is clamped between from.index and the last index. A change of the commit index alone is
+   * not synced, so after a crash the stored value may be below the applied index.
    */
   readonly hardState: HardState | null;
   /** Entries without gaps, the first at `from.index + 1`. Their `wire` and `data` are views of larger buffers. */

@@ -92,8 +92,8 @@ export class Wal {
    * Creates a new log at `from` in place of one that is lost or was set aside. Term and vote come from its mark.
    * Acknowledged entries are lost, so the log is `uncertain` (WalOpened) until a leader has caught the member up.
    *
-   * A member that has voted for itself goes on to the next term. With that vote it would look like the only voter of its
-   * cluster, and could elect itself after a restart at an early entry, when the others were not added yet.
+   * A member that has voted for itself moves on to the next term, without a vote. With that vote it would look like the only voter of its
+   * cluster. It could then elect itself after a restart at an early entry, where the other members were not added yet.
    * @throws WalError ERR_WAL_EXISTS, or ERR_WAL_MISSING if the mark is unreadable; an IoError of the disk
    */
   static replace(disk: Disk, dir: string, from: WalPoint, options: WalOptions = {}): WalOpened<Wal> {
@@ -123,9 +123,9 @@ export class Wal {
   }
 
   /**
-   * Reads the log after `from`, repairs a torn tail, and makes everything that it returns durable. `from` is the
-   * backend's applied index and term; {0, 0} reads all. If the backend is ahead of the log, or of another history than
-   * its end, the log continues from the backend.
+   * Reads the log after `from`, repairs a torn tail, and makes everything that it returns durable. `from` is the backend's applied index
+   * and term; {0, 0} reads the whole log. If the backend is ahead of the log or conflicts with the log's tail, the log continues from
+   * `from`.
    * @throws WalError ERR_WAL_MISSING, ERR_WAL_ROT, ERR_WAL_GAP; an IoError of the disk
    */
   static open(disk: Disk, dir: string, from: WalPoint, options: WalOptions = {}): WalOpened<Wal> {
@@ -155,7 +155,7 @@ export class Wal {
     rewrite(disk, file, known, offset);
     file.syncSync();
     fsyncUpwards(disk, dir);
-    // Record `uncertain` durably before the repair: a crash after it would leave no trace of the truncation.
+    // Record `uncertain` durably before the repair. Otherwise a crash after the repair would leave no trace of the truncation.
     if (found.uncertain) {
       setMark();
       disk.fsyncDir(dirname(markFile));
@@ -178,7 +178,7 @@ export class Wal {
     setMark();
     disk.fsyncDir(dirname(markFile));
 
-    // Pairs with the check in `save`: the entries continue the backend's, up to the index that the next one follows.
+    // The entries must run from the backend's index to the log's last index, against which `save` checks the next entry.
     assert(
       replay.lastIndex === from.index + replay.entries.length,
       'wal: the entries read do not reach the last index',
@@ -239,7 +239,7 @@ export class Wal {
   /** Number of #segments that are durable with their names. */
   #settledSegments: number;
   #hardState: HardState | null;
-  /** Newer than #hardState by its commit index alone, and not written yet; else null. */
+  /** Unwritten hard state that differs from #hardState only in its commit index, or null. */
   #deferred: HardState | null = null;
   /** Index of the newest entry, or of a snapshot that replaced the log. */
   #lastIndex: number;
@@ -282,8 +282,8 @@ export class Wal {
    * Appends entries and then the hard state in one write. An entry may replace one of the same index; it also removes
    * all after that. The entries' bytes must not change before the callback.
    * @param hardState null: unchanged
-   * @param sync must be true if entries, term or vote changed: the callback then means durable. False: handed to the
-   *   system.
+   * @param sync must be true if entries, term or vote changed. If true, the callback runs once the write is durable. If false, it runs once
+   *   the OS has the write
    */
   save(hardState: HardState | null, entries: readonly Entry[], { sync }: { sync: boolean }, cb: IoCallback): void {
     if (this.#refuse(cb)) return;
@@ -302,7 +302,7 @@ export class Wal {
         this.#lastIndex = entry.index;
       }
       if (state !== null) {
-        // Replay would refuse it as damage at the next start.
+        // Replay would refuse a lower term as damage at the next start.
         assert(state.term >= (this.#hardState?.term ?? 0), 'wal: the term of the hard state goes back');
         encoder.hardState(state);
         promised = this.#promises(state);
@@ -338,16 +338,16 @@ export class Wal {
   }
 
   /**
-   * Records that the state is durable elsewhere up to `snapshot.index`, so that older entries may be released. Synced.
-   * An index after the log's end, or of another term than the entry there, replaces the log: save the state first, then
-   * this, then a hard state with that commit.
+   * Writes and syncs a record that the state is durable elsewhere up to `snapshot.index`, so that older entries may be released. A snapshot
+   * replaces the log if it is past the log's end, or if its term differs from the entry's at its index. In that case save the state first,
+   * then call this method, then save a hard state with that commit index.
    * @param replaces the log continues at `snapshot.index + 1`; later entries are dropped
    */
   saveSnapshot(snapshot: WalSnapshot, cb: IoCallback, replaces = false): void {
     if (this.#refuse(cb)) return;
     const bytes = WalSnapshotCodec.encode(snapshot);
     this.#encoder.begin(WalEncoder.room(bytes.length) + WalEncoder.stateRoom);
-    // etcd ignores a snapshot record whose index is above the commit of the hard state before it.
+    // Write the deferred hard state first: etcd ignores a snapshot record above the commit index of the preceding hard state.
     this.#takeDeferred();
     this.#encoder.record(WalRecordType.SNAPSHOT, bytes);
     if (replaces || snapshot.index > this.#lastIndex) this.#lastIndex = snapshot.index;
@@ -425,7 +425,7 @@ export class Wal {
   #refuse(cb: IoCallback): boolean {
     if (this.#failed === null && !this.#closed) return false;
     assert(!this.#closed, 'wal: used after close');
-    // Keep the order of callbacks; #onDone passes the log's error whatever this operation returns.
+    // Queue the callback to keep the call order. #onDone passes it the log's error, whatever this operation returns.
     this.#expect(cb);
     this.#file.flushed(this.#onDone);
     return true;
@@ -508,7 +508,7 @@ export class Wal {
   /** Creates and preallocates the next segment's file, so that a cut only writes its head and renames it. */
   #prepare(): void {
     try {
-      // etcd alternates between two names; ours are unique, as the rename of the last cut may still be queued.
+      // Use a unique name, since the rename of the last cut may still be queued. etcd alternates between two names.
       const path = pathIn(this.#dir, `${this.#sequence + 1}.tmp`);
       this.#next = this.#disk.open(path, { create: true });
       this.#next.truncate(this.#segmentBytes);
@@ -520,8 +520,8 @@ export class Wal {
   }
 
   /**
-   * Switches to the next segment. All steps are queued in this order, so that after a crash at any point the log is
-   * readable to where it was synced: end of the old segment, head of the new one, its name, the mark in it.
+   * Switches to the next segment. After a crash at any point, the log is readable up to where it was synced, because the steps are queued
+   * in this order: sync the old segment, sync the head of the new segment, rename it, and move the mark into it.
    */
   #cut(): void {
     if (this.#next === null) this.#prepare();

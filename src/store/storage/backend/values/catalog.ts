@@ -11,13 +11,13 @@ export interface ValueFile {
   /** Keys as latin1 strings, which sort as their bytes do. */
   readonly first: string;
   readonly last: string;
-  /** Bytes that pointers may refer to. A crash may leave more behind them. */
+  /** Length of the part of the file that pointers may refer to, in bytes. After a crash the file may be longer. */
   readonly size: number;
-  /** Bytes of deleted rows. They only say when a rewrite pays: what is kept is decided by the pointers. */
+  /** Bytes of deleted rows. This count only decides when to rewrite the file. The pointers decide which values are kept. */
   readonly dead: number;
 }
 
-/** Rows of the catalog: the number of files at `gte`, then one for each file, all JSON. */
+/** Key range of the catalog. The row at `gte` holds the number of files, and one row for each file follows. All values are JSON. */
 export const CATALOG_ROWS: KvRange = {
   gte: Buffer.from([PRIVATE_BUCKET, 0x76]),
   lt: Buffer.from([PRIVATE_BUCKET, 0x77]),
@@ -48,7 +48,7 @@ export function putCatalog(batch: KvBatch, before: readonly ValueFile[], after: 
   if (after.length !== before.length) put(CATALOG_ROWS.gte, after.length);
 }
 
-/** Finds the position of the file whose range has a key, or -1. */
+/** Finds the position of the file whose key range contains `key`, or -1. */
 export function positionOf(files: readonly ValueFile[], key: string): number {
   let [low, high] = [0, files.length];
   while (low < high) {

@@ -9,7 +9,7 @@ import type { LiveValue, Rewrite } from './rewrite.js';
 import { bytesOf, copyValues, endOf, findValues } from './rewrite.js';
 import type { Cut, ValueFolder } from './value-folder.js';
 
-/** Time after which work is tried again that failed, or for which the disk had no room. */
+/** Delay before the retry of a run that failed or lacked disk space. */
 const RETRY_MS = 5000;
 /** A full file is copied in this many writes, by default of 4 MiB. */
 const WRITES_PER_FILE = 16;
@@ -19,7 +19,7 @@ const BLOCK_BYTES = 4096;
 /** A store as its collector sees it. */
 export interface CollectorOwner {
   files(): readonly ValueFile[];
-  /** Calls `choose` between two writes. The files that it returns take no further values. */
+  /** Calls `choose` between two writes. No further values are appended to the files that `choose` returns. */
   seal(choose: () => readonly ValueFile[], cb: IoCallback): void;
   /** Changes pointers and catalog durably. `target` is the file with the copies, or 0. */
   replace(rewrite: Rewrite, target: number, cb: (err: Error | null, cuts: readonly Cut[]) => void): void;
@@ -38,7 +38,7 @@ export class Collector {
   #isAsked = false;
   #isClosing = false;
   #retry: TimerHandle | null = null;
-  /** Whether the last run failed, and said so in the log. */
+  /** Whether the last run failed. Only the first of consecutive failures is logged. */
   #hasWarned = false;
   /** Callers that wait for the end of the run. */
   #waiting: IoCallback[] = [];
@@ -49,7 +49,7 @@ export class Collector {
   readonly #doubted = new Set<number>();
   /** Files that could not be rewritten for lack of disk space, since space was last freed. */
   readonly #stuck = new Set<number>();
-  /** Bytes that the catalog has given up, and that the folder still has. */
+  /** Files and file ends that were removed from the catalog, but are still on the disk. */
   #cuts: Cut[] = [];
 
   constructor(
@@ -99,14 +99,14 @@ export class Collector {
     let next: Plan | null = null;
     const choose = (): readonly ValueFile[] => {
       next = this.#plan();
-      // A sparse file that stays for a slow reader's sake must not grow any more.
+      // Seal the last file too if it is sparse: a slow reader may delay its rewrite, and it must not grow meanwhile.
       return [...(next?.sources ?? []), ...this.#owner.files().slice(-1).filter(isSparse)];
     };
     this.#owner.seal(choose, (err) => {
       if (err !== null) return this.#end(err);
       if (next !== null) return this.#collect(next);
       if (this.#purges.length > 0 && this.#doubted.size === 0) return this.#endPurges();
-      // The space of the last steps may make room for a copy, and more rows may be deleted by then.
+      // Free the space of the last steps, then plan again: a copy may fit now, and more rows may be deleted by then.
       if (this.#cuts.length > 0) return this.#free(this.#continue);
       if (this.#isAsked) return this.#step();
       this.#end(this.#stuck.size > 0 ? noRoom('to copy the values of a value file') : null);
@@ -120,7 +120,7 @@ export class Collector {
     this.#isAsked = false;
     if (this.#purges.length === 0 && this.#nextPurges.length > 0) {
       this.#purges = this.#nextPurges.splice(0);
-      // The catalog's count of dead bytes is a hint, so the rows of every file are looked at.
+      // Scan the rows of every file, since the catalog's count of dead bytes is only a hint.
       for (const { number } of files) this.#doubted.add(number);
     }
     const isHeld = (number: number) => this.#folder.isHeld(number);
@@ -128,7 +128,7 @@ export class Collector {
   }
 
   #collect(next: Plan): void {
-    // A copy may need the room that earlier steps have freed.
+    // Free the space of earlier steps first, since the copy may need it.
     if (this.#cuts.length > 0 && liveBytes(next.worst) > 0) return this.#free(this.#continue);
     const sources = this.#doubted.has(next.worst.number) && next.worst.dead === 0 ? [next.worst] : next.sources;
     findValues(this.#db, sources, (err, values) => {
@@ -145,8 +145,8 @@ export class Collector {
   }
 
   /**
-   * Makes of a plan a step that fits the disk. A file that cannot be copied whole is copied from its end, and cut behind the
-   * rest: a step then borrows its room only until the next.
+   * Turns a plan into a step that fits in the free disk space. If a file cannot be copied whole, its last values are copied and the file is
+   * truncated before them. Such a step needs its extra space only until the next step.
    * @returns null if there is nothing to write
    */
   #fit({ sources, worst, isMerge }: Plan, values: readonly LiveValue[]): Rewrite | null {
@@ -156,7 +156,7 @@ export class Collector {
     if (live === worst.size && this.#doubted.delete(worst.number)) return null;
     const cut = { sources: [worst], kept: own, moved: [] };
     if (!isMerge && live === end) return cut;
-    // Half of the free space is left to the log and to new values, and nearly all of it if a reader keeps the old file.
+    // Leave half of the free space to the log and to new values. Leave nearly all of it if a reader keeps an old file.
     const isHeld = sources.some(({ number }) => this.#folder.isHeld(number));
     const room = this.#folder.freeBytes / (isHeld ? 16 : 2) - BLOCK_BYTES;
     if (bytesOf(values) <= room) return { sources, kept: [], moved: values };
@@ -186,7 +186,7 @@ export class Collector {
     });
   }
 
-  /** Returns to the file system what the steps so far have given up. */
+  /** Deletes or truncates the files that the steps so far have made obsolete. */
   #free(cb: IoCallback): void {
     const cuts = this.#cuts;
     if (cuts.length === 0) return cb(null);
@@ -210,7 +210,7 @@ export class Collector {
     });
   }
 
-  /** A step that has failed must not keep the space of those before it: a full disk may be the reason. */
+  /** Ends the run. It frees the space of earlier steps even after a failure, since a full disk may be the cause. */
   #end(err: Error | null): void {
     this.#free(() => {
       const waiting = [...this.#purges.splice(0), ...this.#nextPurges.splice(0), ...this.#waiting.splice(0)];

@@ -2,7 +2,7 @@ import { assert } from '../../../../base/util/assert.js';
 import type { BulkFile, Disk } from '../../../../base/util/env.js';
 import { RingBuffer } from '../../../../base/util/ring-buffer.js';
 
-/** Value files that a store has open for reading. A flush and a rewrite each have one more open for writing. */
+/** Maximum number of value files that a store has open for reading. A flush and a rewrite each open one more file for writing. */
 export const OPEN_FILES_MAX = 32;
 
 type ReadCallback = Parameters<BulkFile['read']>[2];
@@ -22,7 +22,7 @@ interface OpenFile {
 /** Reads any number of files through a fixed number of descriptors. A read waits while all of them are busy. */
 export class OpenFiles {
   readonly #disk: Disk;
-  /** By path, the least recently used first. */
+  /** Open files by path, the least recently used first. */
   readonly #open = new Map<string, OpenFile>();
   readonly #waiting = new RingBuffer<Read>();
 
@@ -62,7 +62,7 @@ export class OpenFiles {
     }
   }
 
-  /** @returns null if the file is not open, and no other can be closed for it */
+  /** @returns null if the file is not open and all descriptors are busy with reads */
   #take(path: string): OpenFile | null {
     let open = this.#open.get(path);
     if (open === undefined) {

@@ -1,20 +1,20 @@
 import type { ValueFile } from './catalog.js';
 
-/** Files that a store may have, beside four for each full file's worth of bytes. */
+/** A store may have this many value files, plus four for every `fileBytes` of their total size. */
 const SPARE_FILES = 16;
 
 export interface PlanInput {
   readonly files: readonly ValueFile[];
   /** Size of a full file. */
   readonly fileBytes: number;
-  /** Files that must lose every deleted byte, for a defragmentation. */
+  /** Files from which a defragmentation must remove every deleted value. */
   readonly doubted: ReadonlySet<number>;
   /** Files that cannot be rewritten, because the disk has no room for a copy. */
   readonly stuck: ReadonlySet<number>;
   isHeld(number: number): boolean;
 }
 
-/** Neighbouring files that are to become one. If the disk has no room for that, `worst` alone is made smaller. */
+/** Neighbouring files to rewrite into one file. If the disk has no room for the copy, only `worst` is shrunk. */
 export interface Plan {
   readonly sources: readonly ValueFile[];
   readonly worst: ValueFile;
@@ -26,19 +26,19 @@ export function liveBytes({ size, dead }: ValueFile): number {
   return Math.max(0, size - dead);
 }
 
-/** Whether a third of a file is dead. Files so hold at most half as much again as their rows. */
+/** Whether at least a third of a file is dead. Rewriting such files keeps each file within 1.5 times the size of its live rows. */
 export function isSparse({ size, dead }: ValueFile): boolean {
   return 3 * dead >= size;
 }
 
 /**
- * Chooses the next files to work on: the one with the smallest fraction of live bytes, so that dead files, which need no copy,
- * go first. When no file is sparse but there are too many, it chooses the two smallest neighbours.
+ * Chooses the next files to rewrite. The file with the smallest fraction of live bytes goes first, which favours fully dead files, since
+ * they need no copy. When no file is sparse but there are too many files, it chooses the two smallest neighbours.
  * @returns null if the files are within their bounds
  */
 export function plan(input: PlanInput): Plan | null {
   const { files, doubted, stuck, isHeld } = input;
-  // A slow reader would keep the old file beside each copy. Waiting until two thirds are dead makes the copies shrink fast.
+  // A slow reader keeps the old file beside each copy, so rewrite a held file only when two thirds are dead. The copies then shrink fast.
   const pays = (file: ValueFile) => isSparse(file) && (3 * file.dead >= 2 * file.size || !isHeld(file.number));
   // A defragmentation does not wait for files that became sparse after it began.
   const isWanted = (file: ValueFile) =>
@@ -56,7 +56,7 @@ export function plan(input: PlanInput): Plan | null {
   return { sources: files.slice(at, to), worst, isMerge: false };
 }
 
-/** If there are more files than the bound allows, there must be two neighbours that are together smaller than half a full file. */
+/** Plans a merge if there are too many files. Two neighbours that total less than half a full file must then exist. */
 function planMerge(input: PlanInput): Plan | null {
   const { files, fileBytes, stuck } = input;
   const bytes = files.reduce((sum, { size }) => sum + size, 0);

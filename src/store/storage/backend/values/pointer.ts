@@ -5,8 +5,8 @@ import { crc32c } from '../../../../base/util/crc32c.js';
  *
  *   | file | offset | length | inverted CRC-32C over the row's key and these three |
  *
- * An ordinary row ends in the same checksum, not inverted (row.ts), so neither can be taken for the other. A damaged pointer
- * counts as an ordinary row, and fails that check.
+ * An ordinary row ends in the same checksum, not inverted (row.ts), so a row and a pointer cannot be confused. A damaged pointer is read as
+ * an ordinary row, and then fails the row's checksum.
  */
 export interface Pointer {
   readonly file: number;
@@ -25,7 +25,7 @@ export function encodePointer(key: Buffer, { file, offset, length }: Pointer): B
   return out;
 }
 
-/** @returns null for an ordinary row, or none */
+/** @returns null if the row is an ordinary row or does not exist */
 export function decodePointer(key: Buffer, stored: Buffer | undefined): Pointer | null {
   if (stored?.length !== FIELDS_BYTES + 4 || stored.readInt32BE(FIELDS_BYTES) !== checkOf(key, stored)) return null;
   return { file: stored.readUInt32BE(0), offset: stored.readUInt32BE(4), length: stored.readUInt32BE(8) };

@@ -1,6 +1,6 @@
 import type { Timers } from '../../../../base/util/env.js';
 
-/** How long the freeing of space waits for a reader. After that, it skips the files that this reader holds. */
+/** How long the collector waits for a reader. After that, the collector skips the files that this reader holds. */
 const READER_WAIT_MS = 1000;
 
 /** Readers that began while the store had the same value files. */
@@ -15,8 +15,8 @@ export interface Epoch {
 }
 
 /**
- * Tells who may still have pointers to a value file. A file is in use from one mark to another, and only the readers that
- * began between those marks keep it: a slow reader keeps nothing that was written to a newer file.
+ * Tracks which readers may still have pointers to a value file. A file is in use from one mark to another, and only the readers that began
+ * between those marks keep the file on disk. So a slow reader does not keep files that were created after it began.
  */
 export class Readers {
   /** Called when the last reader of a past epoch has ended. */
@@ -54,7 +54,7 @@ export class Readers {
     for (const check of [...this.#waiting]) check();
   }
 
-  /** Returns a number that is above the order of all readers so far, and at most that of all later ones. */
+  /** Begins a new epoch and returns its order, the mark. Earlier readers have a lower order, and later readers at least this order. */
   mark(): number {
     return this.#begin(false);
   }

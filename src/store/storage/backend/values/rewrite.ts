@@ -15,7 +15,7 @@ export interface LiveValue extends Pointer {
   readonly stored: Buffer;
 }
 
-/** A change of neighbouring files. Each value that a row points to is kept or moved, and all other bytes are given up. */
+/** A rewrite of neighbouring files. Each value that a row points to is kept or moved, and all other bytes are freed. */
 export interface Rewrite {
   readonly sources: readonly ValueFile[];
   /** Values that stay where they are, all in one file, which then ends with the last of them. */
@@ -28,7 +28,7 @@ export function bytesOf(values: readonly Pointer[]): number {
   return values.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** Returns the offset behind the last of a file's values. */
+/** Returns the offset at which the last of `values` ends in its file. */
 export function endOf(values: readonly Pointer[]): number {
   const last = values.at(-1);
   return last === undefined ? 0 : last.offset + last.length;
@@ -51,7 +51,7 @@ export function findValues(
         if (pointer === null || !numbers.has(pointer.file)) continue;
         const isInOrder = values.at(-1)?.file !== pointer.file || endOf(values) <= pointer.offset;
         assert(isInOrder, () => `value file ${pointer.file} is out of order at row ${key.toString('hex')}`);
-        // A scan's rows may share their memory with many others.
+        // Copy key and pointer, since a scanned row may share its buffer with many other rows.
         values.push({ ...pointer, key: Buffer.from(key), stored: Buffer.from(stored) });
       }
       if (err === null && rows.length > 0) return more();
@@ -62,9 +62,9 @@ export function findValues(
 }
 
 /**
- * Copies at least one value to an empty file, with the checksums and unchecked: damage stays as plain as it was.
- * @param memoryBytes bytes from which it reads no further value before it writes
- * @param stopped asked between writes; its error ends the copy
+ * Copies one or more values to an empty file. Their checksums are copied without being verified, so damage remains detectable.
+ * @param memoryBytes once this many bytes are read, they are written before the next value is read
+ * @param stopped called between writes; if it returns an error, the copy ends with that error
  */
 export function copyValues(
   folder: ValueFolder,

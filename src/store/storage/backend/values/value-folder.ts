@@ -22,10 +22,10 @@ export function discardStore(disk: Disk, dir: string, cb: () => void = () => {})
   next();
 }
 
-/** The end of a file, or with a size of 0 the whole file, to which no row points any more. */
+/** The end of a file that no row points to any more. With a size of 0, the whole file is obsolete. */
 export interface Cut {
   readonly number: number;
-  /** Bytes that stay. */
+  /** Size of the file after the cut, in bytes. */
   readonly size: number;
   /** Readers that began at or after this mark have no pointer to the part that is cut off. */
   readonly until: number;
@@ -36,14 +36,14 @@ interface FileState {
   size: number;
   /** Readers that began at or after this mark may have pointers to the file. */
   since: number;
-  /** Open while the file takes values. */
+  /** Open while values can be appended to the file. */
   writer: BulkFile | null;
 }
 
-/** Value files in a store's folder. Bytes that are given up stay until the readers that may have pointers to them are done. */
+/** Value files in a store's folder. Obsolete bytes stay on disk until the readers that may have pointers to them have ended. */
 export class ValueFolder {
   readonly readers: Readers;
-  /** Called when a reader has ended that `isHeld` counted. */
+  /** Called when a long-lived reader has ended, so that `isHeld` may have become false for some files. */
   onReleased: () => void = () => {};
   readonly #disk: Disk;
   readonly #timers: Timers;
@@ -81,14 +81,14 @@ export class ValueFolder {
     return this.#disk.free(this.#dir);
   }
 
-  /** Removes the files, and the ends of files, that a crash has left behind, unfinished or given up. */
+  /** Removes the unfinished or obsolete files and file ends that a crash has left behind. */
   keepOnly(files: readonly ValueFile[]): void {
     for (const number of this.#numbers()) if (!this.#files.has(number)) this.#disk.unlink(this.#path(number));
     const longer = files.filter(({ number, size }) => this.#files.get(number)!.size > size);
     this.retire(longer.map(({ number, size }) => ({ number, size, until: 0 })));
   }
 
-  /** Names a new file, which takes values until `seal`. No reader keeps it before `publish`. */
+  /** Creates a file and returns its number. Values can be appended until `seal`. No reader holds the file before `publish`. */
   create(): number {
     const number = ++this.#lastNumber;
     const writer = this.#disk.openBulk(this.#path(number));
@@ -146,7 +146,7 @@ export class ValueFolder {
       pending++;
       this.#open.read(this.#path(file), offset, into, (err, count) => {
         failure ??= err;
-        // A value that the file's end cuts short fails its checksum.
+        // A short read is no error here: the truncated value fails its checksum later.
         const bytes = count === into.length ? into : into.subarray(0, count);
         for (let i = first, at = 0; i < stop; i++) values[i] = bytes.subarray(at, (at += pointers[i]!.length));
         if (--pending === 0) cb(failure, failure === null ? values : []);
@@ -170,7 +170,7 @@ export class ValueFolder {
     this.#cutNext();
   }
 
-  /** Calls back, possibly at once, when all bytes that no reader keeps are back with the file system. */
+  /** Calls back, possibly at once, when all obsolete bytes that no reader holds have been freed. */
   whenCut(cb: () => void): void {
     if (this.#isCutting) this.#onCut.push(cb);
     else cb();

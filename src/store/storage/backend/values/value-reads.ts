@@ -50,7 +50,7 @@ export class ValueScan implements KvScan {
   readonly #timers: Timers;
   /** Memory of the last two steps, the older first; null if each step takes new memory. */
   readonly #memory: Buffer[] | null;
-  /** Rows that the store has given, and that were not passed on. */
+  /** Rows that were read from the store, but not yet returned to the caller. */
   #rest: KvRow[] = [];
   #closed = false;
 
@@ -68,7 +68,7 @@ export class ValueScan implements KvScan {
       this.#folder.readers.release(this.#epoch);
       cb(err, rows);
     };
-    // A reader that reuses memory reads on to the end, and pointers are small.
+    // Read ahead if the scan reuses memory: such a scan continues to the end, and pointers are small.
     const wanted = this.#memory === null ? n : Math.max(n, ROWS_AHEAD);
     if (this.#rest.length > 0) this.#timers.defer(() => this.#resolve(this.#rest, n, done));
     else this.#scan.next(wanted, (err, rows) => (err === null ? this.#resolve(rows, n, done) : done(err, [])));
@@ -100,7 +100,7 @@ export class ValueScan implements KvScan {
     this.#folder.read(found, resolved, this.#memoryFor(bytes));
   }
 
-  /** Fresh pages cost the kernel more than the read that fills them. */
+  /** Alternates between two buffers, since faulting in fresh pages costs the kernel more than the read that fills them. */
   #memoryFor(bytes: number): Buffer | undefined {
     if (this.#memory === null) return undefined;
     const old = this.#memory.length === 2 ? this.#memory.shift() : undefined;

@@ -25,13 +25,13 @@ import { ValueFolder } from './value-folder.js';
 import { getValues, ValueScan } from './value-reads.js';
 
 export interface ValueOptions {
-  /** Bytes of a revision's row from which it goes to a value file. Default 2 KiB. */
+  /** A revision's row of at least this many bytes is stored in a value file. Default 2 KiB. */
   readonly largeRowBytes: number;
   /** A new value file is begun when the current file reaches this size. The default is 64 MiB. */
   readonly valueFileBytes: number;
 }
 
-/** Large rows of one batch, which wait for its write. */
+/** Large rows of one batch, held until the batch is written. */
 interface LargeRows {
   puts: { readonly id: string; readonly value: Buffer }[];
   readonly deletions: { readonly id: string; readonly bytes: number }[];
@@ -49,13 +49,13 @@ export class ValueStore implements KvStore {
   readonly #options: ValueOptions;
   /** Catalog as of the last write. Replaced, never changed in place. */
   #files: readonly ValueFile[];
-  /** Whether the last file takes further rows. Not after a restart, so that no synced sector is written again. */
+  /** Whether rows may be appended to the last file. False after a restart, so that no synced sector is written again. */
   #appends = false;
-  /** Key of the last large row of any batch. A lower one stays in LevelDB. */
+  /** Key of the last large row of any batch. A large row without a higher key is stored in LevelDB. */
   #lastId: string;
-  /** Writes, one at a time; the first is running. */
+  /** Queue of writes, which run one at a time. The first is running. */
   readonly #writes: (() => void)[] = [];
-  /** A store that is only read, by an offline tool, frees no space. */
+  /** Space is freed only after the first write, so that an offline tool that only reads frees none. */
   #wasWritten = false;
   #failure: Error | null = null;
   #onIdle: (() => void) | null = null;
@@ -92,7 +92,7 @@ export class ValueStore implements KvStore {
     return this.#files.reduce((sum, file) => sum + liveBytes(file), 0);
   }
 
-  /** Removes files that the catalog does not have. For a store that has passed its checks. */
+  /** Removes files that are not in the catalog. Call it only after the store has passed its checks. */
   removeLeftovers(): void {
     this.#folder.keepOnly(this.#files);
   }
@@ -132,7 +132,7 @@ export class ValueStore implements KvStore {
     const batch = this.#store.newBatch(isBulk);
     const large: LargeRows = { puts: [], deletions: [] };
     const isLarge = (key: Buffer, bytes: number) => bytes >= this.#options.largeRowBytes && key[0] === Bucket.key;
-    // Pointers are added last, and must not undo a later change of their row.
+    // Drops a pending large put of this key. Pointers are added to the batch last, and would undo the later change of the row.
     const forget = (key: Buffer): void => {
       if (large.puts.length === 0 || key[0] !== Bucket.key) return;
       const id = key.toString('latin1');
@@ -160,7 +160,7 @@ export class ValueStore implements KvStore {
   }
 
   #write(batch: KvBatch, { puts, deletions }: LargeRows, options: { sync: boolean }, cb: SyncCallback): void {
-    // The last process may have ended before it had freed the space of its deletions.
+    // Collect at the first write: the previous process may have exited before it freed the space of its deletions.
     if (!this.#wasWritten) this.#collector.run();
     this.#wasWritten = true;
     if (puts.length === 0 && deletions.length === 0) return batch.write(options, cb);
@@ -190,7 +190,7 @@ export class ValueStore implements KvStore {
     this.#appends = true;
     const number = this.#folder.create();
     this.#folder.publish(number);
-    // There may be too many files now.
+    // Run the collector, since there may be too many files now.
     this.#collectIfWritten();
     return number;
   }
@@ -206,7 +206,7 @@ export class ValueStore implements KvStore {
     batch.write(options, cb);
   }
 
-  /** Runs a write when the earlier ones have ended. After a failure none runs: the catalog on disk is unknown. */
+  /** Runs a write when the earlier writes have ended. After a failure no write runs, since the catalog on disk is unknown. */
   #inTurn(write: (done: SyncCallback) => void, cb: SyncCallback): void {
     const done: SyncCallback = (err, diskMs) => {
       this.#failure ??= err;
@@ -235,7 +235,7 @@ export class ValueStore implements KvStore {
   }
 
   /**
-   * Calls back when the current readers have ended, if some of them have kept deleted rows through `purgeValues`.
+   * Calls back when the current readers have ended, if a slow reader among them kept `purgeValues` from freeing deleted rows.
    * @returns false, and never calls back, if there is no such reader
    */
   afterLateReaders(cb: () => void): boolean {
