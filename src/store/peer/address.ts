@@ -6,7 +6,7 @@ export function addressOf(url: string): string | null {
     : `${match[1] === 's' ? 'tls://' : ''}${match[2]}:${match[3]}`;
 }
 
-/** @returns the addresses of the valid URLs, beginning with number `first` and going round */
+/** @returns the addresses of the valid URLs, rotated so that the address at index `first` comes first */
 export function addressesOf(urls: readonly string[], first = 0): string[] {
   return rotated(
     urls.map(addressOf).filter((address) => address !== null),
@@ -19,7 +19,7 @@ export function rotated(addresses: readonly string[], first: number): string[] {
   return [...addresses.slice(at), ...addresses.slice(0, at)];
 }
 
-/** @returns an address as the header Host has it */
+/** @returns the address in the form of a Host header, without `tls://` */
 export function hostOf(address: string): string {
   return address.replace(/^tls:\/\//, '');
 }

@@ -14,21 +14,21 @@ export interface PeerHub {
   /** Sets the other members. Closes connections to all others, and refuses the ids in `removed` from now on. */
   setPeers(peers: PeerAddress[], removed: bigint[]): void;
   /**
-   * Queues a raft message, except MsgSnap. Messages may be lost or duplicated; appends keep their order among
-   * themselves while a connection lasts, and so do the others. `flush()` sends what is queued.
+   * Queues a raft message other than MsgSnap, until `flush()` sends it. Messages may be lost or duplicated. While a connection lasts,
+   * appends arrive in order among themselves, and so do all other messages.
    */
   send(message: Message): void;
   /**
    * Forwards marshalled InternalRaftRequests to the leader, in one frame. False if there is no connection now.
-   * @param term the only term in which they may be appended, if the leader `keepsTerms`; 0 for any
+   * @param term the only term in which the proposals may be appended, if the leader `keepsTerms`; 0 for any term
    */
   forward(to: bigint, proposals: Buffer[], term?: number): boolean;
-  /** Whether a member accepts a term with forwarded proposals. An etcd, or a Keel before 0.3, passes them on to the next leader. */
+  /** Whether a member accepts a term with forwarded proposals. An etcd, or a Keel before 0.3, relays proposals to the next leader. */
   keepsTerms(id: bigint): boolean;
   flush(): void;
   /** Sends a small request. Calls back once; without a reply, with `ERR_PEER_UNREACHABLE` or `ERR_PEER_TIMEOUT`. */
   request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
-  /** As `request`, to addresses of members whose id is unknown (joining a cluster). The first response counts. */
+  /** As `request`, but to the peer URLs of members whose id is unknown, as when joining a cluster. The first response wins. */
   requestAt(addresses: string[], kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
   /** Streams a snapshot. Pulls chunks from `source` as the receiver stores them. Fails if the link to the peer is lost. */
   sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void;
@@ -36,18 +36,18 @@ export interface PeerHub {
   isEtcd(id: bigint): boolean;
   /** As `isEtcd`, but false for a Keel that only speaks etcd's protocol, once its version is known. */
   runsEtcd(id: bigint): boolean;
-  /** Sends the snapshot of a MsgSnap as an etcd database. Pulls `database.source` as the connection takes it. */
+  /** Sends the snapshot of a MsgSnap as an etcd database. Pulls chunks from `database.source` as the connection drains. */
   sendDatabase(message: Message, database: Database, cb: (err: Error | null) => void): void;
   /** Monotonic clock time in ms when the peer was connected; -1 if it is not. */
   activeSince(id: bigint): number;
   /** etcd version that the peer announced at its last connection; null before the first. */
   versionOf(id: bigint): string | null;
-  /** Traffic with each peer since it was added. */
+  /** Traffic with each peer since that peer was added. */
   metrics(): PeerMetrics[];
   close(cb: () => void): void;
 }
 
-/** A state as etcd's members send it to each other. */
+/** A snapshot in the form that etcd members send to each other: a database file with its metadata. */
 export interface Database {
   readonly meta: SnapshotMeta;
   /** Members and cluster version as JSON of etcd's v2 store. */
@@ -85,7 +85,7 @@ export interface PeerError extends Error {
 export interface SnapshotSource {
   /** Calls back with the next chunk, or null at the end. */
   next(cb: (err: Error | null, chunk: Buffer | null) => void): void;
-  /** Gives back a chunk that the receiver has stored. */
+  /** Hands a chunk back to the source for reuse, once the receiver has stored it. */
   recycle?(chunk: Buffer): void;
   close(): void;
 }
@@ -112,12 +112,15 @@ export interface PeerHandlers {
   onSnapshot(from: bigint): SnapshotSink | null;
   /**
    * An etcd leader sends its database.
-   * @param term the leader's
+   * @param term the leader's term
    * @param v2Store JSON of etcd's v2 store; may be empty
-   * @returns null to refuse it
+   * @returns null to refuse the database
    */
   onDatabase(from: bigint, term: number, meta: SnapshotMeta, v2Store: string): SnapshotSink | null;
-  /** The connection to a peer failed or was lost. @param evidence it was refused or reset: the process is gone */
+  /**
+   * The connection to a peer failed or was lost.
+   * @param evidence true if the connection was refused or reset, which shows that the peer's process is gone
+   */
   onPeerDown(id: bigint, evidence: boolean): void;
   onPeerUp(id: bigint): void;
   /** The peer refused us, because we were removed from the cluster. */

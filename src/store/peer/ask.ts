@@ -14,7 +14,7 @@ interface Question {
   readonly timeoutMs: number;
 }
 
-/** Sends a request that changes nothing to all of `urls`, over new connections, and takes the first response. */
+/** Sends a read-only request to all of `urls`, over new connections, and calls back with the first response. */
 export function ask(env: Env, identity: PeerIdentity, urls: readonly string[], request: Question, cb: PeerReply): void {
   const addresses = addressesOf(urls);
   if (addresses.length === 0) {
@@ -40,7 +40,7 @@ export function ask(env: Env, identity: PeerIdentity, urls: readonly string[], r
   );
 }
 
-/** @returns a function that closes the connection, and may call `cb` again */
+/** @returns a function that closes the connection; closing may call `cb` a second time */
 function askAt(env: Env, identity: PeerIdentity, address: string, request: Question, cb: PeerReply): () => void {
   let http: HttpClient | null = null;
   const options = { identity, to: 0n, purpose: 'ask' as const, silenceMs: request.timeoutMs };

@@ -20,10 +20,10 @@ export interface ChannelHandlers {
 
 /** Error code of a connection whose other end answers in HTTP, as an etcd member does. */
 export const SPEAKS_HTTP = 'ERR_PEER_SPEAKS_HTTP';
-/** Error of the frame reader for a response that begins with HTTP. */
+/** The frame reader's error text when it reads the "HTTP" at the start of a response as a frame length. */
 const HTTP_FRAME = `frame of ${Buffer.from('HTTP').readUInt32LE(0)} bytes`;
 
-/** Bytes over all connections that we dialed to a peer. */
+/** Bytes sent and received over all connections that we dialed to a peer. */
 export interface Traffic {
   sentBytes: number;
   receivedBytes: number;

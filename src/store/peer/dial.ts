@@ -10,16 +10,16 @@ export interface DialEnv {
 /** Error code of a dial without a response in time. */
 export const DIAL_TIMEOUT = 'ERR_PEER_DIAL_TIMEOUT';
 
-/** Time for the look-up of a name, TCP and TLS together, ms. A resolver alone may take 10 s for each server. */
+/** Timeout for the DNS lookup, TCP and TLS together, ms. A resolver alone may take 10 s for each DNS server. */
 const DIAL_MS = 30_000;
-/** Time after which another attempt starts beside those without a response, ms. */
+/** Delay before another attempt starts in parallel with the unanswered attempts, ms. */
 const STAGGER_MS = 1000;
 const ATTEMPTS_MAX = 5;
 
 /**
- * A connection to whichever of a member's addresses answers first. A silent attempt is not given up, since the network or the
- * resolver may be slow; fresh ones start beside it, since TCP waits ever longer to repeat its first packet and would be late to
- * find a host that is back.
+ * A connection to whichever of a member's addresses answers first. An unanswered attempt stays open, since the network or the resolver
+ * may be slow. New attempts start in parallel, since TCP backs off its SYN retransmissions and would be late to notice that a host is
+ * back.
  */
 export class Dial extends PendingConn {
   readonly #env: DialEnv;
@@ -42,7 +42,7 @@ export class Dial extends PendingConn {
       const message = `no answer from ${this.#addresses.join(', ')} within ${DIAL_MS} ms`;
       return this.#fail(Object.assign(new Error(message), { code: DIAL_TIMEOUT }));
     }
-    // The oldest attempt stays: on a slow link it is the one that gets through.
+    // Drop the second oldest attempt. On a slow link, the oldest attempt is the one that gets through.
     if (this.#attempts.length === ATTEMPTS_MAX) this.#attempts.splice(1, 1)[0]?.destroy();
     const address = this.#addresses[this.#started++ % this.#addresses.length] as string;
     const conn = this.#env.net.dial(address);
@@ -59,7 +59,7 @@ export class Dial extends PendingConn {
     this.#timer = this.#env.timers.set(STAGGER_MS, () => this.#attempt());
   }
 
-  /** Removes an attempt that has ended. @returns false if it was given up before */
+  /** Removes an attempt that has opened or failed. @returns false if the attempt was already cancelled */
   #take(conn: Conn): boolean {
     const at = this.#attempts.indexOf(conn);
     return at >= 0 && this.#attempts.splice(at, 1).length > 0;

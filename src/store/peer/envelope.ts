@@ -57,7 +57,7 @@ type Row = [
   entryBytes: number[],
 ];
 
-/** Names the field that travels in a row's `byKind`. No message has more than one of the three. */
+/** Names the message field that is sent in a row's `byKind` slot. No message uses more than one of the three fields. */
 function fieldByKind({ kind, reject }: Message): 'commitTerm' | 'rejectHint' | 'session' {
   if (kind === MessageKind.Vote || kind === MessageKind.PreVote) return 'commitTerm';
   return kind === MessageKind.AppResp && reject ? 'rejectHint' : 'session';

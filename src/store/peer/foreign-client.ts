@@ -1,17 +1,17 @@
 /** Response to clients that connect to the peer port. */
 export const FOR_MEMBERS = 'this port is for the members of the cluster; clients are served at --listen-client-urls';
 
-/** A connection to the peer port with another protocol than the members'. */
+/** A connection to the peer port that speaks none of the members' protocols. */
 export interface ForeignClient {
   /** Description for the log. */
   readonly what: string;
-  /** Returns the response to a received chunk; null if the protocol allows none. */
+  /** Returns the response to a received chunk. The field is null if the protocol allows no response. */
   readonly respond: ((chunk: Buffer) => Buffer) | null;
 }
 
 /** @param first first bytes of a connection. @returns null if they may be a frame (see frame.ts) */
 export function detectForeignClient(first: Buffer): ForeignClient | null {
-  // In a frame, the third byte of this length would be 0; in TLS it is the minor version.
+  // The third byte tells TLS from a frame: it is the minor version in TLS, and 0 in the length of a hello.
   if (first[0] === 0x16 && first[1] === 3 && first[2] !== 0) {
     return { what: 'a TLS handshake came to a port without TLS', respond: null };
   }

@@ -18,7 +18,7 @@ export const FrameType = {
   Refuse: 3,
   /** Raft messages; see envelope.ts. */
   Messages: 4,
-  /** Proposals of a follower: u32 count, then u32 length and bytes each. */
+  /** Proposals of a follower: u32 count, a u32 length for each proposal, then the bytes of all proposals. */
   Forward: 5,
   /** msgpack [id, kind, body] */
   Request: 6,
@@ -34,16 +34,16 @@ export const FrameType = {
   ChunkDone: 11,
   Ping: 12,
   Pong: 13,
-  /** Bytes are arriving. On a slow link, a ping, or the end of a frame, may be far behind them. */
+  /** Tells the dialer that its bytes are arriving. On a slow link, the next ping or the end of a frame may be a long way off. */
   Alive: 14,
-  /** A term as f64, then as Forward. The receiver appends them in that term or not at all. Sent only if its Welcome allows. */
+  /** A term as f64, then a Forward payload. The proposals are appended in that term or not at all. Sent only if the Welcome allows. */
   ForwardInTerm: 15,
-  /** Asks the dialer for a connection in the other direction (reverse-dials.ts). Sent only if its Hello allows. */
+  /** Asks the dialer for a connection in the other direction (reverse-dials.ts). Sent only if the dialer's Hello allows. */
   DialBack: 16,
 } as const;
 
 export const FRAME_HEADER_BYTES = 5;
-/** Largest frame that a member sends. A longer one closes the connection. */
+/** Largest frame that a member sends. A longer frame closes the connection. */
 export const FRAME_BYTES_MAX = 256 << 20;
 
 export function frameHeader(type: number, payloadBytes: number): Buffer {
@@ -64,7 +64,7 @@ export class PeerFrameReader {
 
   /**
    * Adds a chunk and calls `onFrame` for each frame that it completes.
-   * @returns an error text for an invalid stream, or for a payload that `onFrame` throws out as malformed; else null
+   * @returns an error text if the stream is invalid, or if `onFrame` throws because a payload is malformed; else null
    */
   push(chunk: Buffer, onFrame: (type: number, payload: Buffer) => void): string | null {
     this.#chunks.push(chunk);

@@ -22,7 +22,7 @@ export interface Hello {
   readonly peerUrls: readonly string[];
   /** The stamps of the dialer's lineage. A Keel before 0.5.0 sends none. */
   readonly stamps: readonly Stamp[];
-  /** Whether the dialer takes the frame DialBack. */
+  /** Whether the dialer accepts the frame DialBack. */
   readonly dialsBack: boolean;
 }
 
@@ -58,7 +58,7 @@ export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose
     peerUrls,
     identity.lineage?.stamps ?? [],
     dialsBack,
-    // An etcd reads up to here, and answers at once that this is no HTTP.
+    // An etcd reads up to this newline, and then responds at once that the request is not valid HTTP.
     '\n',
   ];
   return Buffer.from(packr.pack(fields));
@@ -113,7 +113,7 @@ export function checkHello(
     };
   }
   const disputed = identity.lineage?.disputed(hello.stamps) ?? [];
-  // A removal ends the dialer, so it must not hit a member of another restore that only has the same ID.
+  // ERR_REMOVED makes the dialer stop. So do not send it to a member of another restore, which only shares the removed member's ID.
   if (removed(hello.from) && !disputed.includes(hex(hello.from))) {
     return { code: 'ERR_REMOVED', message: `member ${hex(hello.from)} has been removed from the cluster` };
   }

@@ -52,18 +52,18 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
   readonly #links = new Map<bigint, PeerLink>();
   readonly #inbound = new Set<Inbound | InboundHttp>();
   /**
-   * Members of this cluster that dialed us but are not in our member list. A member that was down while all others were
-   * replaced depends on them to catch up. Their links are dropped when they disconnect.
+   * Members of this cluster that dialed us but are not in our member list. If we were down while all other members were replaced, we can
+   * catch up only from them. Their links are dropped when they disconnect.
    */
   readonly #unlisted = new Set<bigint>();
   #removed = new Set<bigint>();
   /** Bytes received on connections that peers dialed. */
   readonly #received = new Map<bigint, number>();
-  /** Snapshots that are being sent, each with the function that gives it up. */
+  /** Snapshots that are being sent, each with the function that aborts the transfer. */
   readonly #transfers = new Set<{ readonly to: bigint; readonly abort: (why: Error) => void }>();
   #listeners: NetListener[] = [];
   #closed = false;
-  /** Made for the first member that speaks etcd's protocol. */
+  /** Created lazily, for the first member that speaks etcd's protocol. */
   #codec: RaftCodec | null = null;
 
   constructor(env: Env, identity: PeerIdentity, times: LinkTimes = linkTimes) {
@@ -112,8 +112,8 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
   }
 
   /**
-   * Whether the link to a member that is not in the list is kept. A member that has dialed us says hello only once for each
-   * connection, so nothing would bring its link back.
+   * Whether to keep the link to a member that is not in the member list. A member that has dialed us sends its hello only once per
+   * connection, so nothing would recreate a dropped link.
    */
   #staysUnlisted(id: bigint): boolean {
     if (this.#removed.has(id)) return false;
@@ -195,7 +195,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     );
   }
 
-  /** Runs a transfer until it ends or the link to its receiver does, whose pings notice a vanished host sooner. */
+  /** Runs a snapshot transfer, and aborts it if the link to the receiver is lost. The link's pings notice a vanished host sooner. */
   #transfer(
     to: bigint,
     source: SnapshotSource,
@@ -227,7 +227,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
       id: link.id,
       active: link.activeSince >= 0,
       sentBytes: link.metrics.traffic.sentBytes,
-      // Both directions have their own connection: count what arrived on either.
+      // Each direction has its own connections, so add the bytes received on the connections that the peer dialed.
       receivedBytes: link.metrics.traffic.receivedBytes + (this.#received.get(link.id) ?? 0),
       sentFailures: link.metrics.sentFailures,
       disconnects: link.metrics.disconnects,
@@ -291,7 +291,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     else if (this.#mayAdd(from, peerUrls)) this.#links.set(from, this.#link({ id: from, urls: peerUrls }));
   }
 
-  /** Whether an unlisted member gets a link of its own. */
+  /** Whether an unlisted member gets a link of its own. If so, records the member in `#unlisted`. */
   #mayAdd(from: bigint, peerUrls: readonly string[]): boolean {
     const isOtherMember = from !== 0n && from !== this.identity.memberId;
     if (this.#closed || !isOtherMember || this.#links.has(from)) return false;
@@ -309,7 +309,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     this.#memberLeft(inbound.from);
   }
 
-  /** Drops the link to an unlisted member with its last connection. */
+  /** Drops the link to an unlisted member once the last connection that it dialed has closed. */
   #memberLeft(from: bigint): void {
     const link = this.#unlisted.has(from) ? this.#links.get(from) : undefined;
     if (link !== undefined && !this.#closed && !this.#hasDialed(from)) this.#drop(from, link);
@@ -341,7 +341,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     if (proposals.length > 0) this.handlers.onForward(received.from, proposals, 0);
   }
 
-  /** Passes on a configuration change that an etcd member forwards as a proposal. It expects no response. */
+  /** Passes on a configuration change that an etcd member forwards as a proposal. The etcd member expects no response. */
   #onChange(from: bigint, data: Buffer): void {
     const { id, type, nodeId, context } = ConfChange.decode(data);
     const change = { id: id.toString(), type, nodeId: nodeId.toString(), context, rule: 'any' };
@@ -374,7 +374,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     return [...addressesOf(hello.peerUrls), ...(hello.dialsBack ? [reverseAddressOf(id)] : [])];
   }
 
-  /** Finds the newest connection of a peer's link to us. */
+  /** Finds the newest connection that a peer has dialed to us for its link. */
   #linkFrom(id: bigint): Inbound | undefined {
     return [...this.#inbound].filter((one) => one instanceof Inbound).findLast(({ link }) => link?.from === id);
   }
@@ -397,7 +397,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
 
   onDown(id: bigint, evidence: boolean): void {
     const link = this.#links.get(id);
-    // An unlisted member that speaks frames is dropped with the connections that it dialed.
+    // Drop an unlisted etcd link now. An unlisted frame link is dropped only when the connections that its peer dialed have closed.
     if (this.#unlisted.has(id) && link instanceof EtcdLink) this.#drop(id, link);
     this.#abortTransfers(id);
     this.handlers.onPeerDown(id, evidence);

@@ -18,11 +18,11 @@ export interface InboundOwner {
   onRefused(hello: Hello | null, refuse: Refuse, remote: string): void;
   /** The connection is not from a member. */
   onForeignClient(what: string, remote: string): void;
-  /** The connection speaks HTTP, and gets a new owner. @param first its first bytes */
+  /** The connection speaks HTTP, and the owner takes it over. @param first the first bytes received */
   onHttp(conn: Conn, first: Buffer): void;
   /** A member, maybe not in our member list, has opened a link. */
   onLinked(hello: Hello): void;
-  /** A member has dialed back, and the connection gets a new owner. */
+  /** A member has dialed back, and the owner takes over the connection. */
   onReversed(from: bigint, conn: Conn): void;
   onInboundClosed(inbound: Inbound): void;
 }
@@ -31,7 +31,7 @@ export interface InboundOwner {
 const HELLO_TIMEOUT_MS = 10_000;
 /** Time without a byte after which the dialer is taken to be gone, ms. A link pings every 2 s. */
 const SILENCE_MS = 60_000;
-/** Longest time for which bytes arrive without any response of ours, ms. */
+/** While bytes arrive, we send an Alive frame if we have written nothing for this long, ms. */
 const ALIVE_MS = 1000;
 
 /** A connection that a peer dialed. We receive its messages and requests, and reply on it. */
@@ -41,12 +41,12 @@ export class Inbound {
   readonly #silence: Watchdog;
   readonly #owner: InboundOwner;
   readonly #reader = new PeerFrameReader();
-  /** undefined before the first bytes; null if they may be a member's. */
+  /** undefined before the first bytes arrive; null if the first bytes may come from a member. */
   #foreign: ForeignClient | null | undefined;
   #hello: Hello | null = null;
   #sink: SnapshotSink | null = null;
   #wroteAt = 0;
-  /** The dialer has named our cluster and us. */
+  /** The dialer's hello had our cluster ID and our member ID. */
   #isMember = false;
   #isRefused = false;
   #closed = false;
@@ -67,7 +67,7 @@ export class Inbound {
     return this.#hello?.from ?? 0n;
   }
 
-  /** The dialer's hello, if this connection belongs to its link. */
+  /** The dialer's hello, if the purpose of this connection is `link`. */
   get link(): Hello | null {
     return this.#hello?.purpose === 'link' ? this.#hello : null;
   }
@@ -100,7 +100,7 @@ export class Inbound {
     if (this.#clock.now() - this.#wroteAt >= ALIVE_MS) this.#write(FrameType.Alive, null);
   }
 
-  /** Answers a foreign client, which then closes the connection; else the hello timeout does. */
+  /** Detects and answers a foreign client. If the client does not close the connection then, the hello timeout closes it. */
   #isForeign(chunk: Buffer): boolean {
     if (this.#foreign === undefined) {
       this.#foreign = detectForeignClient(chunk);
@@ -147,7 +147,7 @@ export class Inbound {
       this.#isRefused = true;
       this.#owner.onRefused(hello, refuse, this.#conn.remote);
       this.#write(FrameType.Refuse, encodeRefuse(refuse));
-      // The dialer closes the connection when it has read the reason; else the hello timeout does.
+      // Leave the connection open, so that the dialer can read the reason. Either the dialer or the hello timeout closes it.
       return;
     }
     if (hello?.purpose === 'reverse') {

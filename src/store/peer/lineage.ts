@@ -3,14 +3,14 @@
  * have two forced starts from copies of one data directory. Their logs have different entries under the same index and term, which
  * raft cannot notice.
  *
- * So each recovery gives the data directory a random stamp. Members send all stamps that they know in each hello, and remember those
- * that they hear. Two majorities always share a member, so two recoveries that have both served disagree on some member's stamp.
+ * So each recovery gives the data directory a random stamp. Members send all stamps that they know in each hello, and remember the stamps
+ * that they receive. Two majorities always share a member, so two recoveries that have both served disagree on some member's stamp.
  */
 
 /** A member's ID and the stamp of its data directory, both in hexadecimal. */
 export type Stamp = readonly [member: string, stamp: string];
 
-/** More than a cluster has members. It bounds what a peer can make this member store. */
+/** Bounds the number of stamps that a peer can make this member store. No cluster has this many members. */
 const STAMPS_MAX = 64;
 
 export function isStamp(value: unknown): value is Stamp {

@@ -20,7 +20,7 @@ export interface LinkTimes {
   readonly pingMs: number;
   /** A connection that receives nothing for this long is closed. */
   readonly silenceMs: number;
-  /** Unsent bytes of a connection beyond which raft messages are dropped; raft retries where needed. */
+  /** Raft messages are dropped while a connection has more unsent bytes than this. Raft retries where needed. */
   readonly pendingBytesMax: number;
   /** A snapshot's sender waits while this many bytes are unacknowledged. The default is in snapshot-stream.ts. */
   readonly snapshotWindowBytes?: number;
@@ -34,7 +34,7 @@ export const linkTimes: LinkTimes = {
   pendingBytesMax: 128 << 20,
 };
 
-/** Times for members that may be as far apart as their election timeout allows. */
+/** Link times whose silence limit is long enough for any round trip that the election timeout allows. */
 export function linkTimesFor(electionMs: number): LinkTimes {
   return { ...linkTimes, silenceMs: Math.max(linkTimes.silenceMs, linkTimes.pingMs + 2 * electionMs) };
 }
@@ -42,7 +42,7 @@ export function linkTimesFor(electionMs: number): LinkTimes {
 /** The services that a link needs from the hub, in addition to the event handlers. */
 export interface LinkOwner extends LinkEvents {
   readonly dialEnv: DialEnv;
-  /** Returns the addresses that a peer has named in its hello, for as long as it is connected to us. */
+  /** Returns the addresses that a peer has named in its hello; none if the peer is not connected to us. */
   announcedBy(id: bigint): string[];
   onDialBack(id: bigint, address: string): void;
 }
@@ -70,7 +70,7 @@ export class Link implements PeerLink {
   /** Carries appends and forwarded proposals. Dialed once `#control` is open. */
   #bulk: Channel | null = null;
   #retryMs: number;
-  /** The next dial, the warning of a slow one, or the next ping. */
+  /** Timer for the next dial, for the warning about a slow dial, or for the next ping. */
   #timer: TimerHandle | null = null;
   #closed = false;
   #messages: Message[] = [];
@@ -153,7 +153,7 @@ export class Link implements PeerLink {
   }
 
   #dial(): void {
-    // Each URL comes first in turn, since something else may accept connections at one of them.
+    // Rotate the addresses at each dial, since some other program may accept connections at one of them.
     const addresses = rotated(this.#targets(), this.#nextUrl++);
     this.#dialed = addresses;
     if (addresses.length === 0) return this.#retry();
@@ -250,7 +250,7 @@ export class Link implements PeerLink {
 
   flush(): void {
     if (this.#appends.length > 0 && this.#bulk?.open === true) {
-      // A frame each: the peer handles none of a frame's messages before its last byte.
+      // Send each append in its own frame: the peer handles none of a frame's messages until the whole frame has arrived.
       for (const append of this.#appends.splice(0)) this.#write(this.#bulk, [append]);
     }
     if (this.#messages.length > 0 && this.#control !== null) this.#write(this.#control, this.#messages.splice(0));

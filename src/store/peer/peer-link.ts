@@ -5,7 +5,7 @@ import type { Message } from '../raft/index.js';
 import type { PeerReply } from './api.js';
 import type { Traffic } from './channel.js';
 
-/** Our side of the connections with one peer. There is one for frames and one for etcd's protocol. */
+/** Our side of the connections with one peer. `Link` implements it for frames, and `EtcdLink` for etcd's protocol. */
 export interface PeerLink {
   readonly id: bigint;
   readonly urls: readonly string[];
@@ -16,7 +16,7 @@ export interface PeerLink {
   readonly version: string | null;
   /** The peer's addresses, with the connected address first. */
   readonly addresses: readonly string[];
-  /** Sets the URLs for the next dial. A link that works stays open, since the peer may not listen at them yet. */
+  /** Sets the URLs for the next dial. A link that works stays open, since the peer may not listen at the new URLs yet. */
   setUrls(urls: readonly string[]): void;
   send(message: Message): void;
   flush(): void;
@@ -27,20 +27,20 @@ export interface PeerLink {
 
 export interface LinkEvents {
   onUp(id: bigint): void;
-  /** @param evidence the connection was refused or reset: the process is gone */
+  /** @param evidence true if the connection was refused or reset, which shows that the peer's process is gone */
   onDown(id: bigint, evidence: boolean): void;
   onRemoved(by: bigint): void;
   /** The peer speaks the other protocol: the link is to be replaced. */
   onOtherProtocol(link: PeerLink): void;
 }
 
-/** Errors of connections whose process is gone. */
+/** Connection error codes which show that the peer's process is gone. */
 export const GONE: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
 
-/** Metrics of a peer since it was added, whatever it speaks. */
+/** Metrics of a peer since it was added. They are kept when the link changes its protocol. */
 export class LinkMetrics {
   readonly traffic: Traffic = { sentBytes: 0, receivedBytes: 0 };
-  /** Raft messages dropped without a connection or room in it. */
+  /** Number of raft messages dropped because there was no connection, or its send queue was full. */
   sentFailures = 0;
   disconnects = 0;
   /** Last error that was logged; null while connected. */
@@ -55,7 +55,7 @@ export const CONNECTED = 'established TCP streaming connection with remote peer'
 const OTHER_MEMBER_EXPECTED = 'ignored streaming request; ID mismatch';
 const OTHER_CLUSTER = 'cluster ID mismatch';
 
-/** Logs why this member refused a dialer. @param from its id in hex; empty if it gave none */
+/** Logs why this member refused a dialer. @param from the dialer's id in hex; empty if it gave none */
 export function logRefusal(log: Logger, from: string, remote: string, error: string): void {
   const what = error.startsWith('member ID mismatch') ? OTHER_MEMBER_EXPECTED : 'rejected connection on peer endpoint';
   log.warn(what, { 'remote-addr': remote, 'remote-peer-id': from, error });

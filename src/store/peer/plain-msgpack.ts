@@ -4,8 +4,8 @@ const FOLLOWING = [
 ];
 
 /**
- * Whether MessagePack has no extension but msgpackr's for `undefined`. msgpackr cannot turn the others off, and they
- * build errors, regular expressions and references, with which a few hundred bytes take hours to read.
+ * Whether the MessagePack bytes use no extension except msgpackr's `undefined`. msgpackr cannot turn the other extensions off. They build
+ * errors, regular expressions and references, so that a few hundred bytes can take hours to decode.
  */
 export function isPlainMsgpack(bytes: Buffer): boolean {
   for (let at = 0; at < bytes.length; ) {

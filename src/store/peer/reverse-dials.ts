@@ -1,7 +1,7 @@
 /**
- * While the peers move from http to https, a member without certificates cannot dial one that has moved. It asks that member to dial
- * back instead, and uses the connection as if it had dialed it. etcd gets through such a move because each side dials the streams
- * that it reads.
+ * While the peers move from http to https, a member without certificates cannot dial a peer that has moved. The member asks that peer to
+ * dial back instead, and then treats the connection as its own outgoing one. etcd gets through such a move because each side dials the
+ * streams that it reads.
  */
 import type { Conn, Env } from '../../base/util/env.js';
 import { hex } from '../../base/util/hex.js';

@@ -8,13 +8,13 @@ import { peerError } from './pending-requests.js';
 
 /** The sender waits while this many bytes are unacknowledged. That allows 160 MB/s at a round trip of 100 ms. */
 const WINDOW_BYTES = 16 << 20;
-/** Time without progress after which sender and receiver give a snapshot up, ms. */
+/** Time without progress after which the sender and the receiver abort a snapshot, ms. */
 export const SNAPSHOT_STALL_MS = 30_000;
 
 /**
  * Streams a snapshot over its own connection, so that it does not delay heartbeats. The receiver acknowledges each
  * stored chunk, and reports the result at the end.
- * @returns a function that gives the snapshot up
+ * @returns a function that aborts the transfer
  */
 export function sendSnapshotStream(
   env: DialEnv,

@@ -1,6 +1,6 @@
 /** Bounds for whoever reaches the peer port without knowing the cluster's id. */
 
-/** Bytes of a frame or of a request's body. */
+/** Maximum size of a frame or of a request body, in bytes. */
 export const STRANGER_BYTES_MAX = 1 << 20;
-/** Bytes of responses that may be unread when the next request comes. */
+/** Maximum number of response bytes that may still be unsent when the next request arrives. */
 export const UNREAD_BYTES_MAX = 64 << 10;

@@ -54,7 +54,7 @@ export class WaitingPort implements InboundOwner {
     });
   }
 
-  /** Closes the connections, and leaves the addresses to the member's hub. */
+  /** Closes the connections, and frees the listen addresses for the member's hub. */
   close(): void {
     for (const inbound of [...this.#inbound]) inbound.close();
     for (const listener of this.#listeners.splice(0)) {

@@ -1,11 +1,11 @@
 import type { TimerHandle, Timers } from '../../base/util/env.js';
 
-/** Checks in a time limit. */
+/** Number of checks within one time limit. */
 const CHECKS = 3;
 
 /**
- * Ends a wait that makes no progress. It counts its own checks rather than time, so that a pause of this process, after which
- * timers run before the sockets are read, is not taken for silence of the other side.
+ * Ends a wait that makes no progress. It counts its own checks rather than elapsed time. After a pause of this process, timers run before
+ * the sockets are read, so elapsed time would make the other side look silent.
  */
 export class Watchdog {
   readonly #timers: Timers;

@@ -10,17 +10,17 @@ import type { HttpClient, HttpRequest, HttpResponse } from './http-client.js';
 import { parseMembers } from './member-json.js';
 import { codeIn } from './texts.js';
 
-/** Endpoint of etcd for a request between members. */
+/** How to send one kind of request between members to an etcd: the HTTP request, and how to read its response. */
 interface Question {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   readonly type: string;
-  /** Token of the client for whom a member asks. */
+  /** Auth token of the client on whose behalf the member sends the request. */
   readonly token?: string;
   readonly body: Buffer | null;
-  /** Makes the response that a member of ours would have given. */
+  /** Converts etcd's response into the response that a Keel member would have given. */
   readonly read: (response: HttpResponse) => unknown;
-  /** Response instead of 404. */
+  /** The result to return if etcd responds with 404. */
   readonly missing?: unknown;
 }
 
@@ -82,7 +82,7 @@ function questionOf(kind: string, request: unknown): Question | null {
   }
 }
 
-/** Asks an etcd member as if it were one of ours. Its responses have our form and codes. May call back at once. */
+/** Sends a request to an etcd member, and translates the response into Keel's format and error codes. May call back synchronously. */
 export function askEtcd(
   client: HttpClient,
   identity: Readonly<Record<string, string>>,
@@ -101,15 +101,15 @@ export function askEtcd(
     if (response.status === 404 && 'missing' in asked) return cb(null, asked.missing);
     if (response.status === 200) return settle(cb, () => read(response));
     const text = response.body.toString().trim();
-    // etcd hides why it refuses a promotion, such as for a missing token, and would refuse it again.
+    // Do not retry a refused promotion. etcd hides the reason, such as a missing token, and would refuse again.
     const isFinal = kind === 'member-promote' && text.includes('Internal Server Error');
-    // Any other error, such as the leader's own timeout, may be gone with the next attempt.
+    // Any other unknown error, such as the leader's own timeout, may be transient.
     const code = codeIn(text) ?? (isFinal ? 'ERR_PEER_REFUSED' : 'ERR_PEER_UNREACHABLE');
     cb(peerError(code, `${path} answered ${response.status}: ${text}`), null);
   });
 }
 
-/** Asks for the members and the version of their cluster, which etcd has at two places. */
+/** Asks for the members and the cluster version, which etcd serves at two separate endpoints. */
 function askMembers(client: HttpClient, timeoutMs: number, cb: PeerReply): void {
   const get = (path: string, done: (response: HttpResponse) => void): void =>
     client.call({ method: 'GET', path, headers: {}, body: null }, timeoutMs, (err, response) => {
@@ -130,7 +130,7 @@ function askMembers(client: HttpClient, timeoutMs: number, cb: PeerReply): void 
   );
 }
 
-/** An exception of `read` counts as a bad response: the peer's JSON may have any shape. */
+/** Calls back with the result of `read`. An exception from `read` means a bad response, since the peer's JSON may have any shape. */
 function settle(cb: PeerReply, read: () => unknown): void {
   let response: unknown;
   try {

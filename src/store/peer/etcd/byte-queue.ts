@@ -45,7 +45,7 @@ export class Decoding {
   }
 
   /**
-   * @returns the bytes behind the end of the decoder; null while it wants more
+   * @returns the bytes left over once the decoder has finished; null while the decoder needs more
    * @throws what the decoder throws for malformed bytes
    */
   push(chunk: Buffer): Buffer | null {

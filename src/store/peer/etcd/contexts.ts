@@ -1,15 +1,15 @@
-/** Contexts kept at the same time. Older ones belong to reads that their leader or follower has given up. */
+/** Maximum number of contexts held. Older contexts belong to reads that their leader or follower has abandoned. */
 const HELD_MAX = 20_000;
 
 /**
- * etcd marks a heartbeat or a read with bytes, and wants them back in the response. Raft has a number in their place, which is
- * never used twice, so that no response can confirm another read.
+ * etcd tags a heartbeat or a read with context bytes, and expects them back in the response. Keel's raft uses a number instead, which
+ * this class maps to the bytes. No number is used twice, so a response can never confirm the wrong read.
  */
 export class Contexts {
   readonly #held = new Map<number, Buffer>();
   #last = 0;
 
-  /** @returns 0 for no bytes */
+  /** @returns the number that stands for `bytes`; 0 if `bytes` is empty */
   hold(bytes: Buffer): number {
     if (bytes.length === 0) return 0;
     this.#held.set(++this.#last, Buffer.from(bytes));
@@ -17,7 +17,7 @@ export class Contexts {
     return this.#last;
   }
 
-  /** @returns undefined for a response that nobody waits for any more */
+  /** @returns the bytes of the context; undefined if they were already taken or evicted */
   take(context: number): Buffer | undefined {
     const bytes = this.#held.get(context);
     this.#held.delete(context);

@@ -20,15 +20,15 @@ import { StreamOut } from './stream-out.js';
 import type { StreamType } from './streams.js';
 
 const TYPES: readonly StreamType[] = ['message', 'msgapp'];
-/** Delay before a stream is dialed again, ms; as etcd's. */
+/** Delay before a stream is dialed again, ms. etcd uses the same delay. */
 const RETRY_MS = 100;
-/** Messages that are posted at the same time, while the peer has no stream for them. */
+/** Maximum number of concurrent POSTs. Messages are posted while the peer has not dialed a stream for them. */
 const POSTS_MAX = 64;
 const POST_TIMEOUT_MS = 5000;
 /** Interval at which the round trip is measured, ms. */
 const PROBE_MS = 4000;
 
-/** An etcd member as the hub knows it: what it speaks with, and where its messages go. */
+/** The dependencies that the hub passes to an `EtcdLink`, including the callback for received messages. */
 export interface EtcdLinkParts {
   readonly env: Env;
   readonly log: Logger;
@@ -46,12 +46,12 @@ export interface EtcdLinkParts {
 export class EtcdLink implements PeerLink {
   readonly id: bigint;
   readonly metrics: LinkMetrics;
-  /** The peer is a Keel behind a proxy that speaks HTTP. Known together with its version. */
+  /** Whether the peer is a Keel behind an HTTP proxy. Set together with the version, when a stream opens. */
   isKeel = false;
   readonly #parts: EtcdLinkParts;
   readonly #events: LinkEvents;
   readonly #client: HttpClient;
-  /** For requests such as lease renewals, so that they never hold up raft's messages. */
+  /** A separate client for requests such as lease renewals, so that they never delay raft's messages. */
   readonly #asker: HttpClient;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #in = new Map<StreamType, StreamIn>();
@@ -61,9 +61,9 @@ export class EtcdLink implements PeerLink {
   #nextUrl = 0;
   #activeSince = -1;
   #version: string | null = null;
-  /** The peer runs, but does not know us yet: it has our URLs now, and takes posts. */
+  /** The peer runs, but does not know us yet. It has learned our URLs from our dial, and accepts posted messages. */
   #isStranger = false;
-  /** Whether frames were found not to get through, and no dial has failed since: the peer may have been replaced then. */
+  /** Whether the peer refused frames and no dial has failed since. After a failed dial, the peer may have been replaced. */
   #framesRefused = true;
   #prober: TimerHandle | null = null;
   #closed = false;
@@ -172,7 +172,7 @@ export class EtcdLink implements PeerLink {
     else if (!this.#isStranger) this.#events.onDown(this.id, GONE.has(code) && (wasUp || code === 'ECONNREFUSED'));
   }
 
-  /** Takes a stream that the peer has dialed; the owner has accepted it. */
+  /** Attaches a stream that the peer has dialed and the hub has accepted. */
   attach(type: StreamType, conn: Conn): void {
     this.#out.get(type)?.close();
     const stream = new StreamOut(this.#parts.env, conn, type, this.#parts.codec, this.metrics.traffic);
@@ -221,7 +221,7 @@ export class EtcdLink implements PeerLink {
 
   request(kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
     if (kind === 'conf-change') {
-      // etcd's leader does not say whether it has taken a change. If not, the change never appears in the log.
+      // Report success once the change is sent: an etcd leader never acknowledges it. A dropped change just never appears in the log.
       const { id, type, nodeId, context } = body as {
         id: string;
         type: 0 | 1 | 2 | 3;

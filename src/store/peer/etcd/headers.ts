@@ -2,9 +2,9 @@ import { hex, parseHex } from '../../../base/util/hex.js';
 import type { PeerIdentity } from '../api.js';
 import { checkVersions } from '../handshake.js';
 
-/** Present in requests and streams of Keel's members, which speak frames with each other. */
+/** Header that marks requests and streams from Keel members, which normally speak frames with each other. */
 export const KEEL = 'x-keel-version';
-/** Present if such a member has just tried frames, and a proxy that speaks HTTP did not let them through. */
+/** Header that a Keel member adds if it has just tried frames, and an HTTP proxy did not let them through. */
 export const FRAMES_REFUSED = 'x-keel-frames-refused';
 
 /** Headers by which an etcd member decides whether we belong to its cluster. */
@@ -21,7 +21,7 @@ export function identityHeaders(identity: PeerIdentity): Record<string, string> 
 
 /** Identity that an etcd member gives in its headers. */
 export interface Caller {
-  /** 0n if it gives none. */
+  /** The caller's member id; 0n if the headers have none. */
   readonly from: bigint;
   readonly version: string;
   readonly peerUrls: readonly string[];

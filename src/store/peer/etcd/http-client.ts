@@ -23,7 +23,7 @@ export interface HttpResponse {
 
 export type HttpCallback = (err: PeerError | null, response: HttpResponse | null) => void;
 
-/** Time for which an unused connection is kept, ms. etcd closes it after 5 s. */
+/** Time for which an idle connection is kept, ms. etcd closes an idle connection after 5 s. */
 const IDLE_MS = 2000;
 /**
  * The maximum number of concurrent calls. Each has its own connection, and a burst of lease renewals must not use up the file
@@ -38,11 +38,11 @@ export class HttpClient {
   readonly #traffic: Traffic;
   readonly #idle: Connection[] = [];
   readonly #busy = new Set<Connection>();
-  /** Calls that wait for a connection. `until` is the end of their time, ms. */
+  /** Calls that wait for a connection. `until` is the call's deadline on the monotonic clock, ms. */
   readonly #waiting = new RingBuffer<{ request: HttpRequest; until: number; cb: HttpCallback }>(2);
   #closed = false;
 
-  /** @param addresses where to connect now */
+  /** @param addresses returns the member's current addresses */
   constructor(env: Env, addresses: () => readonly string[], traffic: Traffic = { sentBytes: 0, receivedBytes: 0 }) {
     this.#env = env;
     this.#addresses = addresses;
@@ -112,7 +112,7 @@ class Connection {
   #head: HttpHead | null = null;
   #body: Buffer[] = [];
 
-  /** @param released called after each call, and when the connection is over */
+  /** @param released called after each call, and when the connection has closed */
   constructor(
     env: Env,
     addresses: readonly string[],

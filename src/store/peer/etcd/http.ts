@@ -2,7 +2,7 @@
 export interface HttpHead {
   /** Method, path and version of a request; version, status and reason of a response. */
   readonly line: readonly [string, string, string];
-  /** By lower-case name. */
+  /** Header values, keyed by lower-case name. */
   readonly headers: ReadonlyMap<string, string>;
 }
 
@@ -12,7 +12,7 @@ export interface HttpEvents {
   onEnd(): void;
 }
 
-/** Bytes of a first line with its headers, or of a line between chunks. */
+/** Maximum size of a start line with its headers, or of a line between chunks, in bytes. */
 const HEAD_BYTES_MAX = 64 << 10;
 
 /** Splits a connection's bytes into HTTP/1.1 messages (RFC 9112), whose bodies are passed on as they arrive. */
@@ -20,7 +20,7 @@ export class HttpReader {
   readonly #events: HttpEvents;
   #state: 'start' | 'headers' | 'body' | 'chunk size' | 'chunk' | 'chunk end' | 'trailers' = 'start';
   #line = '';
-  /** Bytes of this head so far. */
+  /** Bytes read so far of the current start line and headers. */
   #headBytes = 0;
   #start: readonly [string, string, string] = ['', '', ''];
   #headers = new Map<string, string>();
@@ -31,7 +31,7 @@ export class HttpReader {
     this.#events = events;
   }
 
-  /** @throws RangeError if the bytes are no HTTP/1.1 */
+  /** @throws RangeError if the bytes are not valid HTTP/1.1 */
   push(chunk: Buffer): void {
     for (let at = 0; at < chunk.length; ) {
       if (this.#left > 0) {
@@ -57,7 +57,7 @@ export class HttpReader {
     }
   }
 
-  /** Ends the body of a response that lasts as long as its connection. */
+  /** Call when the connection closes. Ends the body of a response that has no length and is not chunked. */
   closed(): void {
     if (this.#state === 'body' && this.#left === Number.POSITIVE_INFINITY) this.#end();
   }
@@ -128,7 +128,7 @@ function lengthOf(digits: string | undefined, radix: 10 | 16): number {
   return length;
 }
 
-/** Writes a first line with headers, and a body whose length is known. */
+/** Encodes a start line, headers and an optional body. Adds Content-Length if there is a body. */
 export function httpMessage(line: string, headers: Readonly<Record<string, string>>, body: Buffer | null): Buffer[] {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   if (body !== null) lines.push(`Content-Length: ${body.length}\r\n`);

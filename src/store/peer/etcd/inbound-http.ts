@@ -26,14 +26,14 @@ export interface HttpOwner {
   /** Logs a client that was refused. */
   onRefusedClient(error: string, from: bigint, remote: string): void;
   onEtcdMessage(received: Received): void;
-  /** A member of this cluster speaks etcd's protocol. @returns whether it is, or now became, a peer */
+  /** A member of this cluster speaks etcd's protocol. @returns whether the hub has a link to that member, possibly a new one */
   onEtcdMember(caller: Caller): boolean;
-  /** The member has dialed a stream for our messages; its response has begun. */
+  /** The member has dialed a stream for our messages, and we have sent the response headers. */
   onStream(from: bigint, type: StreamType, conn: Conn): void;
   onHttpClosed(client: InboundHttp): void;
 }
 
-/** Time between two requests, and until the head of one is complete, ms. */
+/** Timeout from the end of one request until the headers of the next are complete, ms. */
 const IDLE_MS = 300_000;
 const BODY_BYTES_MAX = 512 << 20;
 
@@ -52,7 +52,7 @@ const REASONS: Readonly<Record<number, string>> = {
 
 const NO_CONTENT: EndpointResponse = { status: 204, type: '', body: Buffer.alloc(0) };
 
-/** An HTTP connection to the peer port: of an etcd member, of etcd's tools, or of a browser that came to the wrong port. */
+/** An HTTP connection to the peer port, from an etcd member, one of etcd's tools, or a browser that came to the wrong port. */
 export class InboundHttp {
   readonly #conn: Conn;
   readonly #env: Env;
@@ -62,10 +62,10 @@ export class InboundHttp {
   #head: HttpHead | null = null;
   #body: Buffer[] = [];
   #snapshot: SnapshotBody | null = null;
-  /** Bytes that the body may still have. */
+  /** Number of bytes that the request body may still grow by. */
   #room = 0;
   #from = 0n;
-  /** A response is still to come. */
+  /** A request is complete, and we have not responded yet. */
   #isAsked = false;
   /** The connection has become a stream, and belongs to the peer's link. */
   #isStream = false;
@@ -102,7 +102,7 @@ export class InboundHttp {
   }
 
   #begin(head: HttpHead): void {
-    // Responses would get out of order, or pile up. Nobody sends requests ahead here.
+    // Refuse pipelined requests, whose responses could get out of order or pile up. No member pipelines its requests.
     if (this.#isOver || this.#isAsked || this.#conn.pendingBytes > UNREAD_BYTES_MAX) return this.close();
     this.#silence.start(SNAPSHOT_STALL_MS);
     this.#head = head;
@@ -137,7 +137,7 @@ export class InboundHttp {
     const caller = callerOf(head.headers);
     this.#from = caller.from;
     this.#isAsked = true;
-    // The client waits for us now, and a large database takes minutes to store.
+    // Stop the silence timeout: the client now waits for us, and a large database takes minutes to store.
     this.#silence.stop();
     if (isOfPage(head)) return this.#refuse(403, FOR_MEMBERS, `a web page came: ${FOR_MEMBERS}`);
     const stream = /^\/raft\/stream\/(message|msgapp)\/([0-9a-f]+)$/.exec(path);
@@ -169,7 +169,7 @@ export class InboundHttp {
   #stream(type: StreamType, from: bigint, caller: Caller, headers: ReadonlyMap<string, string>): void {
     const { identity } = this.#owner;
     if (headers.has(KEEL) && !headers.has(FRAMES_REFUSED)) {
-      // The response lacks our cluster's id. From that the dialer learns that this member is no longer an etcd, and returns to frames.
+      // Omit the cluster ID header. That tells the dialer that this member is no longer an etcd, so it returns to frames.
       return this.#respond(text(400, 'this member speaks frames'), {});
     }
     const refused = refusalOf(headers, identity);
@@ -186,7 +186,7 @@ export class InboundHttp {
       return this.#refuse(404, 'error sender not found', `no member ${hex(from)}`);
     }
     this.#isStream = true;
-    // Without a length the body lasts as long as the connection. nginx would hold it back until its buffer is full.
+    // The body has no length, so it lasts as long as the connection. X-Accel-Buffering stops nginx from buffering it.
     const head = {
       ...this.#ownHeaders(),
       'X-Server-Version': identity.version,

@@ -14,13 +14,13 @@ import type { MessageKind as Kind, SnapshotMeta } from '../../raft/index.js';
 import { Message, MessageKind } from '../../raft/index.js';
 import { Contexts } from './contexts.js';
 
-/** Context of a vote request that the leader itself wanted. */
+/** Context of a vote request during a leadership transfer. */
 const TRANSFER = Buffer.from('CampaignTransfer');
 const FOR_TRANSFER = 1;
 
 const KINDS: ReadonlySet<number> = new Set(Object.values(MessageKind).filter((kind) => kind !== MessageKind.Snap));
 
-/** Message of an etcd member: for raft, or proposals that it forwards to us as its leader. */
+/** A message from an etcd member: either a raft message, or proposals that it forwards to us as its leader. */
 export type Received =
   | { readonly kind: 'raft'; readonly message: Message }
   | { readonly kind: 'proposals'; readonly from: bigint; readonly entries: readonly Entry[] };
@@ -35,7 +35,7 @@ export interface EtcdSnapshot {
 }
 
 /**
- * Translates between raft's messages and raftpb's. Left out are the fields that only Keel's members have: sessions, and the
+ * Translates between the messages of Keel's raft and raftpb messages. It omits the fields that only Keel members have: sessions, and the
  * commit index in votes and acknowledgements.
  *
  * | context | in raftpb |
@@ -52,7 +52,7 @@ export class RaftCodec {
     this.#process = (BigInt(rng.below(0x7fff_ffff)) << 32n) | BigInt(rng.below(0x7fff_ffff));
   }
 
-  /** @returns null if the message must not be sent: its context is forgotten */
+  /** @returns null for a ReadIndexResp whose context is no longer held, which must not be sent */
   encode(m: Message): Buffer | null {
     const { kind: type, to, from, term, index, logTerm, reject } = m;
     const out: { -readonly [K in keyof Input<RaftMessage>]: Input<RaftMessage>[K] } = { type, to, from, term, index };
@@ -113,7 +113,7 @@ export class RaftCodec {
   }
 
   /**
-   * @returns null if it is no MsgSnap
+   * @returns null if the message is not a MsgSnap
    * @throws WireError
    */
   decodeSnapshot(bytes: Buffer): EtcdSnapshot | null {
@@ -126,7 +126,7 @@ export class RaftCodec {
   }
 
   /**
-   * @returns null for a message between connections, or of a kind that members do not send each other
+   * @returns null for a stream's own heartbeat, for a ReadIndexResp that is not meant for this process, or for an unexpected kind
    * @throws WireError, RangeError
    */
   decode(bytes: Buffer): Received | null {

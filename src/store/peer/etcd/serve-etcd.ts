@@ -31,10 +31,10 @@ export interface EndpointResponse {
 interface Asked {
   readonly call: EndpointCall;
   readonly identity: PeerIdentity;
-  /** ms */
+  /** Wall clock time, ms. */
   readonly now: number;
   respond(response: EndpointResponse): void;
-  /** Passes a request on. `done` gets its response; an error is answered with the status that etcd has for its code. */
+  /** Passes a request to the handlers. `done` converts the result to an HTTP response. An error gets its status from `statuses`. */
   ask<T>(kind: string, body: unknown, statuses: Statuses, done: (value: T) => EndpointResponse): void;
 }
 
@@ -86,7 +86,7 @@ const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
     const request = { id: id.toString(), keys };
     ask('lease-ttl', request, LEASE_STATUSES, (found: { ttl: number; grantedTtl: number; keys: string[] }) => {
       if (found.ttl < 0) return NO_LEASE;
-      // An etcd that gets no header here panics.
+      // Always send a header: an etcd panics if this response has none.
       const header = ResponseHeader.make();
       return protobuf(LeaseInternalResponse.encode({ leaseTimeToLiveResponse: { header, id, ...found } }));
     });
@@ -95,7 +95,7 @@ const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
     const id = call.path.slice(PROMOTE.length);
     if (!/^\d{1,20}$/.test(id)) return respond(text(404, `member ${id} not found in cluster`));
     ask('member-promote', { id }, PROMOTE_STATUSES, (members: readonly ListedMember[]) =>
-      // Here ids are decimal.
+      // The response to `member-promote` has decimal ids, but `list` expects hexadecimal ids.
       list(members.map((member) => ({ ...member, id: hex(BigInt(member.id)) }))),
     );
   },

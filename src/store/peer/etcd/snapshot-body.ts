@@ -30,7 +30,7 @@ export class SnapshotBody {
     const rest = this.#sink === null && this.#failure === null ? this.#head.push(chunk) : chunk;
     if (rest === null || rest.length === 0 || this.#sink === null || this.#failure !== null) return;
     this.#writing++;
-    // The socket must wait for the disk, or a large database would fill the memory.
+    // Pause the socket until the chunk is on disk, or a large database would fill the memory.
     this.#conn.pause();
     this.#sink.write(rest, (err) => {
       this.#writing--;

@@ -10,15 +10,15 @@ import { identityHeaders } from './headers.js';
 import { HttpReader, httpMessage } from './http.js';
 
 /**
- * A snapshot fails after this time without progress. The time is long because progress shows only as room in the socket, whose
- * last megabytes take minutes on a slow link, and because the receiver stores the database before it responds. `EtcdLink` notices
- * a receiver that is gone.
+ * A snapshot fails after this time without progress, ms. The time is long for two reasons. Progress shows only as free space in the
+ * socket's buffer, whose last megabytes take minutes on a slow link. And the receiver stores the database before it responds. `EtcdLink`
+ * notices sooner if the receiver is gone.
  */
 const STALL_MS = 600_000;
 
 /** MsgSnap with the database that follows it in the same request. */
 export interface DatabasePost {
-  /** Marshalled message with its length. */
+  /** The marshalled MsgSnap, prefixed with its length. */
   readonly message: readonly Buffer[];
   readonly bytes: number;
   readonly source: SnapshotSource;

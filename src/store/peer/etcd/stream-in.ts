@@ -25,7 +25,7 @@ export interface StreamInEvents {
 /** Reason for the end of a stream, or for its refusal. */
 export interface StreamEnd {
   readonly message: string;
-  /** The system's error; '' for an orderly end. */
+  /** The system's error code; '' for an orderly end. */
   readonly code: string;
   /** Status of a refusal; 0 without a response. */
   readonly status: number;
@@ -35,7 +35,7 @@ export interface StreamEnd {
 
 const REFUSAL_CHARS_MAX = 4096;
 
-/** A stream of messages from an etcd member. It is the body of the response to a GET, so the reader dials. */
+/** A stream of messages from an etcd member. The stream is the response body of a GET, so the reading side dials. */
 export class StreamIn {
   readonly #conn: Dial;
   readonly #silence: Watchdog;
@@ -54,7 +54,7 @@ export class StreamIn {
       readonly type: StreamType;
       readonly codec: RaftCodec;
       readonly traffic: Traffic;
-      /** Time without a byte after which the stream is taken for dead, ms. etcd sends something every 5/3 s. */
+      /** Time without a byte after which the stream is closed, ms. etcd sends something every 5/3 s. */
       readonly silenceMs: number;
       readonly framesRefused: boolean;
     },

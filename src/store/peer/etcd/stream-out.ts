@@ -11,7 +11,7 @@ const HEARTBEAT_MS = 1600;
 
 const COPY_BYTES_MAX = 64 << 10;
 
-/** A stream of messages to an etcd member, which has asked for it. */
+/** A stream of messages to an etcd member, on a connection that the member has dialed. */
 export class StreamOut {
   readonly type: StreamType;
   readonly #conn: Conn;
@@ -57,7 +57,7 @@ export class StreamOut {
     let bytes = 0;
     for (const chunk of chunks) bytes += chunk.length;
     this.#traffic.sentBytes += bytes;
-    // Most chunks are lengths of 8 bytes: copying all is cheaper than a write of many buffers.
+    // Copy small batches into one buffer. Most chunks are 8-byte lengths, so copying is cheaper than writing many buffers.
     this.#conn.write(bytes < COPY_BYTES_MAX ? [Buffer.concat(chunks, bytes)] : chunks);
   }
 

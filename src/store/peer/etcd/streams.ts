@@ -5,7 +5,7 @@ import type { Decoder } from './byte-queue.js';
 import type { RaftCodec, Received } from './raft-codec.js';
 import { ordinalAt } from './raft-codec.js';
 
-/** Streams by the names in their paths. `msgapp` carries appends, `message` everything else. */
+/** The stream types, named as in their URL paths. `msgapp` carries appends, `message` everything else. */
 export type StreamType = 'message' | 'msgapp';
 
 /** Largest message that a member sends. */
@@ -15,7 +15,7 @@ const MESSAGE_BYTES_MAX = 512 << 20;
 export interface StreamEncoder {
   /** @returns no chunks for a message that must not be sent */
   encode(m: Message): Buffer[];
-  /** Sent while there is nothing else, since etcd closes a stream that is silent for 5 s. */
+  /** Keeps the stream alive, since etcd closes a stream that is silent for 5 s. */
   readonly heartbeat: Buffer;
 }
 
@@ -32,7 +32,7 @@ export function streamDecoder(
   return type === 'message' ? decodeMessages(codec, onMessage) : decodeAppends(codec, ends, onMessage);
 }
 
-/** `message`: u64 length, raftpb.Message. A heartbeat of the stream is a MsgHeartbeat of nobody. */
+/** Encodes the `message` stream: u64 length, raftpb.Message. The stream's own heartbeat is a MsgHeartbeat with `from` and `to` 0. */
 class MessageEncoder implements StreamEncoder {
   readonly #codec: RaftCodec;
   readonly heartbeat: Buffer;
@@ -140,7 +140,7 @@ function u64(n: number): Buffer {
   return bytes;
 }
 
-/** @throws RangeError for more than a member ever sends */
+/** Reads a u64 length, big endian. @throws RangeError if the length exceeds the largest message that a member sends */
 export function lengthOf(bytes: Buffer): number {
   const length = Number(bytes.readBigUInt64BE(0));
   if (length > MESSAGE_BYTES_MAX) throw new RangeError(`a message of ${length} bytes`);

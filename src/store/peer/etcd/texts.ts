@@ -1,4 +1,4 @@
-/** Errors of etcd's peer endpoints, by the codes of ours. */
+/** The error texts of etcd's peer endpoints, keyed by Keel's error codes. */
 export const ETCD_TEXTS = {
   ERR_LEASE_NOT_FOUND: 'lease not found',
   ERR_NOT_LEADER: 'not a primary lessor',
@@ -15,7 +15,7 @@ export function etcdText(code: string, otherwise: string): string {
   return (ETCD_TEXTS as Readonly<Record<string, string>>)[code] ?? otherwise;
 }
 
-/** @returns the code of the error in a response's body; undefined for an unknown one */
+/** @returns Keel's code for the etcd error text in a response body; undefined for an unknown error */
 export function codeIn(body: string): string | undefined {
   return Object.entries(ETCD_TEXTS).find(([, text]) => body.includes(text))?.[0];
 }
