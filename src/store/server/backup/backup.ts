@@ -43,15 +43,15 @@ const NEXT_ROLES: Readonly<Record<Role, readonly Role[]>> = {
   stopping: [],
 };
 
-/** Interval at which a follower asks the leader while entries wait. */
+/** Interval at which a follower asks the leader for its progress, while some entries are not in the backup yet. */
 const ASK_MS = 400;
-/** A follower that sees no progress from the leader becomes an uploader after the first time, and a primary after the second. */
+/** A follower that sees no progress from the leader becomes an uploader after this time, and a primary BECOME_PRIMARY_MS later. */
 const START_UPLOADING_MS = 1500;
 const BECOME_PRIMARY_MS = 10_000;
-/** Longest delay of a member's stop for its last entries. */
+/** Longest time that a stopping member spends uploading its last entries. */
 const STOP_MS = 1000;
 
-/** --backup-url: gathers the facts at each tick, has them decided, and lets the writer act (DESIGN.md). */
+/** Implements --backup-url. At each tick it gathers the facts, calls `decide`, and lets the writer act (DESIGN.md). */
 export class Backup {
   readonly #parts: BackupParts;
   readonly #env: Env;
@@ -67,7 +67,7 @@ export class Backup {
   readonly #fileBytes: number;
   readonly #heartbeatMs: number;
   #role: Role = 'standby';
-  /** When the wait for the next role began. The leader's progress restarts it for a standby, and a failure for an uploader. */
+  /** Start of the wait for the next role. The leader's progress resets a standby's wait, and a failure resets an uploader's. */
   #roleSince: number;
   #verifiedAt: number;
   #waiting: Waiting | null;
@@ -125,10 +125,10 @@ export class Backup {
     });
   }
 
-  /** Called when the entries are applied, and before any further one. */
+  /** Called after the entries are applied, and before any later entry is. */
   applied(entries: readonly Entry[]): void {
     this.#tail.add(entries, this.#parts.mvcc.currentRev, this.#floor.before(entries[0] as Entry));
-    // A new cluster writes its first snapshot before its first client comes, and heavy load cannot wait for a tick.
+    // Tick early, so that a new cluster writes its first snapshot before its first client comes, and uploads keep up with heavy load.
     if (this.#ownership.claim.state === 'none' || this.#tail.bytes >= this.#fileBytes) this.#tickSoon();
   }
 
@@ -190,7 +190,7 @@ export class Backup {
 
   #chooseRole(now: number, { isBehind }: { isBehind: boolean }): void {
     const { raft, backend } = this.#parts;
-    // A member that is cut off, or still behind, must not decide on the history or on what is old.
+    // Only a current member may be primary. A member that is cut off or behind must not choose the history or delete old files.
     const isCurrent = raft.leader !== 0n && backend.appliedTerm === raft.term;
     if (this.#wasLeader && !raft.isLeader) this.#become('standby');
     this.#wasLeader = raft.isLeader;
@@ -204,7 +204,7 @@ export class Backup {
     else if (raft.isLeader || now - this.#roleSince > BECOME_PRIMARY_MS) this.#become('primary');
   }
 
-  /** Also restarts the time in the role, if the member has the role already. */
+  /** Changes the role. Restarts `#roleSince` even if the member has that role already. */
   #become(role: Role): void {
     assert(
       role === this.#role || NEXT_ROLES[this.#role].includes(role),
@@ -216,7 +216,7 @@ export class Backup {
   }
 
   #callEnded(err: Error | null, foreign: string | null): void {
-    // A task hands its exceptions on as errors. A bug must stop the member, and not be tried again.
+    // A task reports its exceptions as errors. A failed assertion is a bug, so stop the member instead of retrying.
     if (err instanceof AssertionError) return this.#env.fatal(err);
     if (this.#role === 'stopping') return this.#whileStopping();
     if (foreign !== null) {
@@ -228,7 +228,7 @@ export class Backup {
     if (err === null) return this.#tickSoon();
     this.#report.failed(err);
     this.#failRequests(new ServerError('ERR_INTERNAL', `the backup cannot be written: ${err.message}`));
-    // When the destination is back, the leader has the first try.
+    // A follower falls back to uploader, so that the leader gets the first try when the destination is back.
     if (!this.#parts.raft.isLeader && this.#role !== 'standby') this.#become('uploader');
   }
 
@@ -237,7 +237,7 @@ export class Backup {
     return this.#report.metrics(this.#decide(), uncheckedFiles);
   }
 
-  /** Writes a snapshot that has all writes up to now, and answers when it is read back. */
+  /** Writes a snapshot that has all writes up to now, and responds once the snapshot has been read back. */
   snapshot(done: Completion<BackupSnapshot>): void {
     const { reads, backend } = this.#parts;
     reads.whenCurrent(done, () => {
@@ -256,7 +256,7 @@ export class Backup {
     for (const { done } of this.#requests.splice(0)) done.fail(err);
   }
 
-  /** Uploads the last entries if the destination takes them at once, and closes it. */
+  /** Uploads the last entries, for at most STOP_MS, and then closes the object store. */
   stop(done: () => void): void {
     const { timers } = this.#env;
     const { index } = this.#tail.last;

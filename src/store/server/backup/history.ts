@@ -6,9 +6,9 @@ import type { Age } from './plan/ages.js';
 
 /** Identity of one lineage of writes, which has a folder of its own in the destination (DESIGN.md, "Histories"). */
 export interface History {
-  /** Unix time of its beginning, cluster id and random digits: `1798304400-cdf818194e3a8c32-5be0c1d7`. */
+  /** The history's start as a Unix time, the cluster id, and random digits: `1798304400-cdf818194e3a8c32-5be0c1d7`. */
   readonly name: string;
-  /** Rises when a cluster finds that another one writes to its folder, and leaves it. */
+  /** Increases when a cluster finds that another cluster writes to its folder, and moves to a new history. */
   readonly epoch: number;
 }
 
@@ -19,13 +19,13 @@ export function newHistory(env: Env, clusterId: bigint, epoch: number): History 
   return { name: `${time}-${hex(clusterId)}-${env.crypto.randomBytes(4).toString('hex')}`, epoch };
 }
 
-/** Checks what a peer or a file says, which becomes part of a path. */
+/** Validates a history from a peer or a file, because its name becomes part of a path. */
 export function isHistory(value: unknown): value is History {
   const { name, epoch } = (value ?? {}) as Partial<History>;
   return typeof name === 'string' && NAME.test(name) && Number.isSafeInteger(epoch);
 }
 
-/** Whether a member gives up its own history for a peer's. The later epoch wins, and with equal epochs the older name wins. */
+/** Whether a peer's history replaces the member's own. The later epoch wins, and with equal epochs the older name wins. */
 export function supersedes(other: History, own: History | null): boolean {
   return own === null || other.epoch > own.epoch || (other.epoch === own.epoch && other.name < own.name);
 }
@@ -38,7 +38,7 @@ function lineOf({ name, epoch }: History): string {
   return `${name} ${epoch} ${crc32c(Buffer.from(`${name} ${epoch}`)) >>> 0}\n`;
 }
 
-/** @returns null if the file is missing or damaged. The peers know the history then, or a new one begins */
+/** @returns null if the file is missing or damaged. The member then learns the history from its peers, or begins a new history */
 export function readHistory(disk: Disk, dataDir: string): History | null {
   if (disk.size(historyFile(dataDir)) < 0) return null;
   const line = disk.read(historyFile(dataDir), 0, 200).toString();
@@ -55,7 +55,7 @@ export function writeHistory(disk: Disk, dataDir: string, history: History, done
 export interface Knowledge {
   readonly url?: string;
   readonly ages: readonly Age[];
-  /** Time since any member has read a file back; null if none has. */
+  /** Time since any member last read a file back; null if no member ever has. */
   readonly readAgeMs?: number | null;
 }
 
@@ -66,7 +66,7 @@ interface Noted extends Knowledge {
   readonly identity: FileIdentity | null;
 }
 
-/** How the data directory relates to the one that last owned the history. `unknown`: a reboot and a clone of the disk look alike. */
+/** How this data directory relates to the directory that last owned the history. `unknown`: a reboot and a disk clone look alike. */
 export type Origin = 'same' | 'copy' | 'unknown';
 
 /** The state is in a separate file, because Keel 0.3.0 rejects further fields in backup.history. */
@@ -101,7 +101,7 @@ export function readState(disk: Disk, dataDir: string, { name }: History): Knowl
 
 function originOf(then: FileIdentity | null, now: FileIdentity | null): Origin {
   if (then === null || now === null) return 'unknown';
-  // Some file systems number their files anew at each mount. The time of creation then shows that it is the same file.
+  // Some file systems assign new inodes at each mount. An equal creation time then shows that it may be the same file.
   if (now.inode !== then.inode) return now.createdAt !== '' && now.createdAt === then.createdAt ? 'unknown' : 'copy';
   return now.mount === then.mount ? 'same' : 'unknown';
 }

@@ -18,16 +18,16 @@ import type { BackupWriter } from './write/writer.js';
  *   none ──▶ doubted ──▶ owned ──▶ doubted or owned, with another history
  *     └───────────────────▲
  *
- * - `none`: it knows no history.
- * - `doubted`: it knows one, but its cluster may be a copy of the one that writes there. It only lists.
- * - `owned`: it may write and delete.
+ * - `none`: the member knows no history.
+ * - `doubted`: the member knows a history, but its cluster may be a copy of the cluster that writes there. It may only list files.
+ * - `owned`: the member may write and delete files.
  */
 export type Claim =
   | { readonly state: 'none' }
   | ({ readonly state: 'doubted' } & KnownHistory)
   | ({ readonly state: 'owned'; readonly writer: BackupWriter } & KnownHistory);
 
-/** A history, with what the members tell each other about its files and keep over a restart. */
+/** A history, with the knowledge of its files that members exchange and keep across restarts. */
 export interface KnownHistory {
   readonly history: History;
   readonly ages: Ages;
@@ -41,7 +41,7 @@ export interface OwnershipParts {
   readonly clusterId: bigint;
   readonly store: ObjectStore;
   readonly heartbeatMs: number;
-  /** Exchanges the status with all peers, which calls `heard`. */
+  /** Exchanges the status with all peers. Each response may lead to a call of `heard`. */
   readonly askAll: (done: () => void) => void;
   readonly makeWriter: (known: KnownHistory, options: { isNew: boolean }) => BackupWriter;
   /** Called when an attempt to settle the claim has ended. */
@@ -49,7 +49,7 @@ export interface OwnershipParts {
 }
 
 const RETRY_MS = 1000;
-/** A crash loses this much of the snapshots' ages, so that they are deleted that much later. */
+/** Longest interval between saves. A crash loses up to this much of the snapshots' ages, which delays their deletion by as much. */
 const SAVE_EVERY_MS = 600_000;
 
 /** Decides to which history this member's cluster writes (DESIGN.md, "Histories"). */
@@ -58,7 +58,7 @@ export class Ownership {
   failure: Error | null = null;
   readonly #parts: OwnershipParts;
   #claim: Claim = { state: 'none' };
-  /** Ends the attempt to settle the claim; null if there is none. */
+  /** Cancels the running attempt to settle the claim; null if no attempt is running. */
   #cancel: (() => void) | null = null;
   #retryAt = 0;
   #savedAt = 0;
@@ -103,7 +103,10 @@ export class Ownership {
     }
   }
 
-  /** The first snapshot and the first read are noted at once. After a crash, they show a vanished history and a passing denial. */
+  /**
+   * The first snapshot and the first successful read are saved at once. After a crash, the member needs them to detect a vanished
+   * history, and to recognize a denied read as temporary.
+   */
   #isSaveDue(now: number, { ages, readAccess }: KnownHistory): boolean {
     if (!this.#saved.hasSnapshot && ages.appliedBefore(0) >= 0) return true;
     if (!this.#saved.hasRead && readAccess.readAgeMs !== null) return true;
@@ -153,7 +156,7 @@ export class Ownership {
     askAll(() => {});
   }
 
-  /** Takes what a peer knows. */
+  /** Adopts a peer's history if it supersedes ours. If the peer owns the history that we doubt, we own it too. */
   heard(history: History, isOwned: boolean): void {
     if (supersedes(history, this.#claim.state === 'none' ? null : this.#claim.history)) this.#change(history);
     if (isOwned && this.#claim.state === 'doubted' && this.#claim.history.name === history.name)
@@ -187,7 +190,7 @@ export class Ownership {
     this.save();
   }
 
-  /** Notes in the data directory that it owns the history, and what it knows of the files. */
+  /** Records in the data directory that this directory owns the history, and what the member knows of the files. */
   save(): void {
     const { env, config } = this.#parts;
     const claim = this.#claim;

@@ -13,12 +13,12 @@ export interface Status {
   /** Null unless the member's uploads work. */
   readonly progress: Progress | null;
   readonly wall: number;
-  /** Whether the member has yet to find out if its cluster owns the history, and whether its attempt at that fails. */
+  /** `none` unless the member is still finding out whether its cluster owns the history. `failing` if the last attempt failed. */
   readonly doubt?: 'none' | 'checking' | 'failing';
   readonly ages?: readonly Age[];
-  /** Bounds of the Unix time that the destination shows. */
+  /** Lower and upper bound of the destination's clock, as Unix times. */
   readonly destination?: readonly [number, number] | null;
-  /** Time since any member has read a file of the history back; null if none has. */
+  /** Time since any member last read a file of the history back; null if no member ever has. */
   readonly readAgeMs?: number | null;
   /** The public keys of the member's own --backup-encrypt-to. */
   readonly keys?: readonly string[];
@@ -81,7 +81,7 @@ export class Peers {
     const start = env.clock.now();
     this.#askedAt = start;
     hub.request(id, 'backup', status(), REQUEST_TIMEOUT_MS, (err, body) => {
-      // That is the response of an etcd, a Keel before 0.3.0 and a member without --backup-url.
+      // An etcd, a Keel before 0.3.0 and a member without --backup-url do not know the request. None of them has keys.
       if (err?.code === 'ERR_UNKNOWN_REQUEST') encryption.heard(id, []);
       if (err === null && typeof body === 'object' && body !== null) {
         const { wall, destination } = body as Status;

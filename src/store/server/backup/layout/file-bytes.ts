@@ -16,7 +16,7 @@ export interface Archive {
   readonly flagNames?: FlagNames;
 }
 
-/** The flags that errors name as the way out. */
+/** The flags that error messages recommend as the remedy. */
 export interface FlagNames {
   readonly identity: string;
   /** The flags that choose the state to restore. */
@@ -97,7 +97,7 @@ function* unlessUnreadable(file: BackupFile, reading: Task<Buffer>): Task<Buffer
   }
 }
 
-/** Reads a file for its sum alone. @throws DamagedFile */
+/** Reads a file to its end, only to verify its checksum. @throws DamagedFile */
 export function* checkSum(stored: Chunks): Task<void> {
   while ((yield* stored()) !== null);
 }

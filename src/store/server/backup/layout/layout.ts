@@ -10,23 +10,23 @@ import type { Entry } from '../../../raft/index.js';
  *   v2/HISTORY/snapshots/MARK-RANDOM-SIZE-CRC.sum
  *   v2/HISTORY/pulses/COUNTDOWN-RANDOM
  *
- * INDEX has 16 digits, so that the order of the names is that of the log. Layout 1 is only read. Its names begin with v1, and
- * have no EARLIEST, SIZE or CRC. One history may have files of both layouts.
+ * INDEX has 16 digits, so that the names sort in log order. Layout 1 is read, but never written. Its names begin with v1, and have no
+ * EARLIEST, SIZE or CRC. One history may have files of both layouts.
  */
 export const LAYOUT_VERSION = 2;
 export const LAYOUTS: readonly number[] = [1, LAYOUT_VERSION];
 
 /** Bounds of the Unix time, in ms, at which entries were committed. */
 export interface Bounds {
-  /** 0 if it is not known. */
+  /** The lower bound; 0 if it is not known. */
   readonly earliest: number;
-  /** The upper bound, which is usually the time of their apply. */
+  /** The upper bound, which is usually the time at which the entries were applied. */
   readonly time: number;
 }
 
 /**
- * The precision of times. Bounds that are at most this far apart count as a single moment, namely their end. Otherwise a cluster
- * under steady load would always have a write whose time is in doubt. Clocks that differ by at most this much count as equal.
+ * The precision of times. Bounds that are at most this far apart count as a single moment: the upper bound. Otherwise a cluster under
+ * steady load would always have a write whose time is in doubt. Clocks that differ by at most this much count as equal.
  */
 export const PRECISION_MS = 2000;
 
@@ -34,7 +34,7 @@ export const PRECISION_MS = 2000;
 export interface HistoryMark extends Bounds {
   readonly index: number;
   readonly revision: number;
-  /** `linkOf` the entry; 0 if it is not known. */
+  /** The entry's link (see `linkOf`); 0 if it is not known. */
   readonly link: number;
 }
 
@@ -44,12 +44,12 @@ export interface Sum {
   readonly crc: number;
 }
 
-/** A snapshot at its mark, or a file of the log that ends at its mark. */
+/** A snapshot or a log file. The mark is the state in the snapshot, or the state after the log file's last entry. */
 export interface BackupFile extends HistoryMark, StoredObject {
   readonly layout: number;
-  /** First entry of a file of the log; 0 for a snapshot. */
+  /** Index of a log file's first entry; 0 for a snapshot. */
   readonly first: number;
-  /** Whether its writer knew that the entries before it are not in the backup. */
+  /** Whether the file follows a known gap: its writer knew that the entries just before it are not in the backup. */
   readonly isResumed: boolean;
   readonly isEncrypted: boolean;
   /** Null in layout 1, and for a snapshot whose .sum file is missing. */
@@ -67,10 +67,10 @@ export class DamagedFile extends Error {
   }
 }
 
-/** Bytes at each end of an entry that its link covers. The id of its request is among them. */
+/** Number of bytes at each end of an entry's data that `linkOf` hashes. They include the request's id. */
 const LINK_BYTES = 128;
 
-/** Tells the entries of two clusters apart that have the same index. Never 0. */
+/** Returns an entry's link: a hash that tells apart the entries of two clusters at the same index. Never 0. */
 export function linkOf({ term, data }: Entry): number {
   return crc32c(data.subarray(-LINK_BYTES), crc32c(data.subarray(0, LINK_BYTES), term >>> 0)) >>> 0 || 1;
 }
@@ -91,14 +91,14 @@ export function folderOf(history: string, kind: Kind, layout = LAYOUT_VERSION): 
   return `${historyFolder(history, layout)}${kind}/`;
 }
 
-/** Heartbeats count down from here, so that the first names of a list are the newest. */
+/** The numbers in heartbeat names count down from here, so that a listing returns the newest heartbeats first. */
 export const COUNTDOWN_START = 999_999_999_999;
 
 export function heartbeatName(history: string, countdown: number, random: string): string {
   return `${historyFolder(history)}pulses/${String(countdown).padStart(12, '0')}-${random}`;
 }
 
-/** @returns null for an object that `heartbeatName` has not named */
+/** @returns null for a name that `heartbeatName` did not generate */
 export function countdownOf(name: string): number | null {
   const digits = /\/pulses\/(\d{12})-[0-9a-f]{8}$/.exec(name)?.[1];
   return digits === undefined ? null : Number(digits);
@@ -121,7 +121,7 @@ function markText({ index, revision, earliest, time, link }: HistoryMark): strin
   return `${indexText(index)}-${revision}-${earliest}-${time}-${hex32(link)}`;
 }
 
-/** @param random keeps two snapshots of one state apart, whose bytes may differ */
+/** @param random keeps the names of two snapshots of the same state distinct, since their bytes may differ */
 export function snapshotName(history: string, mark: HistoryMark, random: string, isEncrypted: boolean): string {
   return `${folderOf(history, 'snapshots')}${markText(mark)}-${random}.snap${isEncrypted ? '.age' : ''}`;
 }
@@ -130,7 +130,7 @@ function stemOf(snapshot: string): string {
   return snapshot.slice(0, snapshot.lastIndexOf('.snap'));
 }
 
-/** A snapshot needs its name before its bytes are known, so its sum is the name of an empty file beside it. */
+/** A snapshot needs its name before its bytes are known, so its size and checksum go into the name of an empty file beside it. */
 export function sumName(snapshot: string, { size, crc }: Sum): string {
   return `${stemOf(snapshot)}-${size}-${hex32(crc)}.sum`;
 }
@@ -198,7 +198,7 @@ export function parseSnapshots(objects: readonly StoredObject[]): BackupFile[] {
     .sort((a, b) => a.index - b.index);
 }
 
-/** Returns the damage that a list alone shows. */
+/** Returns the damage that a listing alone reveals, an empty file or a wrong size; null if the size is right. */
 export function wrongSize(file: BackupFile): DamagedFile | null {
   if (file.size === (file.sum?.size ?? file.size) && file.size > 0) return null;
   return new DamagedFile(file, file.sum === null ? 'is empty' : `has ${file.size} bytes, not ${file.sum.size}`);

@@ -4,7 +4,7 @@ import { wait } from '../../../../base/util/task.js';
 import type { BackupFile } from './layout.js';
 import { folderOf, indexText, LAYOUT_VERSION, LAYOUTS, parseFile, parseSnapshots } from './layout.js';
 
-/** Names in one response. A directory is read whole for each response, so they are more than S3's 1,000. */
+/** Maximum number of names in one page. It exceeds S3's 1,000 because a directory is read in full for each page. */
 const PAGE_NAMES = 10_000;
 
 export function listPage(store: ObjectStore, prefix: string, after: string, limit: number): Task<StoredObject[]> {
@@ -16,13 +16,13 @@ export function* firstObject(store: ObjectStore, prefix: string, after = ''): Ta
   return (yield* listPage(store, prefix, after, 1))[0];
 }
 
-/** Reads a list of any length, and holds one page of it. */
+/** Iterates over a listing of any length, with one page in memory. */
 export class Listing {
   readonly #store: ObjectStore;
   readonly #prefix: string;
-  /** Null after the last page. */
+  /** The next page begins after this name. Null after the last page. */
   #after: string | null;
-  /** The rest of the page, backwards. */
+  /** The remaining objects of the current page, in reverse order. */
   #page: StoredObject[] = [];
 
   constructor(store: ObjectStore, prefix: string, after = '') {
@@ -42,9 +42,9 @@ export class Listing {
   }
 }
 
-/** The files of a history's log that end at `index` or later, of both layouts, in the order of their last entries. */
+/** Lists a history's log files that end at `index` or later. It merges both layouts, in the order of the files' last entries. */
 export class LogListing {
-  /** For each layout its next file: undefined if that is not fetched yet, and null at the end. */
+  /** One listing per layout. `head` is the listing's next file: undefined if not fetched yet, and null at the end. */
   readonly #lists: { readonly listing: Listing; head: BackupFile | null | undefined }[];
 
   constructor(store: ObjectStore, history: string, index = 0, layouts = LAYOUTS) {
@@ -79,7 +79,7 @@ export function* listSnapshots(store: ObjectStore, history: string, layouts = LA
 }
 
 /**
- * Returns the names of the histories in a destination, oldest first, with one request for each.
+ * Returns the names of the histories in a destination, oldest first. It takes one request per history.
  * @throws Error if the destination has files of a newer layout, without which an export could miss the newest writes
  */
 export function* listHistories(store: ObjectStore): Task<string[]> {
@@ -91,7 +91,7 @@ export function* listHistories(store: ObjectStore): Task<string[]> {
     for (let object = yield* firstObject(store, prefix); object !== undefined; ) {
       const [, history = '', inside] = object.name.split('/');
       if (inside !== undefined) histories.add(history);
-      // The digit 0 is the character after the slash.
+      // Skip the rest of this history's folder: "0" is the character after "/".
       object = yield* firstObject(store, prefix, inside === undefined ? object.name : `${prefix}${history}0`);
     }
   }

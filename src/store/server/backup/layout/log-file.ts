@@ -25,7 +25,7 @@ export interface LogRecord extends Bounds {
   readonly entries: readonly Entry[];
 }
 
-/** Returns the size of a record without its bounds, which are decided when its file is written. */
+/** Returns the size of a record without its time bounds, which are computed only when the log file is written. */
 export function bodyBytes(entries: readonly Entry[]): number {
   let bytes = BODY_HEAD_BYTES;
   for (const entry of entries) bytes += 4 + entryWire(entry).length;
@@ -43,7 +43,7 @@ export function writeBody(out: Buffer, revision: number, entries: readonly Entry
   return out;
 }
 
-/** Decodes the body of a record that begins at `start`. @throws RangeError or WireError if the bytes are none */
+/** Decodes the body of a record that begins at `start`. @throws RangeError or WireError if the bytes are not a valid body */
 export function readBody(bytes: Buffer, start = 0): { revision: number; entries: Entry[]; end: number } {
   const entries: Entry[] = [];
   let end = start + BODY_HEAD_BYTES;
@@ -78,7 +78,7 @@ export function writeLogFile<R extends { readonly body: Buffer }>(
 
 /**
  * Decodes a file, and checks it against its name.
- * @param after the state that it is to continue, if any. Entries up to that are left out
+ * @param after the state that the file must continue, if any. Entries up to that state's index are left out
  * @throws DamagedFile
  */
 export function decodeLogFile(
@@ -116,7 +116,7 @@ export function decodeLogFile(
     .filter((record) => record.entries.length > 0);
 }
 
-/** @returns no records if the bytes are not records */
+/** @returns an empty array if the bytes are not valid records */
 function readRecords(bytes: Buffer, layout: number): LogRecord[] {
   const records: LogRecord[] = [];
   try {

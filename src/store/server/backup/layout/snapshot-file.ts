@@ -13,11 +13,11 @@ import { DamagedFile } from './layout.js';
  *
  *   | length u32 | the same with all bits flipped u32 | chunk | ...
  *
- * The length is there twice so that a damaged one is not believed, and gigabytes read for it.
+ * The length is stored twice so that damage to it is detected, before gigabytes are read for a wrong length.
  */
 const FRAME_BYTES = 8;
 
-/** Returns the bytes of a snapshot file. Each chunk is overwritten by the next one. */
+/** Returns the bytes of a snapshot file. The chunks share a buffer, so each chunk is valid only until the next is read. */
 export function snapshotBytes(source: SnapshotExport): Chunks {
   let memory = Buffer.alloc(0);
   return function* () {
@@ -82,7 +82,7 @@ export function* readSnapshot(
   if (yield* hasMore()) throw new DamagedFile(file, 'has bytes after its end');
 }
 
-/** Reads a snapshot for its checksums alone. @throws DamagedFile */
+/** Reads a snapshot only to verify its checksums. @throws DamagedFile */
 export function checkSnapshot(file: BackupFile, plain: Chunks): Task<void> {
   const reader = new ChunkReader();
   return readSnapshot(file, plain, (chunk) => void reader.read(chunk));

@@ -12,8 +12,8 @@ export function isAges(value: unknown): value is Age[] {
 }
 
 /**
- * The ages of a history's snapshots, counted on the monotonic clocks of running members. No wall clock has a say, since a wrong one
- * would make all files old at once, or one file young for years.
+ * The ages of a history's snapshots, measured on the monotonic clocks of running members. Wall clocks are not used, since a wrong wall
+ * clock would expire all files at once, or keep one file for years.
  */
 export class Ages {
   readonly #clock: Clock;
@@ -40,7 +40,7 @@ export class Ages {
     this.#points = points;
   }
 
-  /** Returns the highest index that is known to have been applied `ageMs` ago; -1 if there is none. */
+  /** Returns the highest index that is known to have been applied at least `ageMs` ago; -1 if there is none. */
   appliedBefore(ageMs: number): number {
     const now = this.#clock.now();
     return this.#points.findLast(({ since }) => now - since >= ageMs)?.index ?? -1;

@@ -17,11 +17,11 @@ export interface Coverage {
   readonly checked: SafeMark | null;
   /** The run begins after this index. */
   readonly runAfter: number;
-  /** Entries up to this index are uploaded, or given up. It never falls. */
+  /** Entries up to this index are uploaded, or skipped as a gap. It never decreases. */
   readonly shipped: number;
   /** End of the last file that this member has added to the run; null if it has added none. */
   readonly runEnd: SafeMark | null;
-  /** Whether the entry at `shipped` was given up. */
+  /** Whether the entry at `shipped` was skipped, so that the next log file follows a gap. */
   readonly isResumed: boolean;
 }
 
@@ -49,28 +49,28 @@ export function afterUpload(coverage: Coverage, end: HistoryMark): Coverage {
   return { ...coverage, shipped: end.index, runEnd: end, isResumed: false };
 }
 
-/** Gives up the entries up to `index`, which this member no longer has. */
+/** Skips the entries up to `index`, which this member no longer has, and begins a new run after them. */
 export function afterSkip(coverage: Coverage, index: number): Coverage {
   return { ...startingAt(index, { isResumed: true }), checked: restorableOf(coverage) };
 }
 
-/** Adds the last file that a restore would reach: a snapshot, or a file of the log that a snapshot leads to. */
+/** Records the last file that a restore would reach: a snapshot, or a log file that follows a snapshot without a hole. */
 export function afterCheck(coverage: Coverage, end: BackupFile): Coverage {
   const checked = later(restorableOf(coverage), markOf(end));
   const isLogOfOthers = end.first > 0 && end.index > coverage.shipped;
   return isLogOfOthers ? { ...coverage, checked, shipped: end.index, isResumed: false } : { ...coverage, checked };
 }
 
-/** Takes back what was uploaded, since a restore would only reach `end`. */
+/** Discards the uploaded run after files were lost or damaged, since a restore would only reach `end`. */
 export function afterLoss({ shipped, isResumed }: Coverage, end: BackupFile | null): Coverage {
   return { ...startingAt(shipped, { isResumed }), checked: end && markOf(end) };
 }
 
-/** The coverage as the leader tells it to its followers, which may run Keel 0.3.0. */
+/** The coverage in the form that the leader sends to its followers, which may run Keel 0.3.0. */
 export interface Progress {
   readonly shipped: number;
   readonly isResumed: boolean;
-  /** The uploaded log is of no use before there is a snapshot at this index or later; -1 if it is of use. */
+  /** The uploaded log cannot be restored until there is a snapshot at this index or later; -1 if there is no gap. */
   readonly gapAt: number;
   /** The newest state that can be restored. */
   readonly safe: SafeMark | null;

@@ -16,9 +16,9 @@ export interface Decision {
   /** The newest state that can be restored. */
   readonly restorable: SafeMark | null;
   readonly waiting: Waiting | null;
-  /** Whether anybody has been able to check the files lately. */
+  /** Whether this member or the leader has verified the destination recently. */
   readonly isVerified: boolean;
-  /** 0 only if the newest write can be restored, and that was checked lately. */
+  /** 0 only if the newest write can be restored, and `isVerified` holds. */
   readonly lagMs: number;
   readonly uploadsLog: boolean;
   readonly writesHeartbeat: boolean;
@@ -45,7 +45,7 @@ export function decide(facts: Facts): Decision {
   const isVerified = now - verifiedAt <= VERIFIED_HEARTBEATS * facts.heartbeatMs;
   const behindSince = Math.min(waiting?.since ?? now, isVerified ? now : verifiedAt);
   const lagMs = waiting === null && isVerified ? 0 : Math.max(1, now - behindSince);
-  // Before it has a coverage, the folder may still turn out to be another cluster's.
+  // Write nothing until the coverage is known: the folder may still turn out to be another cluster's.
   const mayWrite = history !== null && history.coverage !== null;
   const mustReadClock = role === 'uploader' && history?.knowsClock === false;
   const isWorking = role !== 'standby' || wantsSnapshot;
@@ -72,13 +72,13 @@ function nextAction(facts: Facts, history: HistoryFacts): Action {
   const inspection: Action = wantsSnapshot || now >= backoffUntil.inspection ? { kind: 'inspect' } : WAIT;
   if (coverage === null) return inspection;
   if (folder === null) return role === 'primary' || wantsSnapshot || !history.knowsKeys ? inspection : WAIT;
-  // Without the keys this snapshot fails, which tells the caller why.
+  // Try even if the keys are unknown. The snapshot then fails with an error that tells the caller why.
   if (wantsSnapshot) return { kind: 'snapshot' };
   if (role !== 'primary') return WAIT;
 
   const maySnapshot = history.knowsKeys && now >= backoffUntil.snapshot;
   const needsSnapshot = hasGap(coverage);
-  // After a failure retention goes first, since the destination may be full.
+  // After a failed snapshot, retention goes first, since the destination may be full.
   if (maySnapshot && needsSnapshot && !history.hasFailedSnapshot) return { kind: 'snapshot' };
   const retention = now >= backoffUntil.retention ? retentionStep(facts, history, folder) : null;
   if (retention !== null) return retention;
@@ -93,8 +93,8 @@ function isSnapshotDue({ appliedIndex }: Facts, history: HistoryFacts, folder: F
 }
 
 /**
- * Looks for the newest snapshot that is older than the retention time and is known to replace the files before it. So the last good
- * snapshot stays for ever, however long the cluster is idle or its uploads fail.
+ * Looks for the newest snapshot that is older than the retention time and is known to make the files before it unnecessary. So the last
+ * good snapshot is never deleted, no matter how long the cluster is idle or its uploads fail.
  */
 function retentionStep(facts: Facts, history: HistoryFacts, folder: FolderFacts): Action | null {
   const expiredUpTo = Math.min(history.expiredUpTo, facts.appliedIndex);
@@ -108,13 +108,13 @@ function retentionStep(facts: Facts, history: HistoryFacts, folder: FolderFacts)
   return null;
 }
 
-/** A read that was denied is tried again after each inspection. Any other, which may be of gigabytes, holds for longer. */
+/** A denied read is retried after each inspection. Any other verdict stays fresh for longer, since a read may cost gigabytes. */
 function isVerdictFresh({ now, retentionMs }: Facts, snapshot: SnapshotFacts, folder: FolderFacts): boolean {
   if (snapshot.triedAt >= folder.listedAt) return true;
   return snapshot.verdict !== 'unchecked' && now - snapshot.triedAt < Math.min(DAY_MS, retentionMs / 4);
 }
 
-/** Whether reads are denied by design, and not by a fault that will pass. Only then does the right size count as a check. */
+/** Whether reads are denied by design, and not by a temporary fault. Only then may retention rely on a file's size alone. */
 function mayNeverRead({ now, retentionMs }: Facts, { readAt, deniedSince }: HistoryFacts): boolean {
   if (deniedSince === null) return false;
   return now - deniedSince >= Math.min(HOUR_MS, retentionMs) && now - readAt >= READS_EXPECTED_MS;

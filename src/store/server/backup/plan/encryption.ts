@@ -3,7 +3,7 @@ import type { Raft } from '../../../raft/index.js';
 /** How the newest file of the backup is stored. `none`: the history is empty. */
 export type NewestFile = 'encrypted' | 'clear' | 'none' | 'unknown';
 
-/** A peer's own keys, which may be none. `untold`: it runs Keel 0.4.0, which may encrypt and does not say so. */
+/** A peer's own keys; the list may be empty. `untold`: the peer runs Keel 0.4.0, which may encrypt but does not report its keys. */
 export type PeerKeys = readonly string[] | 'untold';
 
 function isKeyless(keys: PeerKeys | undefined): boolean {
@@ -29,16 +29,16 @@ export class Encryption {
   }
 
   saw(newestFile: NewestFile): void {
-    // A new or vanished history says nothing about the members.
+    // Keep the last known value: an empty history, new or vanished, says nothing about whether the members encrypt.
     if (newestFile === 'none' && this.newestFile !== 'unknown') return;
     if (newestFile === 'encrypted' && this.newestFile !== 'encrypted') {
-      // A peer that had no key may have been given a key since.
+      // Forget the peers that reported no key: they may have been given a key since.
       for (const [peer, keys] of this.#said) if (isKeyless(keys)) this.#said.delete(peer);
     }
     this.newestFile = newestFile;
   }
 
-  /** The keys for the next file, which are none if no member encrypts. Null while a peer may have keys that it has not told. */
+  /** The keys for the next file; empty if no member encrypts. Null while a peer may have keys that it has not reported. */
   get keys(): readonly string[] | null {
     if (this.ownKeys.length > 0) return this.ownKeys;
     const { id, confState } = this.#raft;

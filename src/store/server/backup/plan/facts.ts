@@ -4,9 +4,9 @@ import type { Coverage } from './coverage.js';
 /* The input of decide.ts. All times are monotonic, in ms. */
 
 /**
- * - `intact`: the file was read back, and has its checksum.
- * - `damaged`: it has not, or it cannot be read although this member may read.
- * - `unchecked`: it has the right size, and was not read yet, or the destination has denied the read.
+ * - `intact`: the file was read back, and its checksum matches.
+ * - `damaged`: the checksum does not match, or the file cannot be read although this member has read permission.
+ * - `unchecked`: the file has the right size, but was not read yet, or the destination has denied the read.
  */
 export type Verdict = 'intact' | 'damaged' | 'unchecked';
 
@@ -30,15 +30,15 @@ export type TaskKind = 'inspection' | 'snapshot' | 'retention' | 'sweep';
 
 /** The facts of a history that the cluster owns. */
 export interface HistoryFacts {
-  /** Null until the destination or the leader has told where the log ends. */
+  /** Null until an inspection or the leader has shown where the uploaded log ends. */
   readonly coverage: Coverage | null;
   /** It is null before the first inspection, and whenever the last inspection may be outdated. */
   readonly folder: FolderFacts | null;
   /** Whether this member knows to which keys it must encrypt, or knows that no member encrypts. */
   readonly knowsKeys: boolean;
-  /** Whether it has read the destination's clock, without which it cannot name a file. */
+  /** Whether this member has read the destination's clock, which it needs for the times in file names. */
   readonly knowsClock: boolean;
-  /** Last time at which any member has read a file of the history; -Infinity if none ever has. */
+  /** Last time at which any member read a file of the history; -Infinity if no member ever has. */
   readonly readAt: number;
   /** The time since which all of this member's reads were denied, or null if its last read was not denied. */
   readonly deniedSince: number | null;
@@ -77,7 +77,7 @@ export interface Facts {
   /** Whether `keelctl backup now` waits for a snapshot. */
   readonly wantsSnapshot: boolean;
   readonly appliedIndex: number;
-  /** Time of the apply of the oldest entry that waits in the tail; null if none does. */
+  /** Time at which the oldest entry in the tail was applied; null if the tail is empty. */
   readonly oldestUnsentAt: number | null;
   /** The value of `waiting` in the last decision. It is kept because writes that were uploaded and then lost are no longer in the tail. */
   readonly waiting: Waiting | null;

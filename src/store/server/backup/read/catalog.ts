@@ -15,18 +15,18 @@ export interface Range {
 interface Stretch {
   readonly from: BackupFile;
   readonly to: BackupFile;
-  /** The first entry at which one of the files resumes the log after a gap; Infinity if none does. */
+  /** Index of the first entry of the earliest file that resumes the log after a gap; Infinity if no file does. */
   readonly resumesAt: number;
 }
 
-/** Damaged files that are named. The others are counted. */
+/** Maximum number of damaged files that `problems` names. Further damaged files are only counted. */
 const NAMED_FILES_MAX = 100;
 
 /** A summary of one history. It is given the files in the order of the log, and does not keep a list of the log's files. */
 export class Catalog {
   readonly history: string;
   readonly snapshots: BackupFile[] = [];
-  /** Oldest first. They leave out the damaged files. */
+  /** The restorable ranges, oldest first. Damaged files are left out. */
   readonly ranges: Range[] = [];
   /** The file with the newest write, even if that cannot be restored. */
   newest: BackupFile | null = null;
@@ -63,7 +63,7 @@ export class Catalog {
       if (file.index > (ranges.at(-1)?.to.index ?? -1)) ranges.push({ from: file, to: file });
       return;
     }
-    // A file that spans a snapshot joins that snapshot's range to the one before it.
+    // A log file that spans a snapshot merges that snapshot's range into the previous range.
     while (ranges.length > 1 && continues(file, (ranges.at(-2) as Range).to.index)) ranges.pop();
     const last = ranges.at(-1);
     if (last !== undefined && continues(file, last.to.index)) last.to = file;
@@ -135,7 +135,7 @@ export function* visitFiles(store: ObjectStore, history: string, visit: (file: B
   }
 }
 
-/** Reads the names of a history's files. @param damage reasons by the names of files that cannot be used */
+/** Builds a history's catalog from its file names. @param damage why files cannot be used, keyed by file name */
 export function* readCatalog(store: ObjectStore, history: string, damage?: ReadonlyMap<string, string>): Task<Catalog> {
   const catalog = new Catalog(history);
   yield* visitFiles(store, history, (file) => catalog.add(file, damage?.get(file.name)));

@@ -15,19 +15,19 @@ import { BackupLogReader } from './log-reader.js';
 import type { Replica } from './replica.js';
 import { TimeCut } from './time-cut.js';
 
-/** The state to restore: the one right after the write that made a revision, the one at a Unix time in ms, or the newest. */
+/** The state to restore: right after the write that made a revision, at a Unix time in ms, or the newest state. */
 export type Target = { readonly revision: number } | { readonly time: number } | 'newest';
 
 export interface RebuildEvents {
-  /** Counts the bytes of the snapshot, and then the entries of the log, whose total is an estimate. */
+  /** Reports progress: first in bytes of the snapshot, then in entries or revisions of the log, whose total is an estimate. */
   onProgress(step: 'snapshot' | 'log', done: number, total: number): void;
-  /** Called for each file that is passed over, and for a time after the end of the backup. */
+  /** Called for each damaged file that is skipped, and if the target time is after the end of the backup. */
   onWarning(message: string): void;
 }
 
 /**
- * Brings an empty replica to the target, from the newest intact snapshot before it.
- * @returns the point that it has reached
+ * Brings an empty replica to the target state, starting from the newest intact snapshot before the target.
+ * @returns the point that the replica has reached
  * @throws Error that says what can be restored instead
  */
 export function rebuild(
@@ -47,9 +47,9 @@ class Rebuild {
   readonly #archive: Archive;
   readonly #catalog: Catalog;
   readonly #events: RebuildEvents;
-  /** Reasons by the names of the files that were passed over. */
+  /** Why each skipped file cannot be used, keyed by file name. */
   readonly #damage = new Map<string, string>();
-  /** The target, in the words of an error. */
+  /** Describes the target in error messages. */
   #what = 'the newest write';
 
   constructor(replica: Replica, archive: Archive, catalog: Catalog, events: RebuildEvents) {
@@ -73,7 +73,7 @@ class Rebuild {
   *toRevision(revision: number): Task<HistoryMark> {
     this.#what = `revision ${revision}`;
     const { snapshots } = this.#catalog;
-    // A snapshot with that very revision may have later changes of users, leases or the history, so it is the last choice.
+    // Try a snapshot at exactly that revision last: it may include later changes of users or leases, or a later compaction.
     const candidates = [
       ...snapshots.filter((file) => file.revision < revision).reverse(),
       ...snapshots.filter((file) => file.revision === revision),
@@ -119,8 +119,8 @@ class Rebuild {
   }
 
   /**
-   * Loads the first of the snapshots that is intact, and from which the names of the files lead to the target.
-   * @param includes whether a range that ends with this file has the target
+   * Loads the first of `snapshots` that is intact and that, judging by the file names, has an unbroken log up to the target.
+   * @param includes whether a range that ends with the given file contains the target
    */
   *#load(snapshots: readonly BackupFile[], includes: (end: BackupFile) => boolean): Task<BackupFile> {
     const { ranges } = this.#catalog;
@@ -151,7 +151,7 @@ class Rebuild {
     this.#events.onWarning(err.message);
   }
 
-  /** Applies the record, or as much of it as makes the revision `limit`. */
+  /** Applies the record's entries, but stops once the store has reached the revision `limit`. */
   *#apply({ entries, revision, earliest, time }: LogRecord, limit = Number.POSITIVE_INFINITY): Task<HistoryMark> {
     const replica = this.#replica;
     let count = 0;
@@ -184,7 +184,7 @@ class Rebuild {
 /** The records that follow a state without a gap. If a file is damaged, other files with the same entries replace it. */
 class LogChain {
   readonly start: number;
-  /** The state after the records that were handed out. */
+  /** The state after the records that `next` has returned so far. */
   end: HistoryMark;
   readonly #archive: Archive;
   readonly #reader: BackupLogReader;

@@ -5,7 +5,7 @@ import { storedBytes } from '../layout/file-bytes.js';
 import type { BackupFile } from '../layout/layout.js';
 import type { LogListing } from '../layout/listing.js';
 
-/** Files and bytes that are read ahead. A day of log is some 40,000 small files, each a round trip to S3. */
+/** Maximum number of files and bytes that are read ahead. A day of log is some 40,000 small files, each a round trip to S3. */
 const AHEAD_FILES = 32;
 const AHEAD_BYTES = 8 << 20;
 
@@ -14,7 +14,7 @@ export interface OpenFile {
   readonly stored: Chunks;
 }
 
-/** Opens the files of a listing in order, several ahead of their use. */
+/** Opens the files of a listing in order, and reads several files ahead. */
 export class BackupLogReader {
   readonly #store: ObjectStore;
   readonly #listing: LogListing;
@@ -27,7 +27,7 @@ export class BackupLogReader {
   }
 
   /**
-   * @param readsAhead false after a hole in the log, behind which most files are of no use
+   * @param readsAhead false after a hole in the log, since most files after a hole are of no use
    * @returns null at the end
    */
   *next(readsAhead = true): Task<OpenFile | null> {

@@ -21,7 +21,7 @@ import type { BackupFile } from '../layout/layout.js';
 import { readSnapshot } from '../layout/snapshot-file.js';
 
 const CACHE_BYTES = 8 << 20;
-/** Bytes of entries that are applied before the flushes get a turn. */
+/** Bytes of entries that are applied before yielding to the event loop, so that flushes can run. */
 const TURN_BYTES = 128 << 10;
 
 /** A member's state without raft, peers or clients, in a folder of its own. It applies entries with the member's applier. */
@@ -33,7 +33,7 @@ export class Replica {
   #applier: Applier | null = null;
   #turnBytes = 0;
   #failure: Error | null = null;
-  /** Callback of a wait that a failed flush would never end. */
+  /** Callback of the wait in `#rest`. A failed flush must call it too, or the wait would never end. */
   #waiter: IoCallback | null = null;
 
   private constructor(env: Env, state: ReplicatedState) {
@@ -49,14 +49,14 @@ export class Replica {
     backend.onDrain = () => this.#wake();
   }
 
-  /** Creates an empty one in `dir`. */
+  /** Creates an empty replica in `dir`. */
   static *create(env: Env, dir: string): Task<Replica> {
     const backend = yield* wait<StoredBackend>((done) => openBackend(env, dir, { overlayBytesMax: 8 << 20 }, done));
     const keys = { valueCacheBytes: CACHE_BYTES, eventLogRevisions: 0 };
     return new Replica(env, yield* openState(env.clock, backend, { leases: {}, keys }));
   }
 
-  /** Takes the state of a snapshot. @throws DamagedFile, after which another snapshot may be loaded */
+  /** Loads the state from a snapshot. @throws DamagedFile, after which another snapshot may be loaded */
   *load(file: BackupFile, plain: Chunks): Task<void> {
     const { backend, mvcc } = this;
     const preload = mvcc.preload();
@@ -101,7 +101,7 @@ export class Replica {
     );
   }
 
-  /** Applies entries, and finishes a compaction among them. */
+  /** Applies entries, and completes any compaction that they start. */
   *apply(entries: readonly Entry[]): Task<void> {
     const applier = this.#applier as Applier;
     if (!applier.apply(entries)) while (!applier.resume());

@@ -9,7 +9,7 @@ function earliestOf({ earliest, time }: Bounds): number {
   return time - earliest <= PRECISION_MS ? time : earliest;
 }
 
-/** Whether an entry may change what a restore keeps. Those that members write by themselves at a start do not. */
+/** Whether an entry may change the state that a restore keeps. The entries that members propose at their start do not. */
 function isWrite({ type, data }: Entry): boolean {
   if (type !== EntryType.NORMAL || data.length === 0) return false;
   const { kind } = decodeInternalRequest(data);
@@ -17,14 +17,14 @@ function isWrite({ type, data }: Entry): boolean {
 }
 
 /**
- * Finds the place in a history at which a time T falls. Entries are committed in order, so an entry is before T if the upper bound of
- * any later entry is, and after T if the lower bound of any earlier entry is. With bounds in brackets, and T = 25:
+ * Finds where a time T falls in a history. Entries are committed in order. So an entry is before T if any later entry's upper bound is
+ * before T, and it is after T if any earlier entry's lower bound is after T. With bounds in brackets, and T = 25:
  *
  *   [10] [11, 900] [20] [0, 40] [0, 41] [42]
  *
  * The first three records are before T, and the last one is after it. The two others leave the state undecided.
  *
- * It first sees the names of all files, and then the records from a snapshot on.
+ * The caller first passes all files to `seeFile`, and then the records from a snapshot onwards to `takes`.
  */
 export class TimeCut {
   /** The last file that certainly ends before the time; null if there is none. */
@@ -32,7 +32,7 @@ export class TimeCut {
   readonly #time: number;
   readonly #wayOut: string;
   #previous: BackupFile | null = null;
-  /** The first file that certainly ends after the time, and the revision before it. */
+  /** The first file that certainly ends after the time, and the revision at the end of the previous file. */
   #after: { readonly index: number; readonly revision: number; readonly revisionBefore: number } | null = null;
   /** Revision of the first file after `before`. */
   #revisionNext: number | null = null;
@@ -67,7 +67,7 @@ export class TimeCut {
     throw this.#undecided(this.#after.revisionBefore, this.#revisionNext ?? before.revision, 'a clock was wrong');
   }
 
-  /** Whether a record belongs to the state at the time. @param at the state before it */
+  /** Whether a record belongs to the state at the requested time. @param at the state before the record */
   takes(record: LogRecord, at: HistoryMark): boolean {
     const time = this.#time;
     const isBefore = record.time <= time || (record.entries.at(-1) as Entry).index <= (this.before as BackupFile).index;
@@ -86,7 +86,7 @@ export class TimeCut {
 
   /**
    * @param index of the last record that was seen
-   * @throws Error if writes after the state may be before the time as well
+   * @throws Error if writes after the state `at` may also be before the requested time
    */
   checkRecords(at: HistoryMark, index: number): void {
     if (this.#doubt === null) return;

@@ -10,13 +10,13 @@ import { Catalog } from './catalog.js';
 import { BackupLogReader } from './log-reader.js';
 
 export interface Verdict {
-  /** Has the damaged files among its problems. */
+  /** The history's catalog, whose `problems` include the damaged files. */
   readonly checked: Catalog;
-  /** Encrypted files of which only the sum was checked, since there was no key. */
+  /** Number of encrypted files for which only the checksum was verified, since there was no key. */
   readonly unopenedFiles: number;
 }
 
-/** Reads every file of a history. @param onRead gets the number of further bytes that are done */
+/** Reads and checks every file of a history. @param onRead gets the number of bytes read since its last call */
 export function* verifyHistory(archive: Archive, listed: Catalog, onRead: (bytes: number) => void): Task<Verdict> {
   const { store, identities } = archive;
   const checked = new Catalog(listed.history);

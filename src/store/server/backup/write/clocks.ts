@@ -23,7 +23,7 @@ export class Clocks {
     this.#clock = clock;
   }
 
-  /** No file is written before this holds, so that even a cluster of one has a second clock. */
+  /** Whether the destination's clock was read. No file is written before that, so that even a cluster of one has a second clock. */
   get knowsDestination(): boolean {
     return this.#readings.has('destination');
   }
@@ -44,14 +44,14 @@ export class Clocks {
     this.#readings = new Map([...this.#readings].filter(([id]) => id === 'destination' || peers.includes(id)));
   }
 
-  /** Bounds of the time that the destination shows now, for peers; null if it was not read. */
+  /** Bounds of the destination's current time, to be sent to peers; null if its clock was never read. */
   get destination(): [number, number] | null {
     const reading = this.#readings.get('destination');
     const now = this.#clock.now();
     return reading === undefined ? null : [now + reading.low, now + reading.high];
   }
 
-  /** Distance of this member's clock from the nearest other one, in ms; 0 if they agree, or there is none. */
+  /** Distance from this member's clock to the nearest other clock, in ms; 0 if they agree, or if no other clock was read. */
   get skewMs(): number {
     const distance = this.#distance(this.#clock.wall() - this.#clock.now());
     return distance > PRECISION_MS && this.#readings.size > 0 ? distance : 0;
@@ -64,15 +64,15 @@ export class Clocks {
   }
 
   /**
-   * Turns a moment into Unix times. This member's clock counts if another one agrees with it. If none does, two others outvote it, and
-   * with only one other the bounds cover both clocks.
+   * Converts a moment into Unix time bounds. This member's clock is trusted if any other clock agrees with it. Otherwise two or more
+   * other clocks outvote it. With only one other clock, the bounds cover both clocks.
    */
   bounds({ notBefore, appliedAt, wall }: Moment): Bounds {
     const own = wall - appliedAt;
     let [low, high] = [own, own];
     if (this.#distance(own) > PRECISION_MS) {
       const readings = [...this.#readings.values()];
-      // Readings from before a jump of the own clock do not vote. The machine may have slept, which stops the monotonic clock.
+      // Readings from before a jump of our wall clock do not vote. The machine may have slept, which stops the monotonic clock.
       const canOutvote = readings.filter((reading) => Math.abs(reading.own - own) <= PRECISION_MS).length >= 2;
       low = Math.min(...readings.map((reading) => reading.low), ...(canOutvote ? [] : [own]));
       high = Math.max(...readings.map((reading) => reading.high), ...(canOutvote ? [] : [own]));

@@ -10,8 +10,8 @@ export interface ReadBarrier {
 const READ_EVERY_MS = 1000;
 
 /**
- * Knows a monotonic time at which the entries that are applied next were not yet committed. The time of an apply is only an upper
- * bound: a member that was paused, cut off or restarted applies old entries.
+ * Tracks a lower bound for commit times: a monotonic time at which the next entries to be applied were not yet committed. The time of an
+ * apply is only an upper bound, because a member that was paused, cut off or restarted applies old entries.
  */
 export class CommitFloor {
   readonly #env: Env;
@@ -20,7 +20,7 @@ export class CommitFloor {
   #timer: TimerHandle = null;
   /** Start of the last round of ReadIndex whose entries are all applied. */
   #currentAt = Number.NEGATIVE_INFINITY;
-  /** Last time at which this member, as a leader, had no entry of its own that is not applied. */
+  /** Last time at which this member was not the leader, or had applied its whole log. */
   #idleAt: number;
 
   constructor(env: Env, raft: Raft, reads: ReadBarrier) {
@@ -42,7 +42,7 @@ export class CommitFloor {
     this.#read();
   }
 
-  /** This uses a separate timer, because ticks may be seconds apart. */
+  /** Starts a round of ReadIndex, and schedules the next round. It has its own timer, because ticks may be seconds apart. */
   #read(): void {
     const { clock, timers } = this.#env;
     const start = clock.now();

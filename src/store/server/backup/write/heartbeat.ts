@@ -11,7 +11,7 @@ import { deleteListed } from './retention.js';
 const GRAIN_MS = 1000;
 /** A history counts as unused after this many intervals without a heartbeat. */
 const QUIET_HEARTBEATS = 2.5;
-/** Several members may write heartbeats at once. Each must still find its own among the newest. */
+/** Number of heartbeats listed. Several members may write at once, and each must still find its own heartbeat in the list. */
 const LISTED_HEARTBEATS = 8;
 const KEPT_HEARTBEATS = 4;
 
@@ -25,15 +25,15 @@ export interface HeartbeatParts {
 /** The newest heartbeats of a history. */
 interface Heartbeats {
   readonly objects: readonly StoredObject[];
-  /** The countdown of the newest. */
+  /** The countdown of the newest heartbeat. */
   readonly countdown: number;
-  /** Time of the one object that Keel 0.4.0 writes again and again; null if the history lacks it. */
+  /** Modification time of the single heartbeat object that Keel 0.4.0 overwrites; null if the history lacks that object. */
   readonly singleAt: number | null;
 }
 
 function* listHeartbeats(store: ObjectStore, history: string): Task<Heartbeats> {
   const single = singleHeartbeatName(history);
-  // That name is also the prefix of the other heartbeats.
+  // One listing finds both kinds, since the single heartbeat's name is a prefix of all other heartbeat names.
   const objects = yield* listPage(store, single, '', LISTED_HEARTBEATS);
   return {
     objects,
@@ -42,7 +42,10 @@ function* listHeartbeats(store: ObjectStore, history: string): Task<Heartbeats> 
   };
 }
 
-/** Writes empty files, each with a new name. They show copies that the history is in use, and this member the destination's clock. */
+/**
+ * Writes empty files, each with a new name. They show copies of the cluster that the history is in use. Their modification times give
+ * this member a reading of the destination's clock.
+ */
 export class Heartbeat {
   /** Whether a sweep would find something to delete. */
   hasOld = false;
@@ -85,7 +88,7 @@ export class Heartbeat {
     try {
       yield* this.#deleteAllBut(KEPT_HEARTBEATS);
     } catch {
-      // If the cause was not a lock, this fails too.
+      // The bucket may lock recent objects, so retry with only the expired heartbeats. Any other cause makes this fail too.
       yield* this.#deleteAllBut(KEPT_HEARTBEATS + Math.ceil(retentionMs / heartbeatMs));
     }
     if (this.#hasSingle) yield* wait((done) => store.delete(singleHeartbeatName(this.#history), done));

@@ -19,7 +19,7 @@ export interface FolderInspectorParts {
   readonly readAccess: ReadAccess;
 }
 
-/** The facts that the names of the log's files give, from the newest snapshot on. */
+/** What the names of the log files show, from the newest snapshot onwards. */
 export interface LogSurvey {
   /** The last file that the snapshot and the log reach without a hole; null without a snapshot. */
   readonly end: BackupFile | null;
@@ -31,7 +31,7 @@ export interface LogSurvey {
   readonly seen: Seen;
 }
 
-/** The highest index and the latest change among files of the log. */
+/** The highest index and the latest modification time among a set of log files. */
 interface Seen {
   index: number;
   modifiedAt: number;
@@ -40,10 +40,10 @@ interface Seen {
 const LATEST_FILES = 16;
 const SAMPLE_FILES = 32;
 const SAMPLE_BYTES = 8 << 20;
-/** A longer log is listed less often, so that an inspection costs about one request to S3 for it. */
+/** A log with more files is listed less often, so that listing it costs about one S3 request per inspection on average. */
 const FILES_PER_INSPECTION = 1000;
 
-/** Reads the folder of one history into facts. It needs no key, since it compares sums. */
+/** Inspects the folder of one history, and produces facts. It needs no key, since it only verifies checksums. */
 export class FolderInspector {
   /** Number of files that the last inspection could only check by their size. */
   uncheckedFiles = 0;
@@ -51,10 +51,10 @@ export class FolderInspector {
   readonly #history: string;
   /** The layouts of which the history has files; null if that is not known. */
   #layouts: readonly number[] | null = null;
-  /** The snapshots of the last list, by their names, in the order of the log. */
+  /** The snapshots of the last listing, keyed by name, in log order. */
   #snapshots = new Map<string, SnapshotFacts>();
   readonly #damagedLogs = new Set<string>();
-  /** The files of the log that the checks have dealt with. */
+  /** How far earlier checks have covered the log files. */
   #seen: Seen = { index: 0, modifiedAt: 0 };
   /** The last survey of the log; null if it may no longer hold. */
   #surveyed: { readonly snapshot: string; readonly at: number; readonly files: number } | null = null;
@@ -68,7 +68,7 @@ export class FolderInspector {
     return [...this.#snapshots.values()];
   }
 
-  /** Makes the next inspection a whole one, since others may have changed the folder. */
+  /** Makes the next inspection a full inspection, since other members may have changed the folder. */
   forget(): void {
     this.#layouts = null;
     this.#surveyed = null;
@@ -77,7 +77,7 @@ export class FolderInspector {
   /** Lists the snapshots. A verdict stays valid while its file is unchanged. */
   *listSnapshots(): Task<BackupFile[]> {
     const { store } = this.#parts;
-    // Most histories have no files of layout 1, which saves half of the lists.
+    // Check once for files of layout 1. Most histories have none, which saves half of the listings.
     this.#layouts ??= (yield* firstObject(store, historyFolder(this.#history, 1))) ? LAYOUTS : [LAYOUT_VERSION];
     const files = yield* listSnapshots(store, this.#history, this.#layouts);
     this.#snapshots = new Map(files.map((file) => [file.name, this.#factsOf(file)]));
@@ -105,7 +105,10 @@ export class FolderInspector {
     return verdict;
   }
 
-  /** Returns the best verdict among the snapshots of the newest state. Each is read once a day, or until a read is allowed. */
+  /**
+   * Returns the verdict of the first undamaged snapshot of the newest state, or `damaged` if there is none. A snapshot is read again once
+   * a day, or at every call while it is unchecked.
+   */
   *checkNewestSnapshot(): Task<Verdict> {
     const { snapshots } = this;
     const now = this.#parts.env.clock.now();
@@ -163,7 +166,7 @@ export class FolderInspector {
     for (const [place, file] of samples.entries()) {
       const verdict = yield* this.#readBack(file);
       if (verdict === 'unchecked') {
-        // The others would be denied too. They stay unseen, so that the next inspection tries them again.
+        // Stop, since the other reads would be denied too. `#seen` is not advanced, so the next inspection tries them again.
         this.uncheckedFiles += samples.length - place;
         return worst === 'damaged' ? worst : verdict;
       }

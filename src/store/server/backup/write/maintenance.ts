@@ -47,7 +47,7 @@ export interface MaintenanceParts {
   readonly onDone: (err: Error | null, foreign: string | null) => void;
 }
 
-/** The pause after a failure doubles from the first to the second. */
+/** The backoff after a failure starts at RETRY_MS, and doubles up to RETRY_MS_MAX. */
 const RETRY_MS = 500;
 const RETRY_MS_MAX = 5000;
 const SNAPSHOT_BACKOFF_MS_MAX = 600_000;
@@ -95,7 +95,7 @@ export class FolderMaintenance {
     return this.#inspector.uncheckedFiles;
   }
 
-  /** Spares a history that has just begun its first inspection. */
+  /** Marks the folder as empty, so that a new history needs no first inspection. */
   assumeEmpty(): void {
     const { env, tail, watermark, encryption } = this.#parts;
     this.folder = { listedAt: env.clock.now(), endedAt: env.clock.now(), snapshots: [] };
@@ -119,7 +119,7 @@ export class FolderMaintenance {
     });
   }
 
-  /** Ends the action, and releases the store. */
+  /** Cancels the running action, which releases any pin on the store. */
   close(): void {
     this.#cancel?.();
   }
@@ -203,11 +203,11 @@ export class FolderMaintenance {
     if (watermark.coverage === null) {
       watermark.set(startingAt(end?.index ?? tail.last.index, { isResumed: end === null || end.first === 0 }));
     }
-    // A list shows only the compressed sizes, so what this member has counted since the same snapshot may be more.
+    // Keep this member's own count since the same snapshot if it is larger: a listing shows only the compressed sizes.
     watermark.logBytes = Math.max(survey.bytes, snapshot?.name === this.#countedFrom ? watermark.logBytes : 0);
     this.#countedFrom = snapshot?.name;
 
-    // An unchecked file has the right size. That is enough for the lag, and the metrics show it, but it lets nothing be deleted.
+    // For the lag, an unchecked file counts as restorable, since its size is right. The metrics report it, and retention is stricter.
     const reached = (yield* this.#inspector.check(survey)) === 'damaged' ? null : end;
     if (reached !== null && reached.index >= promised) watermark.set(afterCheck(watermark.known, reached));
     else {
@@ -220,7 +220,7 @@ export class FolderMaintenance {
   /** Finds a file with an entry that this cluster does not have, as after a start from an old copy of its data directories. */
   *#findForeign(files: readonly BackupFile[]): Task<BackupFile | undefined> {
     const { backend, reads, tail } = this.#parts;
-    // Another member may be ahead of this member. After a round of ReadIndex, every entry that it can have uploaded is applied here.
+    // Catch up first, since another member may be ahead. After a ReadIndex, every entry that it can have uploaded is applied here.
     if (files.some(({ index }) => index > backend.appliedIndex)) {
       yield* wait((done) => reads.whenCurrent({ fail: done }, () => done(null)));
     }
@@ -237,7 +237,7 @@ export class FolderMaintenance {
     try {
       name = yield* writeSnapshot(this.#parts, this.#history, keys);
     } finally {
-      // A destination that cannot keep up, or is full, gets snapshots half of the time at most.
+      // Back off for as long as the upload took, so that a slow or full destination gets snapshots at most half of the time.
       this.backoffUntil.snapshot = env.clock.now() + Math.min(env.clock.now() - start, SNAPSHOT_BACKOFF_MS_MAX);
     }
     const written = (yield* this.#inspector.listSnapshots()).find((file) => file.name === name);
@@ -272,7 +272,7 @@ export class FolderMaintenance {
     try {
       yield* heartbeat.sweep(config.backupRetentionMs);
     } catch (err) {
-      // Heartbeats are empty. Retention warns if the destination refuses deletions.
+      // Log at debug level only: heartbeats are empty files, and retention already warns if the destination refuses deletions.
       log.debug('cannot delete old heartbeats from the backup', { error: (err as Error).message });
     }
     this.backoffUntil.sweep = env.clock.now() + SWEEP_EVERY_MS;

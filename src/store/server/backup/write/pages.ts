@@ -1,7 +1,7 @@
 export interface Page {
   readonly memory: Buffer;
   used: number;
-  /** Records in it that are not released yet. */
+  /** Number of records in the page that are not released yet. */
   users: number;
 }
 
@@ -11,15 +11,15 @@ const SHARED_BYTES_MAX = PAGE_BYTES / 4;
 const SPARE_PAGES_MAX = 32;
 
 /**
- * Memory for the tail's records, which is used again. They live for seconds, so V8 would free them only in a full collection, and
- * the member would pay for that and for fresh pages all the time.
+ * A pool of reusable memory for the tail's records. Records live for seconds, so V8 would free them only in a full collection, and the
+ * member would constantly pay for those collections and for fresh pages.
  */
 export class Pages {
   #current: Page | null = null;
   #spare: Page[] = [];
   #users = 0;
 
-  /** @returns a page whose last `bytes` before `used` are the caller's */
+  /** @returns a page in which the range from `used - bytes` to `used` belongs to the caller */
   take(bytes: number): Page {
     this.#users++;
     if (bytes > SHARED_BYTES_MAX) return { memory: Buffer.allocUnsafeSlow(bytes), used: bytes, users: 1 };
@@ -36,7 +36,7 @@ export class Pages {
     if (--page.users > 0) return;
     page.used = 0;
     const isSpare = page !== this.#current && page.memory.length === PAGE_BYTES;
-    // Once all is uploaded, the member may be idle for long.
+    // Free the spare pages once everything is uploaded, since the member may then be idle for a long time.
     if (this.#users === 0) this.#spare = [];
     else if (isSpare && this.#spare.length < SPARE_PAGES_MAX) this.#spare.push(page);
   }

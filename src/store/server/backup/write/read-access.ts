@@ -1,8 +1,8 @@
 import type { Clock } from '../../../../base/util/env.js';
 
-/** Remembers whether the files of a history could be read, which tells a passing denial from credentials that may only write. */
+/** Remembers whether the files of a history could be read, to tell a temporary denial from write-only credentials. */
 export class ReadAccess {
-  /** Last monotonic time at which any member has read a file; -Infinity if none ever has. */
+  /** Last monotonic time at which any member read a file; -Infinity if no member ever has. */
   readAt = Number.NEGATIVE_INFINITY;
   /** The time since which all of this member's reads were denied, or null if its last read was not denied. */
   deniedSince: number | null = null;
@@ -26,7 +26,7 @@ export class ReadAccess {
     return Number.isFinite(this.readAt) ? Math.ceil(this.#clock.now() - this.readAt) : null;
   }
 
-  /** Takes the `readAgeMs` of a peer or of an earlier process. */
+  /** Merges in the `readAgeMs` of a peer or of an earlier process. */
   note(readAgeMs: unknown): void {
     if (typeof readAgeMs === 'number' && readAgeMs >= 0) {
       this.readAt = Math.max(this.readAt, this.#clock.now() - readAgeMs);

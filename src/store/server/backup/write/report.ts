@@ -73,7 +73,7 @@ export class Report {
     this.#warnEvery(MINUTE_MS, text, { history });
   }
 
-  /** Reports that the log which was uploaded is no longer whole. */
+  /** Reports that files of the uploaded log are missing or damaged. */
   lostLog(restorableRevision: number): void {
     const text = 'files of the log are missing from the backup, or are damaged; a new snapshot follows';
     this.#warnEvery(MINUTE_MS, text, { 'restorable-revision': restorableRevision });

@@ -8,12 +8,12 @@ import { Listing } from '../layout/listing.js';
 const DELETES_AT_ONCE = 8;
 
 /**
- * Deletes what no restore from the snapshot `base` or a later one needs.
+ * Deletes the files that are not needed to restore from the snapshot `base` or a later snapshot.
  * @returns the number of deleted files
  */
 export function* deleteBefore(store: ObjectStore, history: string, base: BackupFile): Task<number> {
   let deleted = 0;
-  // Snapshots go first. If this is interrupted, log without a snapshot is left, and no range with a hole.
+  // Delete snapshots first. An interruption then leaves log files without a snapshot, but never a range with a hole.
   for (const layout of LAYOUTS)
     deleted += yield* deleteBelow(store, folderOf(history, 'snapshots', layout), base.index);
   for (const layout of LAYOUTS) deleted += yield* deleteBelow(store, folderOf(history, 'log', layout), base.index + 1);
@@ -29,8 +29,8 @@ function deleteBelow(store: ObjectStore, folder: string, end: number): Task<numb
 }
 
 /**
- * Deletes the objects of a listing that are old, as far as their names sort before `endName`.
- * @returns their number
+ * Deletes the objects of a listing for which `isOld` holds. Stops at the first name that is not below `endName`.
+ * @returns the number of deleted objects
  */
 export function* deleteListed(
   store: ObjectStore,

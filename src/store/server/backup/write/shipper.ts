@@ -25,12 +25,15 @@ export interface ShipperParts {
 /** A file of the log that is in the destination. */
 export interface Shipped {
   readonly end: HistoryMark;
-  /** Its size before compression. */
+  /** The file's size before compression. */
   readonly bytes: number;
   readonly isEncrypted: boolean;
 }
 
-/** Least time from one small file to the next. With the time to replace a lost leader, it makes the five seconds. */
+/**
+ * Minimum interval between two small log files. With the time to replace a lost leader, it adds up to the five seconds that
+ * docs/store/backup.md promises.
+ */
 const FILE_EVERY_MS = 2000;
 const RETRY_MS = 500;
 
@@ -42,7 +45,7 @@ export class Shipper {
   failure: Error | null = null;
   readonly #parts: ShipperParts;
   readonly #history: string;
-  /** Memory of the file in flight, which files of a like size use again. */
+  /** Buffer for the file in flight. Later files of a similar size reuse it. */
   #memory = Buffer.alloc(0);
   /** Name of the last file that this member has tried to write. */
   #triedName = '';
@@ -91,7 +94,7 @@ export class Shipper {
     const isEncrypted = keys.length > 0;
     const sum = { size: bytes.length, crc: crc32c(bytes) >>> 0 };
     const name = logName(this.#history, { ...end, first, isResumed, isEncrypted }, sum);
-    // A write that failed may have taken effect, and a bucket that forbids overwrites would then refuse this name for ever.
+    // Before a retry, check whether the failed write took effect. A bucket that forbids overwrites would then refuse this name for ever.
     const isStored = name === this.#triedName && (yield* firstObject(store, name))?.name === name;
     this.#triedName = name;
     if (!isStored) yield* wait((done) => store.put(name, bytes, done));

@@ -38,7 +38,7 @@ export function* writeSnapshot(parts: SnapshotParts, history: string, keys: read
   }
 }
 
-/** Pins the store. Entries are applied while it is flushed, so the pin's moment is known only afterwards. */
+/** Flushes and pins the store. Entries are still applied during the flush, so the pin's moment is known only afterwards. */
 export function* pinStore(backend: StoredBackend, tail: Tail): Task<{ pin: BackendPin; moment: Moment }> {
   const moments = [tail.last];
   let isWanted = true;
@@ -76,7 +76,7 @@ export function* uploadSnapshot(
       sum.crc = crc32c(chunk, sum.crc) >>> 0;
       yield* wait((done) => upload.write(chunk, done));
     }
-    // The sum goes first, so that no member sees the snapshot without it.
+    // Write the .sum file first, so that no member sees the snapshot without it.
     yield* wait((done) => store.put(sumName(name, sum), Buffer.alloc(0), done));
     yield* wait((done) => upload.finish(done));
     isFinished = true;

@@ -6,7 +6,7 @@ import { bodyBytes, readBody, writeBody } from '../layout/log-file.js';
 import type { Page } from './pages.js';
 import { Pages } from './pages.js';
 
-/** The state after an entry, with what this member knows of the entry's time. `Clocks` makes a mark of it. */
+/** The state after an entry, with what this member knows of the entry's time. `Clocks.mark` converts it to a `HistoryMark`. */
 export interface Moment {
   readonly index: number;
   readonly revision: number;
@@ -33,12 +33,12 @@ const BATCH_OVERHEAD_BYTES = 280;
 type Log = Pick<Raft, 'firstIndex' | 'lastIndex' | 'entryAt'>;
 
 /**
- * Copies of the applied entries that are not known to be in the backup, in bounded memory. Every member keeps them, since any
- * may have to upload them. A full tail takes no entries until it is empty again: the oldest ones continue what the backup has,
- * and later ones are of no use without a new snapshot.
+ * Copies of the applied entries that are not known to be in the backup, in bounded memory. Every member keeps them, since any member may
+ * have to upload them. A full tail accepts no entries until it is empty again. It keeps the oldest entries because they continue the
+ * backup's log, whereas entries after a gap are of no use without a new snapshot.
  */
 export class Tail {
-  /** The state after the newest entry that was applied, kept or not. */
+  /** The state after the newest applied entry, whether or not the tail has kept that entry. */
   last: Moment;
   bytes = 0;
   /** Called with the moment after each apply. */
@@ -75,7 +75,7 @@ export class Tail {
   add(entries: readonly Entry[], revision: number, notBefore: number): void {
     const first = (entries[0] as Entry).index;
     const entry = entries[entries.length - 1] as Entry;
-    // A snapshot from the leader may have come in between.
+    // The previous entry's link is unknown if a snapshot from the leader was installed since the last call.
     const linkBefore = this.last.index === first - 1 ? this.last.link : 0;
     this.last = this.#moment(entry.index, revision, linkOf(entry), notBefore);
     this.onApplied?.(this.last);
@@ -97,7 +97,7 @@ export class Tail {
     return { index, revision, link, notBefore, appliedAt, wall, first, linkBefore, body, page };
   }
 
-  /** Drops what the backup has. The first call also takes in the entries of an earlier process that it lacks. */
+  /** Drops the batches up to `index`, which the backup has. The first call also adds an earlier process's entries after `index`. */
   keepAfter(index: number): void {
     const lacking = this.#earlier.filter((entry) => entry.index > index);
     if (lacking[0]?.index === index + 1) this.#batches.unshift(this.#batch(lacking, this.#opened, this.linkAt(index)));
@@ -109,7 +109,7 @@ export class Tail {
     }
   }
 
-  /** Returns the oldest batches, as far as they follow each other, up to about `bytesMax`. */
+  /** Returns the oldest consecutive batches, up to about `bytesMax`. They stay in the tail. */
   take(bytesMax: number): TailBatch[] {
     const taken: TailBatch[] = [];
     for (let bytes = 0; taken.length < this.#batches.length && bytes < bytesMax; ) {

@@ -13,7 +13,7 @@ export class Watermark {
     this.#tail = tail;
   }
 
-  /** Null until the destination or the leader has told where the log ends. */
+  /** Null until an inspection or the leader has shown where the uploaded log ends. */
   get coverage(): Coverage | null {
     return this.#coverage;
   }

@@ -13,7 +13,7 @@ import { Watermark } from './watermark.js';
 export interface WriterParts extends Omit<MaintenanceParts, 'watermark' | 'heartbeat'> {
   readonly fileBytes: number;
   readonly heartbeatMs: number;
-  /** Called when this member has written a heartbeat while its inspections work. */
+  /** Called when this member has written a heartbeat, unless its last inspection failed. */
   readonly onVerified: () => void;
 }
 
@@ -83,7 +83,7 @@ export class BackupWriter {
     return works && coverage !== null ? progressOf(coverage) : null;
   }
 
-  /** Takes the leader's progress, unless this member has come further. */
+  /** Adopts the leader's progress, unless this member is further ahead. */
   told(progress: Progress): void {
     if (progress.shipped < (this.#watermark.coverage?.shipped ?? 0)) return;
     this.#shipper.failure = null;
@@ -114,11 +114,11 @@ export class BackupWriter {
     });
   }
 
-  /** Gives up the entries that the backup lacks and this member no longer has. */
+  /** Skips the entries that the backup lacks and this member no longer has, which leaves a gap. */
   #skipMissingEntries(): void {
     const { log, tail } = this.#parts;
     const { shipped } = this.#watermark.known;
-    // A follower may have been told of entries before it applied them.
+    // Trim the tail again: a follower may have learned that entries are uploaded before it applied them.
     tail.keepAfter(shipped);
     const lastMissing = tail.oldest === undefined ? tail.last.index : tail.oldest.first - 1;
     if (lastMissing <= shipped) return;
@@ -143,7 +143,7 @@ export class BackupWriter {
   }
 
   /**
-   * Uploads the entries up to `index` without a wait, unless uploads fail.
+   * Uploads the entries up to `index` without waiting for the next file to be due, unless uploads are failing.
    * @returns whether an upload is in flight
    */
   flush(index: number): boolean {
@@ -153,7 +153,7 @@ export class BackupWriter {
     return this.#shipper.busySince !== null;
   }
 
-  /** Ends all but the upload of the log. */
+  /** Cancels the maintenance and the heartbeat, but lets the upload of the log continue. */
   retire(): void {
     this.maintenance.close();
     this.#cancelHeartbeat?.();
