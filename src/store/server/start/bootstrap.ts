@@ -1,4 +1,4 @@
-/** The entries with which a new cluster begins, and which no leader makes: the first log, and those of --force-new-cluster. */
+/** Creates the log entries that no leader proposes: the first log of a new cluster, and the changes of --force-new-cluster. */
 
 import { canonicalUrl } from '../../../base/util/addresses.js';
 import type { Env, Net } from '../../../base/util/env.js';
@@ -26,13 +26,13 @@ export interface Bootstrap {
 /**
  * Makes the first log of a new cluster, as etcd does: one configuration change for each member, by ascending id, committed
  * in term 1. Every member makes the same log.
- * @param term above 1 if the others have campaigned already. This member gives them no vote in that term, since it may have
- * voted in it with a data directory that is lost.
+ * @param term above 1 if the other members have campaigned already. This member gives them no vote in that term, since it may have voted
+ * in that term with a data directory that is now lost.
  * @throws ConfigError if names and URLs contradict each other
  */
 export function bootstrapNew(config: MemberConfig, term = 1): Bootstrap {
   const [own, token] = [findOwn(config), config.initialClusterToken];
-  // Members that find each other in DNS know only their own name. All leave it out, so that their logs are equal.
+  // Members that discover each other in DNS know only their own name. They then omit all names, so that their logs are equal.
   const hasNames = config.initialCluster.every(({ name }) => name !== '');
   const records = config.initialCluster.map(
     ({ name, peerUrls }) => new MemberRecord(memberIdOf(peerUrls, token), peerUrls, false, hasNames ? name : ''),
@@ -59,7 +59,7 @@ export function bootstrapNew(config: MemberConfig, term = 1): Bootstrap {
  * Replaces the advertised peer URLs by those of --initial-cluster if both resolve to the same addresses. Member ids are
  * hashes of the URLs as text, so all members must use the same text.
  * @param cb also receives an error if the URLs could not be compared, because a name has no address
- * @param env for waiting until names have addresses
+ * @param env if given, used to wait until the host names resolve
  */
 export function asListed<T extends Pick<MemberConfig, 'name' | 'initialCluster' | 'advertisePeerUrls'>>(
   net: Pick<Net, 'lookup'>,

@@ -1,4 +1,4 @@
-/** Makes a store of the rows of an etcd database, for a restore or an import. */
+/** Builds a Keel store from the rows of an etcd database, for a restore or an import. */
 import type { Env } from '../../../base/util/env.js';
 import type { Task } from '../../../base/util/task.js';
 import { runTask, wait } from '../../../base/util/task.js';
@@ -18,16 +18,16 @@ export interface StorePlan {
   readonly database: BboltReader;
   /** Buckets that are not copied, in addition to the buckets that etcd does not have. */
   readonly skipped: readonly Bucket[];
-  /** Start of the running hash of the writes. */
+  /** Initial value of the running hash of the writes. */
   readonly stateHash: number;
   onBucket?(name: string): void;
   /** Called for every row, even if the row is not copied. */
   onRow(bucket: number, bytes: number, crc: number): void;
-  /** Puts the owner, the members and the applied index. */
+  /** Writes the owner, the members and the applied index. */
   finish(backend: StoredBackend): void;
 }
 
-/** Builds the store in `dir`. It is durable and closed at the end. */
+/** Builds the store in `dir`. When the task ends, the store is durable and closed. */
 export function* buildStore(env: Env, dir: string, plan: StorePlan): Task<void> {
   const backend = yield* wait<StoredBackend>((done) =>
     buildBackend(env, dir, (builder, filled) => runTask(copyRows(env, plan, builder), filled), done, plan.stateHash),

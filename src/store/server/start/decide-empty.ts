@@ -21,7 +21,7 @@ export function foundingOf(flags: Flags, founders: readonly string[] = []): Meta
   return { nodeId: memberIdOf(listedUrls(flags), token), clusterId, ids };
 }
 
-/** The ID differs from the ID of an empty cluster on the same volumes. The other founders see from it that the cluster was restored. */
+/** The ID of a restored cluster. It differs from the ID of an empty cluster on the same volumes, so the other founders can tell. */
 export function restoredClusterId(memberIds: readonly bigint[], founders: readonly string[]): bigint {
   return clusterIdOf([foundedClusterId(memberIds, founders)]);
 }
@@ -30,7 +30,7 @@ function foundedClusterId(memberIds: readonly bigint[], founders: readonly strin
   return clusterIdOf([...memberIds, ...founders.map((volume) => BigInt(`0x${volume}`))]);
 }
 
-/** Returns what empty members compare to agree on a restore. It is a hash, since anybody may ask for it at the peer port. */
+/** Returns a hash of the --restore-* flags, which empty members compare. It is hashed since anybody can ask for it at the peer port. */
 export function restoreDigest({ restoreFrom, restoreTime = '', restoreHistory = '' }: Flags): string | undefined {
   if (!restoreFrom) return undefined;
   return sha256(Buffer.from(JSON.stringify([restoreFrom, restoreTime, restoreHistory]))).toString('hex');
@@ -46,7 +46,7 @@ export function hasRun(member: Listed | undefined): boolean {
   return member !== undefined && member.clientUrls.length > 0;
 }
 
-/** Returns the volume's ID if this member would found a new cluster, which it never does once a cluster has shown itself. */
+/** Returns the volume ID that this member offers for founding a cluster; null while it first listens, or once it has seen a cluster. */
 export function offeredVolume({ volume, hasListened, clusters }: Heard): string | null {
   return hasListened && clusters.length === 0 ? volume : null;
 }
@@ -70,7 +70,7 @@ export function decideEmpty({ files, store, list, heard, hasDownload }: Facts, f
   return foundsEmpty && flags.restoreFrom && !isLive ? { kind: 'ask', reason: FOUNDED_EMPTY } : decision;
 }
 
-/** Returns the reason why this version cannot join a cluster of that version, in etcd's words, or null. */
+/** Returns why this build cannot join a cluster of `clusterVersion`, in etcd's words; null if it can. */
 export function incompatible(clusterVersion: string | null): string | null {
   if (clusterVersion === null) return null;
   if (compareVersions(clusterVersion, MIN_CLUSTER_VERSION) < 0) {
@@ -89,7 +89,7 @@ function decideFounding({ peers }: Heard, answered: readonly Answered[], flags: 
   return peers.some(({ isPending }) => isPending) ? { kind: 'ask' } : { kind: 'found', founders: [], term: 1 };
 }
 
-/** One peer that knows this member is enough. Another may lag, and may never learn of it if the quorum needs its vote. */
+/** Joins as soon as one peer lists this member. Another peer may lag, and may never catch up if the quorum needs this member's vote. */
 function decideJoin({ peers }: Heard, answered: readonly Answered[], flags: Flags): Decision {
   const wiped = answered.map(({ own }) => own).find(hasRun);
   if (wiped !== undefined) return refuse.wipedMember(wiped);
@@ -102,13 +102,13 @@ function joinAs(own: Listed, { clusterId }: MembersResponse): Action & { kind: '
   return { kind: 'join', owner: { nodeId: BigInt(`0x${own.id}`), clusterId: BigInt(`0x${clusterId}`) } };
 }
 
-/** Decides for a member with --auto-rejoin, which waits for as long as its place is unclear. */
+/** Decides for a member with --auto-rejoin, which waits until it is clear whether to found a cluster or to join, and under which ID. */
 function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags, hasDownload: boolean): Action {
   const { nodeId, clusterId, ids } = foundingOf(flags);
-  // This member gives no vote in the others' term, since its ID may have voted in it on a volume that is lost.
+  // This member gives no vote in the other members' term, since its ID may have voted in that term on a volume that is now lost.
   const term = Math.max(1, ...answered.map(({ response }) => response.rejoin?.term ?? 0));
 
-  // The member with the lowest ID founds the cluster, so that no two do it with different volumes.
+  // Only the member with the lowest ID founds the cluster, so that two members never found it with different volumes.
   const volumes = [offeredVolume(heard), ...heard.peers.map(({ response }) => response?.rejoin?.volume ?? null)];
   const hasLowestId = ids.every((id) => id >= nodeId);
   if (volumes.every((volume) => volume !== null)) {
@@ -117,7 +117,7 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags,
     if (hasLowestId && !flags.restoreFrom) return { kind: 'found', founders: volumes, term };
     if (hasLowestId) return hasDownload ? { kind: 'restore', founders: volumes } : { kind: 'download' };
   }
-  // The others follow if their own volume is among the founders.
+  // The other members follow if their own volume is among the founders.
   const isUnclaimed =
     !heard.givenUp.includes(hex(nodeId)) &&
     answered.every(({ response, own }) => response.members.length === 0 || own?.id === hex(nodeId));
@@ -129,7 +129,7 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags,
     if (isOnlyCluster && founders.some((volume) => volume === heard.volume)) return { kind: 'found', founders, term };
   }
 
-  // A founder gets its state from the leader if the cluster was restored, or if the list has changed since this volume was offered.
+  // A founder gets its state from the leader if the cluster was restored, or if --members-file has changed since it offered its volume.
   for (const { response } of heard.clusters.length === 1 ? answered : []) {
     const own = response.members.find(({ name }) => name === flags.name);
     const founders = response.rejoin?.founders ?? [];
@@ -159,8 +159,8 @@ function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags,
 }
 
 /**
- * Whether a listed ID may be taken as without the flag: an operator has added it, or its cluster has members that cannot replace
- * it. Every other member must confirm that the ID has never run.
+ * Whether this member may take a listed ID, as it would without --auto-rejoin. Either an operator has added the ID, or the cluster has
+ * members that cannot replace an ID. Every other member must confirm that the ID has never run.
  */
 function isUnused(
   own: Listed,
@@ -168,7 +168,7 @@ function isUnused(
   answered: readonly Answered[],
   foundingId: bigint,
 ): boolean {
-  // The low half of an ID that was made for an earlier process is its nonce.
+  // Never take an ID that a leader made for an earlier process. The low half of such an ID is that process's nonce.
   if (rejoinIdsOf(own.peerUrls, Number(BigInt(`0x${own.id}`) & 0xffff_ffffn)).includes(own.id)) return false;
   const wasAdded = own.name === '' && own.id !== hex(foundingId);
   // Of the members that have a log, only a founder that runs Keel 0.3.0 calls itself fresh.

@@ -21,7 +21,7 @@ export function decide(facts: Facts, flags: Flags): Decision {
 
   const hadLog = files.hasLog || files.promise !== null;
   const hadData = files.hasStore || hadLog || files.noted !== null;
-  // Opening creates a missing store. An empty directory gets one only when it has an identity.
+  // Open the store only if there was data. Opening creates a missing store, and an empty directory must get an identity first.
   if (store === null && damage === null && hadData) return { kind: 'open-store' };
   const misfit = checkStore(facts, flags);
   if (misfit !== null) return misfit;
@@ -37,12 +37,12 @@ export function decide(facts: Facts, flags: Flags): Decision {
   return log === null ? { kind: 'open-log' } : decideOpened(facts, store, log, flags);
 }
 
-/** Finds out whose directory it is, and whether another program has left its work unfinished. */
+/** Decides by the files alone: whether the directory is Keel's or etcd's, and whether a restore or an import is unfinished. */
 export function decideByFiles(files: Files, flags: Flags): Decision | null {
   if (files.unfinished === 'restore') return refuse.unfinishedRestore(flags);
   const keelHasWritten = files.hasOwnFiles || files.unfinished === 'import';
   if (files.etcd === 'used' && keelHasWritten) return refuse.usedByBoth(files, flags);
-  // An import that has begun to move files is finished even without the flag, since etcd cannot start any more.
+  // Finish an import that has begun to move files even without --import-etcd-data, since etcd cannot start any more.
   if (files.unfinished === 'import') return { kind: 'import' };
   const isKeels = files.hasOwnFiles || files.marker !== null;
   const mayBeEtcds = files.etcd !== 'none' || (files.hasLog && files.walDir === null);
@@ -54,8 +54,8 @@ export function decideByFiles(files: Files, flags: Flags): Decision | null {
 }
 
 /**
- * With --wal-dir a member's data are in two places, and a flag that is missing or wrong looks like a lost or a damaged log. A
- * repair would then drop acknowledged entries, or move the log of another member aside.
+ * Refuses a log folder that does not fit the data directory. With --wal-dir a member's data is in two places, and a missing or wrong flag
+ * looks like a lost or damaged log. A repair would then drop acknowledged entries, or move another member's log aside.
  */
 function checkLogFolder(files: Files, flags: Flags): Decision | null {
   const { walDir, owner, logOwner, promise } = files;
@@ -87,10 +87,10 @@ function decideRepair(facts: Facts, damage: Damage & Remains, flags: Flags): Dec
   const stop = (why: string): Decision => ({ kind: 'give-up', damage, why });
   if (flags.onDiskDamage === 'stop') return stop(refuse.REPAIR_IS_OFF);
   const evidence = peerEvidence(facts, damage);
-  // The flags are a last resort: the first member of a cluster that has grown names itself alone in --initial-cluster, for good.
+  // Use the flags only as a last resort: the first member of a cluster that has since grown still names only itself in --initial-cluster.
   const hasPeers = evidence === 'unknown' ? flags.initialCluster.length > 1 : evidence === 'peers';
   const forces = wantsForce(files, flags);
-  // A member with peers must not start from a copy: they count on its vote, and on the entries that it has acknowledged.
+  // A member with peers must not start from a copy: the peers rely on its vote, and on the entries that it has acknowledged.
   const isAlone = evidence === 'alone' && files.logOwner !== null && damage.logHasPeers !== true;
   const looksLikeCopy = files.noted === null && damage.endOfCopy !== null;
   if (looksLikeCopy && (isAlone || forces)) return { kind: 'accept-copy' };
@@ -106,21 +106,24 @@ function decideRepair(facts: Facts, damage: Damage & Remains, flags: Flags): Dec
   return { kind: 'set-aside', damage, parts: damage.part === 'log' ? ['log'] : ['store', 'log'] };
 }
 
-/** Says what the damaged directory tells about other voters. The first source that knows decides. */
+/** Says whether the damaged directory shows other voters. The first source that has an answer decides. */
 function peerEvidence({ files, store }: Facts, remains: Remains): 'peers' | 'alone' | 'unknown' {
   if (followsAnother(files)) return 'peers';
-  // The store counts even if the log has added voters since: with a new log after this store, the member would elect itself.
+  // Trust the store even if the log has added voters since: with this store and a new log, the member would elect itself.
   if (store !== null && store.hasPeers !== null) return store.hasPeers ? 'peers' : 'alone';
   if (remains.logHasPeers !== null) return remains.logHasPeers ? 'peers' : 'alone';
   return remains.hadPeers ? 'peers' : 'unknown';
 }
 
-/** Whether the member's last term was another member's. A single voter elects itself in every term but the first. */
+/**
+ * Whether the member did not vote for itself in its last term. That implies peers: a single voter elects itself in every term but the
+ * first.
+ */
 export function followsAnother({ promise }: Pick<Files, 'promise'>): boolean {
   return promise !== null && promise.term > 1 && promise.vote !== promise.metadata.nodeId;
 }
 
-/** --force-new-cluster acts only at the first of the starts that have it, so that a flag that is left on does no harm. */
+/** --force-new-cluster acts only at the first of consecutive starts with the flag, so that leaving the flag on does no harm. */
 function wantsForce({ forcedAs }: Files, flags: Flags): boolean {
   return flags.forceNewCluster && forcedAs !== flags.name;
 }
@@ -143,7 +146,7 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
     return flags.forceNewCluster && !log.isAlone ? { kind: 'serve', ignoresForce } : { kind: 'serve' };
   }
   if (log.isAlone) return { kind: 'force' };
-  // A copy on another machine is not the member that the cluster counts on, so it may go its own way.
+  // Ask the peers first, unless the peer URLs have changed. A copy on another machine is not the member that the cluster relies on.
   const own = store.members.find(({ id }) => id === owner.nodeId);
   if (own === undefined || keepsPeerUrl(own, flags)) {
     const leader = heard?.peers.find(
@@ -158,8 +161,8 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
 }
 
 /**
- * Says so if the flags are meant for another member than the owner of the directory. As in etcd, a member takes a new name from its
- * flags: after a restore, when it has not yet published client URLs, or if it keeps a peer URL.
+ * Returns a refusal if the flags are meant for another member than the directory's owner; else null. As in etcd, a member may take a new
+ * name from its flags: after a restore, before it has published client URLs, or if it keeps one of its peer URLs.
  */
 export function mistakenMember(owner: Metadata, members: readonly KnownMember[], flags: Flags): string | null {
   const own = members.find(({ id }) => id === owner.nodeId);

@@ -18,11 +18,11 @@ export interface Facts {
   readonly store: StoreFacts | null;
   /** Null until the log is open. */
   readonly log: LogFacts | null;
-  /** Damage that a note or the last action has shown. A log that is gone from beside its mark counts too. */
+  /** Damage that a note records or the last action has found. A log that is missing although its mark exists is damage too. */
   readonly damage: (Damage & Remains) | null;
   /** Parts that this start has already set aside. */
   readonly repaired: readonly DamagedPart[];
-  /** This start has built the state of --restore-from beside the member's files. */
+  /** Whether this start has built the store for --restore-from in the download folder. */
   readonly hasDownload: boolean;
   /** Null until the peers are asked. */
   readonly heard: Heard | null;
@@ -35,7 +35,7 @@ export interface StoreFacts {
   readonly applied: number;
   readonly version: string | null;
   readonly members: readonly KnownMember[];
-  /** Whether its configuration has other voters; null if it has no voters yet. */
+  /** Whether the store's configuration has other voters; null if it has no voters yet. */
   readonly hasPeers: boolean | null;
 }
 
@@ -45,7 +45,7 @@ export interface LogFacts {
   readonly isBlank: boolean;
   /** The log or the store has an entry of an elected leader. */
   readonly hasServed: boolean;
-  /** At the end of the log, this is the only member. */
+  /** This member is the only member in the configuration at the end of the log. */
   readonly isAlone: boolean;
 }
 
@@ -53,9 +53,9 @@ export interface Heard {
   readonly peers: readonly Peer[];
   /** The ID of this volume, if the member has --auto-rejoin and may take part in a founding. */
   readonly volume: string | null;
-  /** The member has listened long enough to be dialed by a cluster that counts on it. */
+  /** The member has listened long enough that an existing cluster which lists it would have dialed it. */
   readonly hasListened: boolean;
-  /** IDs of all clusters that have dialed or answered this process. They stay here when the witness disappears. */
+  /** IDs of all clusters that have dialed or answered this process. An ID stays even if the member that reported it disappears. */
   readonly clusters: readonly string[];
   /** Member IDs that this process never takes, because they have run before or the leader may be removing them. */
   readonly givenUp: readonly string[];
@@ -67,13 +67,13 @@ export type Listed = MembersResponse['members'][number];
 
 export interface Peer {
   readonly urls: readonly string[];
-  /** It has neither answered nor failed yet. */
+  /** The peer has neither answered nor failed yet. */
   readonly isPending: boolean;
   /** The peer's response to the last request, or null if that request failed. */
   readonly response: MembersResponse | null;
   /** The member in that response that has this member's peer URLs. */
   readonly own: Listed | undefined;
-  /** Why there is no response, or no such member. */
+  /** Why `response` is null, or why `own` is undefined. */
   readonly error: string;
 }
 
@@ -87,15 +87,16 @@ export type Action =
   /** Waits until --members-file is read again. */
   | { readonly kind: 'await-list'; readonly reason: string }
   | { readonly kind: 'set-removed-aside' }
-  /** Writes the first log. `founders` are the volumes that give the cluster its ID; without any it gets the ID that etcd would. */
+  /** Writes the first log. `founders` are the volumes that give the cluster its ID. If there are none, the ID is the same as in etcd. */
   | { readonly kind: 'found'; readonly founders: readonly string[]; readonly term: number }
-  /** Reads the backup of --restore-from, while the peers are still asked. */
+  /** Reads the backup of --restore-from, while the survey of the peers continues. */
   | { readonly kind: 'download' }
   /** Founds the cluster with the downloaded state. */
   | { readonly kind: 'restore'; readonly founders: readonly string[] }
   /**
-   * Makes an empty log, which the leader fills. `isFounder`: an empty cluster was founded with this volume, under an earlier list.
-   * `founders`: the cluster was restored on these volumes, among them this one.
+   * Creates an empty log, which the leader fills.
+   * `isFounder`: an empty cluster was founded with this volume, under an earlier version of --members-file.
+   * `founders`: the cluster was restored on these volumes, which include this member's.
    */
   | {
       readonly kind: 'join';
@@ -105,5 +106,5 @@ export type Action =
     }
   | { readonly kind: 'serve'; readonly ignoresForce?: string };
 
-/** A text is a refusal to start. It says what was found, and which command helps. */
+/** A string is a refusal to start. It says what was found, and which command helps. */
 export type Decision = Action | string;

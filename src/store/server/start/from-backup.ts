@@ -22,7 +22,7 @@ import { rowsOf } from '../state/load.js';
 import type { Bootstrap } from './bootstrap.js';
 import { bumpRevisionTo, CLUSTER_BUCKETS, membersOf, putMembers } from './restore.js';
 
-/** More revisions than a lost cluster can have made since its last upload. */
+/** Added to the backup's newest revision. It exceeds the number of revisions that a lost cluster can have made since its last upload. */
 const REVISION_BUMP = 1_000_000_000;
 /** Interval between log lines about the progress, ms. */
 const REPORT_MS = 10_000;
@@ -37,7 +37,7 @@ const downloadedStore = (dataDir: string): string => `${downloadFolder(dataDir)}
 
 /**
  * Builds the chosen state of the backup as a store that belongs to no cluster. The data directory still counts as empty.
- * @throws ConfigError with the reason and the way out
+ * @throws ConfigError with the reason and the remedy
  */
 export function* downloadBackup(env: Env, config: MemberConfig): Task<void> {
   const { dataDir, restoreFrom: url = '', restoreIdentityFile } = config;
@@ -64,7 +64,7 @@ function* buildState(env: Env, log: Logger, config: MemberConfig, archive: Archi
   const { backend } = replica;
   try {
     const reached = yield* rebuild(replica, archive, catalog, restoreTargetOf(config), loggedEvents(env, log));
-    // Clients may have seen later revisions than the restored revision, even in a cluster that an earlier restore has created.
+    // Bump past every history: clients may have seen later revisions than the restored one, even in a cluster from an earlier restore.
     const bumped = REVISION_BUMP + Math.max(...catalogs.map(({ newest }) => newest?.revision ?? 0));
     bumpRevisionTo(backend, bumped);
     backend.endLocal();
@@ -80,7 +80,10 @@ function* buildState(env: Env, log: Logger, config: MemberConfig, archive: Archi
   }
 }
 
-/** It is not safe to pick the newest history: members that came back empty without --restore-from have also begun a history. */
+/**
+ * Requires a name if there are several histories. The newest is not safe to pick: members that came back empty without --restore-from
+ * have also begun a history.
+ */
 function chooseHistory(catalogs: readonly Catalog[], name = ''): Catalog {
   if (catalogs.length === 0) {
     throw new Error('there is no backup; give --restore-from the --backup-url of the lost cluster');
@@ -94,7 +97,7 @@ function chooseHistory(catalogs: readonly Catalog[], name = ''): Catalog {
   throw new Error(`the backup has ${found}; choose one of these with --restore-history: ${choices.join(', ')}`);
 }
 
-/** No error quotes the path, which may be the key itself by mistake. */
+/** Errors never quote the path, since the operator may have passed the secret key itself by mistake. */
 function readIdentities(disk: Disk, path: string): string[] {
   if (disk.size(path) < 0 || disk.isDirectory(path)) throw new Error('--restore-identity-file names no file');
   const identities = identitiesIn(disk.read(path, 0, IDENTITY_FILE_BYTES_MAX).toString());
@@ -115,8 +118,8 @@ function loggedEvents({ clock }: Env, log: Logger): RebuildEvents {
 }
 
 /**
- * Gives the downloaded store the members and the IDs of the new cluster, and makes it the member's store. The last rename decides:
- * after a crash before it the directory is still empty, and after it the notes let the next start create the log.
+ * Gives the downloaded store the members and the IDs of the new cluster, and makes it the member's store. The last rename is the commit
+ * point. After a crash before it, the directory still counts as empty. After it, the notes let the next start create the log.
  */
 export function* installDownload(
   env: Env,

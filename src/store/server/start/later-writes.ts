@@ -14,10 +14,10 @@ import { LogListing, listHistories, listSnapshots } from '../backup/layout/listi
 /** The member's state before --force-new-cluster. */
 export interface Survivor {
   readonly clusterId: bigint;
-  /** Name of the history that its cluster wrote to; null if it does not know one. */
+  /** Name of the backup history that the member's cluster wrote to; null if the member knows none. */
   readonly history: string | null;
   readonly appliedIndex: number;
-  /** The entries after that index. Their end may never have been committed. */
+  /** The entries after `appliedIndex`. The last of them may never have been committed. */
   readonly entries: readonly Entry[];
 }
 
@@ -30,13 +30,13 @@ interface Comparison {
   later: BackupFile | null;
 }
 
-/** Longest delay of the start. The cluster is down, so a destination that hangs must not keep it down. */
+/** Longest time that listing the backup may delay the start. The cluster is down, and a hanging destination must not keep it down. */
 const LIST_TIMEOUT_MS = 10_000;
-/** Entries before the survivor's applied index at which the listing begins, so that it has a file with the survivor's revision. */
+/** The listing begins this many entries before the survivor's applied index, so that it includes a file with the survivor's revision. */
 const LOOK_BACK_ENTRIES = 500;
 const WAY_OUT = 'see "The quorum is lost" in the runbook';
 
-/** Reads only the names of files, so it needs no key. A failure of the destination is a warning too. */
+/** Warns if the backup has later writes, or cannot be listed. Reads only the names of files, so it needs no key. */
 export function* reportLaterWrites(env: Env, url: string, survivor: Survivor): Task<void> {
   const log = env.log.with({ caller: 'store/server/start/later-writes.ts' });
   const store = env.openObjects(url);
@@ -97,7 +97,10 @@ function compare(comparison: Comparison, file: BackupFile, survivor: Survivor): 
   else if (file.index > (comparison.later?.index ?? 0)) comparison.later = file;
 }
 
-/** A leader that was cut off may have a longer log than the backup, with other entries at the same indexes. */
+/**
+ * Whether the survivor has the file's last entry. The index alone is not enough: a leader that was cut off may have a longer log than the
+ * backup, with other entries at the same indexes.
+ */
 function hasLastEntry({ appliedIndex, entries }: Survivor, file: BackupFile): boolean {
   if (file.index <= appliedIndex) return true;
   const entry = entries[file.index - appliedIndex - 1];

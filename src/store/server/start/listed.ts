@@ -16,7 +16,7 @@ export function listFlag({ membersFile }: Flags): string {
   return membersFile ? '--members-file' : '--initial-cluster';
 }
 
-/** A member without an ID waits until the list names it, since its file may be older than its flags. */
+/** A member without an ID waits until the list names it, since its --members-file may be older than its flags. */
 export function awaitListing(
   list: MemberList | null,
   { name, advertisePeerUrls, membersFile }: Flags,
@@ -30,8 +30,8 @@ export function awaitListing(
 }
 
 /**
- * Decides for a member that a peer has refused as removed. Until a leader confirms that, it runs under its old ID: a voter that does
- * not know of the removal yet may need its vote.
+ * Decides for a member that a peer has refused as removed. Until a leader confirms the removal, the member runs under its old ID: a voter
+ * that does not know of the removal yet may need this member's vote.
  */
 export function decideRemoved({ list, heard }: Facts, owner: Metadata, flags: Flags): Decision {
   const waiting = awaitListing(list, flags);

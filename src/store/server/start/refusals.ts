@@ -49,7 +49,7 @@ export function belongsToEtcd({ dataDir }: Flags): string {
   );
 }
 
-/** @param noted the member's own words when it stopped, which name the way out */
+/** @param noted the message that the member recorded when it stopped, which names the remedy */
 export function stateDiffers(noted: string, { dataDir }: Flags): string {
   return `${notePath(dataDir, 'state.differs')}: ${noted}`;
 }
@@ -181,7 +181,7 @@ export function damagedBeforeFirstEntry({ dataDir, walDir }: Flags): string {
   return `the member's first start ended before it wrote an entry, so it has no data yet: empty ${folders}, and start it again`;
 }
 
-/** How a member without peers gets its data back. The store has the log's entries up to its last flush. */
+/** How a member without peers gets its data back. The store has the log's entries up to the store's last flush. */
 const RESCUE: Readonly<Record<DamagedPart, string>> = {
   log:
     'save what its store holds (keelutl snapshot save --data-dir) ' +

@@ -37,8 +37,8 @@ export interface RestoreOptions {
   readonly initialClusterToken: string;
   readonly advertisePeerUrls: readonly string[];
   /**
-   * Added to the newest revision, which is then marked as compacted. So a watcher that resumes from a revision of the old
-   * cluster is told that it was compacted. 0: no bump, no mark.
+   * Added to the newest revision, and the result is marked as compacted. So a watcher that resumes from a revision of the old cluster is
+   * told that its revision was compacted. With 0, nothing is bumped or marked.
    */
   readonly bumpRevision: number;
   /** Called for each row, first while the file is checked and then while it is written. */
@@ -73,7 +73,7 @@ export const CLUSTER_BUCKETS: readonly Bucket[] = [Bucket.members, Bucket.member
  * restored from other files, or not restored at all, have another id and cannot join with different keys. A second restore of
  * the same file repeats the id, and only the directory's stamp tells it from the first (src/store/peer/lineage.ts).
  *
- * Reads the whole file once to check it before writing rows, which blocks. The store gets its name last, when all is durable.
+ * Reads the whole file once to check it before writing rows, which blocks. The store is renamed into place last, when all is durable.
  */
 export function restoreMember(env: Env, options: RestoreOptions, reader: BboltReader, cb: RestoreCallback): void {
   runTask(restore(env, options, reader), (err, restored) => env.timers.defer(() => cb(err, restored)));
@@ -116,7 +116,7 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
     disk.fsyncDir(dataDir);
     return { ...plan, clusterId };
   } catch (err) {
-    // The files written so far would block the next attempt. The empty folder stays, so that no member starts here.
+    // Remove the files written so far, which would block the next attempt. The empty restore folder stays, so that no member starts here.
     if (unfinishedTask(disk, dataDir) === 'restore') bestEffort(empty);
     throw err;
   } finally {
@@ -150,7 +150,7 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
       unreadable ??= err;
     }
   });
-  // A newer version explains rows that cannot be read.
+  // Check the version first, since a newer version would explain the unreadable rows.
   mustBeKnownVersion(status.version, STORAGE_VERSION);
   if (unreadable !== null) throw unreadable;
   if (!isUsed) {
@@ -174,7 +174,7 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
 /**
  * Checks that the directories are empty, and notes in the data directory that a restore has begun. From then on neither Keel
  * nor etcd starts there until a restore has finished.
- * @returns a function that takes the note back, for a file that is refused before anything is written
+ * @returns a function that removes the note again, in case the database file is refused before anything is written
  * @throws ConfigError
  */
 export function beginRestore(env: Pick<Env, 'disk'>, dataDir: string, walDir = ''): () => void {
@@ -223,7 +223,7 @@ function notEmpty(dataDir: string): ConfigError {
   return new ConfigError(`data-dir ${JSON.stringify(dataDir)} not empty or could not be read`);
 }
 
-/** @returns the cluster's id, which depends on the file's hash, as its status shows it */
+/** @returns the cluster's id, which depends on the database file's hash, the same hash that `snapshot status` shows */
 function* writeStore(env: Env, dir: string, plan: Plan, database: BboltReader): Task<bigint> {
   let hash = 0;
   let written = 0;
@@ -262,7 +262,7 @@ export function putMembers(backend: StoredBackend, members: readonly MemberRecor
   backend.setConfState(Buffer.from(confStateJson({ voters: members.map(({ id }) => id), learners: [] })));
 }
 
-/** Raises the store's revision, and marks all before it as compacted. */
+/** Raises the store's revision, and marks all earlier revisions as compacted. */
 export function bumpRevisionTo(backend: StoredBackend, revision: number): void {
   // Write an empty row, as etcdutl does. It makes the bumped revision the newest revision, and keeps the hashes equal to etcd's.
   const key = encodeRevision(revision, 0);
@@ -274,7 +274,7 @@ function* writeLog(wal: Wal, { boot: { entries }, members, confState }: Plan): T
   const { index, term } = entries.at(-1)!;
   for (const entry of entries) entryWire(entry);
   try {
-    // Vote for the first member, as etcdutl does, so that no other can be elected in term 1.
+    // Vote for the first member, as etcdutl does, so that no other member can be elected in term 1.
     yield* wait((done) =>
       wal.save({ term, vote: members[0]!.id, commit: index }, entries as never, { sync: true }, done),
     );

@@ -56,7 +56,7 @@ class Start {
   readonly #repaired: DamagedPart[] = [];
   #unlock: Unlock | null = null;
   #survey: Survey | null = null;
-  /** The survey's results at the time when the list last changed. */
+  /** The survey's results at the time when --members-file last changed. */
   #heardEarlier: Heard | null = null;
   /** The last reason for waiting that was logged. */
   #awaited = '';
@@ -89,7 +89,7 @@ class Start {
             return yield* openParts(env, config, { ...this.#handOver(facts, action), tokens });
           yield* this.#act(action, facts);
         } catch (err) {
-          // Only these actions read the data. If another action met damage, it would meet it again at every turn of the loop.
+          // Only these actions read the data, so only their errors count as damage. Any other action would fail again at every turn.
           const reads = action.kind === 'open-store' || action.kind === 'open-log' || action.kind === 'serve';
           this.#damage = reads ? damageOf(err as Error, config) : null;
           if (this.#damage === null) throw err;
@@ -109,7 +109,7 @@ class Start {
     const files = inspect(disk, config);
     const list = config.membersFile ? readMembersFile(disk, config.membersFile) : null;
     this.#config = withList(config, { list, files });
-    // A new survey withdraws the offer of this volume, which was made for the old list, and listens again.
+    // End the survey if the list has changed. That withdraws this volume's offer for the old list, and the next survey listens again.
     if (listKey(this.#config.initialCluster) !== listKey(config.initialCluster)) {
       this.#heardEarlier = this.#survey?.heard() ?? this.#heardEarlier;
       this.#endSurvey();
@@ -118,7 +118,7 @@ class Start {
     const reason = 'the log is gone (is its disk mounted?)';
     const gone: Damage = { part: 'log', file: logFolder(config), offset: -1, reason };
     const met = this.#damage ?? (!files.hasLog && files.promise !== null ? gone : null);
-    // A repair needs to know the store, so it waits until that has been opened or has failed.
+    // Report damage only once the store has been opened or has failed to open, since a repair needs the store's facts.
     const found = store === null && this.#damage === null ? null : (files.noted ?? met);
     const damage = found && { ...found, ...inspectRemains(disk, config, store?.applied ?? 0) };
     const heard = this.#survey?.heard() ?? null;
@@ -184,8 +184,8 @@ class Start {
         if (action.isFounder)
           setNote(env.disk, config.dataDir, 'root.hash', yield* initialRootHash(env, config, facts.heard));
         yield* this.#create(action.owner, action.founders ?? [], 'joining the cluster');
-        // The next turn opens the log again, which records that its creation has finished. Otherwise the member could not
-        // repair itself until its first entry arrives.
+        // Close the log, so that the next turn opens it again, which records that its creation has finished. Otherwise the member could
+        // not repair itself until its first entry arrives.
         return yield* storage.close();
       case 'found': {
         const { entries, hardState } = bootstrapNew({ ...config, advertisePeerUrls: listedUrls(config) }, action.term);
@@ -209,7 +209,7 @@ class Start {
     const storage = this.#storage;
     const { backupUrl, dataDir, name } = this.#config;
     const { metadata, entries } = storage.log;
-    // The report comes first, since a start that is interrupted after the change would not know the old end of the log.
+    // Report before forcing, since a start that is interrupted after the change would not know the old end of the log.
     if (backupUrl !== '') {
       const history = readHistory(env.disk, dataDir)?.name ?? null;
       const { appliedIndex } = storage.backend;
@@ -249,7 +249,7 @@ class Start {
   *#create(owner: Metadata, founders: readonly string[], what: string): Task<void> {
     this.#log.info(what, { 'local-member-id': hex(owner.nodeId), 'cluster-id': hex(owner.clusterId) });
     if (this.#storage.facts().store === null) yield* this.#storage.openStore();
-    // A marker without a store would look like a directory whose data was deleted.
+    // Make the store's folder durable first: a marker without a store would look like a directory whose data was deleted.
     this.#env.disk.fsyncDir(memberFolder(this.#config.dataDir));
     setNote(this.#env.disk, this.#config.dataDir, 'founders', founders.join(' ') || null);
     setNote(this.#env.disk, this.#config.dataDir, 'stamps', null);
@@ -272,7 +272,7 @@ class Start {
     assert(this.#unlock !== null, () => 'a member must not serve without the lock');
     this.#mark();
     noteLogFolder(disk, config);
-    // A volume takes part in one founding at most.
+    // Forget the volume ID, since a volume takes part in at most one founding.
     setNote(disk, config.dataDir, 'volume.id', null);
     setNote(disk, config.dataDir, 'restored', null);
     discardDownload(disk, config.dataDir);
@@ -294,7 +294,7 @@ class Start {
   }
 }
 
-/** Adds the way out to the errors of a directory that this process cannot use. */
+/** Appends a remedy to an error about a read-only data directory, or about missing permissions. */
 function withWayOut(err: Error, { dataDir }: MemberConfig): Error {
   if (/EROFS|read-only file system/i.test(err.message)) {
     err.message +=

@@ -62,14 +62,17 @@ export class Storage {
     const { owner, appliedIndex: applied } = backend;
     const { voters } = parseConfState(backend.confState);
     const hasPeers = voters.length === 0 ? null : voters.some((id) => id !== owner?.memberId);
-    // A repair needs these facts even if the rows below are damaged.
+    // Set these facts now: a repair needs them even if loading the members fails on damaged rows.
     const ids = owner ? { nodeId: owner.memberId, clusterId: owner.clusterId } : null;
     this.#store = { owner: ids, applied, hasPeers, version: null, members: [] };
     const members = (yield* loadMembers(backend)).all();
     this.#store = { ...this.#store, members, version: readClusterVersion(backend).decided };
   }
 
-  /** Lowest index of a flush that the log can repeat. It must also have the flush before, which may be in the segment before. */
+  /**
+   * Lowest index of a flush that can be replayed from the log. The log must also reach back to the previous flush, which may be in
+   * the previous segment.
+   */
   #replayFrom(): number {
     const [first, second] = segmentsAmong(this.#env.disk.list(logFolder(this.#config)));
     if (this.#config.onDiskDamage === 'stop' || first === undefined) return Number.POSITIVE_INFINITY;
@@ -90,7 +93,7 @@ export class Storage {
       throw new BackendError('ERR_CORRUPT', `the store is gone, and cannot be made of the log: ${err.reason}`, err);
     }
     const { hardState, entries, cut, uncertain } = this.log;
-    // An intact log needs no mark, and Wal.open has now written a mark for it.
+    // Only warn of a missing mark: an intact log needs none, and Wal.open has now written a new mark.
     if (!hadMark && hardState !== null) log.warn('there was no readable mark beside the write-ahead log', { dir });
     log.info('opened the write-ahead log', {
       'applied-index': from.index,
@@ -117,7 +120,7 @@ export class Storage {
     });
   }
 
-  /** Durably appends entries that no leader has made. Such a member needs nobody to catch it up, so it may vote. */
+  /** Durably appends entries that no leader has proposed. The member then needs no leader to catch it up, so it may vote. */
   *append(hardState: HardState, entries: readonly Entry[]): Task<void> {
     const { log } = this;
     for (const entry of entries) entryWire(entry);
@@ -126,7 +129,7 @@ export class Storage {
     this.#log = { ...log, hardState, entries: [...log.entries, ...entries], uncertain: false };
   }
 
-  /** Closes both before a repair or after a refusal, when an error of closing would only hide the cause. */
+  /** Closes the log and the store, before a repair or after a refusal. Ignores errors of closing, which would only hide the cause. */
   *close(): Task<void> {
     for (const part of [this.#log?.wal, this.#backend]) if (part) yield* wait((done) => part.close(() => done(null)));
     this.#backend = null;

@@ -15,7 +15,7 @@ import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './
 import type { Flags, Heard, Peer } from './facts.js';
 import { listFlag } from './listed.js';
 
-/** Time for which a member listens before it may found a cluster, ms. Members of a live one dial it twice a second. */
+/** Time for which a member listens before it may found a cluster, ms. Members of a live cluster dial it twice a second. */
 const LISTEN_MS = 2000;
 /** The pause between two requests to one peer, ms. */
 const POLL_MS = 200;
@@ -36,14 +36,14 @@ export class Survey implements WaitingHandlers {
   readonly #env: Env;
   readonly #flags: Flags;
   readonly #port: WaitingPort;
-  /** This member's peer URLs as the flag and --initial-cluster spell them, by urlsKey. */
+  /** This member's peer URLs in the form of `urlsKey`, both as --initial-cluster spells them and as they are advertised. */
   readonly #own: readonly string[];
   readonly #peers = new Map<string, Peer>();
   readonly #timers = new Set<TimerHandle>();
   readonly #clusters: Set<string>;
   readonly #givenUp: Set<string>;
   #volume: string | null = null;
-  /** Makes the new member ID, which therefore belongs to this process alone. */
+  /** Random input for the new member ID, so that the ID belongs to this process alone. */
   #nonce: number;
   #hasListened = false;
   #isAskingForId = false;
@@ -53,7 +53,7 @@ export class Survey implements WaitingHandlers {
   #wake: (() => void) | null = null;
   #isClosed = false;
 
-  /** @param earlier what this process has heard under an earlier list */
+  /** @param earlier what this process heard before --members-file last changed */
   constructor(env: Env, flags: Flags, earlier: Heard | null = null) {
     this.#clusters = new Set(earlier?.clusters);
     this.#givenUp = new Set(earlier?.givenUp);
@@ -94,7 +94,7 @@ export class Survey implements WaitingHandlers {
     if (this.#flags.membersFile) this.#keepWaking();
   }
 
-  /** Lets the start read its list again, even while no peer answers. */
+  /** Wakes the start's loop regularly, so that it reads --members-file again even while no peer answers. */
   #keepWaking(): void {
     this.#after(READ_MS, () => this.#keepWaking());
     this.#announce();
@@ -149,7 +149,7 @@ export class Survey implements WaitingHandlers {
     reply(null, { clusterId, clusterVersion: null, members: [], rejoin } satisfies MembersResponse);
   }
 
-  /** Members that were added after the first start are missing from --initial-cluster, but they dial this member. */
+  /** Learns peers from their dials: members that were added after the first start are missing from --initial-cluster. */
   onDialed({ clusterId, peerUrls }: Parameters<WaitingHandlers['onDialed']>[0]): void {
     if (clusterId === 0n) return;
     if (this.#clusters.size < LEARNED_MAX) this.#clusters.add(hex(clusterId));
@@ -204,7 +204,10 @@ export class Survey implements WaitingHandlers {
     poll();
   }
 
-  /** An address may have passed to a member of another cluster. The ID of ours seldom follows from the flags. */
+  /**
+   * Whether a response comes from our cluster, since an address may now belong to a member of another cluster. The cluster ID alone is
+   * not enough, because it can seldom be derived from the flags.
+   */
   #isOurs({ clusterId, members, rejoin }: MembersResponse): boolean {
     const known = [...this.#own, ...this.#flags.initialCluster.map(({ peerUrls }) => urlsKey(peerUrls))];
     return (

@@ -1,4 +1,4 @@
-/** Writes Keel's store and log from etcd's, into the folders in which they wait for the switch. */
+/** Converts etcd's database and log into Keel's store and log, in staging folders where they stay until the switch. */
 import type { Disk, Env } from '../../../../base/util/env.js';
 import { hex } from '../../../../base/util/hex.js';
 import type { Task } from '../../../../base/util/task.js';
@@ -16,13 +16,13 @@ import { confStateJson } from '../../state/conf-changes.js';
 import { buildStore, SLICE_BYTES } from '../build-store.js';
 import type { EtcdData } from './etcd-data.js';
 
-/** Room beyond the rows' own bytes: LevelDB has them twice while it merges tables. */
+/** Disk space needed per byte of rows. LevelDB holds some rows twice while it merges tables. */
 const STORE_FACTOR = 1.2;
 
 /** @throws ConfigError if the disk has no room for the copy beside etcd's files, plus one new segment of the log */
 export function mustHaveRoom(disk: Disk, config: MemberConfig, { bytes, log }: EtcdData): void {
   const forLog = log.entries.reduce((sum, entry) => sum + entryWire(entry).length, config.tuning.walSegmentBytes);
-  // The log's folder may be on the same disk, whatever its path.
+  // Count the log against both folders, since the log's folder may be on the same disk, whatever its path.
   const needs = [
     [config.dataDir, bytes * STORE_FACTOR + forLog],
     [logFolder(config), forLog],
@@ -37,7 +37,7 @@ export function mustHaveRoom(disk: Disk, config: MemberConfig, { bytes, log }: E
   }
 }
 
-/** @param onWritten called with the bytes of the rows that are written */
+/** @param onWritten called with the total size of the rows written so far, in bytes */
 export function writeStore(
   env: Env,
   config: MemberConfig,
@@ -75,7 +75,7 @@ function confStateOf({ membership }: EtcdData): ConfState {
   return { voters: ids(false), learners: ids(true) };
 }
 
-/** Writes the end of etcd's log, with its ids, term and vote. */
+/** Writes the end of etcd's log to a new WAL, with etcd's member and cluster ids, term and vote. */
 export function* writeLog({ disk }: Env, config: MemberConfig, data: EtcdData): Task<void> {
   const options = {
     markFile: `${newMemberFolder(config.dataDir)}/wal.synced`,
@@ -84,7 +84,7 @@ export function* writeLog({ disk }: Env, config: MemberConfig, data: EtcdData): 
   const wal = Wal.create(disk, newLogFolder(config), data.metadata, options);
   const { base, applied, entries } = data.log;
   const older = applied.index - base.index;
-  // etcd writes a batch's entries before its hard state, so a crash can leave entries of a newer term, without a vote in it.
+  // Take the last entry's term if it is newer, with no vote. etcd writes entries before the hard state, and may have crashed in between.
   const { term: saved, vote, commit } = data.hardState;
   const term = Math.max(saved, entries.at(-1)?.term ?? applied.term);
   const hardState = { term, vote: term === saved ? vote : 0n, commit: Math.max(commit, applied.index) };

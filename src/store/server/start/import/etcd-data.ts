@@ -35,7 +35,7 @@ export interface EtcdData {
 
 /**
  * Reads and checks all of etcd's files. Writes nothing, and blocks.
- * @param onChecked called with the bytes of the rows that are checked, and the size of the file
+ * @param onChecked called with the bytes of the rows checked so far, and the size of the database file
  * @throws ConfigError for data that Keel cannot serve; WalError or BboltError for damage
  */
 export function readEtcdData(
@@ -60,7 +60,7 @@ export function readEtcdData(
   const v2 = readV2Snapshot(disk, snap, outline.snapshots);
   const log = readEnd(disk, dir, outline, index, (entry) => entry.index > v2.index && isAboutMembersOrV2(entry));
   const applied = log.picked.filter((entry) => entry.index <= index);
-  // etcd 3.6 and later, which name their schema, start with the members of the database and have no v2 keys.
+  // etcd 3.6 and later record a storage version. They take their members from the database, and have no v2 keys.
   const membership =
     storageVersion !== ''
       ? asInRaft(
@@ -92,7 +92,7 @@ function mustBeServedVersion(storageVersion: string, clusterVersion: string | nu
     if (compareVersions(version, STORAGE_VERSION) <= 0) continue;
     throw new ConfigError(`it is of etcd ${version}, and this version of Keel reads up to ${STORAGE_VERSION}`);
   }
-  // A cluster has the minimum version until its leader has seen every member.
+  // Accept the minimum version too: a new cluster has that version until its leader has seen every member.
   if (clusterVersion === null || clusterVersion === MIN_CLUSTER_VERSION) return;
   if (compareVersions(clusterVersion, OLDEST_VERSION) >= 0) return;
   throw new ConfigError(`its cluster has version ${clusterVersion}; upgrade all members to etcd 3.5 first`);
@@ -101,13 +101,13 @@ function mustBeServedVersion(storageVersion: string, clusterVersion: string | nu
 interface Database {
   readonly path: string;
   readonly reader: BboltReader;
-  /** Index of the last entry that it includes. */
+  /** Index of the last entry that was applied to the database. */
   readonly index: number;
   /** Reads a small bucket. */
   rows(bucket: string): Map<string, Buffer>;
 }
 
-/** Opens `db`, or the leader's snapshot if etcd has logged that and ended before it put the file in the place of `db`. */
+/** Opens `db`, or the leader's `*.snap.db` if etcd logged that snapshot but stopped before the file replaced `db`. */
 function openState(disk: Disk, dir: string, snapshotIndex: number): Database {
   const own = openDatabase(disk, `${dir}/db`);
   if (own.index >= snapshotIndex) return own;
@@ -139,7 +139,7 @@ function check({ path, reader, index }: Database, onChecked: (bytes: number, tot
   naming(path, () =>
     reader.check((bucket, key, value) => {
       mustBeReadable(bucket, key, value);
-      // The log would write these keys a second time.
+      // Refuse keys at index 0: replaying the log would write them a second time.
       if (bucket === 'key' && index === 0) throw new BboltError('ERR_CORRUPT', 'it has keys, but no consistent_index');
       bytes += rowBytes(key.length, value.length);
       onChecked(bytes, reader.size);
@@ -148,7 +148,7 @@ function check({ path, reader, index }: Database, onChecked: (bytes: number, tot
   return bytes;
 }
 
-/** Puts the file's name before an error of its format. */
+/** Runs `read`, and prefixes the message of any BboltError with the file's path. */
 function naming<T>(path: string, read: () => T): T {
   try {
     return read();
@@ -157,5 +157,5 @@ function naming<T>(path: string, read: () => T): T {
   }
 }
 
-/** Bytes of one read. Pages that follow each other in a bucket often do in the file, but only for short stretches. */
+/** Size of one read, in bytes. Consecutive pages of a bucket are often adjacent in the file, but only for short stretches. */
 const BLOCK_BYTES = 32 << 10;

@@ -8,7 +8,10 @@ import { scanForeignLog, WalError } from '../../../storage/wal/index.js';
 export interface LogOutline {
   readonly metadata: Metadata;
   readonly hardState: HardState;
-  /** Snapshot records that count, oldest first. As in etcd, one beyond the commit index does not: a crash interrupted its install. */
+  /**
+   * The committed snapshot records, oldest first. As in etcd, a record beyond the commit index is ignored: a crash interrupted the
+   * install of its snapshot.
+   */
   readonly snapshots: readonly WalSnapshot[];
 }
 
@@ -28,7 +31,7 @@ export function readOutline(disk: Disk, dir: string): LogOutline {
 
 /** The end of etcd's log, from which the member continues. */
 export interface LogEnd {
-  /** Position that the first of `entries` follows. */
+  /** Position of the entry just before the first of `entries`. */
   readonly base: WalPoint;
   /** Position of the database's state, at or after `base`. */
   readonly applied: WalPoint;
@@ -86,7 +89,8 @@ export function readEnd(
   const applied = { index: appliedIndex, term };
   const first = entries[0];
   if (first === undefined || first.index > appliedIndex) return { base: applied, applied, entries, picked, firstIndex };
-  // The new log never begins at entry 1. A repair would take it for complete, although a restored cluster has rows of no entry.
+  // Make the first entry the base, so that the new log never begins at entry 1. A repair would mistake such a log for complete, although
+  // a restored cluster has rows that no entry wrote.
   return { base: { index: first.index, term: first.term }, applied, entries: entries.slice(1), picked, firstIndex };
 }
 
@@ -103,7 +107,7 @@ class Run {
     this.#appliedIndex = appliedIndex;
   }
 
-  /** An entry replaces the one of its index, and all after it. */
+  /** Adds an entry, which replaces any entry at the same index and all later entries. */
   add(entry: Entry): void {
     const { entries } = this;
     if (entry.index > this.lastIndex + 1 || entry.index < this.firstIndex) this.restartAfter(entry.index - 1);
@@ -129,7 +133,7 @@ class Run {
     return this.entries[index - (this.entries[0]?.index ?? 0)]?.term;
   }
 
-  /** Whether a snapshot came from the leader in place of this log. The member's own snapshots only mark one of its entries. */
+  /** Whether a snapshot came from the leader and replaces this log. The member's own snapshots match an entry of the log. */
   isReplacedBy({ index, term }: WalPoint): boolean {
     return index > this.lastIndex || (this.termAt(index) ?? term) !== term;
   }

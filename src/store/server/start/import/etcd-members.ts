@@ -33,7 +33,7 @@ export interface V2Snapshot extends Configured {
   readonly store: string;
 }
 
-/** Reads the newest intact *.snap file that the log knows, as etcd does. Without such a file, the store is empty at index 0. */
+/** Reads the newest intact *.snap file that has a record in the log, as etcd does. Without such a file, the store is empty at index 0. */
 export function readV2Snapshot(disk: Disk, dir: string, snapshots: readonly WalSnapshot[]): V2Snapshot {
   for (const { index, term } of snapshots.toReversed()) {
     const path = `${dir}/${hex16(term)}-${hex16(index)}.snap`;
@@ -60,8 +60,8 @@ export function isAboutMembersOrV2(entry: Entry): boolean {
 }
 
 /**
- * Repeats the changes of members on a v2 store, as etcd 3.5 does at each start. Its database may have wrong rows for them.
- * @param entries those after the snapshot, up to the database's index
+ * Replays the membership changes on a v2 store, as etcd 3.5 does at each start. Its database may have wrong rows for the members.
+ * @param entries the entries after the snapshot, up to the database's index
  */
 export function replayMembers(snapshot: V2Snapshot, entries: readonly Entry[], maxLearners: number): Membership {
   const rows = memberRowsOf(snapshot.store);
@@ -93,7 +93,7 @@ export function replayMembers(snapshot: V2Snapshot, entries: readonly Entry[], m
   return asInRaft(membership, snapshot, accepted);
 }
 
-/** Loads the rows of the buckets `members` and `members_removed`, or those of a v2 store. */
+/** Builds a membership from the rows of the buckets `members` and `members_removed`, or from the same rows of a v2 store. */
 export function membershipOf(members: readonly Buffer[], removed: readonly string[]): Membership {
   const scratch = new MemoryBackend(() => {});
   const membership = new Membership(scratch);
@@ -102,9 +102,9 @@ export function membershipOf(members: readonly Buffer[], removed: readonly strin
 }
 
 /**
- * Corrects etcd's records of its members by raft's own configuration, which decides about quorums. Records that etcd 3.5 has
- * written may have a learner as a voter, a voter as a learner, or a member that was removed long ago.
- * @param entries those after the snapshot, up to the database's index
+ * Corrects etcd's member records to match raft's own configuration, which determines the quorum. Records that etcd 3.5 has written may
+ * list a learner as a voter, a voter as a learner, or a member that was removed long ago.
+ * @param entries the entries after the snapshot, up to the database's index
  */
 export function asInRaft(
   membership: Membership,
@@ -133,7 +133,7 @@ export function asInRaft(
 /**
  * Lists the keys that clients of the v2 API have left, and that have not expired at `now`. Where a request's outcome is not evident,
  * its key counts as present.
- * @param entries those after the snapshot
+ * @param entries the entries after the snapshot
  * @param now Unix time in ms
  */
 export function v2Keys({ store }: V2Snapshot, entries: readonly Entry[], now: number): string[] {
@@ -167,7 +167,7 @@ export function v2Keys({ store }: V2Snapshot, entries: readonly Entry[], now: nu
       // Only an update changes the TTL of an existing directory. The directory may have been created implicitly by a key below it.
       const isUnchanged = dir && (prevExist ? pathsIn(name).length === 0 : pathsIn(name).length > 0);
       const end = expiration === 0n ? Number.POSITIVE_INFINITY : Number(expiration) / 1e6;
-      // A write with a condition may have failed, so no write shortens a life.
+      // Keep the later expiry, since a conditional write may have failed.
       if (!isUnchanged) ends.set(name, Math.max(end, ends.get(name) ?? 0));
       soonest = Math.min(soonest, end);
     }

@@ -23,8 +23,8 @@ import { readEtcdData } from './etcd-data.js';
 const PROGRESS_MS = 2000;
 
 /**
- * Converts the directory, or finishes an interrupted switch. After an error before the switch, the directory is as etcd has left it.
- * For that reason the import's lock is in its own folder.
+ * Converts the directory, or finishes an interrupted switch. After an error before the switch, the directory is as etcd left it. That is
+ * why the import's lock file is inside the import's work folder.
  */
 export function* importEtcdData(env: Env, config: MemberConfig): Task<void> {
   const [{ disk }, { dataDir }] = [env, config];
@@ -38,11 +38,11 @@ export function* importEtcdData(env: Env, config: MemberConfig): Task<void> {
   try {
     unlock = lockFolder(disk, paths.newMemberFolder(dataDir));
     if (unlock === null) throw new ConfigError('another process is importing it');
-    // Another process may have finished before this one got the lock.
+    // Inspect again: another process may have finished the import before this process got the lock.
     const decision = decideByFiles(inspect(disk, config), config);
     if (typeof decision !== 'string' && decision?.kind === 'import')
       yield* convertAndSwitch(env, config, isSwitching());
-    // Windows cannot remove the folder of an open file.
+    // Unlock first: Windows cannot remove a folder that contains an open file.
     unlock();
     removeWorkFolder();
   } catch (err) {
@@ -84,7 +84,7 @@ function* convertAndSwitch(env: Env, config: MemberConfig, isConverted: boolean)
     mustBeStopped(disk, config);
     if (fingerprint(disk, config) !== before) throw new ConfigError('etcd has run on it meanwhile; start Keel again');
   }
-  // An earlier try of Keel may have begun a backup, whose writes etcd's data does not have.
+  // Forget the backup history: an earlier attempt with Keel may have backed up writes that etcd's data does not have.
   forgetHistory(disk, dataDir);
   switchOver(disk, config);
   log.info("imported etcd's data; etcd's own files are kept until you delete them", {
@@ -93,7 +93,7 @@ function* convertAndSwitch(env: Env, config: MemberConfig, isConverted: boolean)
   });
 }
 
-/** etcd locks its database, and the segments from its last snapshot on. */
+/** Throws if etcd is running. A running etcd locks its database, and the WAL segments from its last snapshot on. */
 function mustBeStopped(disk: Disk, config: MemberConfig): void {
   const dir = paths.logFolder(config);
   const last = segmentsAmong(disk.list(dir)).slice(-1);
@@ -104,10 +104,10 @@ function mustBeStopped(disk: Disk, config: MemberConfig): void {
   }
 }
 
-/** Collects etcd's segments, and gets the name of `keptLogFolder` once it has them all. */
+/** The folder that collects etcd's segments. It is renamed to `keptLogFolder` once it has them all. */
 const collectingFolder = (folders: Folders): string => `${paths.newLogFolder(folders)}/etcd`;
 
-/** Makes the last files of the switch, and all names durable. The new store and log must be complete. */
+/** Creates the remaining files for the switch, and syncs the folders. The new store and log must be complete. */
 function prepareSwitch(disk: Disk, folders: Folders): void {
   const [member, log] = [paths.newMemberFolder(folders.dataDir), paths.newLogFolder(folders)];
   if (paths.hasSeparateLog(folders)) writeFile(disk, `${member}/wal.path`, `${resolve(paths.logFolder(folders))}\n`);
@@ -134,7 +134,7 @@ function switchOver(disk: Disk, folders: Folders): void {
   if (disk.isDirectory(`${newMember}/keel`) && !disk.isDirectory(newLog)) {
     throw new ConfigError(`${log} is not the log's folder with which the import began; give the same --wal-dir`);
   }
-  // The process that crashed may have renamed a file without a sync.
+  // Sync the folders first: a process that crashed may have renamed a file without a sync.
   for (const dir of [member, newMember, log, newLog, collecting]) if (disk.isDirectory(dir)) disk.fsyncDir(dir);
 
   if (disk.isDirectory(`${newMember}/snap`)) {
@@ -152,10 +152,10 @@ function switchOver(disk: Disk, folders: Folders): void {
   if (disk.isDirectory(log)) disk.fsyncDir(log);
 }
 
-/** Bytes of a database that include both of its meta pages, at the largest page size. */
+/** Length of a database's prefix that holds both meta pages, even at the largest page size. */
 const META_BYTES = 128 << 10;
 
-/** Changes whenever etcd starts on the directory, since it then commits to its database. */
+/** Returns a checksum of the database's meta pages. It changes whenever etcd starts on the directory, since etcd then commits. */
 function fingerprint(disk: Disk, { dataDir }: MemberConfig): number {
   const path = `${paths.snapFolder(dataDir)}/db`;
   return disk.size(path) < 0 ? -1 : crc32c(disk.read(path, 0, META_BYTES));
