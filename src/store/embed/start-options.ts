@@ -87,7 +87,7 @@ export const moved = {
   auditLogPath: '',
 };
 
-/** Configuration of a member, including the fields that are also options of startMember. */
+/** Configuration of a member. A few of its fields can also be given directly as options of startMember. */
 export type MemberConfig = server.MemberConfig & Readonly<typeof moved>;
 
 /** Returns a configuration with etcd's defaults. */

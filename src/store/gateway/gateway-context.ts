@@ -78,7 +78,7 @@ export class OpenCalls {
   }
 }
 
-/** Answers with an error like grpc-gateway. */
+/** Sends an error response in the format of grpc-gateway. */
 export function refuse(context: GatewayContext, exchange: HttpExchange, cors: Headers, status: Status): void {
   const body = errorJson(status, context.legacyErrors);
   exchange.respond(httpStatusOf(status.code), {

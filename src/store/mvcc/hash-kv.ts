@@ -37,7 +37,7 @@ export class HashKvJob {
   #main = 0;
   /** Copy of the revisions of the states at #keptAt. It is split into small sets (`shardOf`), since a large Set blocks when it grows. */
   readonly #kept = new Map<number, Set<number>>();
-  /** The key at which copying continues. It is undefined once the copy is complete, and the copy is then read instead of the index. */
+  /** The next key to copy from the key index into `#kept`. Once it is undefined, `#kept` is complete and is used instead of the index. */
   #copyFrom: string | undefined = '';
 
   /** Starts the hash. @param revision from `hashRevision` */

@@ -50,7 +50,7 @@ export interface LargeRows {
   next(cb: RowsCallback): void;
   /** Lets other reads take the memory of the newest chunk, until the next call of `next`. They call `drop` if they do. */
   makeReclaimable?(drop: () => void): void;
-  /** Makes `next` read the newest chunk again. */
+  /** Makes `next` return its last chunk again. */
   rewind?(): void;
   /** Releases the response's memory. The receiver must call it, even after the last row. Idempotent. */
   close(): void;

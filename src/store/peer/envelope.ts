@@ -3,7 +3,7 @@ import { decodeEntry, entryWire } from '../../base/wire/index.js';
 import { Message, MessageKind, NO_ENTRIES } from '../raft/index.js';
 import { isPlainMsgpack } from './plain-msgpack.js';
 
-/** MessagePack without records, whose definitions would have to be kept between frames. */
+/** msgpackr's record extension is off, because both sides would have to keep its definitions between frames. */
 export const packr = new Packr({ useRecords: false, int64AsType: 'number', largeBigIntToString: true });
 
 /** @throws RangeError for invalid MessagePack */

@@ -285,7 +285,7 @@ export class Raft {
     this.#core.firstEntries = datas;
   }
 
-  /** Leader: looks again for entries to send. Call it when more entries of the older log have become readable. */
+  /** Leader: looks again for entries to send. Call it when entries that had left memory have been read back from the WAL. */
   replicate(): void {
     this.#core.mustReplicate = true;
   }

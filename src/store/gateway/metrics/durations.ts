@@ -76,7 +76,7 @@ export function memberDurations(metrics: Metrics, member: MemberApi): void {
   }
 }
 
-/** Durations of clients' Maintenance calls, under etcd's metric names for the work that these calls do. */
+/** Reports the durations of Maintenance calls as etcd's metrics for hashing, defragmentation and snapshots. */
 export function callDurations(metrics: Metrics, counts: RpcCounts): void {
   const byPath = new Map([...counts.routes].map((route) => [route.rpc.path, counts.callMetrics(route).durations]));
   const of = ({ path }: { path: string }) => byPath.get(path) as Durations;

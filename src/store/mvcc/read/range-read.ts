@@ -79,7 +79,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return this.maybeReserve(this.#memoryOf(plans) + sliceBytes, { isComplete: plans.at(-1)!.isComplete, isBulk });
   }
 
-  /** Returns the memory of the plans. A caller that does not stream gets all rows at once, so the rows' memory is then included. */
+  /** Counts the bytes that the plans take. The rows count too if the caller does not stream, since it then gets them all at once. */
   #memoryOf(plans: readonly RangePlan[]): number {
     const rowBytes = this.caller.delivery === undefined ? sumOf(plans, rowBytesOf) : 0;
     return sumOf(plans, ({ memoryBytes }) => memoryBytes) + rowBytes;

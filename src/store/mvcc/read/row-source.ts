@@ -69,8 +69,8 @@ export class RowSource {
   }
 
   /**
-   * Takes the first rows off a list and fetches them. If they are scattered, the following rows are read ahead, so the caller must finish
-   * one list before it begins another.
+   * Takes the first rows off a list and fetches them. If they are scattered, later rows of the list are read ahead. There is only one
+   * read-ahead buffer, so the caller must finish one list before it begins another.
    */
   *fetchFirst(list: RowList, bytesMax = this.#owner.limits.readChunkBytes): ReadTask<Buffer[]> {
     const chunk = list.takeChunk(bytesMax, this.#ahead?.rowsOfNextChunk ?? this.#owner.limits.readSliceKeys);

@@ -19,7 +19,7 @@ import { GRPC_DEFAULTS } from './options.js';
 const STREAM_WINDOW_MIN = 1 << 20;
 const STREAM_WINDOW_MAX = 16 << 20;
 const CONNECTION_WINDOW = 24 << 20;
-/** Under a memory budget, the stream window is sized so that this many requests can be partly received while they wait for admission. */
+/** Requests that wait for memory each hold up to one stream window. Under a memory budget, the window is sized for this many of them. */
 const UNADMITTED_REQUESTS = 4096;
 const UNADMITTED_BYTES_MIN = 16 << 10;
 

@@ -51,7 +51,7 @@ export function writeHistory(disk: Disk, dataDir: string, history: History, done
   replace(disk, historyFile(dataDir), lineOf(history), done);
 }
 
-/** A member's knowledge of the files at one --backup-url. Keel 0.4.0 stores only the ages. */
+/** What a member remembers about the snapshots at one --backup-url. Keel 0.4.0 stores only the field `ages`. */
 export interface Knowledge {
   readonly url?: string;
   readonly ages: readonly Age[];

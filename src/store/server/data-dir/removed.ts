@@ -24,7 +24,7 @@ export function setRemovedAside({ disk, log }: Env, folders: Folders): void {
   const places = new Set([aside]);
   places.add(moveContent(disk, wal, segments, aside, 'member/wal'));
   places.add(moveContent(disk, store, disk.list(store), aside, 'member/keel'));
-  // Delete `wal.path` instead of moving it: it would point a reader of the old data to the new member's log.
+  // Do not keep `wal.path` with the old data, because the folder that the file names will hold the new member's log.
   setNote(disk, dataDir, 'wal.path', null);
   const staying = [lockFile(dataDir), notePath(dataDir, 'removed.moving')].map((path) => basename(path));
   const notes = disk.list(member).filter((name) => !staying.includes(name) && !disk.isDirectory(`${member}/${name}`));

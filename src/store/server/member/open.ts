@@ -27,7 +27,10 @@ export interface Opened {
   readonly backend: StoredBackend;
   readonly log: WalOpened<Wal>;
   readonly tokens: TokenProvider;
-  /** True if this member withholds its vote and has followed a leader before. It must not elect itself while it replays old entries. */
+  /**
+   * Set for a member that has lost data and has followed a leader before. Old entries may list it as the only voter, and it must not
+   * elect itself while it replays them.
+   */
   readonly hasPeers: boolean;
   readonly wasImported: boolean;
   readonly unlock: () => void;

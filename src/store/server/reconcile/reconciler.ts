@@ -138,7 +138,7 @@ export class Reconciler {
     const admission = decideAdmission(yield* inspector.ask(), peerUrls, inspector.knownSeat(peerUrls));
     if (typeof admission === 'string') return refused(admission);
     const { seat, old } = admission;
-    // `old` was read before this request, so a late response cannot make a newer member lose its ID.
+    // Only `old`, which was read before this request, is removed below. So a late response cannot remove a member that has joined since.
     const nonce = yield* this.#askSeat(seat, old?.id ?? 0n);
     if (typeof nonce === 'string') {
       return refused(`the leader found no member without data at ${seat.peerUrls.join()}: ${nonce}`);

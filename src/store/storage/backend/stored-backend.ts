@@ -382,7 +382,7 @@ export class StoredBackend implements Backend {
 
   reclaim(bucket: Bucket, gte: Buffer, lt: Buffer): void {
     const deadBytes = this.#sizes.total - this.#sizes.inUse;
-    // The last deletions must be in the store first.
+    // Flush first, because LevelDB can free only the rows whose deletions it has received.
     this.flush((err) => {
       if (err !== null) return;
       const tableBytes = this.#sizes.inUse - this.#store.liveBytes;

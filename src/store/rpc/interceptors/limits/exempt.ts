@@ -8,8 +8,8 @@ const isProbed = (key: string): boolean => key === 'health' || (key.startsWith('
 const EXEMPT_RPCS = new Set<unknown>([Lease.LeaseKeepAlive, ...Object.values(Health), Keel.Limit, Keel.Top]);
 
 /**
- * Whether a call is exempt from all limits. Without lease renewals a client would lose its keys, and without health probes it would be
- * restarted. The operator must be able to log in, and to see and change the limits.
+ * Whether a call is exempt from all limits. Lease renewals are, or the client would lose its keys. Health probes are, or a supervisor
+ * would restart the process that fails them. The operator must also be able to log in, and to see and change the limits.
  * @param request null for a stream
  */
 export function isExempt(rpc: Rpc, request: unknown, guard: AuthGuard): boolean {

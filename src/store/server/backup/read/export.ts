@@ -181,7 +181,7 @@ class Rebuild {
   }
 }
 
-/** The records that follow a state without a gap. If a file is damaged, other files with the same entries replace it. */
+/** Reads consecutive log records from a starting index on. If a file is damaged, other files with the same entries replace it. */
 class LogChain {
   readonly start: number;
   /** The state after the records that `next` has returned so far. */

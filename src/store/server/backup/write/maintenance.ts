@@ -65,7 +65,7 @@ export class FolderMaintenance {
     inspection: null,
     snapshot: null,
   };
-  /** Name of the snapshot from which the watermark counts the bytes of the log. */
+  /** The uploaded bytes of the log are counted from the snapshot with this name. */
   #countedFrom: string | undefined;
   /** Index of the last snapshot that was reported as vanished. */
   #vanishedIndex = -1;
