@@ -12,6 +12,7 @@ export const LIST_SITUATIONS = {
   'a member that is not listed stays while it runs': stillRunning,
   "a wrong file on the leader's machine removes nobody": wrongFileOfLeader,
   'nobody is removed while most listed voters are down': listedAreDown,
+  'nobody is removed while most voters are disconnected': mostAreDisconnected,
   'a cluster shrinks to one member although its files are late': lateShrink,
   'old volumes come back, and their data is kept': oldVolumes,
   'old volumes never found a cluster': oldVolumesAlone,
@@ -99,6 +100,20 @@ function listedAreDown(lab: ListLab): void {
     for (const node of lab.nodes.slice(1, 3)) node.crash('process');
     lab.apply(first(3));
   });
+  lab.cluster.startAll();
+  lab.reach(first(3));
+}
+
+/** Removing the voter that comes back would leave the leader beside a voter without data, and so without a quorum. */
+function mostAreDisconnected(lab: ListLab): void {
+  lab.reach(first(3));
+  const leader = lab.leader();
+  const [crashed, wiped] = lab.rng.shuffle(lab.fleet.nodes.filter((node) => node !== leader)) as [SimNode, SimNode];
+  giveFile(leader, listOf([leader.name]));
+  crashed.crash('process');
+  wiped.loseVolume();
+  lab.wait(5000);
+  lab.apply(first(3));
   lab.cluster.startAll();
   lab.reach(first(3));
 }

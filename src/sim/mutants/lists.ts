@@ -67,6 +67,12 @@ export const LIST_MUTANTS: readonly Mutant[] = [
     edits: [{ file: DECIDE, from: '|| !hasListedQuorum(comparison)', to: '' }],
   },
   {
+    name: 'list-removes-without-quorum',
+    breaks: 'a leader that has just lost its quorum proposes to remove the one voter that could bring the quorum back',
+    ...shownBy('nobody is removed while most voters are disconnected'),
+    edits: [{ file: DECIDE, from: "change?.kind === 'remove' && !isQuorumConnected(members)", to: 'false' }],
+  },
+  {
     name: 'list-removes-connected-first',
     breaks: 'the voter that keeps the quorum is removed before the one that is gone',
     ...shownBy('a cluster shrinks to one member although its files are late'),

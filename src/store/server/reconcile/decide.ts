@@ -38,6 +38,9 @@ export function decideChange(facts: Facts): Decision {
     return promotion(learners.filter(awaitsPromotion)) ?? wait('flag-missing', text);
   }
   const change = removal(facts, comparison) ?? update(facts, comparison) ?? promotion(learners.filter(serves));
+  // The entry would wait in the log until a voter comes back, and might then remove that voter and keep one that is lost.
+  if (change?.kind === 'remove' && !isQuorumConnected(members))
+    return wait('no-quorum', 'most voters are disconnected; go back to the previous list, and start its members');
   return change ?? explain(facts, comparison);
 }
 
@@ -184,10 +187,15 @@ function findSeat({ list, members }: Facts, key: string, knownSeat: Seat | undef
 export function isNeeded({ members }: Pick<Facts, 'members'>): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner);
   if (!voters.some(stays)) return false;
-  if (voters.filter(({ isConnected }) => isConnected).length < quorum(voters.length)) return false;
+  if (!isQuorumConnected(members)) return false;
   // A learner that leaves counts as a voter, since its promotion may be in the log already.
   const size = members.filter((member) => !member.isLearner || !stays(member)).length;
   return !hasQuorum(voters, size);
+}
+
+function isQuorumConnected(members: readonly MemberFacts[]): boolean {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  return voters.filter(({ isConnected }) => isConnected).length >= quorum(voters.length);
 }
 
 /**
