@@ -326,6 +326,9 @@ function whileArriving(
     title,
     when: 'live',
     act: (lab, node) => {
+      // With nothing to replay, the member does not flush its old store, which would take the fault that is meant for the new one.
+      lab.settle();
+      lab.cluster.run(2000);
       lagBehind(lab, node);
       let once = false;
       tamperSnapshot(
