@@ -51,7 +51,6 @@ needs more than twice etcd's CPU time plus 200 ms. These kinds of cost are known
 | 9 watchers that replay small events, each from another revision | 128 MiB | 1,030 ms | 270 ms | 3.8x | 571508649 | Half of the time is V8's compiler and garbage collector. etcd reads once for all new watchers |
 | one watcher with gzip that replays 300,000 small events | 128 MiB | 4,590 ms | 1,430 ms | 3.2x | 571508652 | Keel makes several objects for each event |
 | one watcher with gzip that replays 50 MB over a slow line | 128 MiB | 3,280 ms | 980 ms | 3.3x | 570590341 | Garbage collection, and gzip in another thread |
-| 60 watchers on a slow line get 70 MB | 128 MiB | 790 ms | 220 ms | 3.6x | 570590328 | Keel reads the kernel's table of sockets, to [keep them within the budget](memory.md#sockets) |
 
 These figures are from members that have done the same work before. A new member also has to compile its code, which adds up to about
 half a second to the first large step of each kind.
