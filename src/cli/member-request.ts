@@ -9,7 +9,7 @@ import { canonicalHost } from '../base/util/addresses.js';
 import type { TlsOptions } from '../client/index.js';
 
 interface RequestOptions {
-  /** Limits the whole exchange, including the response's body. */
+  /** Longest time without a byte. A large response on a slow link may take longer as a whole. */
   readonly timeoutMs: number;
   readonly tls?: TlsOptions | undefined;
   readonly lookup?: LookupFunction;
@@ -24,8 +24,7 @@ export async function requestMember(url: URL, options: RequestOptions): Promise<
   const port = Number(url.port || (isTls ? 443 : 80));
   const to = { host: canonicalHost(url.hostname), port, ...(lookup && { lookup }) };
   const socket = isTls ? connectTls({ ...to, ...identity }, insecureSkipVerify ? null : trustIn(ca)) : connect(to);
-  const timer = setTimeout(() => socket.destroy(new Error('i/o timeout')), timeoutMs);
-  socket.once('close', () => clearTimeout(timer));
+  socket.setTimeout(timeoutMs, () => socket.destroy(new Error('i/o timeout')));
   const call = request({
     method: body === undefined ? 'GET' : 'POST',
     path: url.pathname,
