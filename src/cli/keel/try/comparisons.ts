@@ -72,7 +72,9 @@ export class Comparisons {
       hashKv: (revision) =>
         new Promise((ok, reject) => {
           const fail = (err: Error): void => {
-            if (!isMissingRevision(err)) this.failure ??= err;
+            // A member that was removed stops by itself, and `Learner` reports one that has stopped for an error.
+            const hasStopped = this.#member.inside.mvcc.closed;
+            if (!hasStopped && !isMissingRevision(err)) this.failure ??= err;
             reject(err);
           };
           this.#member.hashKv(revision, { ok, fail });

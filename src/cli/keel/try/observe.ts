@@ -91,7 +91,7 @@ export async function observe(parts: ObserveParts, { referenceEndpoint }: Facts)
   return {
     counts: { ...comparisons.counts },
     firstDifference: comparisons.firstDifference,
-    failure: learner.failure ?? (learner.isRemoved ? null : comparisons.failure),
+    failure: learner.failure ?? comparisons.failure,
     disputes: member.inside.agreement.met,
     keysBytes: meter.keysBytesMax,
     status,
