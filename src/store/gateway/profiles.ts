@@ -42,7 +42,7 @@ export function profileHandlers(): readonly (readonly [string, HttpHandler])[] {
   const take = (profiler: Profiler): HttpHandler => {
     return ({ query }, respond) => {
       const seconds = secondsOf(query.get('seconds'));
-      if (seconds === null) return respond(httpError(400, 'seconds: a number from 1 to 300 is meant'));
+      if (seconds === null) return respond(httpError(400, `seconds must be above 0 and at most ${SECONDS_MAX}`));
       if (busy) return respond(httpError(500, 'another profile is being taken'));
       busy = true;
       record(profiler, seconds * 1000, query.get('gc') === '1').then(

@@ -188,7 +188,7 @@ export class Compactor {
     return stays;
   }
 
-  /** Cuts off the revisions that the key's state at the target superseded. */
+  /** Deletes the revisions of a key that are older than its state at the compaction's revision. */
   #cutHistory(leaf: Leaf, position: number): void {
     const { histories } = this.#space.index;
     const history = leaf.history(position);

@@ -20,7 +20,7 @@ export interface PeerHub {
   send(message: Message): void;
   /**
    * Forwards marshalled InternalRaftRequests to the leader, in one frame. False if there is no connection now.
-   * @param term the only term in which the proposals may be appended, if the leader `keepsTerms`; 0 for any term
+   * @param term the only term in which the proposals may be appended, or 0 for any term. Not every leader obeys it: see `keepsTerms`
    */
   forward(to: bigint, proposals: Buffer[], term?: number): boolean;
   /** Whether a member accepts a term with forwarded proposals. An etcd, or a Keel before 0.3, relays proposals to the next leader. */

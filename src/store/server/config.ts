@@ -138,7 +138,7 @@ export interface MemberTuning {
   readonly maxPendingProposals: number;
   readonly maxPendingBytes: number;
   readonly readIndexRetryMs: number;
-  /** If the mean time between its rounds is below this, a leader replicates lazily to followers without local clients. */
+  /** If a leader's appends are on average closer together than this, it replicates lazily to followers without local clients. */
   readonly spareGapMs: number;
   readonly leaseCheckMs: number;
   /** Maximum number of leases revoked per second (etcd: 1,000) */

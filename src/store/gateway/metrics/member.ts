@@ -81,7 +81,7 @@ function backupMetrics(metrics: Metrics, member: MemberApi): void {
   );
   metrics.gauges(
     'keel_backup_clock_skew_seconds',
-    "Distance of this member's clock from the nearest of its peers' and the backup's clocks; 0 if one agrees with it.",
+    "Smallest difference between this member's clock and that of a peer or of the backup's destination; 0 if one of them agrees.",
     samples('clockSkewSeconds'),
   );
   metrics.gauges(

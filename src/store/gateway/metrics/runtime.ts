@@ -47,11 +47,8 @@ interface GcEntry {
 
 /** Metrics of the event loop, the garbage collector and the heap. Their names differ from etcd's, which describe Go's runtime. */
 export function runtimeMetrics(metrics: Metrics, member: MemberApi): void {
-  metrics.gauges(
-    'keel_eventloop_lag_seconds',
-    'How much later than planned the event loop came round, in the last minute.',
-    () =>
-      [0.5, 0.99, 1].map((part) => ({ labels: { quantile: `${part}` }, value: member.metrics().lag.quantile(part) })),
+  metrics.gauges('keel_eventloop_lag_seconds', 'Delay of the event loop in the last minute.', () =>
+    [0.5, 0.99, 1].map((part) => ({ labels: { quantile: `${part}` }, value: member.metrics().lag.quantile(part) })),
   );
   metrics.counter(
     'keel_main_thread_stalled_seconds_total',

@@ -19,7 +19,7 @@ export const HAS_OLDER = 32;
 
 /** Reads entries one after the other into its fields. */
 export class EntryReader {
-  /** The offset of the next entry. After `next`, it is the offset of that entry's older revisions. */
+  /** The offset at which reading continues. An entry's older revisions follow that entry, and the next entry follows them. */
   at: number;
   keyAt = 0;
   keyLength = 0;

@@ -55,7 +55,7 @@ export interface PlanOptions {
   readonly subs?: number | undefined;
   /** See `Caller.pageSize`. */
   readonly pageSize?: number | undefined;
-  /** Bytes of the rows without values that the plan may hold, so that they need not be fetched. */
+  /** Limit in bytes for the key-only rows that the `RangePlan` keeps in memory. A row that is kept need not be fetched later. */
   readonly readyBytesMax?: number;
   /** Fetch of a small read. A plain range adds its rows straight to this fetch, and the plan's list only counts them. */
   readonly fetch?: Fetch | undefined;

@@ -119,10 +119,7 @@ export class Change implements KeyChange {
   }
 }
 
-/**
- * A change that a transaction has recorded. It carries its key, by which its watchers are found. A change that is read for a
- * known range needs no key.
- */
+/** A change that a transaction has recorded. Unlike a plain `Change`, it has the key, which is needed to find the key's watchers. */
 export class RecordedChange extends Change {
   readonly key: string;
 

@@ -40,8 +40,9 @@ export interface Stretch {
 }
 
 /**
- * Lists the rows of all events of a range over some revisions, in the order of the events. A finished plan does not need the index, and a
- * pinned plan does not need the current rows either. Watchers of the same range share a plan, whatever their filters and positions.
+ * An ordered list of the rows from which a watcher catches up. It covers one key range and a span of revisions. Reading these rows does not
+ * need the index. With a `pin`, they are read from a view of the backend, so a compaction may delete them meanwhile.
+ * Watchers of the same range share a plan, whatever their filters and positions.
  */
 export class EventPlan {
   readonly space: Keyspace;

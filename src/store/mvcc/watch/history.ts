@@ -31,7 +31,7 @@ export class History {
   /** Reads whose callbacks wait until all running fetches have ended. */
   #waiting: { readonly changes: readonly Change[]; readonly cb: ChangesCallback }[] = [];
 
-  /** @param onFetched called when `isFetching` has become false, after the reads that waited for it */
+  /** @param onFetched called when the last running fetch of rows has ended, after the callbacks of the waiting reads */
   constructor(keptBytes: number, onFetched: () => void) {
     this.#generationBytes = keptBytes / 2;
     this.#rowMemoryBytes = Math.floor(keptBytes / 8);

@@ -20,7 +20,7 @@ const NO_PLANS: readonly EventPlan[] = [];
 export type Planning = 'made' | 'joined' | 'walking' | 'no-memory';
 
 export interface PlansOptions {
-  /** Memory of all plans. One plan of a single large revision may exceed it, and small plans are always made. */
+  /** Memory limit for all `EventPlan`s, in bytes. One plan of a single large revision may exceed it, and small plans are always made. */
   readonly watchPlanBytes: number;
   readonly readSliceKeys: number;
 }

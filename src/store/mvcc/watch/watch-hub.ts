@@ -240,9 +240,9 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   }
 
   /**
-   * Does one slice of making all watchers independent of what a compaction at this revision deletes.
+   * Prepares the watchers for a compaction at this revision, so that none depends on a row that it deletes. Each call does a part.
    * @param putBytes bytes that were put into the store since the start
-   * @returns whether the compaction may begin; if not, a wake-up follows
+   * @returns whether the compaction may begin. If it may not, `options.wake` is called when the caller should try again
    */
   prepareCompaction(revision: number, putBytes: number): boolean {
     const mayBegin = this.revision >= revision && this.#retention.prepare(revision, putBytes);

@@ -28,7 +28,7 @@ const POST_TIMEOUT_MS = 5000;
 /** Interval at which the round trip is measured, ms. */
 const PROBE_MS = 4000;
 
-/** The dependencies that the hub passes to an `EtcdLink`, including the callback for received messages. */
+/** The dependencies that the `PeerHub` passes to an `EtcdLink`, including the callback for received messages. */
 export interface EtcdLinkParts {
   readonly env: Env;
   readonly log: Logger;
@@ -61,7 +61,7 @@ export class EtcdLink implements PeerLink {
   #nextUrl = 0;
   #activeSince = -1;
   #version: string | null = null;
-  /** The peer runs, but does not know us yet. It has learned our URLs from our dial, and accepts posted messages. */
+  /** The peer runs, but does not know us yet. Our dial has told it our URLs, and it accepts messages as POSTs (rafthttp's pipeline). */
   #isStranger = false;
   /** Whether the peer refused frames and no dial has failed since. After a failed dial, the peer may have been replaced. */
   #framesRefused = true;

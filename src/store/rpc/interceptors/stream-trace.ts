@@ -45,7 +45,7 @@ export class StreamTrace implements Watching, StreamObserver {
   /** The newest request. On a watch stream, it is the newest request that creates a watch. */
   #request: unknown = null;
   #hasCall = false;
-  /** Key to which the next responses are attributed. */
+  /** The etcd key under which the traffic statistics count the next responses. */
   #key: string | undefined;
   #isNoted = false;
   #hasEnded = false;

@@ -32,7 +32,7 @@ const BEFORE_AUTH_ENABLE: readonly number[] = [
  */
 export class InitialAuth {
   readonly #parts: InitialAuthParts;
-  /** The hash of root's password. Only a founder has it, and only until it first serves clients. */
+  /** The hash of root's password. Only a member that bootstraps the cluster has it, and only until that member first serves clients. */
   #hash: string | null;
   /** The callback of `beforeServing`, while it waits. */
   #waiting: (() => void) | null = null;

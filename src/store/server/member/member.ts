@@ -355,7 +355,7 @@ export class Member implements MemberApi, MemberEvents {
     this.#gate.asRoot(ctx, done, () => {
       const until = this.#services.deadlines.of(ctx);
       const move = (): void => moveLeader(this.inside, target, until, done);
-      // Catch up first if the target is not a known voter: its promotion may not be applied here yet. Otherwise do not wait, since a
+      // Catch up first if the transferee is not a known voter: its promotion may not be applied here yet. Otherwise do not wait, since a
       // hanging disk may be the reason for the transfer.
       if (this.inside.raft.isLeader && !this.configuration.voters.includes(target)) this.#reads.whenCurrent(done, move);
       else move();

@@ -21,7 +21,7 @@ export function handOver(
   const poll = (): void => {
     const now = env.clock.now();
     if (!raft.isLeader && raft.leader !== 0n) until = Math.min(until, now + LINGER_MS);
-    // The target may be stopping too, as when a whole cluster is stopped.
+    // The next leader may be stopping too, as when a whole cluster is stopped.
     if (now >= until || hub.activeSince(target) < 0) return cb();
     env.timers.set(POLL_MS, poll);
   };

@@ -46,9 +46,9 @@ export class ReadIndexer {
   #ctx: number;
   #attemptedAt = 0;
   #appliedIndex = 0;
-  /** The number of rounds that were given up without a response. etcd has one round at a time, so all rounds of one tick count as one. */
+  /** Number of ReadIndex requests that timed out. etcd sends one at a time, so all requests that time out in one tick count as one. */
   slowCount = 0;
-  /** Changes of the leader during a round. etcd then fails the reads; here they are tried again. */
+  /** Changes of the leader during a ReadIndex request. etcd then fails the reads; here they are tried again. */
   failedCount = 0;
   /** Number of leaders seen, including the first. */
   leaderChanges = 0;

@@ -20,7 +20,7 @@ export function moveLeader(parts: MoveLeaderParts, target: bigint, until: number
   const start = env.clock.now();
   log.info('leadership transfer starting', fields);
   const result = raft.transferLeadership(target);
-  // Raft may not have applied the target's promotion yet.
+  // Raft may not have applied the transferee's promotion yet.
   if (result === 'not-voter') return done.fail(refusal('ERR_BAD_LEADER_TRANSFEREE'));
   const poll = (): void => {
     if (raft.leader === target) {

@@ -59,7 +59,7 @@ export interface Heard {
   readonly clusters: readonly string[];
   /** Member IDs that this process never takes, because they have run before or the leader may be removing them. */
   readonly givenUp: readonly string[];
-  /** Member IDs that a leader would make for this process alone. */
+  /** The member IDs that a leader may give this process at a rejoin. They derive from its nonce, so no other process gets them. */
   readonly newIds: readonly string[];
 }
 

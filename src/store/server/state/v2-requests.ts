@@ -5,7 +5,7 @@ export type V2Fact =
   | { readonly memberId: bigint; readonly name: string; readonly clientUrls: string[] }
   | { readonly clusterVersion: string };
 
-/** @returns null for requests of clients. Clusters of etcd 3.5 and later have no keys of the v2 API. */
+/** @returns null for any other request, such as a client's write. Keel does not keep the keys of the v2 API. */
 export function decodeV2(body: Buffer): V2Fact | null {
   const { method, path, val } = V2Request.decode(body);
   if (method !== 'PUT') return null;

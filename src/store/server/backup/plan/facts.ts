@@ -42,7 +42,7 @@ export interface HistoryFacts {
   readonly readAt: number;
   /** The time since which all of this member's reads were denied, or null if its last read was not denied. */
   readonly deniedSince: number | null;
-  /** Whether the log since the newest snapshot would take longer to apply than a snapshot to write. */
+  /** Whether the log after the newest snapshot has grown larger than the database, so that a new snapshot is worth writing. */
   readonly isLogLong: boolean;
   /** Snapshots up to this index are older than the interval between two snapshots. */
   readonly renewUpTo: number;
@@ -77,7 +77,7 @@ export interface Facts {
   /** Whether `keelctl backup now` waits for a snapshot. */
   readonly wantsSnapshot: boolean;
   readonly appliedIndex: number;
-  /** Time at which the oldest entry in the tail was applied; null if the tail is empty. */
+  /** Time at which the oldest entry that waits for its upload was applied, or null if no entry waits. */
   readonly oldestUnsentAt: number | null;
   /** The value of `waiting` in the last decision. It is kept because writes that were uploaded and then lost are no longer in the tail. */
   readonly waiting: Waiting | null;

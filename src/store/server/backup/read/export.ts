@@ -49,7 +49,7 @@ class Rebuild {
   readonly #events: RebuildEvents;
   /** Why each skipped file cannot be used, keyed by file name. */
   readonly #damage = new Map<string, string>();
-  /** Describes the target in error messages. */
+  /** Describes the revision or time to restore, for error messages. */
   #what = 'the newest write';
 
   constructor(replica: Replica, archive: Archive, catalog: Catalog, events: RebuildEvents) {

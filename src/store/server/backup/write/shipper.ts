@@ -37,7 +37,7 @@ export interface Shipped {
 const FILE_EVERY_MS = 2000;
 const RETRY_MS = 500;
 
-/** Uploads the tail to the folder of one history, a file at a time. */
+/** Uploads the applied entries that the backup lacks (`Tail`) into the backup's folder for one history, a file at a time. */
 export class Shipper {
   /** Monotonic time at which the upload in flight began; null if there is none. */
   busySince: number | null = null;
@@ -62,7 +62,7 @@ export class Shipper {
     return env.clock.now() >= this.#dueAt || (tail.bytes >= fileBytes && this.failure === null);
   }
 
-  /** Uploads the oldest batches of the tail, which must continue the coverage. */
+  /** Uploads the oldest batches of the `Tail`. They must follow the entries in the backup without a gap. */
   ship(coverage: Coverage, keys: readonly string[], done: (err: Error | null, file: Shipped | null) => void): void {
     const { env, tail, fileBytes } = this.#parts;
     const start = env.clock.now();

@@ -167,7 +167,7 @@ export function v2Keys({ store }: V2Snapshot, entries: readonly Entry[], now: nu
       // Only an update changes the TTL of an existing directory. The directory may have been created implicitly by a key below it.
       const isUnchanged = dir && (prevExist ? pathsIn(name).length === 0 : pathsIn(name).length > 0);
       const end = expiration === 0n ? Number.POSITIVE_INFINITY : Number(expiration) / 1e6;
-      // Keep the later expiry, since a conditional write may have failed.
+      // The log does not say whether a conditional write succeeded, so the key may have either expiry. Keep the later expiry.
       if (!isUnchanged) ends.set(name, Math.max(end, ends.get(name) ?? 0));
       soonest = Math.min(soonest, end);
     }
