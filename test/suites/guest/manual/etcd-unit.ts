@@ -42,7 +42,12 @@ export async function etcdUnit(guest: Guest): Promise<void> {
   await guest.run(`
     file=$(grep -rlF $(head -c 40 value) ${member}/keel)
     printf XXXX | dd of=$file bs=1 seek=5000 conv=notrunc`);
-  assert.notEqual((await guest.attempt('etcdctl get large')).status, 0, 'the member has served a damaged value');
+  // The read succeeds if the member is repaired before etcdctl gives up.
+  assert.doesNotMatch(
+    (await guest.attempt('etcdctl get large')).output,
+    /XXXX/,
+    'the member has served a damaged value',
+  );
   await guest.eventually('systemctl show etcd --property=ActiveState,NRestarts | grep -E "=failed|=[1-9]"');
   assert.notEqual(await property('NRestarts'), '0', 'systemd has not restarted the member that exited for its repair');
   await guest.eventually(`${ETCDCTL} get large --print-value-only | cmp - value`);
