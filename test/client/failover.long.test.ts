@@ -97,6 +97,8 @@ describeStores('client, three members, long failovers', (kind) => {
   it('without a quorum, serializable reads succeed and other calls fail at their deadline (K2)', async () => {
     const client = connect({ requestTimeoutMs: 2000 });
     await client.put('quorum', 'v');
+    // A serializable read may be stale, so the surviving member must have applied the write before the others die.
+    await cluster.converged();
     const alive = cluster.members[1]!;
     await Promise.all(cluster.members.filter((m) => m !== alive).map((m) => cluster.kill9(m.name)));
     expect((await client.get('quorum', { serializable: true })).kvs[0]?.value.toString()).toBe('v');
