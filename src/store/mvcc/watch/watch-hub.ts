@@ -240,7 +240,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   }
 
   /**
-   * Prepares the watchers for a compaction at this revision, so that none depends on a row that it deletes. Each call does a part.
+   * Prepares the watchers for a compaction at this revision, so that none needs a row that it deletes. Each call does one slice.
    * @param putBytes bytes that were put into the store since the start
    * @returns whether the compaction may begin. If it may not, `options.wake` is called when the caller should try again
    */

@@ -42,7 +42,7 @@ export interface HistoryFacts {
   readonly readAt: number;
   /** The time since which all of this member's reads were denied, or null if its last read was not denied. */
   readonly deniedSince: number | null;
-  /** Whether the log after the newest snapshot has grown larger than the database, so that a new snapshot is worth writing. */
+  /** Whether the log after the newest snapshot has reached the database's size and `backupLogBytes`, so a new snapshot is due. */
   readonly isLogLong: boolean;
   /** Snapshots up to this index are older than the interval between two snapshots. */
   readonly renewUpTo: number;
