@@ -3,7 +3,6 @@ import { hex } from '../../base/util/hex.js';
 import type { Logger } from '../../base/util/log.js';
 import { ConfChange, EntryType } from '../../base/wire/index.js';
 import type { Message } from '../raft/index.js';
-import { addressesOf } from './address.js';
 import type {
   Database,
   PeerAddress,
@@ -33,7 +32,7 @@ import { Link, linkTimes } from './link.js';
 import type { PeerLink } from './peer-link.js';
 import { LinkMetrics, logRefusal } from './peer-link.js';
 import { peerError } from './pending-requests.js';
-import { dialBack, ReverseDials, reverseAddressOf } from './reverse-dials.js';
+import { dialBack, ReverseDials } from './reverse-dials.js';
 import { sendSnapshotStream } from './snapshot-stream.js';
 
 /** Maximum number of unlisted members that we connect to. */
@@ -368,15 +367,16 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
 
   // --- LinkOwner ---
 
-  announcedBy(id: bigint): string[] {
-    const hello = this.#linkFrom(id)?.link;
-    if (!hello) return [];
-    return [...addressesOf(hello.peerUrls), ...(hello.dialsBack ? [reverseAddressOf(id)] : [])];
+  offersDialBack(id: bigint): boolean {
+    return this.#linkFrom(id)?.link?.dialsBack ?? false;
   }
 
-  /** Finds the newest connection that a peer has dialed to us for its link. */
+  /** Finds the newest connection that a peer has dialed to us for its link. A copy of the peer names other URLs, and does not count. */
   #linkFrom(id: bigint): Inbound | undefined {
-    return [...this.#inbound].filter((one) => one instanceof Inbound).findLast(({ link }) => link?.from === id);
+    const urls = this.#links.get(id)?.urls ?? [];
+    return [...this.#inbound]
+      .filter((one) => one instanceof Inbound)
+      .findLast(({ link }) => link?.from === id && link.peerUrls.some((url) => urls.includes(url)));
   }
 
   onDialBack(id: bigint, address: string): void {

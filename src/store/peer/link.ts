@@ -13,6 +13,7 @@ import type { Refuse, Welcome } from './handshake.js';
 import type { LinkEvents, LinkMetrics, PeerLink } from './peer-link.js';
 import { CONNECTED, GONE, logFailure } from './peer-link.js';
 import { PendingRequests, peerError } from './pending-requests.js';
+import { reverseAddressOf } from './reverse-dials.js';
 
 export interface LinkTimes {
   readonly retryMs: number;
@@ -42,8 +43,8 @@ export function linkTimesFor(electionMs: number): LinkTimes {
 /** The services that a link needs from the hub, in addition to the event handlers. */
 export interface LinkOwner extends LinkEvents {
   readonly dialEnv: DialEnv;
-  /** Returns the addresses that a peer has named in its hello; none if the peer is not connected to us. */
-  announcedBy(id: bigint): string[];
+  /** Whether a peer is connected to us, and has offered in its hello to dial back. */
+  offersDialBack(id: bigint): boolean;
   onDialBack(id: bigint, address: string): void;
 }
 
@@ -138,7 +139,8 @@ export class Link implements PeerLink {
   }
 
   #targets(): string[] {
-    return [...new Set([...addressesOf(this.#urls), ...this.#events.announcedBy(this.id)])];
+    const reverse = this.#events.offersDialBack(this.id) ? [reverseAddressOf(this.id)] : [];
+    return [...new Set(addressesOf(this.#urls)), ...reverse];
   }
 
   /** Only peers without TLS are dialed back, because a connection that we dial proves nothing about the peer's client certificate. */

@@ -439,13 +439,13 @@ describe('a peer with a new URL', () => {
     expect([since >= 0, a.hub.activeSince(2n)]).toEqual([true, since]);
   });
 
-  test('is found by its hello, even if the old address never answers', () => {
+  test('is not dialed at an address that only its own hello names, since it may be a copy', () => {
     net.vanish('b');
     run(10_000);
     const moved = new Peer('moved', 2n);
     run(10);
     moved.hub.setPeers([address('a', 1n)], []);
     run(2000);
-    expect(a.hub.activeSince(2n)).toBeGreaterThan(10_000);
+    expect(a.hub.activeSince(2n)).toBe(-1);
   });
 });
