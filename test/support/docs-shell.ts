@@ -62,7 +62,14 @@ class Shell {
     shim('keelctl', `${known}\n${node('keelctl')} "$@"`);
     if (etcdctlBinary() !== undefined) shim('etcdctl', `${known}\nexec '${etcdctlBinary()}' "$@"`);
     if (findProgram('kubectl') !== undefined) shim('kubectl', `exec '${findProgram('kubectl')}' "$@"`);
-    for (const release of ['keel-0.1.0', 'keel-0.2.0', 'keel-0.3.0', 'keel-0.4.0', 'keel-0.5.0'] as const) {
+    for (const release of [
+      'keel-0.1.0',
+      'keel-0.2.0',
+      'keel-0.3.0',
+      'keel-0.4.0',
+      'keel-0.5.0',
+      'keel-0.6.0',
+    ] as const) {
       const program = findProgram(release);
       if (program === undefined) continue;
       shim(release, `exec '${process.execPath}' '${program}' "$@"`);
