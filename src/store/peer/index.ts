@@ -13,6 +13,7 @@ export type {
   SnapshotSource,
 } from './api.js';
 export { ask } from './ask.js';
+export { isGiven } from './given-urls.js';
 export { NetPeerHub } from './hub.js';
 export { Lineage, type Stamp } from './lineage.js';
 export { type LinkTimes, linkTimes, linkTimesFor } from './link.js';
