@@ -1,7 +1,8 @@
 import type { Mutant } from './mutant.js';
 import { shownBy } from './start.js';
 
-const DECIDE_EMPTY = 'store/server/start/decide-empty.js';
+const DECIDE_REJOIN = 'store/server/start/decide-rejoin.js';
+const IDENTITY = 'store/server/start/identity.js';
 const FROM_BACKUP = 'store/server/start/from-backup.js';
 
 export const RESTORE_MUTANTS: readonly Mutant[] = [
@@ -9,7 +10,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     name: 'restore-ignores-other-flags',
     breaks: 'the founder alone decides whether the cluster is restored, and to which state',
     ...shownBy('lost, with different restore flags'),
-    edits: [{ file: DECIDE_EMPTY, from: 'dissenter !== undefined', to: 'false' }],
+    edits: [{ file: DECIDE_REJOIN, from: 'dissenter !== undefined', to: 'false' }],
   },
   {
     name: 'restore-fails-silently',
@@ -33,7 +34,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     name: 'restore-repeats-cluster-id',
     breaks: 'the volumes of two restores make a quorum together',
     ...shownBy('found after a restore'),
-    edits: [{ file: DECIDE_EMPTY, from: 'clusterIdOf([foundedClusterId(memberIds, founders)])', to: '1n' }],
+    edits: [{ file: IDENTITY, from: 'clusterIdOf([foundedClusterId(memberIds, founders)])', to: '1n' }],
   },
   {
     name: 'restore-keeps-old-members',

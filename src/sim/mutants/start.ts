@@ -4,7 +4,8 @@ import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 
 const DECIDE = 'store/server/start/decide.js';
-const DECIDE_EMPTY = 'store/server/start/decide-empty.js';
+const DECIDE_REJOIN = 'store/server/start/decide-rejoin.js';
+const IDENTITY = 'store/server/start/identity.js';
 const SURVEY = 'store/server/start/survey.js';
 const LOST_VOLUME = focus(['lost-volume'], { faultEveryMs: 1500 });
 
@@ -49,13 +50,13 @@ export const START_MUTANTS: readonly Mutant[] = [
     breaks:
       'a cluster that was founded before the volumes were mounted has the IDs of the real one, and their histories mix',
     ...shownBy('mounted late'),
-    edits: [{ file: DECIDE_EMPTY, from: '...founders.map(', to: '...[].map(' }],
+    edits: [{ file: IDENTITY, from: '...founders.map(', to: '...[].map(' }],
   },
   {
     name: 'rejoin-founds-alone',
     breaks: 'an empty member that reaches nobody founds a cluster',
     ...shownBy('lost by most members'),
-    edits: [{ file: DECIDE_EMPTY, from: 'response?.rejoin?.volume ?? null', to: "response?.rejoin?.volume ?? '0'" }],
+    edits: [{ file: DECIDE_REJOIN, from: 'response?.rejoin?.volume ?? null', to: "response?.rejoin?.volume ?? '0'" }],
   },
   {
     name: 'rejoin-ignores-dialers',

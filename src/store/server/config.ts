@@ -59,7 +59,7 @@ export interface MemberConfig {
   readonly maxLearners: number;
   /** The leader promotes learners that have caught up; default false */
   readonly autoPromote: boolean;
-  /** A member that has lost its data directory gets a new id from the leader (start/decide-empty.ts); default false */
+  /** A member that has lost its data directory gets a new id from the leader (start/decide-rejoin.ts); default false */
   readonly autoRejoin?: boolean;
   /** File with the list that the members follow. It replaces `initialCluster`, and implies `autoRejoin`; default '': none */
   readonly membersFile?: string;

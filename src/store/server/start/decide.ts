@@ -7,8 +7,9 @@ import type { Metadata } from '../../../base/wire/index.js';
 import type { Damage } from '../data-dir/damage.js';
 import type { Files, Remains } from '../data-dir/inspect.js';
 import { notePath } from '../data-dir/paths.js';
-import { decideEmpty, foundingOf } from './decide-empty.js';
+import { decideEmpty } from './decide-empty.js';
 import type { Decision, Facts, Flags, KnownMember, LogFacts, StoreFacts } from './facts.js';
+import { foundingOf } from './identity.js';
 import { decideRemoved } from './listed.js';
 import * as refuse from './refusals.js';
 

@@ -77,6 +77,8 @@ export interface Peer {
   readonly error: string;
 }
 
+export type Answered = Peer & { readonly response: MembersResponse };
+
 export type Action =
   /** Leaves damage as it is, because no repair is possible. */
   | { readonly kind: 'give-up'; readonly damage: Damage; readonly why: string }

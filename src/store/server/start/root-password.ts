@@ -7,8 +7,8 @@ import { wait } from '../../../base/util/task.js';
 import { utf8Of } from '../../../base/util/text-file.js';
 import type { MemberConfig } from '../config.js';
 import { ConfigError } from '../config.js';
-import { hasRun } from './decide-empty.js';
 import type { Heard } from './facts.js';
+import { hasRun } from './identity.js';
 
 const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z\d]{53}$/;
 /** Detects a truncated hash or a whole line of htpasswd. Using such a text as the password would lock the operator out. */

@@ -11,8 +11,8 @@ import { ID_USED } from '../reconcile/reconciler.js';
 import type { MembersResponse } from '../replication/peer-request-shapes.js';
 import { isMembersResponse, requestError } from '../replication/peer-request-shapes.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
-import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './decide-empty.js';
 import type { Flags, Heard, Peer } from './facts.js';
+import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './identity.js';
 import { listFlag } from './listed.js';
 
 /** Time for which a member listens before it may found a cluster, ms. Members of a live cluster dial it twice a second. */

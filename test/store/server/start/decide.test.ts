@@ -9,8 +9,8 @@ import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
 import { clusterIdOf, memberDefaults, memberIdOf } from '../../../../src/store/server/index.js';
 import type { MembersResponse } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import { decide } from '../../../../src/store/server/start/decide.js';
-import { restoreDigest } from '../../../../src/store/server/start/decide-empty.js';
 import type { Action, Facts, Flags, Heard, Peer } from '../../../../src/store/server/start/facts.js';
+import { restoreDigest } from '../../../../src/store/server/start/identity.js';
 import { extended } from '../../../support/tiers.js';
 
 /** The choices of the current run, each with the number of its values. */

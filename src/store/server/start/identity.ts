@@ -1,0 +1,48 @@
+/** The IDs that an empty member can get, and what it offers for a founding. */
+import { sha256 } from '../../../base/util/sha.js';
+import type { Metadata } from '../../../base/wire/index.js';
+import { clusterIdOf, memberIdOf } from '../ids.js';
+import type { MembersResponse } from '../replication/peer-request-shapes.js';
+import type { Action, Flags, Heard, Listed } from './facts.js';
+
+/** Computes the IDs that --initial-cluster gives to this member, to its cluster, and to all members. */
+export function foundingOf(flags: Flags, founders: readonly string[] = []): Metadata & { ids: bigint[] } {
+  const token = flags.initialClusterToken;
+  const ids = flags.initialCluster.map(({ peerUrls }) => memberIdOf(peerUrls, token));
+  const clusterId = foundedClusterId(ids, founders);
+  return { nodeId: memberIdOf(listedUrls(flags), token), clusterId, ids };
+}
+
+/** The ID of a restored cluster. It differs from the ID of an empty cluster on the same volumes, so the other founders can tell. */
+export function restoredClusterId(memberIds: readonly bigint[], founders: readonly string[]): bigint {
+  return clusterIdOf([foundedClusterId(memberIds, founders)]);
+}
+
+function foundedClusterId(memberIds: readonly bigint[], founders: readonly string[]): bigint {
+  return clusterIdOf([...memberIds, ...founders.map((volume) => BigInt(`0x${volume}`))]);
+}
+
+/** Returns a hash of the --restore-* flags, which empty members compare. It is hashed since anybody can ask for it at the peer port. */
+export function restoreDigest({ restoreFrom, restoreTime = '', restoreHistory = '' }: Flags): string | undefined {
+  if (!restoreFrom) return undefined;
+  return sha256(Buffer.from(JSON.stringify([restoreFrom, restoreTime, restoreHistory]))).toString('hex');
+}
+
+/** Returns this member's peer URLs as --initial-cluster spells them. Member IDs are hashes of that text. */
+export function listedUrls({ initialCluster, name, advertisePeerUrls }: Flags): readonly string[] {
+  return initialCluster.find((member) => member.name === name)?.peerUrls ?? advertisePeerUrls;
+}
+
+/** A member publishes its client URLs at its first start. */
+export function hasRun(member: Listed | undefined): boolean {
+  return member !== undefined && member.clientUrls.length > 0;
+}
+
+/** Returns the volume ID that this member offers for founding a cluster; null while it first listens, or once it has seen a cluster. */
+export function offeredVolume({ volume, hasListened, clusters }: Heard): string | null {
+  return hasListened && clusters.length === 0 ? volume : null;
+}
+
+export function joinAs(own: Listed, { clusterId }: MembersResponse): Action & { kind: 'join' } {
+  return { kind: 'join', owner: { nodeId: BigInt(`0x${own.id}`), clusterId: BigInt(`0x${clusterId}`) } };
+}
