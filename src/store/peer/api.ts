@@ -1,6 +1,7 @@
 import type { Histogram } from '../../base/util/histogram.js';
 import type { Message, SnapshotMeta } from '../raft/index.js';
 import type { Lineage } from './lineage.js';
+import type { RequestKind, RequestOf, ResponseOf } from './requests.js';
 
 /**
  * Sends raft messages, forwarded proposals, small requests and snapshots to other members. Uses only `Env.net` and
@@ -27,9 +28,21 @@ export interface PeerHub {
   keepsTerms(id: bigint): boolean;
   flush(): void;
   /** Sends a small request. Calls back once; without a reply, with `ERR_PEER_UNREACHABLE` or `ERR_PEER_TIMEOUT`. */
-  request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
+  request<K extends RequestKind>(
+    to: bigint,
+    kind: K,
+    body: RequestOf<K>,
+    timeoutMs: number,
+    cb: PeerReply<ResponseOf<K>>,
+  ): void;
   /** As `request`, but to the peer URLs of members whose id is unknown, as when joining a cluster. The first response wins. */
-  requestAt(addresses: string[], kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
+  requestAt<K extends RequestKind>(
+    addresses: string[],
+    kind: K,
+    body: RequestOf<K>,
+    timeoutMs: number,
+    cb: PeerReply<ResponseOf<K>>,
+  ): void;
   /** Streams a snapshot. Pulls chunks from `source` as the receiver stores them. Fails if the link to the peer is lost. */
   sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void;
   /** Whether a peer is an etcd member, which takes snapshots by `sendDatabase`. */
@@ -76,7 +89,8 @@ export interface PeerAddress {
   readonly urls: readonly string[];
 }
 
-export type PeerReply = (err: PeerError | null, body: unknown) => void;
+/** Nothing has checked `body`. Check it yourself if any program may have sent it. */
+export type PeerReply<T = unknown> = (err: PeerError | null, body: T | null) => void;
 
 export interface PeerError extends Error {
   readonly code: string;
@@ -99,7 +113,12 @@ export interface SnapshotSink {
 }
 
 /** Answers a request of a peer. */
-export type PeerResponder = (err: { code: string; message: string } | null, body: unknown) => void;
+export type PeerResponder<T = unknown> = (err: { code: string; message: string } | null, body: T | null) => void;
+
+/** A handler for each kind of request. `from` is 0n for a sender that is not a member yet. */
+export type RequestHandlers = {
+  readonly [K in RequestKind]: (request: RequestOf<K>, reply: PeerResponder<ResponseOf<K>>, from: bigint) => void;
+};
 
 /** Callbacks of the hub, implemented by the server. */
 export interface PeerHandlers {

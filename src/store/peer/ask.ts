@@ -7,15 +7,22 @@ import { askEtcd } from './etcd/ask-etcd.js';
 import { HttpClient } from './etcd/http-client.js';
 import { FrameType } from './frame.js';
 import { peerError } from './pending-requests.js';
+import type { RequestKind, RequestOf, ResponseOf } from './requests.js';
 
-interface Question {
-  readonly kind: string;
-  readonly body: unknown;
+interface Question<K extends RequestKind = RequestKind> {
+  readonly kind: K;
+  readonly body: RequestOf<K>;
   readonly timeoutMs: number;
 }
 
 /** Sends a read-only request to all of `urls`, over new connections, and calls back with the first response. */
-export function ask(env: Env, identity: PeerIdentity, urls: readonly string[], request: Question, cb: PeerReply): void {
+export function ask<K extends RequestKind>(
+  env: Env,
+  identity: PeerIdentity,
+  urls: readonly string[],
+  request: Question<K>,
+  cb: PeerReply<ResponseOf<K>>,
+): void {
   const addresses = addressesOf(urls);
   if (addresses.length === 0) {
     const why = urls.length === 0 ? 'no URL to ask' : `bad URL ${urls.join()}`;
@@ -27,7 +34,7 @@ export function ask(env: Env, identity: PeerIdentity, urls: readonly string[], r
     left = 0;
     env.timers.clear(timer);
     for (const close of closers) close();
-    cb(err, body);
+    cb(err, body as ResponseOf<K> | null);
   };
   const timer = env.timers.set(request.timeoutMs, () =>
     settle(peerError('ERR_PEER_TIMEOUT', `no answer from ${addresses.join(', ')}`), null),

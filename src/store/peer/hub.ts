@@ -32,6 +32,7 @@ import { Link, linkTimes } from './link.js';
 import type { PeerLink } from './peer-link.js';
 import { LinkMetrics, logRefusal } from './peer-link.js';
 import { peerError } from './pending-requests.js';
+import type { RequestKind, RequestOf, ResponseOf } from './requests.js';
 import { dialBack, ReverseDials } from './reverse-dials.js';
 import { sendSnapshotStream } from './snapshot-stream.js';
 
@@ -162,13 +163,25 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     for (const link of this.#links.values()) link.flush();
   }
 
-  request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
+  request<K extends RequestKind>(
+    to: bigint,
+    kind: K,
+    body: RequestOf<K>,
+    timeoutMs: number,
+    cb: PeerReply<ResponseOf<K>>,
+  ): void {
     const link = this.#links.get(to);
-    if (link !== undefined) return link.request(kind, body, timeoutMs, cb);
+    if (link !== undefined) return link.request(kind, body, timeoutMs, cb as PeerReply);
     this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', `no member ${hex(to)}`), null));
   }
 
-  requestAt(urls: string[], kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
+  requestAt<K extends RequestKind>(
+    urls: string[],
+    kind: K,
+    body: RequestOf<K>,
+    timeoutMs: number,
+    cb: PeerReply<ResponseOf<K>>,
+  ): void {
     ask(this.#env, this.identity, urls, { kind, body, timeoutMs }, cb);
   }
 

@@ -9,6 +9,7 @@ export type {
   PeerMetrics,
   PeerReply,
   PeerResponder,
+  RequestHandlers,
   SnapshotSink,
   SnapshotSource,
 } from './api.js';
@@ -17,4 +18,12 @@ export { isGiven } from './given-urls.js';
 export { NetPeerHub } from './hub.js';
 export { Lineage, type Stamp } from './lineage.js';
 export { type LinkTimes, linkTimes, linkTimesFor } from './link.js';
+export { isMembersResponse, type ListReport, type MembersResponse, type RejoinState } from './members-response.js';
+export {
+  isRequestKind,
+  type RequestKind,
+  type RequestOf,
+  type ResponseOf,
+  requestError,
+} from './requests.js';
 export { ANONYMOUS, type WaitingHandlers, WaitingPort } from './waiting-port.js';

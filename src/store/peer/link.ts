@@ -13,6 +13,7 @@ import type { Refuse, Welcome } from './handshake.js';
 import type { LinkEvents, LinkMetrics, PeerLink } from './peer-link.js';
 import { CONNECTED, GONE, logFailure } from './peer-link.js';
 import { PendingRequests, peerError } from './pending-requests.js';
+import type { RequestKind } from './requests.js';
 import { reverseAddressOf } from './reverse-dials.js';
 
 export interface LinkTimes {
@@ -271,7 +272,7 @@ export class Link implements PeerLink {
     return true;
   }
 
-  request(kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
+  request(kind: RequestKind, body: unknown, timeoutMs: number, cb: PeerReply): void {
     if (this.#control?.open !== true) {
       this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', 'not connected'), null));
       return;

@@ -4,6 +4,7 @@ import type { Logger } from '../../base/util/log.js';
 import type { Message } from '../raft/index.js';
 import type { PeerReply } from './api.js';
 import type { Traffic } from './channel.js';
+import type { RequestKind } from './requests.js';
 
 /** Our side of the connections with one peer. `Link` implements it for frames, and `EtcdLink` for etcd's protocol. */
 export interface PeerLink {
@@ -21,7 +22,7 @@ export interface PeerLink {
   send(message: Message): void;
   flush(): void;
   forward(proposals: readonly Buffer[], term: number): boolean;
-  request(kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
+  request(kind: RequestKind, body: unknown, timeoutMs: number, cb: PeerReply): void;
   close(): void;
 }
 

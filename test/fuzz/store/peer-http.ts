@@ -92,7 +92,7 @@ export const peerHttp: FuzzTarget = {
 
     for (const kind of KINDS) {
       const client = new HttpClient(rig.env, () => addresses);
-      askEtcd(client, {}, { kind, body: {}, timeoutMs: 1000 }, rig.answered);
+      askEtcd(client, {}, { kind: kind as never, body: {}, timeoutMs: 1000 }, rig.answered);
       const conn = rig.answer(input);
       // The members are asked for in two requests.
       if (kind === 'members') conn.receive(input);

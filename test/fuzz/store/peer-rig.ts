@@ -5,8 +5,8 @@ import { nullLogger } from '../../../src/base/util/log.js';
 import { Entry } from '../../../src/base/wire/index.js';
 import type { PeerHandlers, PeerIdentity, SnapshotSink } from '../../../src/store/peer/api.js';
 import { NetPeerHub } from '../../../src/store/peer/hub.js';
+import { requestError } from '../../../src/store/peer/index.js';
 import { Message, MessageKind } from '../../../src/store/raft/index.js';
-import { requestError } from '../../../src/store/server/replication/peer-request-shapes.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { anyOf, bytes, chunksOf, mostly } from './parts.js';
 

@@ -118,7 +118,9 @@ test('requests in frames with odd bodies are refused, and the member serves on',
   const env = new RealEnv({ log: nullLogger });
   const nobody = { clusterId: 0n, memberId: 0n, version: '3.6.0', minClusterVersion: '3.0.0' };
   const codeOf = (kind: string, body: unknown) =>
-    new Promise((resolve) => ask(env, nobody, [url], { kind, body, timeoutMs: 30_000 }, (err) => resolve(err?.code)));
+    new Promise((resolve) =>
+      ask(env, nobody, [url], { kind, body, timeoutMs: 30_000 } as never, (err) => resolve(err?.code)),
+    );
   const bodies = [null, 7, {}, { id: 'x' }, { id: '9'.repeat(20) }, { id: {}, revision: {}, sound: 1 }];
   for (const kind of ['lease-renew', 'lease-ttl', 'member-promote', 'conf-change', 'hash-kv', 'diverged']) {
     for (const body of bodies) expect([kind, body, await codeOf(kind, body)]).toEqual([kind, body, 'ERR_BAD_REQUEST']);

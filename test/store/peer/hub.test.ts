@@ -65,7 +65,7 @@ class Peer implements PeerHandlers {
     reply: (err: { code: string; message: string } | null, body: unknown) => void,
   ): void {
     if (this.silent) return;
-    if (kind === 'bad') reply({ code: 'ERR_BAD', message: 'no' }, null);
+    if (kind === 'backup') reply({ code: 'ERR_BAD', message: 'no' }, null);
     else reply(null, { from: String(from), kind, body });
   }
   onSnapshot(): SnapshotSink | null {
@@ -196,19 +196,23 @@ describe('two members', () => {
 
   test('answer requests, with errors and timeouts, also from a non-member', () => {
     const answers: unknown[] = [];
-    a.hub.request(2n, 'k', { n: 1 }, 1000, (err, body) => answers.push([err?.code ?? null, body]));
-    a.hub.request(2n, 'bad', {}, 1000, (err) => answers.push(err?.code));
-    a.hub.request(9n, 'k', {}, 1000, (err) => answers.push(err?.code));
+    a.hub.request(2n, 'members', { n: 1 }, 1000, (err, body) => answers.push([err?.code ?? null, body]));
+    a.hub.request(2n, 'backup', {}, 1000, (err) => answers.push(err?.code));
+    a.hub.request(9n, 'members', {}, 1000, (err) => answers.push(err?.code));
     run(500);
-    expect(answers).toEqual(['ERR_PEER_UNREACHABLE', [null, { from: '1', kind: 'k', body: { n: 1 } }], 'ERR_BAD']);
+    expect(answers).toEqual([
+      'ERR_PEER_UNREACHABLE',
+      [null, { from: '1', kind: 'members', body: { n: 1 } }],
+      'ERR_BAD',
+    ]);
     b.silent = true;
-    a.hub.request(2n, 'k', {}, 300, (err) => answers.push(err?.code));
+    a.hub.request(2n, 'members', {}, 300, (err) => answers.push(err?.code));
     run(400);
     expect(answers[3]).toBe('ERR_PEER_TIMEOUT');
     b.silent = false;
-    a.hub.requestAt(['http://nobody:1', 'http://b:1'], 'k', {}, 1000, (err, body) => answers.push([err, body]));
+    a.hub.requestAt(['http://nobody:1', 'http://b:1'], 'members', {}, 1000, (err, body) => answers.push([err, body]));
     run(1000);
-    expect(answers[4]).toEqual([null, { from: '0', kind: 'k', body: {} }]);
+    expect(answers[4]).toEqual([null, { from: '0', kind: 'members', body: {} }]);
   });
 
   test('reconnect after a reset, which is reported as evidence of a gone process', () => {
@@ -228,7 +232,7 @@ describe('two members', () => {
     expect(b.heard.at(-1)).toBe('up 1');
     expect(a.heard).toEqual(['up 2', 'down 2 evidence', 'up 2']);
     const answers: unknown[] = [];
-    a.hub.requestAt(['http://b:1'], 'k', {}, 5000, (err) => answers.push(err?.code ?? null));
+    a.hub.requestAt(['http://b:1'], 'members', {}, 5000, (err) => answers.push(err?.code ?? null));
     run(5000);
     expect(answers).toEqual([null]);
   });
@@ -264,7 +268,7 @@ describe('two members', () => {
   test('fail pending requests when the connection is lost', () => {
     const answers: unknown[] = [];
     b.silent = true;
-    a.hub.request(2n, 'k', {}, 10_000, (err) => answers.push(err?.code));
+    a.hub.request(2n, 'members', {}, 10_000, (err) => answers.push(err?.code));
     run(100);
     net.breakConns('a', 'b');
     run(10);

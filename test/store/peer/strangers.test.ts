@@ -74,7 +74,9 @@ describe("a peer's response of the wrong shape", () => {
   ])('fails the request %s to an etcd that answers %s', (kind, json) => {
     const rig = new PeerRig();
     const errors: unknown[] = [];
-    askEtcd(new HttpClient(rig.env, () => ['a:1']), {}, { kind, body: {}, timeoutMs: 9 }, (err) => errors.push(err));
+    askEtcd(new HttpClient(rig.env, () => ['a:1']), {}, { kind: kind as never, body: {}, timeoutMs: 9 }, (err) =>
+      errors.push(err),
+    );
     const response = Buffer.concat(httpMessage('HTTP/1.1 200 OK', {}, Buffer.from(json)));
     rig.answer(response).receive(response);
     expect(errors).toMatchObject([{ code: 'ERR_PEER_UNREACHABLE' }]);

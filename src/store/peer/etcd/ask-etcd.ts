@@ -6,6 +6,7 @@ import {
 } from '../../../base/wire/index.js';
 import type { PeerReply } from '../api.js';
 import { peerError } from '../pending-requests.js';
+import type { RequestKind } from '../requests.js';
 import type { HttpClient, HttpRequest, HttpResponse } from './http-client.js';
 import { parseMembers } from './member-json.js';
 import { codeIn } from './texts.js';
@@ -25,7 +26,7 @@ interface Question {
 }
 
 /** @returns null for a request that only Keel's members know */
-function questionOf(kind: string, request: unknown): Question | null {
+function questionOf(kind: RequestKind, request: unknown): Question | null {
   const fields = request as { id?: string; keys?: boolean; revision?: number; token?: string };
   const { id = '0', keys = false, revision, token = '' } = fields;
   switch (kind) {
@@ -86,7 +87,7 @@ function questionOf(kind: string, request: unknown): Question | null {
 export function askEtcd(
   client: HttpClient,
   identity: Readonly<Record<string, string>>,
-  question: { readonly kind: string; readonly body: unknown; readonly timeoutMs: number },
+  question: { readonly kind: RequestKind; readonly body: unknown; readonly timeoutMs: number },
   cb: PeerReply,
 ): void {
   const { kind, timeoutMs } = question;

@@ -10,6 +10,7 @@ import type { LinkTimes } from '../link.js';
 import type { LinkEvents, LinkMetrics, PeerLink } from '../peer-link.js';
 import { CONNECTED, GONE, logFailure } from '../peer-link.js';
 import { peerError } from '../pending-requests.js';
+import type { RequestKind } from '../requests.js';
 import { askEtcd } from './ask-etcd.js';
 import { identityHeaders } from './headers.js';
 import { HttpClient } from './http-client.js';
@@ -219,7 +220,7 @@ export class EtcdLink implements PeerLink {
     return true;
   }
 
-  request(kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
+  request(kind: RequestKind, body: unknown, timeoutMs: number, cb: PeerReply): void {
     if (kind === 'conf-change') {
       // Report success once the change is sent: an etcd leader never acknowledges it. A dropped change just never appears in the log.
       const { id, type, nodeId, context } = body as {

@@ -9,6 +9,7 @@ import {
 } from '../../../base/wire/index.js';
 import type { PeerHandlers, PeerIdentity } from '../api.js';
 import { isMalformed } from '../malformed.js';
+import type { RequestKind, ResponseOf } from '../requests.js';
 import type { ListedMember } from './member-json.js';
 import { memberJson } from './member-json.js';
 import { etcdText } from './texts.js';
@@ -35,7 +36,12 @@ interface Asked {
   readonly now: number;
   respond(response: EndpointResponse): void;
   /** Passes a request to the handlers. `done` converts the result to an HTTP response. An error gets its status from `statuses`. */
-  ask<T>(kind: string, body: unknown, statuses: Statuses, done: (value: T) => EndpointResponse): void;
+  ask<K extends RequestKind>(
+    kind: K,
+    body: unknown,
+    statuses: Statuses,
+    done: (value: ResponseOf<K>) => EndpointResponse,
+  ): void;
 }
 
 /** The HTTP status for each error code. `other` applies to all codes that are not listed, and is 500 by default. */
@@ -49,42 +55,36 @@ const PROMOTE_STATUSES: Statuses = {
   ERR_LEARNER_NOT_READY: 412,
 };
 
-interface Cluster {
-  readonly clusterVersion: string | null;
-  readonly isDowngrading?: boolean;
-  readonly members: readonly ListedMember[];
-}
-
 const PROMOTE = '/members/promote/';
 
 /** etcd's requests between members, except raft's messages, keyed by `METHOD path`. */
 const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
-  'GET /members': ({ ask }) => ask('members', {}, NO_STATUSES, ({ members }: Cluster) => list(members)),
+  'GET /members': ({ ask }) => ask('members', {}, NO_STATUSES, ({ members }) => list(members)),
   'GET /version': ({ ask, identity }) =>
-    ask('members', {}, NO_STATUSES, ({ clusterVersion }: Cluster) =>
+    ask('members', {}, NO_STATUSES, ({ clusterVersion }) =>
       json({ etcdserver: identity.version, etcdcluster: clusterVersion ?? 'not_decided' }),
     ),
   'GET /downgrade/enabled': ({ ask }) =>
-    ask('members', {}, NO_STATUSES, ({ isDowngrading }: Cluster) => text(200, `${isDowngrading === true}`)),
+    ask('members', {}, NO_STATUSES, ({ isDowngrading }) => text(200, `${isDowngrading === true}`)),
   'GET /raft/probing': ({ respond, now }) => respond(json({ OK: true, Now: isoTime(now) })),
   'GET /members/hashkv': ({ ask, respond, call, identity }) => {
     const own = hex(identity.clusterId);
     if ((call.clusterId ?? own) !== own) return respond(text(412, etcdText('ERR_CLUSTER_ID_MISMATCH', '')));
     const revision = (JSON.parse(call.body.toString()) as { revision?: unknown } | null)?.revision ?? 0;
-    ask('hash-kv', { revision }, { other: 400 }, (found: { revision: number; compactRevision: number; hash: number }) =>
+    ask('hash-kv', { revision }, { other: 400 }, (found) =>
       json({ header: { revision: found.revision }, hash: found.hash, compact_revision: found.compactRevision }),
     );
   },
   'POST /leases': ({ ask, call }) => {
     const { id } = LeaseKeepAliveRequest.decode(call.body);
-    ask('lease-renew', { id: id.toString() }, LEASE_STATUSES, (ttl: number) =>
+    ask('lease-renew', { id: id.toString() }, LEASE_STATUSES, (ttl) =>
       ttl === 0 ? NO_LEASE : protobuf(LeaseKeepAliveResponse.encode({ id, ttl })),
     );
   },
   'POST /leases/internal': ({ ask, call }) => {
     const { id = 0n, keys = false } = LeaseInternalRequest.decode(call.body).leaseTimeToLiveRequest ?? {};
     const request = { id: id.toString(), keys };
-    ask('lease-ttl', request, LEASE_STATUSES, (found: { ttl: number; grantedTtl: number; keys: string[] }) => {
+    ask('lease-ttl', request, LEASE_STATUSES, (found) => {
       if (found.ttl < 0) return NO_LEASE;
       // Always send a header: an etcd panics if this response has none.
       const header = ResponseHeader.make();
@@ -94,9 +94,9 @@ const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
   [`POST ${PROMOTE}`]: ({ ask, respond, call }) => {
     const id = call.path.slice(PROMOTE.length);
     if (!/^\d{1,20}$/.test(id)) return respond(text(404, `member ${id} not found in cluster`));
-    ask('member-promote', { id }, PROMOTE_STATUSES, (members: readonly ListedMember[]) =>
+    ask('member-promote', { id }, PROMOTE_STATUSES, (members) =>
       // The response to `member-promote` has decimal ids, but `list` expects hexadecimal ids.
-      list(members.map((member) => ({ ...member, id: hex(BigInt(member.id)) }))),
+      list((members as ListedMember[]).map((member) => ({ ...member, id: hex(BigInt(member.id)) }))),
     );
   },
 };

@@ -281,7 +281,7 @@ export class Backup {
   }
 
   /** Answers the peer request `backup`. */
-  onRequest(from: bigint, body: unknown, reply: PeerResponder): void {
+  onRequest(from: bigint, body: object, reply: PeerResponder<Status>): void {
     if (from === 0n) return reply({ code: 'ERR_BAD_REQUEST', message: 'only members ask for the backup' }, null);
     this.#heard(from, body as Status);
     reply(null, this.#status());

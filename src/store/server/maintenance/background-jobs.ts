@@ -1,10 +1,8 @@
 import type { Logger } from '../../../base/util/log.js';
 import { AlarmRequest, CompactionRequest, InternalKind } from '../../../base/wire/index.js';
 import type { HashKvResult } from '../../mvcc/index.js';
-import type { PeerResponder } from '../../peer/index.js';
 import type { AlarmRequest as AlarmArgs, Completion, Refused } from '../api.js';
 import { quotaBytes, requestTimeoutMs } from '../config.js';
-import type { ServerError } from '../errors.js';
 import type { MemberParts } from '../replication/parts.js';
 import { AlarmAction, AlarmType } from '../state/alarms.js';
 import { Quota } from '../state/quota.js';
@@ -129,20 +127,6 @@ export class BackgroundJobs {
     this.divergence.tick(now);
   }
 
-  /** Answers a peer's request. @returns false if `kind` is not handled here */
-  onRequest(from: bigint, kind: string, body: unknown, reply: PeerResponder): boolean {
-    const settle = (err: ServerError | null, value: unknown): void =>
-      err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
-    if (this.#parts.config.trial && HASH_REQUESTS.includes(kind)) {
-      reply(
-        { code: 'ERR_UNKNOWN_REQUEST', message: 'the member of keel try gives no hash, so that it raises no alarm' },
-        null,
-      );
-      return true;
-    }
-    return this.divergence.onRequest(from, kind, body, settle) || this.corruption.onRequest(kind, body, settle);
-  }
-
   #compactTo(revision: number): void {
     const { log, proposer } = this.#parts;
     log.info('starting auto compaction', { revision });
@@ -174,7 +158,5 @@ export class BackgroundJobs {
     stopDiverged(this.#parts, index, sound);
   }
 }
-
-const HASH_REQUESTS: readonly string[] = ['hash-kv', 'state-hashes'];
 
 const IGNORE: Completion<unknown> = { ok: () => {}, fail: () => {} };

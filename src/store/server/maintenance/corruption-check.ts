@@ -1,7 +1,7 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { HashKvResult } from '../../mvcc/index.js';
-import type { PeerHub } from '../../peer/index.js';
+import type { PeerHub, PeerResponder, RequestOf } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import type { ServerError } from '../errors.js';
 
@@ -188,11 +188,7 @@ export class CorruptionCheck {
     }
   }
 
-  /** Answers a peer's request. @returns false if `kind` is not `hash-kv` */
-  onRequest(kind: string, body: unknown, settle: (err: ServerError | null, value: unknown) => void): boolean {
-    if (kind !== 'hash-kv') return false;
-    const { revision } = body as { revision: number };
-    this.#view.hash(revision, settle);
-    return true;
+  onHashKv({ revision }: RequestOf<'hash-kv'>, reply: PeerResponder<KeysHash>): void {
+    this.#view.hash(revision, reply);
   }
 }

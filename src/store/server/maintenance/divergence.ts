@@ -1,6 +1,6 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Logger } from '../../../base/util/log.js';
-import type { PeerHub } from '../../peer/index.js';
+import type { PeerHub, PeerResponder, RequestOf, ResponseOf } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import type { HashPoint } from './hash-trail.js';
 import { HashTrail, judge } from './hash-trail.js';
@@ -19,11 +19,6 @@ export interface DivergenceView {
   diverged(index: number, sound: readonly bigint[]): void;
   /** Called when no majority has the same state. */
   undecided(index: number): void;
-}
-
-interface TrailResponse {
-  readonly format: number;
-  readonly points: readonly HashPoint[];
 }
 
 /**
@@ -72,8 +67,7 @@ export class Divergence {
     let left = others.length;
     this.#asking = true;
     for (const id of others) {
-      this.#view.hub.request(id, 'state-hashes', {}, this.#everyMs, (err, body) => {
-        const response = body as TrailResponse | null;
+      this.#view.hub.request(id, 'state-hashes', {}, this.#everyMs, (err, response) => {
         if (err === null && response?.format === FORMAT) trails.set(id, response.points);
         if (--left > 0) return;
         this.#asking = false;
@@ -104,18 +98,14 @@ export class Divergence {
     if (diverged.includes(memberId)) this.#view.diverged(index, sound);
   }
 
-  /** Answers the leader's requests. @returns false if `kind` is not one of them */
-  onRequest(from: bigint, kind: string, body: unknown, settle: (err: null, value: unknown) => void): boolean {
-    if (kind === 'state-hashes') {
-      settle(null, { format: FORMAT, points: this.#trail.points() } satisfies TrailResponse);
-      return true;
-    }
-    if (kind !== 'diverged') return false;
-    const { format, index, sound } = body as { format: number; index: number; sound: string[] };
-    settle(null, {});
+  onStateHashes(_request: object, reply: PeerResponder<ResponseOf<'state-hashes'>>): void {
+    reply(null, { format: FORMAT, points: this.#trail.points() });
+  }
+
+  onDiverged({ format, index, sound }: RequestOf<'diverged'>, reply: PeerResponder<object>, from: bigint): void {
+    reply(null, {});
     // Ignore a verdict on a state that was replaced meanwhile, and a verdict that does not come from our leader.
-    if (from !== this.#view.raft.leader || format !== FORMAT || this.#off) return true;
+    if (from !== this.#view.raft.leader || format !== FORMAT || this.#off) return;
     if (this.#trail.at(index) !== undefined) this.#view.diverged(index, sound.map(BigInt));
-    return true;
   }
 }

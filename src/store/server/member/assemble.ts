@@ -213,9 +213,9 @@ export function makeMember(opened: MemberParts): Member {
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers
-  const questions = new PeerQuestions({ ...opened, leases, changes, inspector, reconciler });
+  const questions = new PeerQuestions({ ...opened, leases, changes, inspector, reconciler, jobs, backup, traffic });
   leadership.ticker = ticker;
-  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, jobs, questions, backup, traffic };
+  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, questions };
   opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: () => memory.pools.requests }, timeoutMs);
 
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };

@@ -1,13 +1,12 @@
 import type { Env, TimerHandle } from '../../../base/util/env.js';
 import { hex, parseHex } from '../../../base/util/hex.js';
 import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
-import type { PeerAddress } from '../../peer/index.js';
+import type { MembersResponse, PeerAddress } from '../../peer/index.js';
 import { ask } from '../../peer/index.js';
 import type { MemberConfig } from '../config.js';
 import { joinTimeoutMs } from '../config.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { PeerList } from '../replication/peer-list.js';
-import type { MembersResponse } from '../replication/peer-request-shapes.js';
 
 /**
  * Finds the current peers for a member that does not know them, because it joins, was repaired or lags far behind. Without
@@ -70,7 +69,7 @@ export class PeerFinder {
     }
     const url = urls[this.#next++ % urls.length] as string;
     const nobody = { ...this.#own, version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
-    const question = { kind: 'members', body: {}, timeoutMs: this.#timeoutMs };
+    const question = { kind: 'members', body: {}, timeoutMs: this.#timeoutMs } as const;
     ask(this.#env, nobody, [url], question, (err, body) => {
       if (this.#stopped) return;
       // Double the timeout, because a request needs a DNS lookup and several round trips, which may be slow.

@@ -1,6 +1,7 @@
 /** A member's facts about its cluster's members, and the actions that a leader can take. `decide.ts` turns the facts into an action. */
+
+import type { ListReport, MembersResponse } from '../../peer/index.js';
 import type { Mismatch } from '../metrics.js';
-import type { ListReport, MembersResponse } from '../replication/peer-request-shapes.js';
 import type { MemberList } from './members-file.js';
 
 export interface Facts {

@@ -1,13 +1,13 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Task } from '../../../base/util/task.js';
 import { begin } from '../../../base/util/task.js';
+import type { ListReport } from '../../peer/index.js';
+import { isMembersResponse } from '../../peer/index.js';
 import { requestTimeoutMs } from '../config.js';
 import { readFounders } from '../data-dir/markers.js';
 import { awaitsPromotion } from '../ids.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { PeerList } from '../replication/peer-list.js';
-import type { ListReport } from '../replication/peer-request-shapes.js';
-import { isMembersResponse } from '../replication/peer-request-shapes.js';
 import { urlsKey } from '../requests/peer-urls.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 import type { Facts, Report, Seat } from './facts.js';

@@ -35,7 +35,7 @@ type Refusal = Parameters<PeerResponder>[0];
 export class Reconciler {
   readonly #parts: ReconcilerParts;
   /** An empty member that waits for the response to its request for an ID. */
-  #applicant: { readonly peerUrls: readonly string[]; readonly reply: PeerResponder } | null = null;
+  #applicant: { readonly peerUrls: readonly string[]; readonly reply: PeerResponder<null> } | null = null;
   #mismatch: Omit<Wait, 'kind'> | null = null;
   #nextRound = 0;
   #isRunning = false;
@@ -57,7 +57,7 @@ export class Reconciler {
   }
 
   /** Handles the request `rejoin`. Answers once the learner is added, or with the reason for a refusal. */
-  onRequest(peerUrls: readonly string[], reply: PeerResponder): void {
+  onRequest(peerUrls: readonly string[], reply: PeerResponder<null>): void {
     if (this.#applicant !== null) return reply(refused('the leader is busy with another rejoin'), null);
     this.#applicant = { peerUrls, reply };
     this.#wake();

@@ -6,7 +6,6 @@ import { WalError } from '../../storage/wal/index.js';
 import { noteDamage } from '../data-dir/damage.js';
 import type { Folders } from '../data-dir/paths.js';
 import { logFolder } from '../data-dir/paths.js';
-import { requestError } from './peer-request-shapes.js';
 import type { Proposals } from './proposals.js';
 import type { SnapshotTransfer } from './snapshots/snapshot-transfer.js';
 
@@ -17,10 +16,7 @@ export interface PeerInboxParts {
   readonly proposals: Proposals;
   readonly snapshots: Pick<SnapshotTransfer, 'receive' | 'receiveDatabase'>;
   readonly removal: { refused(by: bigint): void };
-  readonly jobs: { onRequest(from: bigint, kind: string, body: unknown, reply: PeerResponder): boolean };
-  readonly questions: { onRequest(kind: string, body: unknown, reply: PeerResponder): void };
-  readonly traffic: { onRequest(from: bigint, kind: 'traffic' | 'limit', body: unknown, reply: PeerResponder): void };
-  readonly backup: { onRequest(from: bigint, body: unknown, reply: PeerResponder): void } | null;
+  readonly questions: Pick<PeerHandlers, 'onRequest'>;
   readonly ticker: { heartbeat(): void; appended(): void; hurry(): void };
   readonly wake: () => void;
   /** A member that is behind in syncing or applying drops further entries while it has more bytes of entries than this in memory. */
@@ -87,12 +83,7 @@ export class PeerInbox implements PeerHandlers {
   }
 
   onRequest(from: bigint, kind: string, body: unknown, reply: PeerResponder): void {
-    const { jobs, questions, backup, traffic } = this.#parts;
-    const error = kind === 'conf-change' && from === 0n ? 'only members change members' : requestError(kind, body);
-    if (error !== null) return reply({ code: 'ERR_BAD_REQUEST', message: error }, null);
-    if (kind === 'traffic' || kind === 'limit') return traffic.onRequest(from, kind, body, reply);
-    if (kind === 'backup' && backup !== null) return backup.onRequest(from, body, reply);
-    if (!jobs.onRequest(from, kind, body, reply)) questions.onRequest(kind, body, reply);
+    this.#parts.questions.onRequest(from, kind, body, reply);
   }
 
   onSnapshot(from: bigint): SnapshotSink | null {

@@ -1,5 +1,5 @@
 import { TopMember } from '../../../base/wire/index.js';
-import type { PeerHub, PeerResponder } from '../../peer/index.js';
+import type { PeerHub, PeerResponder, RequestOf } from '../../peer/index.js';
 import type { Completion, MemberTraffic, TrafficApi } from '../api.js';
 import type { Membership } from '../state/membership.js';
 
@@ -27,26 +27,26 @@ export class ClusterTraffic implements TrafficApi {
   }
 
   askAll(sort: string, done: Completion<MemberTraffic[]>): void {
-    this.#askAll('traffic', { sort }, done);
+    this.#askAll('traffic', { sort }, () => this.report(sort), done);
   }
 
   limitAll(request: Buffer, done: Completion<MemberTraffic[]>): void {
-    this.#askAll('limit', { request }, done);
+    this.#askAll('limit', { request }, () => this.limit(request), done);
   }
 
   /** Handles another member's request. Anybody may reach the peer port, so a sender that is not a member learns and changes nothing. */
-  onRequest(from: bigint, kind: keyof typeof SINCE, body: unknown, reply: PeerResponder): void {
+  onRequest(from: bigint, ownReport: () => Buffer, reply: PeerResponder<Buffer>): void {
     if (this.#membership.get(from) === undefined)
       reply({ code: 'ERR_BAD_REQUEST', message: 'only members may ask' }, null);
-    else reply(null, this.#ownReport(kind, body));
+    else reply(null, ownReport());
   }
 
-  #ownReport(kind: keyof typeof SINCE, body: unknown): Buffer {
-    if (kind === 'traffic') return this.report((body as { sort: string }).sort);
-    return this.limit(Buffer.from((body as { request: Uint8Array }).request));
-  }
-
-  #askAll(kind: keyof typeof SINCE, question: object, done: Completion<MemberTraffic[]>): void {
+  #askAll<K extends keyof typeof SINCE>(
+    kind: K,
+    question: RequestOf<K>,
+    ownReport: () => Buffer,
+    done: Completion<MemberTraffic[]>,
+  ): void {
     const members = this.#membership.list();
     const responses: MemberTraffic[] = [];
     const add = (response: MemberTraffic): void => {
@@ -54,10 +54,10 @@ export class ClusterTraffic implements TrafficApi {
     };
     for (const { id, name } of members) {
       if (id === this.#memberId) {
-        add({ id, name, report: this.#ownReport(kind, question), error: '' });
+        add({ id, name, report: ownReport(), error: '' });
         continue;
       }
-      this.#hub.request(id, kind, question, REQUEST_TIMEOUT_MS, (err, body) => {
+      this.#hub.request(id, kind, question, REQUEST_TIMEOUT_MS, (err, body: unknown) => {
         if (body instanceof Uint8Array) add({ id, name, report: Buffer.from(body), error: '' });
         else add({ id, name, report: null, error: this.#whyNot(id, kind, err?.code) });
       });

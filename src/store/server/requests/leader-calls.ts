@@ -1,6 +1,6 @@
 import { CallTable } from '../../../base/util/call-table.js';
 import type { Clock, Timers } from '../../../base/util/env.js';
-import type { PeerReply } from '../../peer/api.js';
+import type { PeerHub, RequestKind, RequestOf, ResponseOf } from '../../peer/index.js';
 import type { ServerErrorCode } from '../errors.js';
 import { isServerCode, refusal, ServerError } from '../errors.js';
 
@@ -10,7 +10,7 @@ type PeerFailure = 'ERR_PEER_UNREACHABLE' | 'ERR_PEER_TIMEOUT';
 export interface LeaderCallsParts {
   readonly env: { readonly clock: Clock; readonly timers: Timers };
   readonly raft: { readonly id: bigint; readonly leader: bigint };
-  readonly hub: { request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void };
+  readonly hub: Pick<PeerHub, 'request'>;
 }
 
 /**
@@ -62,12 +62,12 @@ export class LeaderCalls {
    * @param until ms on the monotonic clock
    * @param onRetry called before the retry of an attempt that a leader may have executed
    */
-  call(
-    kind: string,
-    body: unknown,
+  call<K extends RequestKind>(
+    kind: K,
+    body: RequestOf<K>,
     until: number,
-    local: (cb: (err: ServerError | null, response: unknown) => void) => void,
-    cb: (err: ServerError | null, response: unknown) => void,
+    local: (cb: (err: ServerError | null, response: ResponseOf<K> | null) => void) => void,
+    cb: (err: ServerError | null, response: ResponseOf<K> | null) => void,
     onRetry?: () => void,
   ): void {
     const { env, raft, hub } = this.#parts;

@@ -1,13 +1,13 @@
 import { failpoint } from '../../../base/util/failpoints.js';
 import { hex } from '../../../base/util/hex.js';
-import type { PeerResponder } from '../../peer/index.js';
+import type { MembersResponse, PeerResponder, RequestHandlers } from '../../peer/index.js';
+import { isRequestKind, requestError } from '../../peer/index.js';
 import type { Backend } from '../../storage/backend/index.js';
-import type { ServerError } from '../errors.js';
-import type { MembersResponse } from '../replication/peer-request-shapes.js';
 import type { ClusterVersion } from '../state/cluster-version.js';
 import { isDowngrading } from '../state/downgrade.js';
 import { memberToWire } from '../state/member-record.js';
 import type { Membership } from '../state/membership.js';
+import type { ClusterTraffic } from './cluster-traffic.js';
 import type { LeaseExpiry } from './lease-expiry.js';
 import type { Reconfiguration } from './reconfiguration.js';
 
@@ -19,55 +19,86 @@ export interface PeerQuestionsParts {
   readonly membership: Membership;
   readonly leases: LeaseExpiry;
   readonly changes: Reconfiguration;
-  readonly config: { readonly autoRejoin?: boolean };
+  readonly config: { readonly autoRejoin?: boolean; readonly trial?: boolean };
   readonly inspector: { report(): Pick<MembersResponse, 'rejoin' | 'list'> };
-  readonly reconciler: { onRequest(peerUrls: readonly string[], reply: PeerResponder): void };
+  readonly reconciler: { onRequest(peerUrls: readonly string[], reply: PeerResponder<null>): void };
+  readonly jobs: {
+    readonly corruption: { onHashKv: RequestHandlers['hash-kv'] };
+    readonly divergence: { onStateHashes: RequestHandlers['state-hashes']; onDiverged: RequestHandlers['diverged'] };
+  };
+  readonly traffic: ClusterTraffic;
+  readonly backup: { onRequest(from: bigint, status: object, reply: PeerResponder<object>): void } | null;
 }
+
+const unknownRequest = (kind: string) => ({ code: 'ERR_UNKNOWN_REQUEST', message: `unknown request ${kind}` });
+const NO_REJOIN = { code: 'ERR_UNKNOWN_REQUEST', message: 'the leader runs without --auto-rejoin' };
+const NO_HASH = {
+  code: 'ERR_UNKNOWN_REQUEST',
+  message: 'the member of keel try gives no hash, so that it raises no alarm',
+};
 
 /** Handles all requests from other members, and from a member that wants to join, except raft messages. */
 export class PeerQuestions {
   readonly #parts: PeerQuestionsParts;
+  readonly #handlers: RequestHandlers;
 
   constructor(parts: PeerQuestionsParts) {
     this.#parts = parts;
+    const { leases, changes, config, reconciler, jobs, traffic, backup } = parts;
+    this.#handlers = {
+      members: (_request, reply) => reply(null, this.#members()),
+      rejoin: ({ peerUrls }, reply) =>
+        config.autoRejoin ? reconciler.onRequest(peerUrls, reply) : reply(NO_REJOIN, null),
+      // Only a member without data answers this request (start/survey.ts).
+      'give-up-id': (_request, reply) => reply(unknownRequest('give-up-id'), null),
+      'conf-change': (request, reply) => changes.onRequest(request, reply),
+      'member-promote': ({ id }, reply) =>
+        changes.promote(BigInt(id), {
+          ok: (members) => reply(null, members.map(memberToWire)),
+          fail: (err) => reply(err, null),
+        }),
+      'lease-renew': ({ id }, reply) => {
+        failpoint('beforeServeHTTPLeaseRenew');
+        leases.renew(BigInt(id), reply);
+      },
+      'lease-ttl': ({ id, keys }, reply) => {
+        failpoint('beforeLookupWhenForwardLeaseTimeToLive');
+        leases.timeToLive(BigInt(id), keys === true, reply);
+      },
+      'hash-kv': (request, reply, from) =>
+        config.trial ? reply(NO_HASH, null) : jobs.corruption.onHashKv(request, reply, from),
+      'state-hashes': (request, reply, from) =>
+        config.trial ? reply(NO_HASH, null) : jobs.divergence.onStateHashes(request, reply, from),
+      diverged: (request, reply, from) => jobs.divergence.onDiverged(request, reply, from),
+      traffic: (request, reply, from) => traffic.onRequest(from, () => traffic.report(request.sort), reply),
+      limit: ({ request }, reply, from) => traffic.onRequest(from, () => traffic.limit(Buffer.from(request)), reply),
+      backup: (status, reply, from) =>
+        backup === null ? reply(unknownRequest('backup'), null) : backup.onRequest(from, status, reply),
+    };
   }
 
-  onRequest(kind: string, body: unknown, reply: PeerResponder): void {
-    const settle = (err: ServerError | null, value: unknown): void =>
+  onRequest(from: bigint, kind: string, body: unknown, reply: PeerResponder): void {
+    const error = kind === 'conf-change' && from === 0n ? 'only members change members' : requestError(kind, body);
+    if (error !== null) return reply({ code: 'ERR_BAD_REQUEST', message: error }, null);
+    if (!isRequestKind(kind)) return reply(unknownRequest(kind), null);
+    // Copy the two fields, because msgpack would encode an Error in another form.
+    const settle: PeerResponder = (err, value) =>
       err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
-    const { clusterId, clusterVersion, membership, leases, changes, config, inspector, reconciler } = this.#parts;
-    const { id, keys } = body as { id: string; keys?: boolean };
-    switch (kind) {
-      case 'members':
-        return settle(null, {
-          clusterId: hex(clusterId),
-          clusterVersion: clusterVersion.decided,
-          isDowngrading: isDowngrading(this.#parts.backend) && !this.#awaitsOlderMember(),
-          isLeader: this.#parts.raft.isLeader,
-          ...inspector.report(),
-          members: membership.all().map(({ id: own, name, peerUrls, clientUrls, isLearner }) => {
-            return { id: hex(own), name, peerUrls, clientUrls, isLearner };
-          }),
-        } satisfies MembersResponse);
-      case 'lease-renew':
-        failpoint('beforeServeHTTPLeaseRenew');
-        return leases.renew(BigInt(id), settle);
-      case 'lease-ttl':
-        failpoint('beforeLookupWhenForwardLeaseTimeToLive');
-        return leases.timeToLive(BigInt(id), keys === true, settle);
-      case 'conf-change':
-        return changes.onRequest(body, reply);
-      case 'rejoin':
-        if (config.autoRejoin) return reconciler.onRequest((body as { peerUrls: string[] }).peerUrls, reply);
-        return reply({ code: 'ERR_UNKNOWN_REQUEST', message: 'the leader runs without --auto-rejoin' }, null);
-      case 'member-promote':
-        return changes.promote(BigInt(id), {
-          ok: (members) => settle(null, members.map(memberToWire)),
-          fail: (err) => settle(err, null),
-        });
-      default:
-        reply({ code: 'ERR_UNKNOWN_REQUEST', message: `unknown request ${kind}` }, null);
-    }
+    this.#handlers[kind](body as never, settle, from);
+  }
+
+  #members(): MembersResponse {
+    const { clusterId, clusterVersion, backend, raft, inspector, membership } = this.#parts;
+    return {
+      clusterId: hex(clusterId),
+      clusterVersion: clusterVersion.decided,
+      isDowngrading: isDowngrading(backend) && !this.#awaitsOlderMember(),
+      isLeader: raft.isLeader,
+      ...inspector.report(),
+      members: membership.all().map(({ id, name, peerUrls, clientUrls, isLearner }) => {
+        return { id: hex(id), name, peerUrls, clientUrls, isLearner };
+      }),
+    };
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { Env } from '../../../base/util/env.js';
 import { compareVersions } from '../../../base/util/versions.js';
-import type { PeerHub, PeerResponder } from '../../peer/index.js';
+import type { PeerHub, PeerResponder, RequestOf } from '../../peer/index.js';
 import type { ConfChange, Raft } from '../../raft/index.js';
 import { ConfChangeType } from '../../raft/index.js';
 import type { Completion, MemberInfo } from '../api.js';
@@ -39,16 +39,6 @@ export interface ReconfigurationParts {
   /** Changes are refused once the proposer is closed. */
   readonly proposer: { readonly open: boolean };
   readonly wake: () => void;
-}
-
-/** Configuration change in the request to the leader. Ids are decimal strings, since msgpack has no u64. */
-interface WireChange {
-  readonly id: string;
-  readonly type: number;
-  readonly nodeId: string;
-  readonly context: Buffer;
-  /** Absent in requests of older versions. */
-  readonly rule?: StrictRule;
 }
 
 /**
@@ -227,7 +217,7 @@ export class Reconfiguration implements ClusterHealth {
     } else {
       this.#proposals.submitted(low48, true);
       const { id, type, nodeId, context } = change;
-      const wire: WireChange = { id: id.toString(), type, nodeId: nodeId.toString(), context, rule };
+      const wire = { id: id.toString(), type, nodeId: nodeId.toString(), context, rule };
       hub.request(leader, 'conf-change', wire, REQUEST_MS, settle);
     }
   }
@@ -261,12 +251,12 @@ export class Reconfiguration implements ClusterHealth {
   }
 
   /** Leader: handles another member's request to append a change. */
-  onRequest(body: unknown, reply: PeerResponder): void {
-    const { id, type, nodeId, context, rule = 'any' } = body as WireChange;
+  onRequest(request: RequestOf<'conf-change'>, reply: PeerResponder<'taken'>): void {
+    const { id, type, nodeId, context, rule = 'any' } = request;
     const change = { id: BigInt(id), type, nodeId: BigInt(nodeId), context: Buffer.from(context) } as ConfChange;
     if (!isApplicable(change))
       return reply({ code: 'ERR_BAD_REQUEST', message: 'malformed configuration change' }, null);
-    const error = this.#parts.proposer.open ? this.#append(change, rule) : NOT_TAKEN;
+    const error = this.#parts.proposer.open ? this.#append(change, rule as StrictRule) : NOT_TAKEN;
     if (error === null) reply(null, 'taken');
     else reply({ code: error.code, message: error.message }, null);
   }

@@ -3,8 +3,8 @@
  * Each row of the table in DESIGN.md is a function, which returns null if the row does not fit.
  */
 import { hex } from '../../../base/util/hex.js';
+import type { MembersResponse } from '../../peer/index.js';
 import { rejoinIdsOf } from '../ids.js';
-import type { MembersResponse } from '../replication/peer-request-shapes.js';
 import { urlsKey } from '../requests/peer-urls.js';
 import type { Action, Answered, Flags, Heard, Listed, Peer } from './facts.js';
 import { foundingOf, hasRun, joinAs, offeredVolume, restoreDigest, restoredClusterId } from './identity.js';

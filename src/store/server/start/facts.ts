@@ -1,10 +1,10 @@
 /** The facts that a start knows, and the actions that it can take. `decide.ts` turns the facts into an action. */
 import type { Metadata } from '../../../base/wire/index.js';
+import type { MembersResponse } from '../../peer/index.js';
 import type { MemberConfig } from '../config.js';
 import type { Damage, DamagedPart } from '../data-dir/damage.js';
 import type { Files, Remains } from '../data-dir/inspect.js';
 import type { MemberList } from '../reconcile/members-file.js';
-import type { MembersResponse } from '../replication/peer-request-shapes.js';
 import type { MemberRecord } from '../state/member-record.js';
 
 export type Flags = Readonly<MemberConfig>;

@@ -1,8 +1,8 @@
 /** The IDs that an empty member can get, and what it offers for a founding. */
 import { sha256 } from '../../../base/util/sha.js';
 import type { Metadata } from '../../../base/wire/index.js';
+import type { MembersResponse } from '../../peer/index.js';
 import { clusterIdOf, memberIdOf } from '../ids.js';
-import type { MembersResponse } from '../replication/peer-request-shapes.js';
 import type { Action, Flags, Heard, Listed } from './facts.js';
 
 /** Computes the IDs that --initial-cluster gives to this member, to its cluster, and to all members. */

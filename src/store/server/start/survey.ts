@@ -2,14 +2,12 @@ import type { Env, TimerHandle } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
-import type { PeerResponder, WaitingHandlers } from '../../peer/index.js';
-import { ANONYMOUS, ask, WaitingPort } from '../../peer/index.js';
+import type { MembersResponse, PeerResponder, RequestOf, WaitingHandlers } from '../../peer/index.js';
+import { ANONYMOUS, ask, isMembersResponse, requestError, WaitingPort } from '../../peer/index.js';
 import { joinTimeoutMs, requestTimeoutMs } from '../config.js';
 import { rejoinIdsOf } from '../ids.js';
 import { READ_MS } from '../reconcile/members-file.js';
 import { ID_USED } from '../reconcile/reconciler.js';
-import type { MembersResponse } from '../replication/peer-request-shapes.js';
-import { isMembersResponse, requestError } from '../replication/peer-request-shapes.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
 import type { Flags, Heard, Peer } from './facts.js';
 import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './identity.js';
@@ -23,13 +21,6 @@ const POLL_MS = 200;
 const REPORT_MS = 10_000;
 /** The maximum number of peers that are asked in addition to --initial-cluster, and the maximum number of clusters that are remembered. */
 const LEARNED_MAX = 16;
-
-/** The request `give-up-id`. Only a leader with --members-file sends a name. */
-interface GiveUp {
-  readonly clusterId: string;
-  readonly id: string;
-  readonly name?: string;
-}
 
 /** Collects what the other members say during a start. It decides nothing. */
 export class Survey implements WaitingHandlers {
@@ -134,7 +125,7 @@ export class Survey implements WaitingHandlers {
   onRequest(kind: string, body: unknown, reply: PeerResponder): void {
     const error = requestError(kind, body);
     if (error !== null) return reply({ code: 'ERR_BAD_REQUEST', message: error }, null);
-    if (kind === 'give-up-id') return this.#giveUp(body as GiveUp, reply);
+    if (kind === 'give-up-id') return this.#giveUp(body as RequestOf<'give-up-id'>, reply);
     if (kind !== 'members') return reply({ code: 'ERR_STOPPED', message: 'this member has no data yet' }, null);
     const volume = offeredVolume(this.heard());
     const restore = restoreDigest(this.#flags);
@@ -156,7 +147,7 @@ export class Survey implements WaitingHandlers {
     this.#watch(peerUrls);
   }
 
-  #giveUp({ clusterId, id, name = this.#flags.name }: GiveUp, reply: PeerResponder): void {
+  #giveUp({ clusterId, id, name = this.#flags.name }: RequestOf<'give-up-id'>, reply: PeerResponder): void {
     if (name !== this.#flags.name) {
       return reply(
         {

@@ -16,7 +16,7 @@ class Bench {
   readonly calls: LeaderCalls;
 
   constructor() {
-    this.calls = new LeaderCalls({ env: this.time.env() as never, raft: this, hub: this });
+    this.calls = new LeaderCalls({ env: this.time.env() as never, raft: this, hub: this as never });
   }
 
   request(_to: bigint, _kind: string, _body: unknown, _timeoutMs: number, reply: PeerReply): void {
@@ -24,7 +24,9 @@ class Bench {
     this.answer(reply);
   }
 
-  ask(local: (cb: (err: ServerError | null, answer: unknown) => void) => void = () => expect.fail('asked here')): void {
+  ask(
+    local: (cb: (err: ServerError | null, answer: number | null) => void) => void = () => expect.fail('asked here'),
+  ): void {
     this.calls.call('lease-renew', { id: '1' }, 1000, local, (err, answer) => this.outcomes.push(err?.code ?? answer));
   }
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { hex } from '../../../../src/base/util/hex.js';
+import type { MembersResponse, RejoinState } from '../../../../src/store/peer/index.js';
 import { rejoinIdOf } from '../../../../src/store/server/ids.js';
-import type { MembersResponse, RejoinState } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import type { Flags, Heard, Listed, Peer } from '../../../../src/store/server/start/facts.js';
 import { answered, decideOn, failed, heardFrom, NO_FILES } from './fixed-facts.js';
 import { answerWith, foundedOn, HAS_RUN, idOf, listed, OWN, urlsOf } from './members.js';

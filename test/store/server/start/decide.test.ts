@@ -5,9 +5,9 @@
 import { expect, test } from 'vitest';
 import { hex } from '../../../../src/base/util/hex.js';
 import type { Metadata } from '../../../../src/base/wire/index.js';
+import type { MembersResponse } from '../../../../src/store/peer/index.js';
 import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
 import { clusterIdOf, memberDefaults, memberIdOf } from '../../../../src/store/server/index.js';
-import type { MembersResponse } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import { decide } from '../../../../src/store/server/start/decide.js';
 import type { Action, Facts, Flags, Heard, Peer } from '../../../../src/store/server/start/facts.js';
 import { restoreDigest } from '../../../../src/store/server/start/identity.js';

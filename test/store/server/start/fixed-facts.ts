@@ -1,6 +1,7 @@
 /** Facts for `decide`, from which each test changes a few. */
+
+import type { MembersResponse } from '../../../../src/store/peer/index.js';
 import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
-import type { MembersResponse } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import { decide } from '../../../../src/store/server/start/decide.js';
 import type {
   Decision,

@@ -2,10 +2,10 @@
 import { hex } from '../../../../src/base/util/hex.js';
 import type { Metadata } from '../../../../src/base/wire/index.js';
 import { ConfChange, ConfChangeType, Entry, EntryType } from '../../../../src/base/wire/index.js';
+import type { MembersResponse } from '../../../../src/store/peer/index.js';
 import type { MemberConfig } from '../../../../src/store/server/config.js';
 import { defaultTuning, memberDefaults } from '../../../../src/store/server/config.js';
 import { clusterIdOf, memberIdOf } from '../../../../src/store/server/ids.js';
-import type { MembersResponse } from '../../../../src/store/server/replication/peer-request-shapes.js';
 import type { Listed } from '../../../../src/store/server/start/facts.js';
 import { MemberRecord } from '../../../../src/store/server/state/member-record.js';
 

@@ -330,7 +330,7 @@ describe('--force-new-cluster on all members', () => {
 describe('a request to rejoin from anybody else', () => {
   function request(cluster: Rejoining, peerUrls: unknown): string {
     const stranger = cluster.addNode('stranger', []);
-    const question = { kind: 'rejoin', body: { peerUrls }, timeoutMs: 30_000 };
+    const question = { kind: 'rejoin', body: { peerUrls }, timeoutMs: 30_000 } as never;
     const before = cluster.listed.map(({ id }) => hex(id));
     let answer = '';
     ask(stranger.startTool(), ANONYMOUS, cluster.lead.config.advertisePeerUrls, question, (err) => {
@@ -351,7 +351,7 @@ describe('a request to rejoin from anybody else', () => {
     const leader = cluster.lead;
     for (const node of cluster.nodes) if (node !== leader) node.crash('process');
     let answer = '';
-    const question = { kind: 'rejoin', body: { peerUrls: ['http://stranger:2380'] }, timeoutMs: 30_000 };
+    const question = { kind: 'rejoin', body: { peerUrls: ['http://stranger:2380'] }, timeoutMs: 30_000 } as never;
     ask(cluster.addNode('stranger', []).startTool(), ANONYMOUS, leader.config.advertisePeerUrls, question, (err) => {
       answer = err?.message ?? 'done';
     });

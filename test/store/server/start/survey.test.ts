@@ -21,7 +21,7 @@ function begin(flags: Partial<Flags> = {}) {
     listen: (volume: string | null = 'a1') => host.run(survey.keepAsking(['a:2380'], volume)),
     /** Sends a request to the member's own peer port. */
     request: (kind: string, body: unknown = {}) =>
-      host.wait<unknown>((cb) => ask(host.env, ANONYMOUS, urlsOf('a'), { kind, body, timeoutMs: 100 }, cb)),
+      host.wait<unknown>((cb) => ask(host.env, ANONYMOUS, urlsOf('a'), { kind, body, timeoutMs: 100 } as never, cb)),
     hosts: () => survey.heard().peers.map(({ urls }) => new URL(urls[0]!).hostname),
     /** Passes on a decision, without waiting for news. */
     next: (...decision: Parameters<Survey['next']>) => void runTask(survey.next(...decision), () => {}),

@@ -1,3 +1,5 @@
+import { isHexId, isInteger, isTexts } from './field-checks.js';
+
 /** Response to the peer request `members`. Ids are hexadecimal. */
 export interface MembersResponse {
   readonly clusterId: string;
@@ -54,49 +56,4 @@ export function isMembersResponse(body: unknown): body is MembersResponse {
   const { volume = '0', founders = [] } = rejoin ?? {};
   if (!isHexId(volume) || !Array.isArray(founders) || !founders.every(isHexId)) return false;
   return Array.isArray(members) && members.every((m) => isHexId(m?.id) && isTexts(m.peerUrls) && isTexts(m.clientUrls));
-}
-
-type Check = (value: unknown) => boolean;
-
-const isInteger: Check = Number.isSafeInteger;
-/** Ids are sent as decimal strings, since msgpack has no u64. Lease ids are signed. */
-const isLeaseId: Check = (value) => isDecimal(value) && BigInt.asIntN(64, BigInt(value)) === BigInt(value);
-const isId: Check = (value) => isDecimal(value) && BigInt.asUintN(64, BigInt(value)) === BigInt(value);
-const isHexId: Check = (value) => typeof value === 'string' && /^[0-9a-f]{1,16}$/.test(value);
-const isTexts: Check = (value) => Array.isArray(value) && value.every((item) => typeof item === 'string');
-
-function isDecimal(value: unknown): value is string {
-  return typeof value === 'string' && /^-?\d{1,20}$/.test(value);
-}
-
-/** Fields that the handler of each kind of request relies on. */
-const SHAPES = new Map<string, Readonly<Record<string, Check>>>([
-  ['lease-renew', { id: isLeaseId }],
-  ['lease-ttl', { id: isLeaseId }],
-  ['member-promote', { id: isId }],
-  ['rejoin', { peerUrls: isTexts }],
-  ['give-up-id', { clusterId: isHexId, id: isHexId }],
-  ['traffic', { sort: (sort) => typeof sort === 'string' }],
-  ['limit', { request: (bytes) => bytes instanceof Uint8Array }],
-  ['hash-kv', { revision: isInteger }],
-  ['diverged', { index: isInteger, sound: (ids) => Array.isArray(ids) && ids.every(isId) }],
-  [
-    'conf-change',
-    {
-      id: isId,
-      nodeId: isId,
-      type: (type) => type === 0 || type === 1 || type === 2 || type === 3,
-      context: (bytes) => bytes instanceof Uint8Array,
-      rule: (rule) => rule === undefined || typeof rule === 'string',
-    },
-  ],
-]);
-
-/** Checks a request at the peer port, which anybody who reaches the port can send. @returns what is wrong with it, or null */
-export function requestError(kind: string, body: unknown): string | null {
-  if (typeof body !== 'object' || body === null) return `request ${kind}: the body is not an object`;
-  for (const [field, isValid] of Object.entries(SHAPES.get(kind) ?? {})) {
-    if (!isValid((body as Record<string, unknown>)[field])) return `request ${kind}: invalid ${field}`;
-  }
-  return null;
 }

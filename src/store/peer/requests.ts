@@ -1,0 +1,84 @@
+import type { Check } from './field-checks.js';
+import { isHexId, isId, isInteger, isLeaseId, isTexts } from './field-checks.js';
+import type { MembersResponse } from './members-response.js';
+
+type Empty = Record<never, never>;
+
+/**
+ * All requests between members, by kind. Other releases read these fields, so a field may be added, but never changed.
+ * IDs are decimal strings unless a row says otherwise.
+ */
+export interface PeerRequests {
+  /** Describes the cluster to anybody who asks. */
+  members: { request: Empty; response: MembersResponse };
+  /** Asks the leader for a new ID for the empty member at these URLs. */
+  rejoin: { request: { peerUrls: readonly string[] }; response: null };
+  /** Asks an empty member for the nonce of its new ID. The IDs are hexadecimal. Only a leader with --members-file sends a name. */
+  'give-up-id': { request: { clusterId: string; id: string; name?: string }; response: number };
+  /** Asks the leader to append a configuration change. Older releases send no `rule`. */
+  'conf-change': {
+    request: { id: string; type: number; nodeId: string; context: Uint8Array; rule?: string };
+    response: 'taken';
+  };
+  /** The response lists the members after the promotion. */
+  'member-promote': { request: { id: string; token?: string }; response: readonly object[] };
+  /** The response is the TTL in seconds, or 0 if the lease does not exist. */
+  'lease-renew': { request: { id: string }; response: number };
+  'lease-ttl': {
+    request: { id: string; keys?: boolean };
+    response: { ttl: number; grantedTtl: number; keys: string[] };
+  };
+  'hash-kv': { request: { revision: number }; response: { revision: number; compactRevision: number; hash: number } };
+  'state-hashes': {
+    request: Empty;
+    response: { format: number; points: readonly (readonly [index: number, hash: number])[] };
+  };
+  /** The leader tells a member that its state differs from that of the members in `sound`. */
+  diverged: { request: { format: number; index: number; sound: readonly string[] }; response: Empty };
+  /** Serves `keelctl top`. The response is an encoded TopMember. */
+  traffic: { request: { sort: string }; response: Uint8Array };
+  /** Serves `keelctl limit`. The response is an encoded TopMember. */
+  limit: { request: { request: Uint8Array }; response: Uint8Array };
+  /** Both sides send the `Status` of server/backup/peers.ts, and the backup checks its fields. */
+  backup: { request: object; response: object };
+}
+
+export type RequestKind = keyof PeerRequests;
+export type RequestOf<K extends RequestKind> = Readonly<PeerRequests[K]['request']>;
+export type ResponseOf<K extends RequestKind> = PeerRequests[K]['response'];
+
+/** Fields that the handler of each kind of request relies on. */
+const CHECKS: { readonly [K in RequestKind]: { readonly [Field in keyof RequestOf<K>]?: Check } } = {
+  members: {},
+  rejoin: { peerUrls: isTexts },
+  'give-up-id': { clusterId: isHexId, id: isHexId },
+  'conf-change': {
+    id: isId,
+    nodeId: isId,
+    type: (type) => type === 0 || type === 1 || type === 2 || type === 3,
+    context: (bytes) => bytes instanceof Uint8Array,
+    rule: (rule) => rule === undefined || typeof rule === 'string',
+  },
+  'member-promote': { id: isId },
+  'lease-renew': { id: isLeaseId },
+  'lease-ttl': { id: isLeaseId },
+  'hash-kv': { revision: isInteger },
+  'state-hashes': {},
+  diverged: { index: isInteger, sound: (ids) => Array.isArray(ids) && ids.every(isId) },
+  traffic: { sort: (sort) => typeof sort === 'string' },
+  limit: { request: (bytes) => bytes instanceof Uint8Array },
+  backup: {},
+};
+
+export function isRequestKind(kind: string): kind is RequestKind {
+  return Object.hasOwn(CHECKS, kind);
+}
+
+/** Checks a request at the peer port, which anybody who reaches the port can send. @returns what is wrong with it, or null */
+export function requestError(kind: string, body: unknown): string | null {
+  if (typeof body !== 'object' || body === null) return `request ${kind}: the body is not an object`;
+  for (const [field, isValid] of Object.entries<Check>(isRequestKind(kind) ? CHECKS[kind] : {})) {
+    if (!isValid((body as Record<string, unknown>)[field])) return `request ${kind}: invalid ${field}`;
+  }
+  return null;
+}
