@@ -124,7 +124,7 @@ describe.skipIf(reason)('membership changes in a cluster of three', () => {
     expect(process.log()).toContain('the member has been permanently removed from the cluster');
     process.start();
     expect(await process.exited()).toBe('exited with code 0');
-    expect(process.log()).toContain('data-dir used by this member must be removed');
+    expect(process.log()).toMatch(/data-dir used by this member must be removed|says that this member was removed/);
     const left = cluster.names.filter((candidate) => candidate !== name) as [string, string];
     client.setEndpoints(left.map((other) => cluster.member(other).endpoint));
     const { member } = await client.cluster.memberAdd([URLS[3]]);

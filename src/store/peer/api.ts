@@ -12,8 +12,10 @@ export interface PeerHub {
   handlers: PeerHandlers;
   /** Accepts connections at `address`, host:port; port 0 picks a free one. */
   listen(address: string, cb: (err: Error | null, address: string) => void): void;
-  /** Sets the other members. Closes connections to all others, and refuses the ids in `removed` from now on. */
+  /** Sets the other members, with their given URLs. All others are refused, and the ids in `removed` are told of their removal. */
   setPeers(peers: PeerAddress[], removed: bigint[]): void;
+  /** The URLs that refused dialers have announced. They are not given, but a newer record of the cluster may be found there. */
+  announcedUrls(): string[];
   /**
    * Queues a raft message other than MsgSnap, until `flush()` sends it. Messages may be lost or duplicated. While a connection lasts,
    * appends arrive in order among themselves, and so do all other messages.
@@ -157,4 +159,6 @@ export interface PeerIdentity {
   readonly peerUrls?: readonly string[];
   /** Tells this cluster from other recoveries with the same IDs. */
   readonly lineage?: Lineage;
+  /** A random text that each start draws and no disk stores. It tells this process from a copy with the same IDs. Default none. */
+  readonly incarnation?: string;
 }

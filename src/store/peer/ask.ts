@@ -15,18 +15,22 @@ interface Question<K extends RequestKind = RequestKind> {
   readonly timeoutMs: number;
 }
 
-/** Sends a read-only request to all of `urls`, over new connections, and calls back with the first response. */
+/**
+ * Sends a read-only request to all of `urls`, over new connections, and calls back with the first response.
+ * @returns a function that closes the connections, and fails the request
+ */
 export function ask<K extends RequestKind>(
   env: Env,
   identity: PeerIdentity,
   urls: readonly string[],
   request: Question<K>,
   cb: PeerReply<ResponseOf<K>>,
-): void {
+): () => void {
   const addresses = addressesOf(urls);
   if (addresses.length === 0) {
     const why = urls.length === 0 ? 'no URL to ask' : `bad URL ${urls.join()}`;
-    return env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', why), null));
+    env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', why), null));
+    return () => {};
   }
   let left = addresses.length;
   const settle: PeerReply = (err, body) => {
@@ -45,6 +49,7 @@ export function ask<K extends RequestKind>(
       else settle(err, body);
     }),
   );
+  return () => settle(peerError('ERR_PEER_UNREACHABLE', 'the request was cancelled'), null);
 }
 
 /** @returns a function that closes the connection; closing may call `cb` a second time */

@@ -4,22 +4,19 @@ import type { PeerIdentity } from './api.js';
 import { packr, unpack } from './envelope.js';
 import type { Stamp } from './lineage.js';
 import { isStamp } from './lineage.js';
+import type { Dialer } from './member-rule.js';
 
 /** The version of the frame protocol. A peer with a different version is refused. */
 export const PEER_PROTOCOL = 1;
 
-export interface Hello {
+export interface Hello extends Dialer {
   readonly protocol: number;
   readonly clusterId: bigint;
-  /** 0n for a dialer that is not a member yet. */
-  readonly from: bigint;
   /** Member that the dialer expects; 0n for any. */
   readonly to: bigint;
   readonly version: string;
   readonly minClusterVersion: string;
   readonly purpose: Purpose;
-  /** Peer URLs of the dialer; may be empty. */
-  readonly peerUrls: readonly string[];
   /** The stamps of the dialer's lineage. A Keel before 0.5.0 sends none. */
   readonly stamps: readonly Stamp[];
   /** Whether the dialer accepts the frame DialBack. */
@@ -37,11 +34,22 @@ export interface Welcome {
   readonly version: string;
   /** Whether the member knows the frame ForwardInTerm. Keel does since 0.3. */
   readonly keepsTerms: boolean;
+  /** As in `Dialer`. */
+  readonly incarnation: string;
 }
 
 export interface Refuse {
-  readonly code: 'ERR_CLUSTER_MISMATCH' | 'ERR_MEMBER_MISMATCH' | 'ERR_REMOVED' | 'ERR_PROTOCOL' | 'ERR_VERSION';
+  readonly code:
+    | 'ERR_CLUSTER_MISMATCH'
+    | 'ERR_MEMBER_MISMATCH'
+    | 'ERR_REMOVED'
+    | 'ERR_PROTOCOL'
+    | 'ERR_VERSION'
+    | 'ERR_UNCONFIRMED'
+    | 'ERR_NOT_AT_GIVEN_URL';
   readonly message: string;
+  /** The refuser's incarnation, if it has the IDs that the dialer expects. Two members that have both just started learn it this way. */
+  readonly incarnation?: string;
 }
 
 export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose, dialsBack = false): Buffer {
@@ -58,6 +66,7 @@ export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose
     peerUrls,
     identity.lineage?.stamps ?? [],
     dialsBack,
+    identity.incarnation ?? '',
     // An etcd reads up to this newline, and then responds at once that the request is not valid HTTP.
     '\n',
   ];
@@ -68,7 +77,8 @@ export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose
 export function decodeHello(payload: Buffer): Hello | null {
   const fields = unpackArray(payload, 7);
   if (fields === null) return null;
-  const [protocol, cluster, from, to, version, minClusterVersion, purpose, peerUrls, stamps, dialsBack] = fields;
+  const [protocol, cluster, from, to, version, minClusterVersion, purpose, peerUrls, stamps, dialsBack, incarnation] =
+    fields;
   const ids = [cluster, from, to].map((id) => (typeof id === 'string' ? parseHex(id) : undefined));
   if (typeof protocol !== 'number' || ids.includes(undefined)) return null;
   if (typeof version !== 'string' || typeof minClusterVersion !== 'string') return null;
@@ -84,7 +94,13 @@ export function decodeHello(payload: Buffer): Hello | null {
     peerUrls: Array.isArray(peerUrls) ? peerUrls.filter((url) => typeof url === 'string') : [],
     stamps: Array.isArray(stamps) ? stamps.filter(isStamp) : [],
     dialsBack: dialsBack === true,
+    incarnation: incarnationOf(incarnation),
   };
+}
+
+/** Returns '' for a field that is no incarnation. The hello of 0.6.0 has its newline in that place. */
+export function incarnationOf(field: unknown): string {
+  return typeof field === 'string' && /^[0-9a-f]{1,32}$/.test(field) ? field : '';
 }
 
 /** @returns why a dialer is refused, or null. Both sides log the message. */
@@ -140,23 +156,24 @@ export function checkVersions(
 }
 
 export function encodeWelcome(identity: PeerIdentity): Buffer {
-  return Buffer.from(packr.pack([hex(identity.memberId), identity.version, true]));
+  return Buffer.from(packr.pack([hex(identity.memberId), identity.version, true, identity.incarnation ?? '']));
 }
 
 export function decodeWelcome(payload: Buffer): Welcome | null {
   const fields = unpackArray(payload, 2);
   const id = typeof fields?.[0] === 'string' ? parseHex(fields[0]) : undefined;
   if (id === undefined || typeof fields?.[1] !== 'string') return null;
-  return { memberId: id, version: fields[1], keepsTerms: fields[2] === true };
+  return { memberId: id, version: fields[1], keepsTerms: fields[2] === true, incarnation: incarnationOf(fields[3]) };
 }
 
 export function encodeRefuse(refuse: Refuse): Buffer {
-  return Buffer.from(packr.pack([refuse.code, refuse.message]));
+  return Buffer.from(packr.pack([refuse.code, refuse.message, refuse.incarnation ?? '']));
 }
 
 export function decodeRefuse(payload: Buffer): Refuse | null {
   const fields = unpackArray(payload, 2);
-  return typeof fields?.[1] === 'string' ? { code: fields[0] as Refuse['code'], message: fields[1] } : null;
+  if (typeof fields?.[1] !== 'string') return null;
+  return { code: fields[0] as Refuse['code'], message: fields[1], incarnation: incarnationOf(fields[2]) };
 }
 
 function unpackArray(payload: Buffer, length: number): unknown[] | null {

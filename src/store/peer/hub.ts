@@ -16,7 +16,6 @@ import type {
 import { ask } from './ask.js';
 import type { DialEnv } from './dial.js';
 import { EtcdLink } from './etcd/etcd-link.js';
-import type { Caller } from './etcd/headers.js';
 import type { HttpOwner } from './etcd/inbound-http.js';
 import { InboundHttp } from './etcd/inbound-http.js';
 import type { Received } from './etcd/raft-codec.js';
@@ -29,15 +28,15 @@ import type { InboundOwner } from './inbound.js';
 import { Inbound } from './inbound.js';
 import type { LinkOwner, LinkTimes } from './link.js';
 import { Link, linkTimes } from './link.js';
+import type { Dialer } from './member-rule.js';
+import { isMember } from './member-rule.js';
 import type { PeerLink } from './peer-link.js';
 import { LinkMetrics, logRefusal } from './peer-link.js';
 import { peerError } from './pending-requests.js';
+import { RefusedDialers } from './refused-dialers.js';
 import type { RequestKind, RequestOf, ResponseOf } from './requests.js';
 import { dialBack, ReverseDials } from './reverse-dials.js';
 import { sendSnapshotStream } from './snapshot-stream.js';
-
-/** Maximum number of unlisted members that we connect to. */
-const UNLISTED_MAX = 16;
 
 /** Keeps a link to each peer, and the connections that peers dialed. */
 export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
@@ -51,16 +50,14 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
   readonly #reverse: ReverseDials;
   readonly #links = new Map<bigint, PeerLink>();
   readonly #inbound = new Set<Inbound | InboundHttp>();
-  /**
-   * Members of this cluster that dialed us but are not in our member list. If we were down while all other members were replaced, we can
-   * catch up only from them. Their links are dropped when they disconnect.
-   */
-  readonly #unlisted = new Set<bigint>();
+  readonly #refused: RefusedDialers;
   #removed = new Set<bigint>();
   /** Bytes received on connections that peers dialed. */
   readonly #received = new Map<bigint, number>();
   /** Snapshots that are being sent, each with the function that aborts the transfer. */
   readonly #transfers = new Set<{ readonly to: bigint; readonly abort: (why: Error) => void }>();
+  /** Each function cancels an open `requestAt`, whose connections would keep a program alive after its member has stopped. */
+  readonly #cancels = new Set<() => void>();
   #listeners: NetListener[] = [];
   #closed = false;
   /** Created lazily, for the first member that speaks etcd's protocol. */
@@ -71,12 +68,13 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     this.identity = identity;
     this.#times = times;
     this.#reverse = new ReverseDials(env, (id) => {
-      const inbound = this.#linkFrom(id);
+      const inbound = this.#linksFrom(id).at(-1);
       inbound?.askToDialBack();
       return inbound !== undefined;
     });
     this.dialEnv = { timers: env.timers, net: this.#reverse };
     this.#log = env.log.with({ caller: 'store/peer/hub.ts', 'local-member-id': hex(identity.memberId) });
+    this.#refused = new RefusedDialers(env, this.#log);
   }
 
   listen(address: string, cb: (err: Error | null, address: string) => void): void {
@@ -97,12 +95,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     if (this.#closed) return;
     this.#removed = new Set(removed);
     const wanted = new Set(peers.map(({ id }) => id));
-    for (const id of wanted) this.#unlisted.delete(id);
-    for (const [id, link] of this.#links) {
-      if (wanted.has(id)) continue;
-      if (this.#staysUnlisted(id)) this.#unlisted.add(id);
-      else this.#drop(id, link);
-    }
+    for (const [id, link] of this.#links) if (!wanted.has(id)) this.#drop(id, link);
     for (const inbound of [...this.#inbound]) if (this.#removed.has(inbound.from)) inbound.close();
     for (const peer of peers) {
       const link = this.#links.get(peer.id);
@@ -111,13 +104,8 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     }
   }
 
-  /**
-   * Whether to keep the link to a member that is not in the member list. A member that has dialed us sends its hello only once per
-   * connection, so nothing would recreate a dropped link.
-   */
-  #staysUnlisted(id: bigint): boolean {
-    if (this.#removed.has(id)) return false;
-    return this.#unlisted.has(id) || (this.#hasDialed(id) && this.#unlisted.size < UNLISTED_MAX);
+  announcedUrls(): string[] {
+    return this.#refused.announcedUrls;
   }
 
   /** Dials with frames. An etcd member or a proxy answers in HTTP, and the link is replaced (onOtherProtocol). */
@@ -141,7 +129,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
 
   #drop(id: bigint, link: PeerLink): void {
     this.#links.delete(id);
-    this.#unlisted.delete(id);
+    for (const inbound of this.#linksFrom(id)) inbound.close();
     link.close();
     this.#abortTransfers(id);
   }
@@ -182,7 +170,11 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     timeoutMs: number,
     cb: PeerReply<ResponseOf<K>>,
   ): void {
-    ask(this.#env, this.identity, urls, { kind, body, timeoutMs }, cb);
+    const cancel = ask(this.#env, this.identity, urls, { kind, body, timeoutMs }, (err, response) => {
+      this.#cancels.delete(cancel);
+      cb(err, response);
+    });
+    this.#cancels.add(cancel);
   }
 
   sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void {
@@ -258,6 +250,8 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
   close(cb: () => void): void {
     if (this.#closed) return cb();
     this.#closed = true;
+    this.#refused.close();
+    for (const cancel of this.#cancels) cancel();
     for (const [id, link] of this.#links) {
       link.close();
       this.#abortTransfers(id);
@@ -283,6 +277,22 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     return this.#removed.has(id);
   }
 
+  admit(dialer: Dialer, remote: string): Refuse | null {
+    if (this.#isMember(dialer)) {
+      this.#refused.forget(dialer);
+      return null;
+    }
+    // The dialer is usually a member that has just started. Our own dial will tell.
+    if (!this.#refused.has(dialer)) this.#hurry(dialer.from);
+    const refuse = this.#refused.refuse(dialer, remote, this.#links.get(dialer.from)?.urls ?? []);
+    return { ...refuse, incarnation: this.identity.incarnation ?? '' };
+  }
+
+  #isMember(dialer: Dialer): boolean {
+    const link = this.#links.get(dialer.from);
+    return link !== undefined && isMember(dialer, link, this.identity.peerUrls ?? []);
+  }
+
   onRefused(hello: Hello | null, refuse: Refuse, remote: string): void {
     logRefusal(this.#log, hello === null ? '' : hex(hello.from), remote, refuse.message);
   }
@@ -297,19 +307,13 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     client.data(first);
   }
 
-  onLinked({ from, peerUrls }: Hello): void {
-    const link = this.#links.get(from);
-    if (link instanceof Link) link.hurry();
-    else if (this.#mayAdd(from, peerUrls)) this.#links.set(from, this.#link({ id: from, urls: peerUrls }));
+  onLinked({ from }: Hello): void {
+    this.#hurry(from);
   }
 
-  /** Whether an unlisted member gets a link of its own. If so, records the member in `#unlisted`. */
-  #mayAdd(from: bigint, peerUrls: readonly string[]): boolean {
-    const isOtherMember = from !== 0n && from !== this.identity.memberId;
-    if (this.#closed || !isOtherMember || this.#links.has(from)) return false;
-    if (peerUrls.length === 0 || this.#unlisted.size >= UNLISTED_MAX) return false;
-    this.#unlisted.add(from);
-    return true;
+  #hurry(id: bigint): void {
+    const link = this.#links.get(id);
+    if (link instanceof Link) link.hurry();
   }
 
   onReversed(from: bigint, conn: Conn): void {
@@ -318,17 +322,6 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
 
   onInboundClosed(inbound: Inbound): void {
     this.#inbound.delete(inbound);
-    this.#memberLeft(inbound.from);
-  }
-
-  /** Drops the link to an unlisted member once the last connection that it dialed has closed. */
-  #memberLeft(from: bigint): void {
-    const link = this.#unlisted.has(from) ? this.#links.get(from) : undefined;
-    if (link !== undefined && !this.#closed && !this.#hasDialed(from)) this.#drop(from, link);
-  }
-
-  #hasDialed(id: bigint): boolean {
-    return [...this.#inbound].some(({ from }) => from === id);
   }
 
   // --- HttpOwner: members that speak etcd's protocol ---
@@ -360,12 +353,9 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     this.handlers.onRequest(from, 'conf-change', change, () => {});
   }
 
-  onEtcdMember({ from, peerUrls }: Caller): boolean {
+  onEtcdMember(from: bigint): void {
     const link = this.#links.get(from);
-    if (link instanceof EtcdLink) return true;
-    if (link !== undefined) this.onOtherProtocol(link);
-    else if (this.#mayAdd(from, peerUrls)) this.#links.set(from, this.#etcdLink({ id: from, urls: peerUrls }));
-    return this.#links.has(from);
+    if (link instanceof Link) this.onOtherProtocol(link);
   }
 
   onStream(from: bigint, type: StreamType, conn: Conn): void {
@@ -381,15 +371,12 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
   // --- LinkOwner ---
 
   offersDialBack(id: bigint): boolean {
-    return this.#linkFrom(id)?.link?.dialsBack ?? false;
+    return this.#linksFrom(id).at(-1)?.link?.dialsBack ?? false;
   }
 
-  /** Finds the newest connection that a peer has dialed to us for its link. A copy of the peer names other URLs, and does not count. */
-  #linkFrom(id: bigint): Inbound | undefined {
-    const urls = this.#links.get(id)?.urls ?? [];
-    return [...this.#inbound]
-      .filter((one) => one instanceof Inbound)
-      .findLast(({ link }) => link?.from === id && link.peerUrls.some((url) => urls.includes(url)));
+  /** Finds the connections that a peer has dialed to us for its link, the newest last. */
+  #linksFrom(id: bigint): Inbound[] {
+    return [...this.#inbound].filter((one) => one instanceof Inbound).filter(({ link }) => link?.from === id);
   }
 
   onDialBack(id: bigint, address: string): void {
@@ -405,13 +392,12 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
   }
 
   onUp(id: bigint): void {
+    // Only one process has the seat now. Close the connections of any that had it before.
+    for (const inbound of this.#linksFrom(id)) if (!this.#isMember(inbound.link as Hello)) inbound.close();
     this.handlers.onPeerUp(id);
   }
 
   onDown(id: bigint, evidence: boolean): void {
-    const link = this.#links.get(id);
-    // Drop an unlisted etcd link now. An unlisted frame link is dropped only when the connections that its peer dialed have closed.
-    if (this.#unlisted.has(id) && link instanceof EtcdLink) this.#drop(id, link);
     this.#abortTransfers(id);
     this.handlers.onPeerDown(id, evidence);
   }

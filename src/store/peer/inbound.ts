@@ -6,6 +6,7 @@ import { detectForeignClient, isHttp } from './foreign-client.js';
 import { FRAME_BYTES_MAX, FrameType, frameHeader, PeerFrameReader } from './frame.js';
 import type { Hello, Refuse } from './handshake.js';
 import { checkHello, decodeHello, encodeRefuse, encodeWelcome } from './handshake.js';
+import type { Dialer } from './member-rule.js';
 import { SNAPSHOT_STALL_MS } from './snapshot-stream.js';
 import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from './strangers.js';
 import { Watchdog } from './watchdog.js';
@@ -14,13 +15,15 @@ export interface InboundOwner {
   readonly identity: PeerIdentity;
   readonly handlers: PeerHandlers;
   isRemoved(id: bigint): boolean;
+  /** Decides whether a dialer with the right IDs is a member. @returns null if it is */
+  admit(dialer: Dialer, remote: string): Refuse | null;
   onReceived(from: bigint, bytes: number): void;
   onRefused(hello: Hello | null, refuse: Refuse, remote: string): void;
   /** The connection is not from a member. */
   onForeignClient(what: string, remote: string): void;
   /** The connection speaks HTTP, and the owner takes it over. @param first the first bytes received */
   onHttp(conn: Conn, first: Buffer): void;
-  /** A member, maybe not in our member list, has opened a link. */
+  /** A member has opened a link. */
   onLinked(hello: Hello): void;
   /** A member has dialed back, and the owner takes over the connection. */
   onReversed(from: bigint, conn: Conn): void;
@@ -46,7 +49,7 @@ export class Inbound {
   #hello: Hello | null = null;
   #sink: SnapshotSink | null = null;
   #wroteAt = 0;
-  /** The dialer's hello had our cluster ID and our member ID. */
+  /** The dialer was admitted as a member. */
   #isMember = false;
   #isRefused = false;
   #closed = false;
@@ -142,10 +145,9 @@ export class Inbound {
 
   #handshake(type: number, payload: Buffer): void {
     const hello = type === FrameType.Hello ? decodeHello(payload) : null;
-    const refuse = checkHello(hello, this.#owner.identity, (id) => this.#owner.isRemoved(id));
+    const refuse = this.#check(hello);
     if (refuse !== null) {
       this.#isRefused = true;
-      this.#owner.onRefused(hello, refuse, this.#conn.remote);
       this.#write(FrameType.Refuse, encodeRefuse(refuse));
       // Leave the connection open, so that the dialer can read the reason. Either the dialer or the hello timeout closes it.
       return;
@@ -165,6 +167,13 @@ export class Inbound {
     }
     this.#write(FrameType.Welcome, encodeWelcome(this.#owner.identity));
     if (hello?.purpose === 'link') this.#owner.onLinked(hello);
+  }
+
+  #check(hello: Hello | null): Refuse | null {
+    const refuse = checkHello(hello, this.#owner.identity, (id) => this.#owner.isRemoved(id));
+    if (refuse !== null) this.#owner.onRefused(hello, refuse, this.#conn.remote);
+    if (refuse !== null || hello === null || hello.purpose === 'ask') return refuse;
+    return this.#owner.admit(hello, this.#conn.remote);
   }
 
   #request(payload: Buffer, from: bigint): void {

@@ -14,10 +14,10 @@ export type {
   SnapshotSource,
 } from './api.js';
 export { ask } from './ask.js';
-export { isGiven } from './given-urls.js';
 export { NetPeerHub } from './hub.js';
 export { Lineage, type Stamp } from './lineage.js';
 export { type LinkTimes, linkTimes, linkTimesFor } from './link.js';
+export { isGiven, type OwnView, recordCounts } from './member-rule.js';
 export { isMembersResponse, type ListReport, type MembersResponse, type RejoinState } from './members-response.js';
 export {
   isRequestKind,

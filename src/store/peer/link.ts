@@ -10,6 +10,7 @@ import { DIAL_TIMEOUT } from './dial.js';
 import { decodeReply, encodeForward, encodeForwardInTerm, encodeMessages } from './envelope.js';
 import { FrameType } from './frame.js';
 import type { Refuse, Welcome } from './handshake.js';
+import { hasTls } from './member-rule.js';
 import type { LinkEvents, LinkMetrics, PeerLink } from './peer-link.js';
 import { CONNECTED, GONE, logFailure } from './peer-link.js';
 import { PendingRequests, peerError } from './pending-requests.js';
@@ -58,6 +59,7 @@ const SLOW_DIAL_MS = 3000;
  */
 export class Link implements PeerLink {
   readonly id: bigint;
+  readonly incarnations = new Map<string, string>();
   readonly #env: Env;
   readonly #log: Logger;
   readonly #identity: PeerIdentity;
@@ -146,8 +148,10 @@ export class Link implements PeerLink {
 
   /** Only peers without TLS are dialed back, because a connection that we dial proves nothing about the peer's client certificate. */
   #dialsBack(address: string): boolean {
-    const hasTls = this.#identity.peerUrls?.some((url) => url.startsWith('https:')) ?? false;
-    return hasTls && this.#urls.some((url) => url.startsWith('http:') && addressOf(url) === address);
+    return (
+      hasTls(this.#identity.peerUrls ?? []) &&
+      this.#urls.some((url) => url.startsWith('http:') && addressOf(url) === address)
+    );
   }
 
   #after(ms: number, fn: () => void): void {
@@ -174,18 +178,28 @@ export class Link implements PeerLink {
       addresses,
       { ...options, purpose: 'link', dialsBack: (address) => this.#dialsBack(address) },
       {
-        onWelcome,
+        onWelcome: (welcome) => {
+          this.#answered(channel.address, welcome.incarnation);
+          onWelcome(welcome);
+        },
         onFrame: (type, payload) => {
           if (type === FrameType.DialBack && this.#dialsBack(channel.address))
             this.#events.onDialBack(this.id, channel.address);
           else if (channel === this.#control) this.#frame(type, payload);
         },
         onClose: (refused, err) => {
+          if (refused?.incarnation) this.#answered(channel.address, refused.incarnation);
           if (channel === this.#control || channel === this.#bulk) this.#down(refused, err);
         },
       },
     );
     return channel;
+  }
+
+  #answered(address: string, incarnation: string): void {
+    // A new process will accept us as soon as its own dial has reached us, so end the backoff.
+    if (this.incarnations.get(address) !== incarnation) this.#retryMs = this.#times.retryMs;
+    this.incarnations.set(address, incarnation);
   }
 
   #retry(): void {
@@ -211,7 +225,7 @@ export class Link implements PeerLink {
     this.#disconnect();
     if (err?.code === SPEAKS_HTTP) return this.#events.onOtherProtocol(this);
     if (wasUp) this.metrics.disconnects++;
-    if (wasUp || err?.code !== DIAL_TIMEOUT)
+    if (wasUp || (err?.code !== DIAL_TIMEOUT && refused?.code !== 'ERR_UNCONFIRMED'))
       logFailure(this.#log, this, wasUp, refused?.message ?? err?.message ?? 'closed');
     this.#pending.failAll();
     if (this.#closed) return;

@@ -9,6 +9,8 @@ export interface MembersResponse {
   readonly isDowngrading?: boolean;
   /** Absent in responses of etcd and of older versions. */
   readonly isLeader?: boolean;
+  /** Tells which of two records is newer. Absent in responses of etcd and of older versions. */
+  readonly appliedIndex?: number;
   /** Absent unless the member has --auto-rejoin. */
   readonly rejoin?: RejoinState;
   /** Absent unless the member has --members-file. */
@@ -49,10 +51,11 @@ export interface RejoinState {
 
 /** Checks a response from an address at which any program may listen. */
 export function isMembersResponse(body: unknown): body is MembersResponse {
-  const { clusterId, clusterVersion, members, rejoin, list } = (body ?? {}) as MembersResponse;
+  const { clusterId, clusterVersion, members, rejoin, list, appliedIndex = 0 } = (body ?? {}) as MembersResponse;
   if (!isHexId(clusterId) || (clusterVersion !== null && typeof clusterVersion !== 'string')) return false;
+  if (!isInteger(appliedIndex)) return false;
   if (rejoin !== undefined && !isInteger(rejoin?.term)) return false;
-  if (list !== undefined && !isTexts(list?.connected)) return false;
+  if (list !== undefined && !(isTexts(list?.connected) && typeof list.key === 'string')) return false;
   const { volume = '0', founders = [] } = rejoin ?? {};
   if (!isHexId(volume) || !Array.isArray(founders) || !founders.every(isHexId)) return false;
   return Array.isArray(members) && members.every((m) => isHexId(m?.id) && isTexts(m.peerUrls) && isTexts(m.clientUrls));

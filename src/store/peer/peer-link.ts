@@ -17,6 +17,8 @@ export interface PeerLink {
   readonly version: string | null;
   /** The peer's addresses, with the connected address first. */
   readonly addresses: readonly string[];
+  /** For each address, the incarnation of the last process that has answered our dial there with the peer's IDs. */
+  readonly incarnations: ReadonlyMap<string, string>;
   /** Sets the URLs for the next dial. A link that works stays open, since the peer may not listen at the new URLs yet. */
   setUrls(urls: readonly string[]): void;
   send(message: Message): void;

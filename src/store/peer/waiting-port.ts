@@ -1,7 +1,7 @@
 import type { Conn, Env, NetListener } from '../../base/util/env.js';
 import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../base/util/versions.js';
 import type { PeerHandlers, PeerIdentity, PeerResponder } from './api.js';
-import type { Hello } from './handshake.js';
+import type { Hello, Refuse } from './handshake.js';
 import type { InboundOwner } from './inbound.js';
 import { Inbound } from './inbound.js';
 
@@ -78,6 +78,10 @@ export class WaitingPort implements InboundOwner {
 
   onInboundClosed(inbound: Inbound): void {
     this.#inbound.delete(inbound);
+  }
+
+  admit(): Refuse {
+    return { code: 'ERR_CLUSTER_MISMATCH', message: 'cluster ID mismatch: this member has no cluster yet' };
   }
 
   isRemoved(): boolean {

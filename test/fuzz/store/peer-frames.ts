@@ -82,7 +82,6 @@ export const peerFrames: FuzzTarget = {
     const { hub } = rig;
     rig.connect(frames).onClose?.(null);
 
-    hub.setPeers([{ id: PEER.memberId, urls: PEER.peerUrls! }], []);
     hub.handlers.onPeerUp = (peer) => hub.request(peer, 'members', {}, 1000, rig.answered);
     rig.answer(frames);
 

@@ -77,6 +77,7 @@ export class PeerRig {
     this.hub = new NetPeerHub(this.env, US);
     this.hub.handlers = this.#handlers();
     this.hub.listen('', () => {});
+    this.hub.setPeers([{ id: PEER.memberId, urls: PEER.peerUrls ?? [] }], []);
   }
 
   #handlers(): PeerHandlers {

@@ -6,13 +6,14 @@ import { Rng } from '../../../src/base/util/rng.js';
 import type { SimTimer } from '../../../src/sim/engine.js';
 import { Engine, Incarnation } from '../../../src/sim/engine.js';
 import { SimNet } from '../../../src/sim/net.js';
-import type { PeerHandlers, SnapshotSink } from '../../../src/store/peer/index.js';
+import type { PeerHandlers, PeerIdentity, SnapshotSink } from '../../../src/store/peer/index.js';
 import { NetPeerHub } from '../../../src/store/peer/index.js';
 import { Message, MessageKind } from '../../../src/store/raft/index.js';
 
 let engine: Engine;
 let net: SimNet;
 let logs: LogLine[];
+let starts = 0;
 
 /** A member's hub, which records everything that it receives. */
 class Peer implements PeerHandlers {
@@ -25,7 +26,7 @@ class Peer implements PeerHandlers {
   refuseSnapshots = false;
   silent = false;
 
-  constructor(name: string, id: bigint, clusterId = 7n) {
+  constructor(name: string, id: bigint, clusterId = 7n, identity: Partial<PeerIdentity> = {}) {
     this.name = name;
     const life = new Incarnation(engine, (err) => {
       throw err;
@@ -47,6 +48,8 @@ class Peer implements PeerHandlers {
       version: '3.6.14',
       minClusterVersion: '3.0.0',
       peerUrls: address(name, id).urls,
+      incarnation: String(++starts),
+      ...identity,
     });
     this.hub.handlers = this;
     this.hub.listen(`${name}:1`, (err) => expect(err).toBeNull());
@@ -109,68 +112,55 @@ beforeEach(() => {
   a.hub.setPeers([address('b', 2n)], []);
   b.hub.setPeers([address('a', 1n)], []);
   run(200);
+  // Forget the first dials, which are refused until the peer's own dial has been answered.
+  for (const { heard } of [a, b]) heard.splice(0, heard.length - 1);
 });
 
-describe('a member that is not in our member list', () => {
-  let c: Peer;
-  const connect = (): void => {
-    c = new Peer('c', 3n);
+describe("a process with this cluster's ID", () => {
+  /** Starts a process that dials `a`, and returns whether messages get through to `a`, and from it. */
+  function exchange(host: string, id: bigint, identity: Partial<PeerIdentity>): boolean[] {
+    const peer = new Peer(host, id, 7n, identity);
     run(10);
-    c.hub.setPeers([address('a', 1n)], []);
-    run(200);
-  };
-  const disconnect = (): void => {
-    c.hub.close(() => {});
-    run(200);
-  };
-  beforeEach(connect);
-  const answer = (): void => {
-    a.hub.send(new Message(MessageKind.Heartbeat, 3n, 1n, 4));
-    a.hub.flush();
+    peer.hub.setPeers([address('a', 1n)], []);
+    run(6000);
+    peer.hub.send(new Message(MessageKind.Heartbeat, 1n, id, 77));
+    a.hub.send(new Message(MessageKind.Heartbeat, id, 1n, 77));
+    for (const { hub } of [a, peer]) hub.flush();
+    run(100);
+    return [a, peer].map(({ heard }) => heard.some((line) => line.includes('term 77')));
+  }
+  const stopOriginal = (): void => {
+    b.hub.close(() => {});
     run(100);
   };
+  const warnings = (at: string): string[] =>
+    logs
+      .filter(({ fields }) => fields.at === at && /a copy/.test(`${fields.error}`))
+      .map((line) => JSON.stringify(line));
 
-  test('is answered at the peer URLs of its hello', () => {
-    expect(c.heard).toContain('up 1');
-    answer();
-    expect(c.heard).toContain(`1: ${MessageKind.Heartbeat} term 4 to 3`);
+  describe.each(['runs', 'is stopped'])('is refused at another address while the original %s', (state) => {
+    test.each([
+      ['if it announces its own URL', 2n, {}],
+      ["if it announces the original's URL", 2n, { peerUrls: ['http://b:1'] }],
+      ['if it offers to dial back', 2n, { peerUrls: ['https://spare:1'] }],
+      ['if it is of an earlier release', 2n, { incarnation: '' }],
+      ['if its member ID is unknown', 3n, {}],
+    ])('%s, and both sides log that once', (_, id, identity) => {
+      if (state === 'is stopped') stopOriginal();
+      expect(exchange('spare', id, identity)).toEqual([false, false]);
+      expect(warnings('a')).toEqual([expect.stringContaining('"remote-addr":"spare')]);
+      expect(warnings('spare')).toEqual([expect.stringContaining('http://a:1')]);
+    });
   });
 
-  test('stays connected when the list changes, until it is removed', () => {
-    a.hub.setPeers([address('b', 2n)], []);
-    expect(a.hub.activeSince(3n)).toBeGreaterThanOrEqual(0);
-    a.hub.setPeers([address('b', 2n)], [3n]);
-    expect(a.hub.activeSince(3n)).toBe(-1);
-  });
-
-  test('is still answered if it was listed for a while, as long as it stays connected', () => {
-    a.hub.setPeers([address('b', 2n), address('c', 3n)], []);
-    a.hub.setPeers([address('b', 2n)], []);
-    answer();
-    expect(c.heard).toContain(`1: ${MessageKind.Heartbeat} term 4 to 3`);
-    disconnect();
-    expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n]);
-  });
-
-  test('is one of at most 16, also if the others were listed before', () => {
-    const others = Array.from({ length: 20 }, (_, i) => new Peer(`p${i}`, BigInt(10 + i)));
-    a.hub.setPeers(
-      others.map(({ name, hub }) => address(name, hub.identity.memberId)),
-      [],
-    );
-    for (const { hub } of others) hub.setPeers([address('a', 1n)], []);
-    run(200);
-    a.hub.setPeers([], []);
-    expect(a.hub.metrics()).toHaveLength(16);
-  });
-
-  test('is dropped when it disconnects, unless it was added to the list', () => {
-    disconnect();
-    expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n]);
-    connect();
-    a.hub.setPeers([address('b', 2n), address('c', 3n)], []);
-    disconnect();
-    expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n, 3n]);
+  test.each([
+    ['if it announces that URL', {}],
+    ['if it announces another URL, as behind a proxy', { peerUrls: ['http://localhost:2380'] }],
+    ['if it is of an earlier release, whatever it announces', { incarnation: '', peerUrls: ['http://localhost:2380'] }],
+  ])('is accepted at the given URL without a warning, %s', (_, identity) => {
+    stopOriginal();
+    expect(exchange('b', 2n, identity)).toEqual([true, true]);
+    expect([...warnings('a'), ...warnings('b')]).toEqual([]);
   });
 });
 
@@ -441,15 +431,5 @@ describe('a peer with a new URL', () => {
     a.hub.setPeers([address('not-yet', 2n)], []);
     run(10_000);
     expect([since >= 0, a.hub.activeSince(2n)]).toEqual([true, since]);
-  });
-
-  test('is not dialed at an address that only its own hello names, since it may be a copy', () => {
-    net.vanish('b');
-    run(10_000);
-    const moved = new Peer('moved', 2n);
-    run(10);
-    moved.hub.setPeers([address('a', 1n)], []);
-    run(2000);
-    expect(a.hub.activeSince(2n)).toBe(-1);
   });
 });

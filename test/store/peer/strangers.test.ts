@@ -85,7 +85,6 @@ describe("a peer's response of the wrong shape", () => {
   test('fails a snapshot whose result is no text', () => {
     const rig = new PeerRig();
     const errors: unknown[] = [];
-    rig.hub.setPeers([{ id: PEER.memberId, urls: PEER.peerUrls! }], []);
     rig.hub.sendSnapshot(PEER.memberId, { next: (cb) => cb(null, null), close() {} }, (err) => errors.push(err));
     const result = frame(FrameType.ChunkDone, Buffer.from(packr.pack({ toString: 1 })));
     rig.answer(Buffer.concat([frame(FrameType.Welcome, encodeWelcome(PEER)), result]));

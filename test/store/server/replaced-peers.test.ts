@@ -51,3 +51,33 @@ test('a member that was down while all its peers were replaced rejoins the clust
   cluster.run(20_000, () => cluster.leader() !== null);
   expect(cluster.leader()).not.toBeNull();
 });
+
+test.each([
+  { moved: ['m1'], down: [] },
+  { moved: ['m1', 'm2'], down: [] },
+  { moved: ['m1'], down: ['m2'] },
+  { moved: ['m1', 'm2'], down: ['m1'] },
+])('a member that was down while $moved moved catches up, with $down down', ({ moved, down }) => {
+  const cluster = new SimCluster({ seed: 5 });
+  cluster.startAll();
+  cluster.run(20_000, () => cluster.nodes.every((node) => node.ready));
+  const late = cluster.node('m3');
+  late.crash('process');
+  for (const node of moved.map((name) => cluster.node(name))) {
+    cluster.run(5000);
+    const peerUrls = [`http://${node.name}:2390`];
+    const done = { ok() {}, fail: (err: Error) => expect.fail(err.message) };
+    node.enter((member) => member.memberUpdate(member.memberId, peerUrls, { deadline: 0 }, done));
+    cluster.run(3000);
+    node.crash('process');
+    node.configure({ advertisePeerUrls: peerUrls });
+    node.start();
+    cluster.run(20_000, () => node.ready);
+    expect(node.ready).toBe(true);
+  }
+  for (const name of down) cluster.node(name).crash('process');
+
+  late.start();
+  cluster.run(20_000, () => late.ready);
+  expect(late.ready).toBe(true);
+});

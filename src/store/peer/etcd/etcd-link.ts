@@ -46,6 +46,7 @@ export interface EtcdLinkParts {
  */
 export class EtcdLink implements PeerLink {
   readonly id: bigint;
+  readonly incarnations = new Map<string, string>();
   readonly metrics: LinkMetrics;
   /** Whether the peer is a Keel behind an HTTP proxy. Set together with the version, when a stream opens. */
   isKeel = false;
@@ -115,6 +116,7 @@ export class EtcdLink implements PeerLink {
     const framesRefused = this.#framesRefused;
     const peer = { id: this.id, identity, type, codec, traffic: metrics.traffic, silenceMs, framesRefused };
     const stream = new StreamIn(env, addresses, peer, {
+      onAnswered: (address, incarnation) => this.incarnations.set(address, incarnation),
       onOpen: (version, isKeel) => {
         this.isKeel = isKeel;
         this.#version = version;
@@ -165,7 +167,7 @@ export class EtcdLink implements PeerLink {
     const wasUp = this.#activeSince >= 0;
     this.#activeSince = -1;
     if (wasUp) this.metrics.disconnects++;
-    else this.#framesRefused = false;
+    else if (!this.#isStranger) this.#framesRefused = false;
     logFailure(this.#parts.log, this, wasUp, message);
     // The peer may have been replaced by a Keel member, which speaks frames.
     this.#retry(type, isForeign ? () => this.#events.onOtherProtocol(this) : undefined);

@@ -1,30 +1,31 @@
 import { hex, parseHex } from '../../../base/util/hex.js';
 import type { PeerIdentity } from '../api.js';
-import { checkVersions } from '../handshake.js';
+import { checkVersions, incarnationOf } from '../handshake.js';
+import type { Dialer } from '../member-rule.js';
 
 /** Header that marks requests and streams from Keel members, which normally speak frames with each other. */
 export const KEEL = 'x-keel-version';
 /** Header that a Keel member adds if it has just tried frames, and an HTTP proxy did not let them through. */
 export const FRAMES_REFUSED = 'x-keel-frames-refused';
+/** Header with the incarnation of a Keel member. A response has it only if the member has the IDs that the caller expects. */
+export const INCARNATION = 'x-keel-incarnation';
 
 /** Headers by which an etcd member decides whether we belong to its cluster. */
 export function identityHeaders(identity: PeerIdentity): Record<string, string> {
-  const { memberId, clusterId, version, minClusterVersion, peerUrls = [] } = identity;
+  const { memberId, clusterId, version, minClusterVersion, peerUrls = [], incarnation } = identity;
   return {
     'X-Server-From': hex(memberId),
     'X-Server-Version': version,
     'X-Min-Cluster-Version': minClusterVersion,
     'X-Etcd-Cluster-ID': hex(clusterId),
     ...(peerUrls.length > 0 && { 'X-PeerURLs': peerUrls.join(',') }),
+    ...(incarnation && { [INCARNATION]: incarnation }),
   };
 }
 
 /** Identity that an etcd member gives in its headers. */
-export interface Caller {
-  /** The caller's member id; 0n if the headers have none. */
-  readonly from: bigint;
+export interface Caller extends Dialer {
   readonly version: string;
-  readonly peerUrls: readonly string[];
 }
 
 export function callerOf(headers: ReadonlyMap<string, string>): Caller {
@@ -33,6 +34,7 @@ export function callerOf(headers: ReadonlyMap<string, string>): Caller {
     from: parseHex(headers.get('x-server-from') ?? '') ?? 0n,
     version: headers.get('x-server-version') ?? '2.0.0',
     peerUrls: urls === '' ? [] : urls.split(','),
+    incarnation: incarnationOf(headers.get(INCARNATION)),
   };
 }
 

@@ -3,12 +3,13 @@ import { hex, parseHex } from '../../../base/util/hex.js';
 import { KEEL_VERSION } from '../../../base/util/versions.js';
 import type { PeerHandlers, PeerIdentity } from '../api.js';
 import { FOR_MEMBERS } from '../foreign-client.js';
+import type { Refuse } from '../handshake.js';
 import { isMalformed } from '../malformed.js';
 import { SNAPSHOT_STALL_MS } from '../snapshot-stream.js';
 import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from '../strangers.js';
 import { Watchdog } from '../watchdog.js';
 import type { Caller } from './headers.js';
-import { callerOf, FRAMES_REFUSED, KEEL, refusalOf } from './headers.js';
+import { callerOf, FRAMES_REFUSED, INCARNATION, KEEL, refusalOf } from './headers.js';
 import type { HttpHead } from './http.js';
 import { HttpReader, httpMessage } from './http.js';
 import type { RaftCodec, Received } from './raft-codec.js';
@@ -22,12 +23,14 @@ export interface HttpOwner {
   readonly handlers: PeerHandlers;
   readonly codec: RaftCodec;
   isRemoved(id: bigint): boolean;
+  /** Decides whether a caller with the right IDs is a member. @returns null if it is */
+  admit(caller: Caller, remote: string): Refuse | null;
   onReceived(from: bigint, bytes: number): void;
   /** Logs a client that was refused. */
   onRefusedClient(error: string, from: bigint, remote: string): void;
   onEtcdMessage(received: Received): void;
-  /** A member of this cluster speaks etcd's protocol. @returns whether the hub has a link to that member, possibly a new one */
-  onEtcdMember(caller: Caller): boolean;
+  /** A member of this cluster speaks etcd's protocol. */
+  onEtcdMember(from: bigint): void;
   /** The member has dialed a stream for our messages, and we have sent the response headers. */
   onStream(from: bigint, type: StreamType, conn: Conn): void;
   onHttpClosed(client: InboundHttp): void;
@@ -48,6 +51,7 @@ const REASONS: Readonly<Record<number, string>> = {
   410: 'Gone',
   412: 'Precondition Failed',
   413: 'Content Too Large',
+  503: 'Service Unavailable',
 };
 
 const NO_CONTENT: EndpointResponse = { status: 204, type: '', body: Buffer.alloc(0) };
@@ -113,9 +117,10 @@ export class InboundHttp {
     this.#room = isMember ? BODY_BYTES_MAX : STRANGER_BYTES_MAX;
     if (isMember && path === '/raft/snapshot') {
       const { codec, handlers } = this.#owner;
-      this.#snapshot = new SnapshotBody(codec, this.#conn, ({ from, term, meta, v2Store }) =>
-        this.#owner.isRemoved(from) ? null : handlers.onDatabase(from, term, meta, v2Store),
-      );
+      this.#snapshot = new SnapshotBody(codec, this.#conn, ({ from, term, meta, v2Store }) => {
+        const stranger = this.#owner.admit({ ...callerOf(head.headers), from }, this.#conn.remote);
+        return stranger === null ? handlers.onDatabase(from, term, meta, v2Store) : null;
+      });
     }
   }
 
@@ -182,13 +187,14 @@ export class InboundHttp {
       const reason = `member ID mismatch: this is member ${hex(identity.memberId)}, not ${to}`;
       return this.#refuse(412, 'to field mismatch', reason);
     }
-    if (!this.#owner.onEtcdMember({ ...caller, from })) {
-      return this.#refuse(404, 'error sender not found', `no member ${hex(from)}`);
-    }
+    const own = { ...this.#ownHeaders(), [INCARNATION]: identity.incarnation ?? '' };
+    const stranger = this.#owner.admit({ ...caller, from }, this.#conn.remote);
+    if (stranger !== null) return this.#respond(text(404, stranger.message), own);
+    this.#owner.onEtcdMember(from);
     this.#isStream = true;
     // The body has no length, so it lasts as long as the connection. X-Accel-Buffering stops nginx from buffering it.
     const head = {
-      ...this.#ownHeaders(),
+      ...own,
       'X-Server-Version': identity.version,
       [KEEL]: KEEL_VERSION,
       Connection: 'close',
@@ -213,8 +219,11 @@ export class InboundHttp {
       if (!isMalformed(err)) throw err;
       return this.#respond(text(400, 'error unmarshalling raft message'));
     }
+    const stranger = this.#owner.admit(caller, this.#conn.remote);
+    // Do not respond with 403, which would tell the caller that it was removed.
+    if (stranger !== null) return this.#respond(text(503, stranger.message));
     this.#owner.onReceived(caller.from, body.length);
-    this.#owner.onEtcdMember(caller);
+    this.#owner.onEtcdMember(caller.from);
     if (received !== null) this.#owner.onEtcdMessage(received);
     this.#respond(NO_CONTENT);
   }

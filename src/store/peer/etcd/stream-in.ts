@@ -5,10 +5,11 @@ import { hostOf } from '../address.js';
 import type { PeerIdentity } from '../api.js';
 import type { Traffic } from '../channel.js';
 import { Dial } from '../dial.js';
+import { incarnationOf } from '../handshake.js';
 import { isMalformed } from '../malformed.js';
 import { Watchdog } from '../watchdog.js';
 import { Decoding } from './byte-queue.js';
-import { FRAMES_REFUSED, identityHeaders, KEEL } from './headers.js';
+import { FRAMES_REFUSED, INCARNATION, identityHeaders, KEEL } from './headers.js';
 import type { HttpHead } from './http.js';
 import { HttpReader, httpMessage } from './http.js';
 import type { RaftCodec, Received } from './raft-codec.js';
@@ -16,6 +17,8 @@ import type { StreamType } from './streams.js';
 import { streamDecoder } from './streams.js';
 
 export interface StreamInEvents {
+  /** A process with the peer's IDs has responded at this address, whether it accepts the stream or not. */
+  onAnswered(address: string, incarnation: string): void;
   /** The peer accepted the stream. @param version its X-Server-Version */
   onOpen(version: string, isKeel: boolean): void;
   onReceived(received: Received): void;
@@ -112,8 +115,10 @@ export class StreamIn {
   #head({ line, headers }: HttpHead): void {
     this.#status = Number(line[1]);
     this.#isForeign = !headers.has('x-etcd-cluster-id');
-    if (this.#isForeign) this.close(`status ${this.#status}, and not from an etcd member`);
-    else if (this.#status === 200) this.#events.onOpen(headers.get('x-server-version') ?? '', headers.has(KEEL));
+    if (this.#isForeign) return this.close(`status ${this.#status}, and not from an etcd member`);
+    const incarnation = incarnationOf(headers.get(INCARNATION));
+    if (this.#status === 200 || incarnation !== '') this.#events.onAnswered(this.address, incarnation);
+    if (this.#status === 200) this.#events.onOpen(headers.get('x-server-version') ?? '', headers.has(KEEL));
   }
 
   #over(message: string, code: string): void {

@@ -133,13 +133,12 @@ export function makeMember(opened: MemberParts): Member {
   const initialAuth = new InitialAuth({ ...base, ids });
   raft.useFirstEntries(() => initialAuth.firstEntries());
   const publisher = new Publisher({ ...base, proposer }, () => {
-    peers.forgetFound();
     jobs.corruption.initial((why) => {
       if (why !== null) env.fatal(new Error(why));
       else initialAuth.beforeServing(() => member.onReady?.());
     });
   });
-  const finder = new PeerFinder(env, config, opened, publisher, peers);
+  const finder = new PeerFinder({ ...opened, publisher, peers });
   const inspector = new Inspector({ ...opened, changes, peers, publisher });
   const reconciler = new Reconciler({ ...base, reads, changes, inspector });
 
@@ -203,6 +202,7 @@ export function makeMember(opened: MemberParts): Member {
     ...leading,
     withheld,
     ...(config.autoPromote || config.autoRejoin ? [reconciler] : []),
+    finder,
     stalls,
     agreement,
     kept,
@@ -218,7 +218,7 @@ export function makeMember(opened: MemberParts): Member {
   const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, questions };
   opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: () => memory.pools.requests }, timeoutMs);
 
-  const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
+  const running = { waker, pump, compactor, ticker, publisher, peers, removal, refuseRequests };
   const lifecycle = new Lifecycle({
     ...opened,
     ...running,

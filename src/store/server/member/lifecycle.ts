@@ -15,7 +15,6 @@ export interface LifecycleParts extends MemberParts {
   readonly removal: { applied(): void };
   readonly ticker: { start(): void; stop(): void };
   readonly publisher: { start(): void; stop(): void };
-  readonly finder: { start(): void; stop(): void };
   readonly backup: { stop(done: () => void): void } | null;
   /** Calls back once the other members can do without this one. */
   readonly depart: (cb: () => void) => void;
@@ -33,12 +32,11 @@ export class Lifecycle {
   }
 
   start(): void {
-    const { peers, removal, membership, memberId, ticker, publisher, finder } = this.#parts;
+    const { peers, removal, membership, memberId, ticker, publisher } = this.#parts;
     peers.update();
     if (membership.isRemoved(memberId)) removal.applied();
     ticker.start();
     publisher.start();
-    finder.start();
   }
 
   /** Refuses new and pending requests, transfers leadership, and closes the parts. Every caller's `cb` runs once all are closed. */
@@ -61,8 +59,7 @@ export class Lifecycle {
 
   /** Closes the peer connections first, and the store last. */
   #close(): void {
-    const { finder, ticker, waker, pump, compactor, mvcc, hub, wal, backend, env, config, unlock } = this.#parts;
-    finder.stop();
+    const { ticker, waker, pump, compactor, mvcc, hub, wal, backend, env, config, unlock } = this.#parts;
     ticker.stop();
     // Finish the install of a snapshot and the apply of a large entry first: a half-changed store cannot be opened again.
     if (pump.installing || pump.applying) return void env.timers.set(POLL_MS, () => this.#close());

@@ -44,7 +44,8 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
   const pools = poolsOf(config);
   const versions = { version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
   const lineage = openLineage(env.disk, config.dataDir);
-  const identity = { clusterId, memberId, ...versions, peerUrls: config.advertisePeerUrls, lineage };
+  const incarnation = env.crypto.randomBytes(8).toString('hex');
+  const identity = { clusterId, memberId, ...versions, peerUrls: config.advertisePeerUrls, lineage, incarnation };
   const hub = new NetPeerHub(env, identity, {
     ...linkTimesFor(config.electionMs),
     pendingBytesMax: Math.min(config.tuning.peerPendingBytesMax, pools.requests),

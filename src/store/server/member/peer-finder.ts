@@ -1,91 +1,83 @@
-import type { Env, TimerHandle } from '../../../base/util/env.js';
 import { hex, parseHex } from '../../../base/util/hex.js';
-import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
-import type { MembersResponse, PeerAddress } from '../../peer/index.js';
-import { ask } from '../../peer/index.js';
-import type { MemberConfig } from '../config.js';
+import type { MembersResponse, OwnView } from '../../peer/index.js';
+import { isMembersResponse, recordCounts } from '../../peer/index.js';
 import { joinTimeoutMs } from '../config.js';
 import type { MemberParts } from '../replication/parts.js';
-import type { PeerList } from '../replication/peer-list.js';
+import type { PeerList, RecordedPeer } from '../replication/peer-list.js';
+import { quorum } from '../requests/strict-reconfig.js';
+
+export interface PeerFinderParts extends MemberParts {
+  readonly publisher: { readonly isDone: boolean };
+  readonly peers: PeerList;
+}
 
 /**
- * Finds the current peers for a member that does not know them, because it joins, was repaired or lags far behind. Without
- * their addresses it cannot answer the leader that would catch it up. Asks the URLs of the initial cluster in turn, until
- * this member has published itself. With --members-file it asks the URLs in that file instead, and also asks whenever the member has no
- * leader.
+ * Finds the current peers for a member that does not know them, because it joins, was repaired, or was down while others were added or
+ * moved. Without their addresses it refuses the leader that would catch it up. So a member without a known leader asks the others for their
+ * records, once in each election timeout.
  */
 export class PeerFinder {
-  readonly #env: Env;
-  readonly #config: MemberConfig;
-  readonly #own: Pick<MemberParts, 'clusterId' | 'memberId' | 'raft'>;
-  readonly #publisher: { readonly isDone: boolean };
-  readonly #peers: PeerList;
-  #timer: TimerHandle | null = null;
-  #next = 0;
-  #stopped = false;
+  readonly #parts: PeerFinderParts;
+  /** The URLs whose response is outstanding. */
+  readonly #asked = new Set<string>();
+  #dueAt: number;
   #timeoutMs: number;
 
-  constructor(
-    env: Env,
-    config: MemberConfig,
-    own: Pick<MemberParts, 'clusterId' | 'memberId' | 'raft'>,
-    publisher: { readonly isDone: boolean },
-    peers: PeerList,
-  ) {
-    this.#env = env;
-    this.#config = config;
+  constructor(parts: PeerFinderParts) {
+    this.#parts = parts;
+    const { env, config, raft } = parts;
     this.#timeoutMs = config.electionMs;
-    this.#own = own;
-    this.#publisher = publisher;
-    this.#peers = peers;
+    // A member with a log usually knows its leader's address, and hears from it within an election timeout.
+    this.#dueAt = env.clock.now() + (raft.lastIndex === 0 ? 0 : config.electionMs);
   }
 
-  start(): void {
-    this.#askLater();
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
-  }
-
-  /** Waits an election timeout, enough for a new cluster to apply its first entries. */
-  #askLater(): void {
-    this.#timer = this.#env.timers.set(this.#config.electionMs, () => this.#ask());
+  tick(now: number): void {
+    const { config, peers, hub } = this.#parts;
+    const isLost = this.#isLost();
+    if (isLost && now < this.#dueAt) return;
+    this.#dueAt = now + config.electionMs;
+    if (!isLost) return peers.forgetFound();
+    const urls = [...peers.givenUrls(), ...peers.listedUrls(), ...hub.announcedUrls()];
+    for (const url of urls) if (!this.#asked.has(url)) this.#ask(url);
   }
 
   #isLost(): boolean {
-    return !this.#publisher.isDone || (!!this.#config.membersFile && this.#own.raft.leader === 0n);
+    const { publisher, raft, membership } = this.#parts;
+    return !publisher.isDone || membership.get(raft.leader) === undefined;
   }
 
-  #ask(): void {
-    const { initialCluster, membersFile, name } = this.#config;
-    const urls = (this.#peers.listed ?? initialCluster).flatMap((member) =>
-      member.name === name ? [] : member.peerUrls,
-    );
-    if (urls.length === 0 || !this.#isLost()) {
-      if (membersFile) this.#askLater();
-      return;
-    }
-    const url = urls[this.#next++ % urls.length] as string;
-    const nobody = { ...this.#own, version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
-    const question = { kind: 'members', body: {}, timeoutMs: this.#timeoutMs } as const;
-    ask(this.#env, nobody, [url], question, (err, body) => {
-      if (this.#stopped) return;
+  #ask(url: string): void {
+    const { config, hub, peers } = this.#parts;
+    this.#asked.add(url);
+    hub.requestAt([url], 'members', {}, this.#timeoutMs, (err, record) => {
+      this.#asked.delete(url);
       // Double the timeout, because a request needs a DNS lookup and several round trips, which may be slow.
-      if (err?.code === 'ERR_PEER_TIMEOUT')
-        this.#timeoutMs = Math.min(2 * this.#timeoutMs, joinTimeoutMs(this.#config));
-      const peers = err === null ? this.#peersOf(body as MembersResponse) : [];
-      if (peers.length > 0 && this.#isLost()) this.#peers.found(peers);
-      this.#askLater();
+      if (err?.code === 'ERR_PEER_TIMEOUT') this.#timeoutMs = Math.min(2 * this.#timeoutMs, joinTimeoutMs(config));
+      if (err !== null || !isMembersResponse(record) || !this.#isLost()) return;
+      if (recordCounts(record, url, this.#ownView())) peers.found(peersIn(record));
     });
   }
 
-  #peersOf({ clusterId, members }: MembersResponse): PeerAddress[] {
-    if (clusterId !== hex(this.#own.clusterId)) return [];
-    return members.flatMap(({ id, peerUrls }) => {
-      const parsed = parseHex(id);
-      return parsed === undefined || parsed === this.#own.memberId ? [] : [{ id: parsed, urls: peerUrls }];
-    });
+  #ownView(): OwnView {
+    const { clusterId, memberId, config, backend, membership, peers, raft, hub } = this.#parts;
+    const { voters } = raft.confState;
+    const connected = voters.filter((id) => id === memberId || hub.activeSince(id) >= 0);
+    return {
+      clusterId: hex(clusterId),
+      memberId: hex(memberId),
+      peerUrls: [...config.advertisePeerUrls, ...(membership.get(memberId)?.peerUrls ?? [])],
+      appliedIndex: backend.appliedIndex,
+      listed: peers.listed ?? [],
+      givenUrls: peers.givenUrls(),
+      // A repaired founder may have replayed its log only to the time when it was the only voter.
+      isQuorumConnected: connected.length >= quorum(voters.length) && connected.some((id) => id !== memberId),
+    };
   }
+}
+
+function peersIn({ members }: MembersResponse): RecordedPeer[] {
+  return members.flatMap((member) => {
+    const id = parseHex(member.id);
+    return id === undefined ? [] : [{ ...member, id }];
+  });
 }

@@ -19,7 +19,7 @@ export class Removal {
   readonly #log: Logger;
   readonly #raft: Raft;
   readonly #end: () => void;
-  readonly #wayOut: string;
+  readonly #hasList: boolean;
   #state: 'member' | 'removed' | 'ending' = 'member';
 
   /**
@@ -27,9 +27,7 @@ export class Removal {
    * @param hasList whether the member has --members-file
    */
   constructor(timers: Timers, log: Logger, raft: Raft, end: () => void, hasList = false) {
-    this.#wayOut = hasList
-      ? 'this member keeps its data, and joins again if --members-file lists it'
-      : 'data-dir used by this member must be removed';
+    this.#hasList = hasList;
     this.#timers = timers;
     this.#log = log;
     this.#raft = raft;
@@ -44,7 +42,7 @@ export class Removal {
   /** Called when this member has applied its own removal. */
   applied(): void {
     if (this.#state !== 'member') return;
-    this.#logRemoval();
+    this.#logRemoval('data-dir used by this member must be removed');
     const { voters } = this.#raft.confState;
     if (voters.length === 0) return this.#endSoon();
     this.#state = 'removed';
@@ -62,13 +60,17 @@ export class Removal {
   refused(by: bigint): void {
     if (this.#state === 'ending') return;
     if (this.#state === 'removed' && this.#raft.confState.learners.includes(by)) return;
-    if (this.#state === 'member') this.#logRemoval();
+    if (this.#state === 'member') {
+      this.#logRemoval(
+        `member ${hex(by)} says that this member was removed; keep the data directory until "keelctl member list" at the other members confirms that`,
+      );
+    }
     this.#endSoon();
   }
 
-  #logRemoval(): void {
+  #logRemoval(wayOut: string): void {
     this.#log.warn('server error', { error: REMOVED, member: hex(this.#raft.id) });
-    this.#log.warn(this.#wayOut);
+    this.#log.warn(this.#hasList ? 'this member keeps its data, and joins again if --members-file lists it' : wayOut);
   }
 
   /** Stops the member after a delay, so that pending messages still reach the peers. */

@@ -94,6 +94,7 @@ export class PeerQuestions {
       clusterVersion: clusterVersion.decided,
       isDowngrading: isDowngrading(backend) && !this.#awaitsOlderMember(),
       isLeader: raft.isLeader,
+      appliedIndex: this.#parts.backend.appliedIndex,
       ...inspector.report(),
       members: membership.all().map(({ id, name, peerUrls, clientUrls, isLearner }) => {
         return { id: hex(id), name, peerUrls, clientUrls, isLearner };

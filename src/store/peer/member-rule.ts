@@ -1,0 +1,75 @@
+/**
+ * A member is the process that answers at a URL which the operator has given to this cluster. DESIGN.md, "Who is a member", explains this
+ * rule and its limits. The functions are pure.
+ */
+import { canonicalUrl } from '../../base/util/addresses.js';
+import type { MembersResponse } from './members-response.js';
+import type { PeerLink } from './peer-link.js';
+
+/** What a process says of itself when it dials us, in either protocol. */
+export interface Dialer {
+  /** Its member ID; 0n if it has none. */
+  readonly from: bigint;
+  readonly peerUrls: readonly string[];
+  /** As in `PeerIdentity`. It is empty for an etcd, and for a Keel before 0.7.0. */
+  readonly incarnation: string;
+}
+
+/** What a member knows when it reads another member's record of the cluster. */
+export interface OwnView {
+  /** Both IDs are hexadecimal. */
+  readonly clusterId: string;
+  readonly memberId: string;
+  readonly peerUrls: readonly string[];
+  readonly appliedIndex: number;
+  /** The entries of --members-file; none without that flag. */
+  readonly listed: readonly { readonly name: string; readonly peerUrls: readonly string[] }[];
+  /** The URLs that are given for the other members. */
+  readonly givenUrls: readonly string[];
+  readonly isQuorumConnected: boolean;
+}
+
+/** Whether one of `urls` has the host and port of a given URL. A member that changes from http to https stays where it is. */
+export function isGiven(urls: readonly string[], given: readonly string[]): boolean {
+  const addresses = new Set(given.map(hostAndPort));
+  return urls.some((url) => addresses.has(hostAndPort(url)));
+}
+
+function hostAndPort(url: string): string {
+  return canonicalUrl(url).replace(/^https?:\/\/|\/$/g, '');
+}
+
+/** @param link our own link to the member whose ID the dialer has */
+export function isMember(dialer: Dialer, link: PeerLink, ownUrls: readonly string[]): boolean {
+  const hasAnsweredAt = (address: string): boolean => link.incarnations.get(address) === dialer.incarnation;
+  if (link.activeSince >= 0) return hasAnsweredAt(link.addresses[0] as string);
+  if (dialer.incarnation === '') return isGiven(dialer.peerUrls, link.urls);
+  if (link.addresses.some(hasAnsweredAt)) return true;
+  // While the peers change to TLS, a member without certificates cannot dial those that have changed.
+  return hasTls(dialer.peerUrls) && !hasTls(ownUrls) && isGiven(dialer.peerUrls, link.urls);
+}
+
+export function hasTls(urls: readonly string[]): boolean {
+  return urls.some((url) => url.startsWith('https:'));
+}
+
+/** Whether the URLs in a record, which was read at `url`, count as given. */
+export function recordCounts(record: MembersResponse, url: string, own: OwnView): boolean {
+  if (record.clusterId !== own.clusterId) return false;
+  // An older record may name an address that its member has left, and where its old disk runs again.
+  if (record.appliedIndex !== undefined && record.appliedIndex <= own.appliedIndex) return false;
+  if (isGiven([url], own.givenUrls)) return true;
+  return !own.isQuorumConnected && includesUs(record, own) && agreesWithOwnList(record, own);
+}
+
+/** A forced copy has removed this member, and copies with a list of their own expect it somewhere else. */
+function includesUs({ members, list }: MembersResponse, { memberId, peerUrls }: OwnView): boolean {
+  const recorded = members.find(({ id }) => id === memberId)?.peerUrls ?? [];
+  return isGiven(peerUrls, recorded) && (list === undefined || isGiven(peerUrls, list.key.split(/[ =,]/)));
+}
+
+function agreesWithOwnList({ members }: MembersResponse, { listed }: OwnView): boolean {
+  return listed.every((entry) =>
+    members.every(({ name, peerUrls }) => name !== entry.name || isGiven(peerUrls, entry.peerUrls)),
+  );
+}
