@@ -82,6 +82,8 @@ export function endOfEarlyCopy(disk: Disk, dir: string, markFile: string, applie
   try {
     const { replay, offset, cut } = readLogWith(disk, dir, { index: applied || last.index, term: 0 }, 0, null);
     if (mark.sequence === last.sequence && mark.offset <= offset) return null;
+    // A log that is older than its mark cannot have a later term.
+    if ((replay.hardState?.term ?? 0) > mark.term) return null;
     const tail = new SegmentReader(disk, pathIn(dir, last.name));
     tail.offset = offset;
     if (tail.next() !== 'end') return null;

@@ -17,6 +17,8 @@ const EARLIER_BYTES = 64_000_000;
 /** Bytes past the end of the log to search for a torn write, if there is a mark. Reading a whole empty segment takes 70 ms. */
 const TORN_BYTES = 1 << 20;
 
+const ANOTHER_LOG = 'is this the log of another installation?';
+
 /** Result of reading a log. A torn tail is only reported, in `cut`, and `Wal.open` repairs it. */
 export interface Found {
   readonly metadata: Metadata;
@@ -78,6 +80,7 @@ export function readLogWith(
     const reader = log.read(segments[i]!);
     if (reader.reason !== '') throw rot(reader, reader.reason);
   }
+  if (mark !== null && mark.sequence < last.sequence) checkEarlierMark(disk, dir, segments, mark);
   const tail = log.read(last);
   let cut = tail.reason === '' ? null : { file: tail.path, offset: tail.offset, reason: tail.reason };
   if (cut === null) {
@@ -100,6 +103,15 @@ export function readLogWith(
     cut,
     uncertain: (mark?.uncertain ?? false) || (cut !== null && mark === null),
   };
+}
+
+/** Checks a mark that is not in the last segment, as after a crash during a cut. The replay may begin after that segment. */
+function checkEarlierMark(disk: Disk, dir: string, segments: readonly SegmentName[], mark: SyncMark): void {
+  const reason = `the last sync ended at byte ${mark.offset} of segment ${mark.sequence}, which the log lacks; ${ANOTHER_LOG}`;
+  const segment = segments.find(({ sequence }) => sequence === mark.sequence);
+  if (segment === undefined) throw new WalError('ERR_WAL_ROT', reason, dir);
+  const reader = new LogReader(disk, dir, mark, { add: () => null }).read(segment);
+  if (reader.offset < mark.offset) throw rot(reader, reader.reason || reason);
 }
 
 /** Reads the member and cluster that a log belongs to, and writes nothing. Null if no segment has a sound head. */
@@ -184,7 +196,8 @@ export class LogReader {
     const mark = this.#mark !== null && this.#mark.sequence === segment.sequence ? this.#mark : null;
     this.head(reader, segment);
     for (;;) {
-      if (mark !== null && reader.offset >= mark.offset) this.#atMark(reader, mark);
+      const begin = reader.offset;
+      if (begin === mark?.offset) this.#atMark(reader, mark);
       const found = reader.next();
       if (found === 'end') {
         reader.reason = '';
@@ -199,6 +212,9 @@ export class LogReader {
       }
       this.crc = crc;
       reader.accept();
+      if (mark !== null && begin < mark.offset && mark.offset < reader.offset) {
+        throw rot(reader, `the last sync ended at byte ${mark.offset}, within a sound record; ${ANOTHER_LOG}`, begin);
+      }
     }
     this.#chained = true;
     return reader;
@@ -239,10 +255,10 @@ export class LogReader {
   }
 
   /**
-   * Compares the running CRC with the mark's CRC, if the reader is exactly at the mark. `readLogWith` checks that the log reaches the mark.
+   * Compares the running CRC with the mark's CRC. `readLogWith` checks that the log reaches the mark.
    */
   #atMark(reader: SegmentReader, mark: SyncMark): void {
-    if (reader.offset === mark.offset && this.crc !== mark.crc) {
+    if (this.crc !== mark.crc) {
       throw rot(reader, `the running CRC is ${this.crc}, and it was ${mark.crc} when this had been synced`);
     }
   }

@@ -78,6 +78,12 @@ describe('a log that was copied while its member wrote', () => {
     expect(endOf(holed, applied)).toBe(end);
   });
 
+  test('is not assumed if the log has a later term than the mark', () => {
+    const log = logOf({ records: [...entryRecords(1, 1, 1), stateRecord(99)] });
+    log.mark({ end: log.last.end + 8 });
+    expect(endOf(log, 1)).toBeNull();
+  });
+
   test('is not assumed without a mark, or without a segment', () => {
     const log = copy();
     expect(endOf(log, 4)).toBeNull();

@@ -108,6 +108,23 @@ describe('reading a log fails', () => {
     expect(thrownBy(() => readLog(disk, DIR, START))).toMatchObject({ reason, file: path, offset: end });
   });
 
+  test.each([0, 1])('if the mark of another log is anywhere near the end of segment %i', (sequence) => {
+    for (const from of [START, { index: 4, term: 1 }]) {
+      for (let shift = -16; shift <= 16; shift += 8) {
+        const { disk, files, mark } = logOf(...pairs(0, 1));
+        mark({ sequence, end: files[sequence]!.end + shift, crc: 5 });
+        expect(thrownBy(() => readLog(disk, DIR, from))).toMatchObject({ code: 'ERR_WAL_ROT' });
+      }
+    }
+  });
+
+  test('if the segment of the mark was purged', () => {
+    const { disk, files, mark } = logOf(...pairs(0, 1));
+    mark({ sequence: 0 });
+    disk.unlink(files[0]!.path);
+    expect(() => readLog(disk, DIR, { index: 4, term: 1 })).toThrow('the log of another installation');
+  });
+
   test('if a snapshot replaced the log after the state', () => {
     const { disk } = logOf({ records: [...entryRecords(1, 1, 1), snapshotRecord(9, 2)] });
     const error = { code: 'ERR_WAL_GAP', reason: 'the log goes on behind a snapshot at 9, and the state is at 2' };
