@@ -172,6 +172,8 @@ function reasonToWait(heard: Heard, answered: readonly Answered[], flags: Flags)
   if (flags.restoreFrom) return reasonNotRestored(heard, flags);
   if (offeredVolume(heard) !== null)
     return `a new cluster starts when all members of ${listFlag(flags)} answer, and none has data`;
+  if (heard.peers.length === 0)
+    return `${listFlag(flags)} names no other member; list the members of its cluster there`;
   if (answered.some(({ response }) => response.rejoin === undefined)) {
     return (
       'not all members run Keel with --auto-rejoin; give them the flag, ' +

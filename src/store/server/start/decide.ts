@@ -7,6 +7,7 @@ import type { Metadata } from '../../../base/wire/index.js';
 import type { Damage } from '../data-dir/damage.js';
 import type { Files, Remains } from '../data-dir/inspect.js';
 import { notePath } from '../data-dir/paths.js';
+import { decideClone } from './decide-clone.js';
 import { decideEmpty } from './decide-empty.js';
 import type { Decision, Facts, Flags, KnownMember, LogFacts, StoreFacts } from './facts.js';
 import { foundingOf } from './identity.js';
@@ -141,6 +142,8 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
   if (!wantsForce(files, flags)) {
     const mistaken = log.isAlone ? null : mistakenMember(owner, store.members, flags);
     if (mistaken !== null) return mistaken;
+    const clone = log.isAlone ? decideClone(facts, owner, flags) : null;
+    if (clone !== null) return clone;
     if (files.wasRemoved && facts.list !== null) return decideRemoved(facts, owner, flags);
     const note = notePath(flags.dataDir, 'forced');
     const ignoresForce = `the last start had it too; remove the flag, or delete ${note} to force a new cluster again`;

@@ -1,4 +1,5 @@
 /** The IDs that an empty member can get, and what it offers for a founding. */
+import { hex } from '../../../base/util/hex.js';
 import { sha256 } from '../../../base/util/sha.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import type { MembersResponse } from '../../peer/index.js';
@@ -36,6 +37,11 @@ export function listedUrls({ initialCluster, name, advertisePeerUrls }: Flags): 
 /** A member publishes its client URLs at its first start. */
 export function hasRun(member: Listed | undefined): boolean {
   return member !== undefined && member.clientUrls.length > 0;
+}
+
+/** Whether a response comes from a cluster that has this member. A member of any other cluster may answer at a listed address. */
+export function hasMember({ clusterId, members }: MembersResponse, member: Metadata): boolean {
+  return clusterId === hex(member.clusterId) && members.some(({ id }) => id === hex(member.nodeId));
 }
 
 /** Returns the volume ID that this member offers for founding a cluster; null while it first listens, or once it has seen a cluster. */

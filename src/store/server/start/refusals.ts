@@ -2,10 +2,12 @@
 import { hex } from '../../../base/util/hex.js';
 import { ETCD_VERSION } from '../../../base/util/versions.js';
 import type { Metadata } from '../../../base/wire/index.js';
+import type { InitialMember } from '../config.js';
 import type { DamagedPart } from '../data-dir/damage.js';
 import type { Files } from '../data-dir/inspect.js';
 import { logFolder, memberFolder, notePath, snapFolder } from '../data-dir/paths.js';
 import type { Flags, KnownMember, Listed, Peer } from './facts.js';
+import { listFlag } from './listed.js';
 
 function nameOf({ nodeId, clusterId }: Metadata): string {
   return `member ${hex(nodeId)} of cluster ${hex(clusterId)}`;
@@ -126,6 +128,14 @@ export function flagsOfAnother(own: KnownMember, { clusterId }: Metadata, { data
   return (
     `${dataDir} belongs to member "${own.name}" (${hex(own.id)} of cluster ${hex(clusterId)}), not "${name}"; ` +
     'correct --data-dir or --name. If the other members are lost for good, start it once with --force-new-cluster'
+  );
+}
+
+export function cloneOfListedMember({ name, peerUrls }: InitialMember, flags: Flags): string {
+  return (
+    `${flags.dataDir} holds the data of member "${name}", which ${listFlag(flags)} lists at ${peerUrls.join()}, ` +
+    'and a copy would serve as a second cluster. To join that member, give this one a new --data-dir. ' +
+    'If the member has moved here, or this is to be a separate cluster, take that entry out of the list'
   );
 }
 

@@ -5,10 +5,11 @@ import { PASSWORD_BYTES_MAX } from '../../../base/util/env.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
 import { utf8Of } from '../../../base/util/text-file.js';
+import type { Metadata } from '../../../base/wire/index.js';
 import type { MemberConfig } from '../config.js';
 import { ConfigError } from '../config.js';
 import type { Heard } from './facts.js';
-import { hasRun } from './identity.js';
+import { hasMember, hasRun } from './identity.js';
 
 const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z\d]{53}$/;
 /** Detects a truncated hash or a whole line of htpasswd. Using such a text as the password would lock the operator out. */
@@ -19,9 +20,17 @@ const READ_BYTES_MAX = 4096;
  * @returns the bcrypt hash of root's password; null without the setting, or if the other founders serve clients already
  * @throws ConfigError, which never quotes the content of the file
  */
-export function* initialRootHash(env: Env, config: MemberConfig, heard: Heard | null): Task<string | null> {
+export function* initialRootHash(
+  env: Env,
+  config: MemberConfig,
+  founder: Metadata,
+  heard: Heard | null,
+): Task<string | null> {
   const path = config.initialRootPasswordFile;
-  if (!path || heard?.peers.some(({ response }) => response?.members.some(hasRun))) return null;
+  const othersServe = heard?.peers.some(
+    ({ response }) => response !== null && hasMember(response, founder) && response.members.some(hasRun),
+  );
+  if (!path || othersServe) return null;
   const secret = readSecret(env.disk, path);
   if (BCRYPT_HASH.test(secret)) return secret;
   return yield* wait<string>((done) => env.crypto.bcryptHash(secret, config.bcryptCost, done));

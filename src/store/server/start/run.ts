@@ -24,7 +24,7 @@ import { asListed, bootstrapNew, findOwn, forceNewCluster } from './bootstrap.js
 import { decide, followsAnother, keepsPeerUrl } from './decide.js';
 import type { Action, Facts, Heard } from './facts.js';
 import { discardDownload, downloadBackup, installDownload } from './from-backup.js';
-import { foundingOf, listedUrls, restoredClusterId } from './identity.js';
+import { foundingOf, hasMember, listedUrls, restoredClusterId } from './identity.js';
 import { importEtcdData } from './import/index.js';
 import { reportLaterWrites } from './later-writes.js';
 import { awaitListing, withList } from './listed.js';
@@ -182,7 +182,12 @@ class Start {
       }
       case 'join':
         if (action.isFounder)
-          setNote(env.disk, config.dataDir, 'root.hash', yield* initialRootHash(env, config, facts.heard));
+          setNote(
+            env.disk,
+            config.dataDir,
+            'root.hash',
+            yield* initialRootHash(env, config, action.owner, facts.heard),
+          );
         yield* this.#create(action.owner, action.founders ?? [], 'joining the cluster');
         // Close the log, so that the next turn opens it again, which records that its creation has finished. Otherwise the member could
         // not repair itself until its first entry arrives.
@@ -190,7 +195,8 @@ class Start {
       case 'found': {
         const { entries, hardState } = bootstrapNew({ ...config, advertisePeerUrls: listedUrls(config) }, action.term);
         const { nodeId, clusterId } = foundingOf(config, action.founders);
-        const rootHash = yield* initialRootHash(env, config, facts.heard);
+        const rootHash = yield* initialRootHash(env, config, { nodeId, clusterId }, facts.heard);
+        this.#warnOfStrangers({ nodeId, clusterId }, facts.heard);
         // After a crash before the first entries, the log exists already.
         if (facts.log === null)
           yield* this.#create({ nodeId, clusterId }, action.founders, 'starting as a member of a new cluster');
@@ -201,6 +207,16 @@ class Start {
         return yield* this.#force();
       default:
         unreachable(action);
+    }
+  }
+
+  #warnOfStrangers(founder: Metadata, heard: Heard | null): void {
+    for (const { urls, response } of heard?.peers ?? []) {
+      if (response === null || response.members.length === 0 || hasMember(response, founder)) continue;
+      this.#log.warn('a member of another cluster answers at a listed address; stop it, or correct --initial-cluster', {
+        'remote-peer-urls': urls.join(),
+        'remote-cluster-id': response.clusterId,
+      });
     }
   }
 
@@ -226,6 +242,7 @@ class Start {
     const { dataDir, initialCluster, electionMs } = config;
     const survey = new Survey(env, config, this.#heardEarlier);
     this.#survey = survey;
+    if (log?.isAlone) return survey.askAllOthers(initialCluster, 2 * electionMs);
     if (log !== null) return survey.askOnce([...(store?.members ?? []), ...initialCluster], 2 * electionMs);
     const isNew = config.initialClusterState === 'new';
     // Wrong flags are reported before any wait.

@@ -3,7 +3,7 @@ import { hex } from '../../../base/util/hex.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
 import type { MembersResponse, PeerResponder, RequestOf, WaitingHandlers } from '../../peer/index.js';
-import { ANONYMOUS, ask, isMembersResponse, requestError, WaitingPort } from '../../peer/index.js';
+import { ANONYMOUS, ask, isGiven, isMembersResponse, requestError, WaitingPort } from '../../peer/index.js';
 import { joinTimeoutMs, requestTimeoutMs } from '../config.js';
 import { rejoinIdsOf } from '../ids.js';
 import { READ_MS } from '../reconcile/members-file.js';
@@ -28,8 +28,10 @@ export class Survey implements WaitingHandlers {
   readonly #flags: Flags;
   readonly #port: WaitingPort;
   /** This member's peer URLs in the form of `urlsKey`, both as --initial-cluster spells them and as they are advertised. */
-  readonly #own: readonly string[];
+  #own: readonly string[];
   readonly #peers = new Map<string, Peer>();
+  /** The peer URLs that dialers have announced, with the IDs of their clusters. They serve only for the log. */
+  readonly #dialers = new Map<string, string>();
   readonly #timers = new Set<TimerHandle>();
   readonly #clusters: Set<string>;
   readonly #givenUp: Set<string>;
@@ -71,7 +73,13 @@ export class Survey implements WaitingHandlers {
     }
   }
 
-  /** For --auto-rejoin: listens at the peer port without an ID, and keeps asking every member that it learns of. */
+  /** For the only member of a cluster: also asks the entry that has this member's name, since the original of a clone may run there. */
+  askAllOthers(members: readonly { readonly peerUrls: readonly string[] }[], timeoutMs: number): void {
+    this.#own = [urlsKey(this.#flags.advertisePeerUrls)];
+    this.askOnce(members, timeoutMs);
+  }
+
+  /** For --auto-rejoin: listens at the peer port without an ID, and keeps asking the listed members and those in their records. */
   *keepAsking(addresses: readonly string[], volume: string | null): Task<void> {
     this.#volume = volume;
     this.#env.log.info('the data directory is empty; asking the other members whether the cluster exists');
@@ -140,11 +148,11 @@ export class Survey implements WaitingHandlers {
     reply(null, { clusterId, clusterVersion: null, members: [], rejoin } satisfies MembersResponse);
   }
 
-  /** Learns peers from their dials: members that were added after the first start are missing from --initial-cluster. */
+  /** A dial is a sign of a cluster, but it does not make the dialer a peer (src/store/peer/DESIGN.md, "Who is a member"). */
   onDialed({ clusterId, peerUrls }: Parameters<WaitingHandlers['onDialed']>[0]): void {
     if (clusterId === 0n) return;
     if (this.#clusters.size < LEARNED_MAX) this.#clusters.add(hex(clusterId));
-    this.#watch(peerUrls);
+    if (peerUrls.length > 0 && this.#dialers.size < LEARNED_MAX) this.#dialers.set(peerUrls.join(), hex(clusterId));
   }
 
   #giveUp({ clusterId, id, name = this.#flags.name }: RequestOf<'give-up-id'>, reply: PeerResponder): void {
@@ -200,11 +208,11 @@ export class Survey implements WaitingHandlers {
    * not enough, because it can seldom be derived from the flags.
    */
   #isOurs({ clusterId, members, rejoin }: MembersResponse): boolean {
-    const known = [...this.#own, ...this.#flags.initialCluster.map(({ peerUrls }) => urlsKey(peerUrls))];
+    const known = [...this.#flags.advertisePeerUrls, ...this.#flags.initialCluster.flatMap(({ peerUrls }) => peerUrls)];
     return (
       clusterId === hex(foundingOf(this.#flags).clusterId) ||
       (rejoin?.founders ?? []).some((volume) => volume === this.#volume) ||
-      members.some(({ peerUrls }) => known.includes(urlsKey(peerUrls)))
+      members.some(({ peerUrls }) => isGiven(peerUrls, known))
     );
   }
 
@@ -249,6 +257,7 @@ export class Survey implements WaitingHandlers {
   #report(): void {
     this.#after(REPORT_MS, () => this.#report());
     const { peers, clusters } = this.heard();
+    this.#reportStrangers(peers.flatMap(({ urls }) => urls));
     this.#env.log.warn('the data directory is empty, and this member waits', {
       caller: 'store/server/start/survey.ts',
       reason: this.#refusal || this.#reason,
@@ -257,6 +266,19 @@ export class Survey implements WaitingHandlers {
       ),
       'seen-cluster-ids': clusters,
     });
+  }
+
+  #reportStrangers(given: readonly string[]): void {
+    for (const [urls, clusterId] of this.#dialers) {
+      if (isGiven(urls.split(','), given)) continue;
+      const wayOut = `if it is a peer, add it to ${listFlag(this.#flags)}; otherwise give this member another address`;
+      this.#env.log.warn(`a copy or a stranger dials this empty member from an address that is not listed; ${wayOut}`, {
+        caller: 'store/server/start/survey.ts',
+        'remote-peer-urls': urls,
+        'remote-cluster-id': clusterId,
+      });
+    }
+    this.#dialers.clear();
   }
 
   #after(ms: number, fn: () => void): void {

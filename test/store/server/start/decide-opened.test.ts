@@ -3,7 +3,7 @@ import { hex } from '../../../../src/base/util/hex.js';
 import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
 import type { Flags, KnownMember, LogFacts, Peer } from '../../../../src/store/server/start/facts.js';
 import { answered, decideOn, failed, heardFrom, LOG, OWN_FILES, pending, STORE } from './fixed-facts.js';
-import { answerWith, foundedOn, HAS_RUN, OWN, recordOf } from './members.js';
+import { answerWith, clusterOf, foundedOn, HAS_RUN, OWN, recordOf, urlsOf } from './members.js';
 
 interface Case {
   readonly files?: Partial<Files>;
@@ -68,6 +68,45 @@ describe('a directory that is started under another name', () => {
     const advertisePeerUrls = ['http://x:2380', 'http://[FD00::1]:1'];
     expect(opened({ flags: { name: 'x', advertisePeerUrls }, ...facts })).toEqual(SERVE);
   });
+});
+
+describe('the directory of the only member', () => {
+  const log = { isAlone: true };
+  const REFUSED = expect.stringMatching(/^\/d holds the data of member "\w+", which --[a-z-]+ lists at http/);
+  const membersFile = '/list';
+  const moved = { advertisePeerUrls: urlsOf('b') };
+  const listWith = (name: string, host: string) => [{ name, peerUrls: urlsOf(host) }, ...clusterOf('b')];
+
+  test.each<[string, Case]>([
+    ['it has the name and the address of another entry', { flags: { name: 'b' } }],
+    ['it was copied before the first flush', { flags: { name: 'b' }, own: null }],
+    ['the original is listed at a new address', { flags: { name: 'b', initialCluster: listWith('a', 'x') } }],
+    ['the original is listed under a new name', { flags: { name: 'b', initialCluster: listWith('x', 'a') } }],
+    ['it keeps its name at the address of another entry in the file', { flags: { ...moved, membersFile } }],
+  ])('is refused as a clone if %s', (_, facts) => {
+    expect(opened({ log, ...facts })).toEqual(REFUSED);
+  });
+
+  test.each<[string, Case]>([
+    ['it is the original', { flags: { membersFile } }],
+    ['the list has only its new name', { flags: { name: 'b', membersFile, initialCluster: clusterOf('bc') } }],
+    ['the list has its new address', { flags: { advertisePeerUrls: urlsOf('x'), initialCluster: listWith('a', 'x') } }],
+    ['--initial-cluster is older than its move', { flags: { ...moved, initialCluster: clusterOf('a') } }],
+    ['it was forced under its new name', { flags: { name: 'b' }, files: { forcedAs: 'b' } }],
+  ])('is served if %s', (_, facts) => {
+    expect(opened({ log, ...facts })).toEqual(SERVE);
+  });
+
+  test.each([moved, { membersFile, name: 'x' }, { membersFile, advertisePeerUrls: ['http://a:12380'] }])(
+    'is refused only if the original answers, where the list may be out of date: %j',
+    (flags) => {
+      const beside = (peer: Peer) => opened({ log, flags, peers: [peer, pending('c')] });
+      expect([opened({ log, flags }), beside(pending('a'))]).toEqual([{ kind: 'ask' }, { kind: 'ask' }]);
+      expect(beside(answered('a', answerWith(HAS_RUN)))).toEqual(REFUSED);
+      expect(beside(answered('a', answerWith(HAS_RUN, { clusterId: 'c1' })))).toEqual(SERVE);
+      expect(beside(failed('a'))).toEqual(SERVE);
+    },
+  );
 });
 
 test('a member that keeps its name serves at any peer URL', () => {

@@ -217,8 +217,23 @@ describe('a member with --auto-rejoin that has lost its data directory', () => {
       cluster.join(name);
       cluster.run(10_000);
     }
-    wipe(cluster.node('m1'));
+    const first = cluster.node('m1');
+    wipe(first);
+    expect(cluster.waitOf(first)).toContain('--initial-cluster names no other member');
+    // One real peer in the list is enough.
+    first.configure({ initialCluster: cluster.node('m2').config.initialCluster });
+    wipe(first);
     cluster.expectWhole();
+  });
+
+  test('does not join the cluster of a dead member at its address, if it lists none of the other members', () => {
+    const cluster = new Rejoining();
+    const ids = cluster.listed.map(({ id }) => id);
+    const node = cluster.node('m3');
+    node.configure({ initialCluster: ['x1', 'x2', 'm3'].map((name) => ({ name, peerUrls: [`http://${name}:2380`] })) });
+    wipe(node);
+    cluster.waitOf(node);
+    expect(cluster.listed.map(({ id }) => id)).toEqual(ids);
   });
 
   test('joins a member that was restored as a cluster of one, as in the runbook for a StatefulSet', () => {

@@ -122,20 +122,25 @@ describe('a member that keeps asking', () => {
     expect(() => request('version')).toThrow(refusal('ERR_STOPPED', 'this member has no data yet'));
   });
 
-  test('learns of further members from responses and from dialers that have a cluster', () => {
+  test('learns of further members from responses, and takes a dialer only for a sign of a cluster', () => {
     const { host, survey, listen, hosts } = begin();
     host.peer('b', { members: answerWith({}, { members: [listed('a'), listed('d')] }) });
     listen();
     survey.onDialed({ clusterId: 0n, peerUrls: urlsOf('e') });
     survey.onDialed({ clusterId: 0xc1n, peerUrls: urlsOf('f') });
     host.pass(1);
-    expect(hosts()).toEqual(['b', 'c', 'f', 'd']);
+    expect(hosts()).toEqual(['b', 'c', 'd']);
     expect(survey.heard()).toMatchObject({ clusters: ['c1', CLUSTER], givenUp: [] });
+    survey.onDialed({ clusterId: OWN.clusterId, peerUrls: urlsOf('d') });
+    host.pass(4000);
+    expect(host.logged('a copy or a stranger dials')).toMatchObject([{ 'remote-peer-urls': 'http://f:2380' }]);
   });
 
   test('remembers at most 16 clusters, and 16 peers more than --initial-cluster has members', () => {
-    const { survey, listen } = begin();
+    const { host, survey, listen } = begin();
+    host.peer('b', { members: answerWith({}, { members: Array.from({ length: 25 }, (_, i) => listed(`h${i}`)) }) });
     listen();
+    host.pass(1);
     for (let i = 1; i <= 25; i++) survey.onDialed({ clusterId: BigInt(i), peerUrls: urlsOf(`h${i}`) });
     const { clusters, peers } = survey.heard();
     expect([clusters.length, peers.length]).toEqual([16, 19]);
