@@ -20,6 +20,8 @@ export class ClientMonitor {
   readonly windows = { count: 0, inFlightBytes: 0 };
   /** Unsent bytes of whole unary responses and of RangeStream's chunks, over all gRPC connections. */
   responseBytes = 0;
+  /** Time of the last check, which is the coarse clock of the send windows. */
+  checkedAt = 0;
   onEvicted: (queue: SendQueue) => void = () => {};
   readonly #readers = new Set<ClientReader>();
 
@@ -34,6 +36,7 @@ export class ClientMonitor {
 
   /** Call it about once a second. */
   check(now: number): void {
+    this.checkedAt = now;
     for (const reader of this.#readers) {
       reader.sample(now);
       if (reader.queue.pendingBytes === 0) this.#readers.delete(reader);

@@ -7,19 +7,23 @@ const FLOOR_MIN = 4 << 10;
 const FLOOR_MAX = 64 << 10;
 /** Bytes that a client's kernel takes even if the client reads nothing. Only the bytes beyond them earn a larger window. */
 const RECEIVE_BUFFER_BYTES = 256 << 10;
+/** A window loses what it has earned if it was not filled and acknowledged for this long. */
+const EARNED_MS = 1500;
 
 /**
  * Bounds the bytes of one connection that its client has not acknowledged. They may be in the kernel, which takes up to 4 MiB
  * for each socket and counts them against the container's limit. Node cannot make that buffer smaller.
  *
- * Half of the memory for such bytes is open to all connections. The other half is for those that have shown that they read.
+ * A quarter of the memory for such bytes is open to all connections, and another has their floors. The rest is for those that show that they read.
+ * As with TCP's congestion window (RFC 7661), only a full window grows, and an unused one shrinks again: what a client has read
+ * earlier does not show that it still reads.
  */
 export class SendWindow implements SendQueue, Holding {
   readonly pinsRows = false;
   readonly isConnection = true;
   readonly remote: string;
   writtenBytes = 0;
-  /** Bytes by which the window grows for each byte that is acknowledged. */
+  /** Bytes by which the window grows for each acknowledged byte of a full window. */
   growth = 1;
   readonly #monitor: ClientMonitor;
   readonly #reader = new ClientReader(this);
@@ -27,6 +31,10 @@ export class SendWindow implements SendQueue, Holding {
   /** The value of `writtenBytes` at the newest probe, and how many of these bytes the client has acknowledged. */
   #probed = 0;
   #acknowledged = 0;
+  /** The value of `writtenBytes` when the window was last full. */
+  #filled = 0;
+  #earnedBytes = 0;
+  #earnedAt = 0;
   #isClosed = false;
 
   /** @param reset ends the connection, so that the kernel drops its bytes */
@@ -56,8 +64,13 @@ export class SendWindow implements SendQueue, Holding {
   get room(): number {
     const capacity = this.#monitor.limits.inFlightBytesMax;
     const used = this.#monitor.windows.inFlightBytes;
-    const earned = Math.min((this.#acknowledged - RECEIVE_BUFFER_BYTES) * this.growth, (capacity - used) / 8);
-    return Math.floor(Math.max(this.#floor, capacity / 2 - used, earned)) - this.pendingBytes;
+    const earned = Math.min(this.#earned, (capacity - used) / 8);
+    const open = capacity / 4 - (used - this.pendingBytes);
+    return Math.floor(Math.max(this.#floor, open, earned)) - this.pendingBytes;
+  }
+
+  get #earned(): number {
+    return this.#monitor.checkedAt - this.#earnedAt < EARNED_MS ? this.#earnedBytes : 0;
   }
 
   get #floor(): number {
@@ -70,16 +83,23 @@ export class SendWindow implements SendQueue, Holding {
     if (this.#isClosed || this.#monitor.limits.inFlightBytesMax === Number.POSITIVE_INFINITY) return false;
     this.writtenBytes += bytes;
     const unprobed = this.writtenBytes - this.#probed;
-    if (unprobed < Math.floor(Math.max(this.#floor, this.pendingBytes / 8))) return false;
+    // The unprobed end of a response counts as in flight at the next probe, however much later that is. So it must stay small.
+    if (unprobed < Math.floor(Math.min(Math.max(this.#floor, this.pendingBytes / 8), FLOOR_MAX))) return false;
     this.#probed = this.writtenBytes;
     this.#monitor.windows.inFlightBytes += unprobed;
     this.#monitor.track(this.#reader);
+    if (this.room <= 0) this.#filled = this.writtenBytes;
     return true;
   }
 
   /** @param offset number of the written bytes that have arrived */
   acknowledge(offset: number): void {
     const bytes = Math.max(0, Math.min(offset, this.#probed) - this.#acknowledged);
+    const earning = Math.min(offset, this.#filled) - Math.max(this.#acknowledged, RECEIVE_BUFFER_BYTES);
+    if (earning > 0) {
+      this.#earnedBytes = this.#earned + earning * this.growth;
+      this.#earnedAt = this.#monitor.checkedAt;
+    }
     this.#acknowledged += bytes;
     this.#monitor.windows.inFlightBytes -= bytes;
   }

@@ -89,6 +89,9 @@ test('stalled connections leave a reading one a large window, and are reset only
     monitor.check(1000 * roundTrip);
   }
   expect(reading.writtenBytes).toBeGreaterThan(5e6);
+  expect(resets).toBe(0);
+  for (const window of Array.from({ length: 1000 }, open)) fill(window);
+  for (let second = 40; second < 80; second++) monitor.check(1000 * second);
   expect(resets).toBeGreaterThan(0);
   expect(resets).toBeLessThan(100);
 });
@@ -99,4 +102,28 @@ test('pressure alone resets no stalled connection', () => {
   new SendWindow(monitor, '', () => (isReset = true)).wrote(64 << 10);
   for (let second = 0; second < 600; second++) monitor.check(1000 * second);
   expect(isReset).toBe(false);
+});
+
+test.each([
+  ['one after the other, and freeze at once', 1, 0],
+  ['all at the same time, and freeze later', 100, 3000],
+])('connections that read a list %s, leave a distant client a large window', (_, atOnce, idleMs) => {
+  const monitor = new ClientMonitor(LIMITS);
+  const open = () => new SendWindow(monitor, '', () => {});
+  const send = (window: SendWindow, upTo: number): void => {
+    while (window.room > 0 && window.writtenBytes < upTo) window.wrote(Math.min(window.room, 16 << 10));
+  };
+  const roundTripsOf = (windows: SendWindow[], bytes: number): number => {
+    let roundTrips = 0;
+    for (; windows.some(({ writtenBytes }) => writtenBytes < bytes); roundTrips++) {
+      for (const window of windows) send(window, bytes);
+      for (const window of windows) window.acknowledge(window.writtenBytes);
+    }
+    return roundTrips;
+  };
+  const frozen = Array.from({ length: 100 }, open);
+  for (let i = 0; i < frozen.length; i += atOnce) roundTripsOf(frozen.slice(i, i + atOnce), 1e6);
+  monitor.check(idleMs);
+  for (const window of frozen) send(window, 2e6);
+  expect(roundTripsOf([open()], 10e6)).toBeLessThan(35);
 });

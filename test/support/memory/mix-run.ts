@@ -26,6 +26,7 @@ import { KeelClient } from '../../../src/client/index.js';
 import { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import { keyAt, putOp, repeat, valueAt } from './data.js';
+import { FarLine } from './far-line.js';
 import type { Gauge } from './gauge.js';
 import type { Action, ListHow, Mix, Pace } from './mix.js';
 import type { CallOptions } from './paced-client.js';
@@ -186,6 +187,8 @@ class MixRun {
         const request = WatchRequest.encode(makeWatchRequest(WatchKind.CREATE, create));
         return this.#read(action, Watch.Watch.path, () => request, { staysOpen: true });
       }
+      case 'paused-watchers':
+        return this.#pausedWatchers(action.connections);
       case 'revoke':
         return this.#write(Lease.LeaseRevoke.path, LeaseRevokeRequest.encode({ id: DATA_LEASE }));
       case 'compact':
@@ -250,6 +253,22 @@ class MixRun {
     await Promise.race([Promise.all(ends), sleep(LINGER_MS)]);
   }
 
+  /** Clients read a megabyte and watch it. Then they acknowledge nothing any more, and a megabyte of events fills their send windows. */
+  async #pausedWatchers(connections: number): Promise<void> {
+    const put = () => this.#write(KV.Put.path, PutRequest.encode({ key: 'p', value: valueAt(0, 1_000_000) }));
+    const watch = WatchRequest.encode(makeWatchRequest(WatchKind.CREATE, WatchCreateRequest.make({ key: 'p' })));
+    const line = new FarLine(0);
+    await put();
+    await repeat(connections, 2, (): Promise<void> => {
+      const client = this.#connectOver(line);
+      void this.#counted(client.call(Watch.Watch.path, watch, { staysOpen: true }));
+      return this.#counted(client.call(KV.Range.path, RangeRequest.encode({ key: 'p' })));
+    });
+    line.isPaused = true;
+    await put();
+    await sleep(LINGER_MS);
+  }
+
   async #compact(): Promise<unknown> {
     const client = new KeelClient({ endpoints: this.#endpoint, requestTimeoutMs: HANG_MS });
     const { header } = await client.kv.get('none').finally(() => client.close());
@@ -286,7 +305,8 @@ class MixRun {
 
   /** Lists five large values of its own, and as many bytes of the mix's keys, unless the mix has deleted them. */
   async #listBeside(): Promise<void> {
-    const client = this.#connect('fast', false);
+    const { roundTripMs = 0 } = this.#mix;
+    const client = roundTripMs === 0 ? this.#connect('fast', false) : this.#connectOver(new FarLine(roundTripMs));
     const must = async (path: string, request: Buffer): Promise<void> => {
       const outcome = await client.call(path, request);
       if (outcome !== 'OK') throw new Error(`${path}: ${outcome}`);
@@ -316,6 +336,12 @@ class MixRun {
     const mayRead = (bytes: number): boolean => !mayFreeze || (this.#readBytes += bytes) < READ_BYTES_MAX;
     this.#clients.push(new PacedClient(this.#endpoint, { pace, mayRead }));
     return this.#clients.at(-1) as PacedClient;
+  }
+
+  #connectOver(line: FarLine): PacedClient {
+    const client = new PacedClient(this.#endpoint, { line });
+    this.#clients.push(client);
+    return client;
   }
 
   #key(i: number): string {

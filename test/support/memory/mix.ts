@@ -3,7 +3,7 @@ import fc from 'fast-check';
 
 /**
  * A slow client takes 64 KiB every 20 ms. A frozen one takes nothing, and keeps its call open. A stalled one does not even read its
- * socket, which costs the member's kernel memory. Only a real limit shows that, so `anyMix` draws no such client.
+ * socket, which costs the member's kernel memory. Only a real limit shows that, so `anyMix` draws no such reader.
  */
 export type Pace = 'fast' | 'slow' | 'frozen' | 'stalled';
 
@@ -26,6 +26,7 @@ export type Action = {
       readonly fragment: boolean;
       readonly fromStart: boolean;
     }
+  | { readonly kind: 'paused-watchers'; readonly connections: number }
   | { readonly kind: 'revoke' }
   | { readonly kind: 'compact' }
   | { readonly kind: 'snapshot'; readonly pace: Pace }
@@ -42,6 +43,8 @@ export interface Mix {
   readonly dataMiB: number;
   /** Whether the keys are on one lease, as many as it takes. */
   readonly isLeased: boolean;
+  /** Round trip of the healthy client that lists beside the mix. Default 0. */
+  readonly roundTripMs?: number;
   readonly actions: readonly Action[];
 }
 
@@ -64,6 +67,7 @@ const anyAction = fc.oneof(
   action(1, 'write-and-list', { calls, pace }),
   action(2, 'delete', { prevKv: flag, pace }),
   action(5, 'watches', { calls, pace, prevKv: flag, fragment: flag, fromStart: flag }),
+  action(1, 'paused-watchers', { connections: fc.constantFrom(10, 100) }),
   action(1, 'revoke'),
   action(1, 'compact'),
   action(1, 'snapshot', { pace }),
@@ -79,5 +83,6 @@ export const anyMix: fc.Arbitrary<Mix> = fc.noBias(
     dataMiB: fc.constantFrom(10, 60, 150),
     isLeased: flag,
     actions: fc.array(anyAction, { minLength: 1, maxLength: 8, size: 'max' }),
+    roundTripMs: fc.constantFrom(0, 0, 20, 80),
   }),
 );

@@ -31,7 +31,7 @@ export interface ClientOptions {
   readonly mayRead?: (bytes: number) => boolean;
   /** HTTP/2's window of each call. The default follows from the pace. */
   readonly windowBytes?: number;
-  readonly line?: SlowLine | undefined;
+  readonly line?: Pick<SlowLine, 'connect'> | undefined;
   /** Loopback address from which a connection without a line comes. */
   readonly from?: string | undefined;
 }
