@@ -341,7 +341,7 @@ describe("the client's auth token", () => {
     expect(network.calls[0]!.options.metadata).toBeNull();
     network.calls[0]!.ok(token('t1'));
     time.advance(0);
-    expect(network.calls.slice(1).map((c) => c.options.metadata)).toEqual([{ token: 't1' }, { token: 't1' }]);
+    expect(network.calls.slice(1).map((c) => c.options.metadata)).toMatchObject([{ token: 't1' }, { token: 't1' }]);
     for (const c of network.calls.slice(1)) c.ok(REPLY);
     time.advance(0);
     expect(results.length).toBe(2);
@@ -387,11 +387,11 @@ describe("the client's auth token", () => {
     logins()[0]!.ok(token('t1'));
     time.advance(5000);
     call('write');
-    expect([logins().length, network.calls.at(-1)!.options.metadata]).toEqual([2, { token: 't1' }]);
+    expect([logins().length, network.calls.at(-1)!.options.metadata]).toMatchObject([2, { token: 't1' }]);
     logins()[1]!.ok(token('t2'));
     time.advance(0);
     call('write');
-    expect(network.calls.at(-1)!.options.metadata).toEqual({ token: 't2' });
+    expect(network.calls.at(-1)!.options.metadata).toMatchObject({ token: 't2' });
   });
 
   it('that is refused again and again makes the call fail', () => {

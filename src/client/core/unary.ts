@@ -98,6 +98,16 @@ export class UnaryCall implements Call, ConnectionUser {
     return this.#attempt !== null || this.#options.repeat === 'read';
   }
 
+  /**
+   * A write that waits at a member without a leader cannot be repeated elsewhere. So in its first round of several endpoints,
+   * it asks such a member to refuse it.
+   */
+  #requiresLeader(at: Endpoint): boolean {
+    const { requireLeader, repeat, endpoint } = this.#options;
+    const hasChoice = endpoint === null && this.#link.endpoints.size > 1;
+    return requireLeader || (repeat === 'write' && hasChoice && this.#rounds === 0 && !this.#tried?.has(at));
+  }
+
   abort(status: Status): void {
     if (this.#finished) return;
     this.#finish(status, null);
@@ -149,7 +159,7 @@ export class UnaryCall implements Call, ConnectionUser {
       this.#request,
       {
         timeoutMs: Number.isFinite(remaining) ? remaining : 0,
-        metadata: this.#options.anonymous ? null : callMetadata(tokens, this.#options.requireLeader),
+        metadata: this.#options.anonymous ? null : callMetadata(tokens, this.#requiresLeader(endpoint)),
       },
       (status, reply) => {
         if (attempt === this.#attempt) return this.#answered(endpoint, status, reply);
