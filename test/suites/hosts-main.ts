@@ -4,6 +4,8 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, loadavg, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { StoreKind } from '../support/binaries.js';
+import { missingProgram } from '../support/binaries.js';
+import { buildGoClient } from '../support/go-client.js';
 import { FAULTS } from './hosts/faults.js';
 import type { Row } from './hosts/table.js';
 import { judge, table } from './hosts/table.js';
@@ -54,7 +56,8 @@ async function main(): Promise<number> {
     process.stderr.write(`test:hosts: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
-  const reason = hostsMissing();
+  const usesGo = options.names.some((name) => FAULTS[name]!.usesGo);
+  const reason = hostsMissing() ?? (usesGo && missingProgram('go'));
   if (reason) {
     process.stderr.write(`test:hosts: ${reason}\n`);
     return 2;
@@ -68,6 +71,7 @@ async function main(): Promise<number> {
   const removeAll = () => remove(top);
   process.once('exit', removeAll);
   compileTools(top);
+  const goClient = usesGo ? await buildGoClient(join(top, 'go')) : '';
 
   const began = performance.now();
   const rows: Row[] = [];
@@ -82,7 +86,7 @@ async function main(): Promise<number> {
         const dir = join(top, `${name}-${kind}-${i}`);
         dirs.push(dir);
         try {
-          const rounds = await runTrial({ fault: name, kind, dir, tools: top, joinMegabytes: size });
+          const rounds = await runTrial({ fault: name, kind, dir, tools: top, goClient, joinMegabytes: size });
           row[kind].push(...rounds);
           if (kind === 'etcd' && rounds.some(({ pauseMs, levelMs = 0 }) => !Number.isFinite(pauseMs + levelMs))) {
             failures.push(`${name}: etcd did not recover either, so its metrics are no measure`);

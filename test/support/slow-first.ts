@@ -9,6 +9,7 @@ const SLOWEST = [
   'sim/whole',
   'kube/node/process/network/pod-network',
   'e2e/backup',
+  'e2e/cut-off',
   'e2e/failpoints.long',
   'interop/mixed',
   'interop/workloads',

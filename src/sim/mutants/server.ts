@@ -1,6 +1,8 @@
 import type { Mutant } from './mutant.js';
 import { focus, keepsShortLog } from './mutant.js';
 
+const CUT_OFF = focus(['isolate'], { others: { failover: 2 }, loadMs: 20_000, opsPerSecond: 10 });
+
 export const SERVER_MUTANTS: readonly Mutant[] = [
   {
     name: 'server-late-read-index',
@@ -8,6 +10,30 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     breaks: 'a late answer to a read index confirms reads that came after it',
     settings: focus(['clog'], { others: { verifiers: 2 }, clients: 12 }),
     edits: [{ file: 'store/server/replication/read-index.js', from: '&& round.ctx <= ctx', to: '' }],
+  },
+  {
+    name: 'server-sent-away-and-proposed',
+    breaks: 'a member that is cut off proposes a write, and also tells its client to repeat it elsewhere',
+    settings: CUT_OFF,
+    edits: [
+      {
+        file: 'store/rpc/interceptors/failover/failover.js',
+        from: 'return call.refuse(RPC_STATUS.sentAway);',
+        to: '{ run(); return call.refuse(RPC_STATUS.sentAway); }',
+      },
+    ],
+  },
+  {
+    name: 'server-held-call-sent-away',
+    breaks: 'a write that was held until a leader appeared is proposed, and also sent away',
+    settings: CUT_OFF,
+    edits: [
+      {
+        file: 'store/rpc/interceptors/failover/held-calls.js',
+        from: 'else held.run();',
+        to: 'else { held.run(); held.call.refuse(RPC_STATUS.sentAway); }',
+      },
+    ],
   },
   {
     name: 'server-divergence-ignored',

@@ -4,6 +4,7 @@ import { bulkWriters } from './bulk-writer.js';
 import { caretakers } from './caretaker.js';
 import { coreClients } from './core-client.js';
 import { lockers } from './core-lock.js';
+import { failoverClients } from './failover-client.js';
 import { listers } from './lister.js';
 import { maintainers } from './maintainer.js';
 import { operators } from './operator.js';
@@ -28,6 +29,7 @@ export const CLIENT_KINDS: readonly ClientKind[] = [
   slowReaders,
   renewers,
   listers,
+  failoverClients,
 ];
 
 /** Draws the number of clients of each kind. */

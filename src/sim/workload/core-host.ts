@@ -94,7 +94,7 @@ export class CoreHost {
   }
 }
 
-function addressOf(node: SimNode): string {
+export function addressOf(node: SimNode): string {
   return `${node.name}:2379`;
 }
 

@@ -188,6 +188,7 @@ class Running implements RunningMember {
     this.#router = new Router(member, env, {
       watchProgressMs: options.watchProgressNotifyMs ?? moved.watchProgressNotifyMs,
       recheckWatches: options.authRecheckWatches ?? moved.authRecheckWatches,
+      clientFailover: member.config.clientFailover ?? true,
       configuredLimits,
       timeCalls: options.extensiveMetrics ?? false,
       ...(options.reflection === false ? {} : { reflection: loadSchema }),

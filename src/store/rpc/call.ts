@@ -159,6 +159,8 @@ function tokenOf(call: { metadata(name: string): string | undefined }): string |
 
 /** Events of a stream call, for its service. Each message follows a call of `read`. */
 export interface StreamHandlers {
+  /** Whether the client could continue on a new stream without a loss. */
+  readonly isResumable?: boolean;
   onMessage(message: Buffer): void;
   /** The client has closed its side of the stream. */
   onHalfClose(): void;

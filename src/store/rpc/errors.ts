@@ -168,6 +168,8 @@ export const CHECK_STATUS: Readonly<Record<CheckRefusal, Status>> = {
 export const RPC_STATUS = {
   invalidClientApiVersion: etcd(Code.INVALID_ARGUMENT, 'invalid client api version'),
   watchCanceled: etcd(Code.CANCELLED, 'watch canceled'),
+  /** After exactly this text, Go's client repeats even a write (`isSafeRetryMutableRPC` in etcd's client/v3/retry.go). */
+  sentAway: { code: Code.UNAVAILABLE, message: 'there is no connection available' },
   unknownHealthService: { code: Code.NOT_FOUND, message: 'unknown service' },
 } as const;
 

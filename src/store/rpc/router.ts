@@ -13,6 +13,7 @@ import { Audit } from './interceptors/audit/audit.js';
 import { AuditedCall } from './interceptors/audit/audited-call.js';
 import { CallMetrics, ClientVersions } from './interceptors/call-metrics.js';
 import { CutOffs } from './interceptors/cut-offs.js';
+import { Failover } from './interceptors/failover/failover.js';
 import { LeaderCheck } from './interceptors/leader-check.js';
 import { Limiter } from './interceptors/limits/limiter.js';
 import type { SlowCalls } from './interceptors/slow-calls.js';
@@ -40,6 +41,8 @@ export interface RouterOptions {
   readonly watchProgressMs: number;
   /** --auth-recheck-watches; default false */
   readonly recheckWatches?: boolean;
+  /** --client-failover; default true */
+  readonly clientFailover?: boolean;
   /** --client-limits; default none */
   readonly configuredLimits?: readonly LimitRule[];
   /** Receives the lines of the audit log; default none */
@@ -62,7 +65,7 @@ const PROGRESS_MS_MIN = 100;
 
 /**
  * Finds the route of a call by its path, and checks the call before its handler runs, in the order of etcd's interceptors:
- * decoding, learner, client-api-version, leader. The limits on its client come last.
+ * decoding, learner, client-api-version, leader. A member that is cut off may then send the call away. The limits on its client come last.
  */
 export class Router implements StreamContext {
   readonly #member: MemberApi;
@@ -77,6 +80,7 @@ export class Router implements StreamContext {
   readonly #streams = new CallTable<{ readonly call: StreamCall; readonly trace: StreamTrace }>();
   #lastStream = 0;
   readonly #leaderCheck: LeaderCheck;
+  readonly #failover: Failover | null;
   readonly defer = (fn: () => void): void => this.#env.timers.defer(fn);
   readonly responseEnv: ResponseEnv;
   readonly limiter: Limiter;
@@ -98,8 +102,9 @@ export class Router implements StreamContext {
     this.#audit = auditSink === undefined ? null : new Audit(member, env.clock, auditSink);
     this.#traffic = new Traffic(env.clock, () => member.members().length);
     member.traffic.report = (sort) => this.#trafficReport(sort);
-    const limitsEnv = { clock: env.clock, timers: env.timers, log: this.responseEnv.log };
-    this.limiter = new Limiter(member, limitsEnv, options.configuredLimits ?? []);
+    const partsEnv = { clock: env.clock, timers: env.timers, log: this.responseEnv.log };
+    this.#failover = options.clientFailover === false ? null : new Failover(member, partsEnv);
+    this.limiter = new Limiter(member, partsEnv, options.configuredLimits ?? []);
     this.limiter.table.onChanged = () => this.#limitsChanged();
     member.traffic.limit = (request) => changeLimits(this.limiter.table, request);
     const built = [
@@ -163,12 +168,28 @@ export class Router implements StreamContext {
         learner === true || (learner !== false && learner(request)),
       );
       if (refused !== null) call.refuse(refused);
-      else if (this.limiter.limitCount === 0) route.run(this.#member, request, call);
+      else if (this.#failover?.isCutOff) this.#runOrSendAway(this.#failover, route, request, call);
+      else this.#run(route, request, call);
+    } catch (err) {
+      this.#refuseFor(err as Error, call);
+    }
+  }
+
+  #runOrSendAway(failover: Failover, route: UnaryRoute, request: never, call: UnaryCall): void {
+    failover.admitUnary(route.rpc, request, call, () => this.#run(route, request, call));
+  }
+
+  #run(route: UnaryRoute, request: never, call: UnaryCall): void {
+    try {
+      if (this.limiter.limitCount === 0) route.run(this.#member, request, call);
       else this.#runWithinLimits(route, request, call);
     } catch (err) {
-      if (err instanceof WireError) call.refuse(undecodable(err.message));
-      else call.refuse(this.failed(err as Error, call.remote));
+      this.#refuseFor(err as Error, call);
     }
+  }
+
+  #refuseFor(err: Error, call: UnaryCall): void {
+    call.refuse(err instanceof WireError ? undecodable(err.message) : this.failed(err, call.remote));
   }
 
   #runWithinLimits(route: UnaryRoute, request: never, call: UnaryCall): void {
@@ -184,9 +205,13 @@ export class Router implements StreamContext {
       const refused = this.#stopped
         ? SERVER_STATUS.ERR_STOPPED
         : this.#refusal(call, this.clientVersions.stream, route.learner);
+      const admit = (): void => {
+        if (this.limiter.limitCount === 0) this.#open(route, call, trace);
+        else this.limiter.admitStream(route, call, () => this.#open(route, call, trace));
+      };
       if (refused !== null) call.end(refused);
-      else if (this.limiter.limitCount === 0) this.#open(route, call, trace);
-      else this.limiter.admitStream(route, call, () => this.#open(route, call, trace));
+      else if (this.#failover?.isCutOff) this.#failover.admitStream(route.rpc, call, admit);
+      else admit();
     } catch (err) {
       call.end(this.failed(err as Error, call.remote));
     }
@@ -202,7 +227,9 @@ export class Router implements StreamContext {
     call.onOver = () => {
       this.#streams.delete(id);
       this.#leaderCheck.delete(call);
+      this.#failover?.closed(call);
     };
+    this.#failover?.opened(route.rpc, call);
     if (isStreaming(route.rpc) && call.metadata('hasleader') === 'true') this.#leaderCheck.add(call);
     if (route.access !== 'root') return call.read();
     this.#member.guard.asRoot(call, { fail: (err) => call.end(statusOf(err)) }, () => call.read());
@@ -258,6 +285,7 @@ export class Router implements StreamContext {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#leaderCheck.stop();
+    this.#failover?.stop();
     this.limiter.stop();
     for (const { call } of [...this.#streams.values()]) call.end(SERVER_STATUS.ERR_STOPPED);
     this.#streams.clear();

@@ -19,6 +19,8 @@ export interface MemberApi {
   readonly revision: number;
   readonly raftTerm: number;
   readonly hasLeader: boolean;
+  /** Time for which this member has known no leader; 0 while it knows one. */
+  readonly leaderlessMs: number;
   readonly isLearner: boolean;
 
   /**

@@ -59,6 +59,8 @@ export interface MemberConfig {
   readonly maxLearners: number;
   /** The leader promotes learners that have caught up; default false */
   readonly autoPromote: boolean;
+  /** While this member is cut off, it sends Go's clients to their other endpoints; default true */
+  readonly clientFailover?: boolean;
   /** A member that has lost its data directory gets a new id from the leader (start/decide-rejoin.ts); default false */
   readonly autoRejoin?: boolean;
   /** File with the list that the members follow. It replaces `initialCluster`, and implies `autoRejoin`; default '': none */
@@ -252,6 +254,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     strictReconfigCheck: true,
     maxLearners: 1,
     autoPromote: false,
+    clientFailover: true,
     autoRejoin: false,
     membersFile: '',
     backupUrl: '',

@@ -1,4 +1,5 @@
 import { sleep } from '../../support/member-process.js';
+import { cutOffUnderGoClient } from './go-calls.js';
 import type { Load } from './load.js';
 import { fill } from './load.js';
 import type { Member } from './member.js';
@@ -19,6 +20,8 @@ export interface Scene {
   readonly newcomer: Member;
   readonly load: Load;
   readonly joinMegabytes: number;
+  /** Program of a `GoClient`, for a fault with `usesGo`. */
+  readonly goClient: string;
   /** @returns ms until the member has caught up; Infinity after the limit */
   level(member: Member, limitMs?: number): Promise<number>;
 }
@@ -34,12 +37,13 @@ export interface Fault {
   readonly syncMs?: number;
   /** Peer URLs have names in place of addresses. */
   readonly usesNames?: boolean;
+  readonly usesGo?: boolean;
   /** Default 50. */
   readonly writesPerSecond?: number;
   /** Runs before the load starts. */
   prepare?(scene: Scene): Promise<void>;
   /** Causes the fault and ends it. */
-  run(scene: Scene): Promise<Pick<Round, 'levelMs' | 'startMs' | 'snapshots' | 'readMs'>>;
+  run(scene: Scene): Promise<Partial<Round>>;
 }
 
 /** Longest wait for something that takes seconds when all is well. */
@@ -127,6 +131,11 @@ export const FAULTS: Record<string, Fault> = {
       await network.plug(follower.host);
       return { levelMs: await level(follower) };
     },
+  },
+  'follower-cut': {
+    title: 'a follower is cut off from its peers, but not from a Go client with nine watches',
+    usesGo: true,
+    run: cutOffUnderGoClient,
   },
   'leader-vanishes-in-snapshot': {
     title: "the leader's host vanishes while it sends a snapshot",

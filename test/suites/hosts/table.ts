@@ -59,6 +59,8 @@ export function judge({ name, elects, keel, etcd }: Row): Verdict {
   }
   if (sum(keel, 'writesLost') > 0) verdict.problems.push(`${sum(keel, 'writesLost')} acknowledged writes lost`);
   if (sum(keel, 'leasesLost') > sum(etcd, 'leasesLost')) verdict.problems.push('leases lost');
+  if (sum(keel, 'failedCalls') > 0) verdict.problems.push('calls failed');
+  if (sum(keel, 'silentWatches') > 0) verdict.problems.push('watches went silent');
   if (name === 'join' && most(keel, 'snapshots') > 1) verdict.problems.push('more than one snapshot');
   return verdict;
 }
@@ -78,6 +80,8 @@ function cells(row: Row): string[] {
   const also = [
     has('startMs') && `start of the process: ${time('startMs')} s`,
     most([...keel, ...etcd], 'snapshots') > 0 && `snapshots: ${both((rounds) => most(rounds, 'snapshots'))}`,
+    has('calls') && `failed calls: ${both((rounds) => `${sum(rounds, 'failedCalls')} of ${sum(rounds, 'calls')}`)}`,
+    has('silentWatches') && `silent watches: ${both((rounds) => sum(rounds, 'silentWatches'))}`,
     has('readMs') && `read at a follower: ${time('readMs')} s`,
   ];
   const { problems, doubts } = judge(row);

@@ -51,6 +51,7 @@ async function runRound(round: number): Promise<Round> {
   const load = new Load(sound, round);
   const scene: Scene = {
     ...{ network, leader, follower, sound, newcomer: members[3]!, load, joinMegabytes: trial.joinMegabytes },
+    goClient: trial.goClient,
     level: (member, limitMs) => level(member, sound, limitMs),
   };
   await fault.prepare?.(scene);

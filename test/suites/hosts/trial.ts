@@ -15,6 +15,7 @@ export interface Trial {
   readonly dir: string;
   /** Folder with the compiled disk.c and line.c. */
   readonly tools: string;
+  readonly goClient: string;
   readonly joinMegabytes: number;
 }
 
@@ -27,6 +28,10 @@ export interface Round {
   /** Median of linearizable reads at the followers. */
   readMs?: number;
   snapshots?: number;
+  /** Calls of a Go client with all endpoints, those of them that failed, and its watches that got no event. */
+  calls?: number;
+  failedCalls?: number;
+  silentWatches?: number;
   renewals: number;
   failedRenewals: number;
   leasesLost: number;

@@ -189,6 +189,12 @@ export const OWN = group('Keel', [
     'End an open watch when its user loses read permission for its range.',
   ],
   [
+    'client-failover',
+    'bool',
+    { config: 'clientFailover' },
+    "Send etcd's Go clients to their other endpoints while this member is cut off from the leader.",
+  ],
+  [
     'client-limits',
     'string',
     '',

@@ -68,11 +68,13 @@ export class Delivery {
       const event = change.event(watcher.prevKv);
       events[length++] = event;
       bytes += event.length;
+      watcher.resumeRev = change.main + 1;
     }
     if (length < events.length) events.length = length;
     watcher.next = Math.max(watcher.next, upTo + 1);
     const count = large?.count ?? events.length;
     if (count === 0) return;
+    if (large !== undefined) watcher.resumeRev = upTo + 1;
     watcher.idle = false;
     this.eventsSent += count;
     const needsFragments = watcher.fragment && bytes + ENVELOPE_BYTES >= this.#fragmentBytes;

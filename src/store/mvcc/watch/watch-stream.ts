@@ -47,6 +47,14 @@ export class WatchStream implements WatcherStream {
     return this.watchers.size;
   }
 
+  /** Whether a client that created these watchers again would find none of their revisions compacted. */
+  get isResumable(): boolean {
+    const { compactRev } = this.#hub.space;
+    return [...this.watchers.values()].every(
+      ({ state, resumeRev }) => state === 'cancelled' || resumeRev >= compactRev,
+    );
+  }
+
   /** Lists the open watchers, each with the number of revisions by which it is behind. */
   *open(): Generator<{ readonly key: string; readonly backlog: number }> {
     const { currentRev } = this.#hub.space;
@@ -98,6 +106,7 @@ export class WatchStream implements WatcherStream {
   sendProgress(): void {
     if (this.watchers.size === 0) return;
     for (const watcher of this.watchers.values()) if (!this.#isCurrent(watcher)) return;
+    for (const watcher of this.watchers.values()) watcher.resumeRev = this.#hub.revision;
     this.send(progressPart(-1, this.#hub.revision));
   }
 
@@ -128,7 +137,9 @@ export class WatchStream implements WatcherStream {
       if (!watcher.progressNotify) continue;
       const due = watcher.idle && !this.full && this.#isCurrent(watcher);
       watcher.idle = true;
-      if (due && !this.closed) this.send(progressPart(watcher.id, this.#hub.revision));
+      if (!due || this.closed) continue;
+      watcher.resumeRev = this.#hub.revision;
+      this.send(progressPart(watcher.id, this.#hub.revision));
     }
   }
 

@@ -42,6 +42,8 @@ export class Watcher {
   state: WatcherState = 'behind';
   /** No event below this revision is still to be sent. */
   next: number;
+  /** Earliest revision from which the client would resume. It knows only what it was sent, so a quiet watcher's is far below `next`. */
+  resumeRev: number;
   /** The last compaction that this watcher was not kept through. It starts as the last compaction before the watcher was created. */
   compactRev: number;
   /** Nothing was sent since the last progress tick. */
@@ -65,6 +67,7 @@ export class Watcher {
     this.fragment = req.fragment;
     // Start 0 means from the next revision on. Any other start up to the current revision replays (W3).
     this.next = req.startRevision === 0 ? store.currentRev + 1 : req.startRevision;
+    this.resumeRev = req.startRevision === 0 ? store.currentRev : req.startRevision;
     this.compactRev = store.compactRev;
   }
 

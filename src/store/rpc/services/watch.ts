@@ -43,6 +43,11 @@ class WatchCall implements StreamHandlers {
     this.#permits = context.recheckWatches ? new WatchPermits(member.guard, this.#watchers) : null;
   }
 
+  get isResumable(): boolean {
+    // A full stream may be in the middle of a message or of its fragments.
+    return !this.#sender.isFull && this.#watchers.isResumable;
+  }
+
   onMessage(message: Buffer): void {
     try {
       const request = decodeWatchRequest(message);

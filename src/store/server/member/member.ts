@@ -161,6 +161,10 @@ export class Member implements MemberApi, MemberEvents {
     return this.inside.raft.term;
   }
 
+  get leaderlessMs(): number {
+    return this.inside.leadership.leaderlessMs;
+  }
+
   get hasLeader(): boolean {
     return this.inside.raft.leader !== 0n;
   }

@@ -22,11 +22,18 @@ export class Leadership {
   ticker: { hurry(): void } | null = null;
   readonly #parts: LeadershipParts;
   #leader = 0n;
+  /** When `#leader` last changed; ms, monotonic. */
+  #changedAt: number;
   /** Term in which this member leads; 0 if it does not. */
   #term = 0;
 
   constructor(parts: LeadershipParts) {
     this.#parts = parts;
+    this.#changedAt = parts.clock.now();
+  }
+
+  get leaderlessMs(): number {
+    return this.#leader === 0n ? this.#parts.clock.now() - this.#changedAt : 0;
   }
 
   changed({ role, leader }: SoftState): void {
@@ -44,8 +51,9 @@ export class Leadership {
     if (leader === this.#leader) return;
     log.info('leader changed', { from: hex(this.#leader), to: hex(leader), term: raft.term });
     this.#leader = leader;
-    if (leader === 0n) return;
     const now = clock.now();
+    this.#changedAt = now;
+    if (leader === 0n) return;
     proposer.leaderChanged(now);
     reads.leaderChanged(now);
     calls.leaderChanged();

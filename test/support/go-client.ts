@@ -1,0 +1,62 @@
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+import { REPO_ROOT } from './binaries.js';
+import { until } from './until.js';
+
+export interface GoCommand {
+  readonly op: 'put' | 'get' | 'serializable' | 'members' | 'renew' | 'session' | 'watch';
+  readonly key?: string;
+  readonly value?: string;
+  /** Default: no deadline. */
+  readonly timeoutMs?: number;
+  readonly requireLeader?: boolean;
+}
+
+/** Builds the program in a folder. @returns its path */
+export async function buildGoClient(folder: string): Promise<string> {
+  cpSync(join(REPO_ROOT, 'test', 'testdata', 'go-client'), folder, { recursive: true });
+  await promisify(execFile)('go', ['build', '-mod=mod', '-buildvcs=false', '-o', 'client'], { cwd: folder });
+  return join(folder, 'client');
+}
+
+/** A process with etcd's Go client. */
+export class GoClient {
+  /** Lines of the client's own log. */
+  readonly log: string[] = [];
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #results: string[][] = [];
+
+  constructor(program: string, endpoints: readonly string[], { user = '', password = '' } = {}) {
+    this.#child = spawn(program, [endpoints.join(), user, password]);
+    createInterface(this.#child.stderr).on('line', (line) => this.log.push(line));
+    createInterface(this.#child.stdout).on('line', (line) => {
+      const [id, result] = JSON.parse(line) as [number, string];
+      this.#results[id]?.push(result);
+    });
+  }
+
+  /**
+   * Waits for the first result of a command. A watch or a session begins with `created`, and each command ends with `ok` or its error.
+   * @returns the results, to which later ones are added
+   */
+  async run(command: GoCommand): Promise<string[]> {
+    const results: string[] = [];
+    const line = JSON.stringify({ id: this.#results.push(results) - 1, ...command });
+    this.#child.stdin.write(`${line}\n`);
+    await until(() => results.length > 0, line);
+    return results;
+  }
+
+  /** Makes some linearizable reads, during which the client connects to all its endpoints. */
+  async connected(): Promise<void> {
+    for (let i = 0; i < 5; i++) await this.run({ op: 'get', key: 'k' });
+  }
+
+  close(): void {
+    this.#child.kill('SIGKILL');
+  }
+}

@@ -1,0 +1,95 @@
+// etcd's Go client with its default options, under the control of a test (test/support/go-client.ts).
+// Arguments: the endpoints, a user and a password. Each line of the input is a command, and each line of the output is a result.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+)
+
+type command struct {
+	ID, TimeoutMs  int
+	Op, Key, Value string
+	RequireLeader  bool
+}
+
+func (c command) report(result any) {
+	line, _ := json.Marshal([]any{c.ID, fmt.Sprint(result)})
+	fmt.Println(string(line))
+}
+
+func (c command) run(client *clientv3.Client) (err error) {
+	ctx := context.Background()
+	if c.TimeoutMs > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Duration(c.TimeoutMs)*time.Millisecond)
+		defer cancel()
+	}
+	if c.RequireLeader {
+		ctx = clientv3.WithRequireLeader(ctx)
+	}
+	switch c.Op {
+	case "put":
+		_, err = client.Put(ctx, c.Key, c.Value)
+	case "get":
+		_, err = client.Get(ctx, c.Key)
+	case "serializable":
+		_, err = client.Get(ctx, c.Key, clientv3.WithSerializable())
+	case "members":
+		_, err = client.MemberList(ctx, clientv3.WithSerializable())
+	case "renew":
+		var lease *clientv3.LeaseGrantResponse
+		if lease, err = client.Grant(ctx, 600); err == nil {
+			_, err = client.KeepAliveOnce(ctx, lease.ID)
+		}
+	case "session":
+		var session *concurrency.Session
+		if session, err = concurrency.NewSession(client); err == nil {
+			// The client gives a lease up after 5 s unless its first renewal is answered.
+			renewals, _ := client.KeepAlive(ctx, session.Lease())
+			<-renewals
+			c.report("created")
+			<-session.Done()
+		}
+	case "watch":
+		// A watcher of its own has its own stream, which goes to the next endpoint.
+		for response := range clientv3.NewWatcher(client).Watch(ctx, c.Key, clientv3.WithCreatedNotify()) {
+			if err = response.Err(); response.Created {
+				c.report("created")
+			} else if response.IsProgressNotify() {
+				c.report("progress")
+			}
+			for _, event := range response.Events {
+				c.report(string(event.Kv.Value))
+			}
+		}
+	}
+	return err
+}
+
+func main() {
+	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), Username: os.Args[2], Password: os.Args[3]})
+	if err != nil {
+		panic(err)
+	}
+	for input := json.NewDecoder(os.Stdin); ; {
+		var c command
+		if input.Decode(&c) != nil {
+			return
+		}
+		go func() {
+			if err := c.run(client); err != nil {
+				c.report(err)
+			} else {
+				c.report("ok")
+			}
+		}()
+	}
+}
