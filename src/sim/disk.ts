@@ -214,6 +214,16 @@ export class SimDisk implements Disk, FileDisk {
     return inode.read(offset, length);
   }
 
+  reread(path: string, length: number, cb: (result: Buffer | Error) => void): void {
+    let result: Buffer | Error;
+    try {
+      result = this.read(path, 0, length);
+    } catch (err) {
+      result = err as Error;
+    }
+    cb(result);
+  }
+
   rename(from: string, to: string): void {
     const [fromDir, fromName] = this.#place(from, 'rename');
     const [toDir, toName] = this.#place(to, 'rename');

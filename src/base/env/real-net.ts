@@ -4,6 +4,7 @@ import { trustIn } from '../pki/authorities.js';
 import { connectTls } from '../pki/x509/connect.js';
 import { isEveryAddress, remoteOf } from '../util/addresses.js';
 import type { Conn, IoError, Net, NetListener } from '../util/env.js';
+import { DeferredConn } from './deferred-conn.js';
 import type { TlsDialer, TlsServer } from './tls/index.js';
 import { tlsErrorText } from './tls/index.js';
 
@@ -101,8 +102,9 @@ export class RealNet implements Net {
     const { host = 'localhost', port } = splitAddress(isSecure ? address.slice(OVER_TLS.length) : address);
     const to = { host, port, lookup: this.#names.forSockets, autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_MS };
     if (!isSecure) return new TcpConn(net.connect({ ...to, noDelay: true }), 'connect');
-    const socket = this.#dialer?.connect(to) ?? connectTls(to, trustIn(undefined));
-    return new TcpConn(socket, 'secureConnect');
+    const dialer = this.#dialer;
+    if (dialer === null) return new TcpConn(connectTls(to, trustIn(undefined)), 'secureConnect');
+    return new DeferredConn(dialer.refresh(), () => new TcpConn(dialer.connect(to), 'secureConnect'));
   }
 }
 
@@ -148,11 +150,7 @@ class Reservation implements NetListener {
     this.#accept = accept;
     if (server !== null) {
       server.onSecure = accept;
-      this.#accept = (socket) => {
-        // The socket may fail before TLS handles its errors.
-        socket.on('error', () => {});
-        server.accept(socket);
-      };
+      this.#accept = (socket) => server.accept(socket);
     }
     for (const socket of this.#held.splice(0)) if (!socket.destroyed) this.#accept(socket);
   }

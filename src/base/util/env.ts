@@ -71,6 +71,8 @@ export interface Disk {
   isDirectory(path: string): boolean;
   /** Reads at most `length` bytes from `offset`; fewer at the end of the file. May miss queued writes. */
   read(path: string, offset: number, length: number): Buffer;
+  /** Reads the start of an operator's file off the main thread. If its mount hangs, only this call waits. `cb` may be called at once. */
+  reread(path: string, length: number, cb: (result: Buffer | Error) => void): void;
   rename(from: string, to: string): void;
   unlink(path: string): void;
   /**

@@ -21,7 +21,7 @@ export interface SiteOptions {
   /** Call counters for /metrics. */
   readonly rpcs?: RpcCounts;
   /** Certificates in use, for /metrics. */
-  readonly certificates?: () => readonly Expiry[];
+  readonly certificates?: () => Promise<readonly Expiry[]>;
   /** Counters of the audit log, for /metrics; null or absent: there is no audit log. */
   readonly audit?: AuditCounts | null;
   /** --enable-grpc-gateway; null or absent: no /v3/. */

@@ -215,7 +215,7 @@ describe('TLS versions and cipher suites', () => {
   });
 });
 
-test('a watched value is reloaded when its files change, and kept while they are invalid', () => {
+test('a watched value is reloaded when its files change, and kept while they are invalid', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-watched-'));
   const path = join(dir, 'a');
   writeFileSync(path, '1');
@@ -223,18 +223,19 @@ test('a watched value is reloaded when its files change, and kept while they are
   let loads = 0;
   const watched = new Watched(
     [path, ''],
-    () => {
+    (source) => {
       loads++;
-      return JSON.parse(readFileSync(path, 'utf8')) as number;
+      return JSON.parse(String(source(path))) as number;
     },
     (err) => failed.push(err.name),
   );
-  expect([watched.get(), watched.get(), loads]).toEqual([1, 1, 1]);
+  const current = () => watched.refresh().then(() => watched.get());
+  expect([await current(), await current(), loads]).toEqual([1, 1, 1]);
   writeFileSync(path, '[');
-  expect([watched.get(), watched.get(), loads, failed]).toEqual([1, 1, 2, ['SyntaxError']]);
+  expect([await current(), await current(), loads, failed]).toEqual([1, 1, 2, ['SyntaxError']]);
   rmSync(path);
-  expect(watched.get()).toBe(1);
+  expect(await current()).toBe(1);
   writeFileSync(path, '22');
-  expect(watched.get()).toBe(22);
+  expect(await current()).toBe(22);
   rmSync(dir, { recursive: true });
 });

@@ -3,6 +3,7 @@ import { hostname, uptime } from 'node:os';
 import { dirname } from 'node:path';
 import type { BulkFile, Disk, DiskFile, FileIdentity, IoCallback, LockMode, Unlock } from '../../util/env.js';
 import { fileNames } from '../../util/file-names.js';
+import { bytesOf, fileReader } from '../reread/file-reader.js';
 import { RealBulkFile } from './bulk-file.js';
 import { DiskQueue } from './disk-queue.js';
 import { lockFile } from './file-lock.js';
@@ -119,6 +120,13 @@ export class RealDisk implements Disk {
     while (!fs.existsSync(at) && dirname(at) !== at) at = dirname(at);
     const stat = fs.statfsSync(at);
     return stat.bavail * stat.bsize;
+  }
+
+  reread(path: string, length: number, cb: (result: Buffer | Error) => void): void {
+    fileReader
+      .read({ paths: [path], bytesMax: length })
+      .then((response) => bytesOf(response, path))
+      .then(cb, cb);
   }
 
   lock(path: string, mode: LockMode): Unlock | null {

@@ -2,6 +2,7 @@ import type { ConnectionOptions, SecureContextOptions, TLSSocket } from 'node:tl
 import { connectTls } from '../../pki/x509/connect.js';
 import type { Logger } from '../../util/log.js';
 import { checkAllowed } from './check.js';
+import type { FileSource } from './files.js';
 import { readAuthorities, readPair } from './files.js';
 import { RevokedList } from './revoked-list.js';
 import type { TlsSettings } from './settings.js';
@@ -25,14 +26,17 @@ export class TlsDialer {
   constructor(settings: TlsSettings, log: Logger) {
     checkSettings(settings);
     this.#settings = settings;
-    this.#revoked = new RevokedList(settings.crlFile);
+    const warn = (err: Error): void =>
+      log.warn('failed to reload TLS files; the previous ones stay in use', { error: err.message });
+    this.#revoked = new RevokedList(settings.crlFile, warn);
     const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = settings;
     const files = [certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile];
-    this.#options = new Watched(
-      files,
-      () => dialOptions(settings),
-      (err) => log.warn('failed to reload TLS files; the previous ones stay in use', { error: err.message }),
-    );
+    this.#options = new Watched(files, (source) => dialOptions(settings, source), warn);
+  }
+
+  /** Looks for replaced files. Call it before each `connect`. */
+  async refresh(): Promise<void> {
+    await Promise.all([this.#options.refresh(), this.#revoked.refresh()]);
   }
 
   connect(to: ConnectionOptions & { host: string }): TLSSocket {
@@ -49,13 +53,13 @@ export class TlsDialer {
 
 type DialOptions = SecureContextOptions & { ca?: Buffer };
 
-function dialOptions(settings: TlsSettings): DialOptions {
+function dialOptions(settings: TlsSettings, source: FileSource): DialOptions {
   const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile, ciphers, minVersion, maxVersion } = settings;
   return {
     minVersion,
     maxVersion,
-    ...(clientCertFile === '' ? readPair(certFile, keyFile) : readPair(clientCertFile, clientKeyFile)),
-    ...readAuthorities(trustedCaFile),
+    ...(clientCertFile === '' ? readPair(certFile, keyFile, source) : readPair(clientCertFile, clientKeyFile, source)),
+    ...readAuthorities(trustedCaFile, source),
     ...(ciphers === '' ? {} : { ciphers }),
   };
 }

@@ -1,5 +1,6 @@
 import { Certificate } from '../../pki/x509/parse.js';
 import type { Logger } from '../../util/log.js';
+import type { FileSource } from './files.js';
 import { read } from './files.js';
 import { Watched } from './watched.js';
 
@@ -38,7 +39,7 @@ export class CertificateExpiries {
           path,
           new Watched(
             [path],
-            () => expiriesIn(path),
+            (source) => expiriesIn(path, source),
             () => {},
           ),
         );
@@ -47,11 +48,16 @@ export class CertificateExpiries {
       }
     }
     if (this.#files.size === 0) return;
-    this.#timer ??= setInterval(() => this.#warn(), HOUR_MS).unref();
+    this.#timer ??= setInterval(() => void this.list().then(() => this.#warn()), HOUR_MS).unref();
     this.#warn();
   }
 
-  list(): Expiry[] {
+  async list(): Promise<Expiry[]> {
+    await Promise.all([...this.#files.values()].map((file) => file.refresh()));
+    return this.#known();
+  }
+
+  #known(): Expiry[] {
     return [...this.#files.values()].flatMap((file) => file.get());
   }
 
@@ -61,7 +67,7 @@ export class CertificateExpiries {
 
   #warn(): void {
     const now = Date.now();
-    for (const expiry of this.list()) {
+    for (const expiry of this.#known()) {
       const leftMs = expiry.notAfter - now;
       if (leftMs > WARNING_MS || now - (this.#warnedAt.get(expiry) ?? 0) < DAY_MS) continue;
       this.#warnedAt.set(expiry, now);
@@ -77,10 +83,10 @@ export class CertificateExpiries {
 }
 
 /** @throws Error if the file has no certificate, as while it is being overwritten */
-function expiriesIn(file: string): Expiry[] {
+function expiriesIn(file: string, source: FileSource): Expiry[] {
   // The keys are the labels of the metric, which must not occur twice.
   const found = new Map<string, Expiry>();
-  for (const [, base64] of String(read(file)).matchAll(PEM)) {
+  for (const [, base64] of String(read(file, source)).matchAll(PEM)) {
     try {
       const { commonName, serial, notAfter } = new Certificate(Buffer.from(base64!, 'base64'));
       const expiry = { file, commonName, serial: serial.toString('hex').replace(/^00(?=.)/, ''), notAfter };

@@ -1,14 +1,18 @@
 import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import { createSecureContext } from 'node:tls';
-import { readPem } from '../../util/text-file.js';
+import { utf8Of } from '../../util/text-file.js';
 import { tlsErrorText } from './error-texts.js';
 import { TlsError } from './settings.js';
 
+/** Returns the content of a file, or throws as `readFileSync` does. */
+export type FileSource = (path: string) => Buffer;
+
 /** @throws TlsError with Go's text */
-export function read(path: string): Buffer {
+export function read(path: string, source: FileSource = readFileSync): Buffer {
   try {
-    return readPem(path);
+    return Buffer.from(utf8Of(source(path)));
   } catch (err) {
     const { code, message } = err as NodeJS.ErrnoException;
     if (code === 'EISDIR') throw new TlsError(`read ${path}: is a directory`, { cause: err });
@@ -31,9 +35,9 @@ const NO_CERTIFICATE = 'tls: failed to find any PEM data in certificate input';
  * @param certFile '' for none
  * @throws TlsError with Go's text and the file's name
  */
-export function readPair(certFile: string, keyFile: string): { cert?: Buffer; key?: Buffer } {
+export function readPair(certFile: string, keyFile: string, source?: FileSource): { cert?: Buffer; key?: Buffer } {
   if (certFile === '') return {};
-  const pair = { cert: read(certFile), key: read(keyFile) };
+  const pair = { cert: read(certFile, source), key: read(keyFile, source) };
   const [certText, keyText] = [String(pair.cert), String(pair.key)];
   if (!CERTIFICATE.test(certText)) {
     throw wrong(
@@ -73,9 +77,9 @@ function mustLoad(file: string, options: SecureContextOptions): void {
  * @param path '' for none
  * @throws TlsError with Go's text and the file's name
  */
-export function readAuthorities(path: string): { ca?: Buffer } {
+export function readAuthorities(path: string, source?: FileSource): { ca?: Buffer } {
   if (path === '') return {};
-  const ca = read(path);
+  const ca = read(path, source);
   const certificates = String(ca).match(CERTIFICATES);
   if (certificates === null) throw wrong(path, NO_CERTIFICATE);
   for (const certificate of certificates) {

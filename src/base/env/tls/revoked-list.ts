@@ -1,5 +1,6 @@
 import type { Certificate } from '../../pki/x509/parse.js';
 import { checkRevoked } from './check.js';
+import type { FileSource } from './files.js';
 import { read } from './files.js';
 import type { Revocations } from './revocation.js';
 import { readRevocations } from './revocation.js';
@@ -10,15 +11,12 @@ export class RevokedList {
   readonly #list: Watched<Revocations[] | Error> | null;
 
   /** @param path '' for no list */
-  constructor(path: string) {
-    this.#list =
-      path === ''
-        ? null
-        : new Watched(
-            [path],
-            () => load(path),
-            () => {},
-          );
+  constructor(path: string, onFailed: (err: Error) => void = () => {}) {
+    this.#list = path === '' ? null : new Watched([path], (source) => load(path, source), onFailed);
+  }
+
+  async refresh(): Promise<void> {
+    await this.#list?.refresh();
   }
 
   /** @returns null, or why a certificate is refused. An unreadable list refuses all certificates. */
@@ -29,9 +27,9 @@ export class RevokedList {
   }
 }
 
-function load(path: string): Revocations[] | Error {
+function load(path: string, source: FileSource): Revocations[] | Error {
   try {
-    return readRevocations(read(path));
+    return readRevocations(read(path, source));
   } catch (err) {
     return err as Error;
   }

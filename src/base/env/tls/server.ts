@@ -10,6 +10,7 @@ import { canonicalHost, remoteOf } from '../../util/addresses.js';
 import type { Logger } from '../../util/log.js';
 import { checkAllowed, checkOrigin } from './check.js';
 import { tlsErrorText } from './error-texts.js';
+import type { FileSource } from './files.js';
 import { readAuthorities, readPair } from './files.js';
 import { RevokedList } from './revoked-list.js';
 import type { TlsSettings } from './settings.js';
@@ -40,7 +41,7 @@ export class TlsServer {
   readonly #names = new Names();
   #current: Credentials;
   /** Connections that are neither accepted nor refused yet. */
-  readonly #pending = new Set<TLSSocket>();
+  readonly #pending = new Set<Socket>();
 
   /** @throws TlsError for missing or invalid files */
   constructor(settings: TlsSettings, options: TlsServerOptions) {
@@ -49,17 +50,29 @@ export class TlsServer {
     this.#options = options;
     this.#log = options.log.with({ caller: 'base/env/tls/server.ts' });
     const { certFile, keyFile, trustedCaFile, crlFile } = settings;
+    const warn = (err: Error): void =>
+      this.#log.warn('failed to reload TLS files; the previous ones stay in use', { error: err.message });
     this.#credentials = new Watched(
       [certFile, keyFile, trustedCaFile],
-      () => credentialsOf(serverOptions(settings), requestsCertificate(settings)),
-      (err) => this.#log.warn('failed to reload TLS files; the previous ones stay in use', { error: err.message }),
+      (source) => credentialsOf(serverOptions(settings, source), requestsCertificate(settings)),
+      warn,
     );
-    this.#revoked = new RevokedList(crlFile);
+    this.#revoked = new RevokedList(crlFile, warn);
     this.#current = this.#credentials.get();
   }
 
-  /** Starts the handshake. Nothing may have been read from the socket. */
+  /** Starts the handshake with the current files. Nothing may have been read from the socket. */
   accept(plain: Socket): void {
+    this.#pending.add(plain);
+    // The socket may fail before TLS handles its errors.
+    plain.on('error', () => {});
+    void Promise.all([this.#credentials.refresh(), this.#revoked.refresh()]).then(() => {
+      if (this.#pending.delete(plain) && plain.readable) this.#shakeHands(plain);
+      else plain.destroy();
+    });
+  }
+
+  #shakeHands(plain: Socket): void {
     const credentials = this.#credentials.get();
     if (credentials !== this.#current) this.#log.info('reloaded TLS files', { 'cert-file': this.#settings.certFile });
     this.#current = credentials;
@@ -142,11 +155,11 @@ function namesOf(socket: TLSSocket): Record<string, string[]> {
   }
 }
 
-function serverOptions(settings: TlsSettings): SecureContextOptions & { ca?: Buffer } {
+function serverOptions(settings: TlsSettings, source: FileSource): SecureContextOptions & { ca?: Buffer } {
   const { certFile, keyFile, trustedCaFile, ciphers, minVersion, maxVersion } = settings;
   return {
-    ...readPair(certFile, keyFile),
-    ...readAuthorities(trustedCaFile),
+    ...readPair(certFile, keyFile, source),
+    ...readAuthorities(trustedCaFile, source),
     minVersion,
     maxVersion,
     ...(ciphers === '' ? {} : { ciphers }),

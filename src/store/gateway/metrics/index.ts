@@ -37,7 +37,7 @@ export function metricsHandler(
   rpcs: RpcCounts | null,
   health: HealthCounts,
   extensive = false,
-  certificates: () => readonly Expiry[] = () => [],
+  certificates: () => Promise<readonly Expiry[]> = async () => [],
   audit: AuditCounts | null = null,
 ): HttpHandler {
   const registry = new Registry();
@@ -47,11 +47,12 @@ export function metricsHandler(
   memberMetrics(metrics, member);
   memberDurations(metrics, member);
   healthMetrics(metrics, health);
+  let expiries: readonly Expiry[] = [];
   metrics.gauges(
     'keel_certificate_expiration_timestamp_seconds',
     "Unix time at which a certificate expires, for each one in the member's certificate and CA files.",
     () =>
-      certificates().map(({ file, commonName, serial, notAfter }) => ({
+      expiries.map(({ file, commonName, serial, notAfter }) => ({
         labels: { file, common_name: commonName, serial },
         value: notAfter / 1000,
       })),
@@ -68,8 +69,12 @@ export function metricsHandler(
     callDurations(metrics, rpcs);
   }
   const headers = { 'Content-Type': registry.contentType };
+  const render = async (): Promise<string> => {
+    expiries = await certificates();
+    return registry.metrics();
+  };
   return (_, respond) => {
-    registry.metrics().then(
+    render().then(
       (body) => respond({ status: 200, headers, body }),
       (err: Error) => respond(httpError(500, err.message)),
     );

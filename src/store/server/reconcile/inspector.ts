@@ -1,6 +1,6 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Task } from '../../../base/util/task.js';
-import { begin } from '../../../base/util/task.js';
+import { begin, wait } from '../../../base/util/task.js';
 import type { ListReport } from '../../peer/index.js';
 import { isMembersResponse } from '../../peer/index.js';
 import { requestTimeoutMs } from '../config.js';
@@ -11,8 +11,7 @@ import type { PeerList } from '../replication/peer-list.js';
 import { urlsKey } from '../requests/peer-urls.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 import type { Facts, Report, Seat } from './facts.js';
-import type { MemberList } from './members-file.js';
-import { listKey, readMembersFile } from './members-file.js';
+import { listKey, MembersFile } from './members-file.js';
 
 export interface InspectorParts extends MemberParts {
   readonly changes: Reconfiguration;
@@ -27,29 +26,33 @@ export class Inspector {
   readonly #founders: readonly string[];
   /** Seats of --initial-cluster, and of all members that this process has seen, by urlsKey. */
   readonly #seats = new Map<string, Seat>();
-  #list: MemberList | null = null;
+  readonly #file: MembersFile | null;
 
   constructor(parts: InspectorParts) {
     this.#parts = parts;
     const { env, config } = parts;
     this.#founders = config.autoRejoin ? readFounders(env.disk, config.dataDir) : [];
     for (const { peerUrls } of config.initialCluster) this.#seats.set(urlsKey(peerUrls), { peerUrls, isVoter: true });
-    if (config.membersFile) this.#list = readMembersFile(env.disk, config.membersFile);
+    // The start has put the file's entries into `initialCluster`.
+    this.#file = config.membersFile ? new MembersFile(env, config.membersFile, config.initialCluster) : null;
   }
 
   /**
    * Notes the members' seats, and reads --members-file again. Followers note the seats too, since the leader may change between the removal
    * of a member and its addition.
    */
-  refresh(): void {
-    const { env, config, membership, peers } = this.#parts;
+  refresh(done: (err: null) => void): void {
+    const { membership, peers } = this.#parts;
     for (const member of membership.all()) {
       const { peerUrls, isLearner } = member;
       this.#seats.set(urlsKey(peerUrls), { peerUrls, isVoter: !isLearner || awaitsPromotion(member) });
     }
-    if (!config.membersFile) return;
-    this.#list = readMembersFile(env.disk, config.membersFile);
-    if (this.#list.error === null) peers.follow(this.#list.entries);
+    const file = this.#file;
+    if (file === null) return done(null);
+    file.refresh(() => {
+      if (file.list.error === null) peers.follow(file.list.entries);
+      done(null);
+    });
   }
 
   knownSeat(peerUrls: readonly string[]): Seat | undefined {
@@ -65,10 +68,10 @@ export class Inspector {
     const { raft, config, hub } = this.#parts;
     if (!config.autoRejoin) return {};
     const rejoin = { isFresh: false, founders: this.#founders, term: raft.term, isLeader: raft.isLeader };
-    if (this.#list === null) return { rejoin };
+    if (this.#file === null) return { rejoin };
     const connected = hub.metrics().flatMap(({ id, active }) => (active ? [hex(id)] : []));
     const list = {
-      key: listKey(this.#list.entries),
+      key: listKey(this.#file.list.entries),
       peerUrls: urlsKey(config.advertisePeerUrls),
       connected,
       state: this.state,
@@ -89,7 +92,7 @@ export class Inspector {
     const requests = connected.map(({ id }) => ({ id, response: reportOf(id) }));
     const reports = new Map<bigint, Report | null>();
     for (const { id, response } of requests) reports.set(id, yield* response);
-    this.refresh();
+    yield* wait((done) => this.refresh(done));
     return this.facts(reports.set(memberId, this.report()));
   }
 
@@ -105,6 +108,6 @@ export class Inspector {
       report: reports?.get(id) ?? null,
     }));
     const flags = { promotesAll: config.autoPromote, maxLearners: changes.maxLearners() };
-    return { ownId, members, list: this.#list, hasAsked: reports !== undefined, ...flags };
+    return { ownId, members, list: this.#file?.list ?? null, hasAsked: reports !== undefined, ...flags };
   }
 }

@@ -1,7 +1,8 @@
 /** Reads the file of --members-file. */
 import { parseInitialCluster } from '../../../base/go/initial-cluster.js';
 import { canonicalUrl } from '../../../base/util/addresses.js';
-import type { Disk } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/env.js';
+import { Refresher } from '../../../base/util/refresher.js';
 import { utf8Of } from '../../../base/util/text-file.js';
 import { addressOf } from '../../peer/index.js';
 import type { InitialMember } from '../config.js';
@@ -17,9 +18,37 @@ export interface MemberList {
   readonly error: string | null;
 }
 
-export function readMembersFile(disk: Pick<Disk, 'read'>, path: string): MemberList {
+/** Keeps the result of the last read. A file that does not answer counts as one that cannot be read. */
+export class MembersFile {
+  #list: MemberList;
+  readonly #refresher: Refresher;
+
+  /** @param entries the list until the first read has ended */
+  constructor({ disk, timers }: Pick<Env, 'disk' | 'timers'>, path: string, entries: readonly InitialMember[] = []) {
+    this.#list = { entries, error: entries.length > 0 ? null : `${path} has not been read yet` };
+    const read = (done: () => void): void =>
+      disk.reread(path, BYTES_MAX + 1, (result) => {
+        this.#list = listOf(result, path);
+        done();
+      });
+    const onOverdue = (err: Error): void => {
+      this.#list = { entries: [], error: `${path}: ${err.message}` };
+    };
+    this.#refresher = new Refresher(read, onOverdue, timers);
+  }
+
+  get list(): MemberList {
+    return this.#list;
+  }
+
+  refresh(done: (err: null) => void): void {
+    this.#refresher.refresh(() => done(null));
+  }
+}
+
+export function listOf(bytes: Buffer | Error, path: string): MemberList {
   try {
-    const bytes = disk.read(path, 0, BYTES_MAX + 1);
+    if (!Buffer.isBuffer(bytes)) throw bytes;
     if (bytes.length > BYTES_MAX) throw new Error(`the file is larger than ${BYTES_MAX} bytes`);
     return { entries: parse(new TextDecoder().decode(utf8Of(bytes))), error: null };
   } catch (err) {

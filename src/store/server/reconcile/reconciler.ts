@@ -52,7 +52,7 @@ export class Reconciler {
   tick(now: number): void {
     if (now < this.#nextRound) return;
     this.#nextRound = now + READ_MS;
-    this.#parts.inspector.refresh();
+    this.#parts.inspector.refresh(() => {});
     this.#wake();
   }
 

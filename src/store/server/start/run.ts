@@ -19,7 +19,7 @@ import { setRemovedAside } from '../data-dir/removed.js';
 import { stampAnew } from '../data-dir/stamps.js';
 import type { Member } from '../member/member.js';
 import { openParts } from '../member/open.js';
-import { listKey, READ_MS, readMembersFile } from '../reconcile/members-file.js';
+import { listKey, MembersFile, READ_MS } from '../reconcile/members-file.js';
 import { asListed, bootstrapNew, findOwn, forceNewCluster } from './bootstrap.js';
 import { decide, followsAnother, keepsPeerUrl } from './decide.js';
 import type { Action, Facts, Heard } from './facts.js';
@@ -53,6 +53,7 @@ class Start {
   readonly #log: Logger;
   readonly #peerAddresses: readonly string[];
   readonly #storage: Storage;
+  readonly #membersFile: MembersFile | null;
   readonly #repaired: DamagedPart[] = [];
   #unlock: Unlock | null = null;
   #survey: Survey | null = null;
@@ -70,14 +71,17 @@ class Start {
     this.#log = env.log.with({ caller: 'store/server/start/run.ts' });
     this.#peerAddresses = peerAddresses;
     this.#storage = new Storage(env, config);
+    this.#membersFile = config.membersFile ? new MembersFile(env, config.membersFile) : null;
   }
 
   *run(): Task<Member> {
     const env = this.#env;
+    const membersFile = this.#membersFile;
     validate(this.#config);
     const tokens = makeTokens(this.#config.authToken, this.#config.authTokenTtlMs, env);
     try {
       for (;;) {
+        if (membersFile !== null) yield* wait((done) => membersFile.refresh(done));
         const facts = this.#inspect();
         const config = this.#config;
         const action = decide(facts, config);
@@ -107,7 +111,7 @@ class Start {
     const { disk } = this.#env;
     const config = this.#config;
     const files = inspect(disk, config);
-    const list = config.membersFile ? readMembersFile(disk, config.membersFile) : null;
+    const list = this.#membersFile?.list ?? null;
     this.#config = withList(config, { list, files });
     // End the survey if the list has changed. That withdraws this volume's offer for the old list, and the next survey listens again.
     if (listKey(this.#config.initialCluster) !== listKey(config.initialCluster)) {

@@ -1,11 +1,9 @@
 import { expect, test } from 'vitest';
-import { readMembersFile } from '../../../../src/store/server/reconcile/members-file.js';
+import { listOf, MembersFile } from '../../../../src/store/server/reconcile/members-file.js';
+import { Host } from '../start/host.js';
 
 function read(content: string | Buffer) {
-  return readMembersFile(
-    { read: (_path, offset, length) => Buffer.from(content).subarray(offset, offset + length) },
-    '/members',
-  );
+  return listOf(Buffer.from(content), '/members');
 }
 
 const LINES = 'a=http://a:1\r\nb=https://b:1\r\na=http://[::1]:2\r\n';
@@ -43,4 +41,16 @@ test.each([
 test('a members file that is empty or too large lists nobody', () => {
   expect(read('# nobody\n')).toEqual({ entries: [], error: expect.stringContaining('names no member') });
   expect(read(LINES + ' '.repeat(20_000))).toEqual({ entries: [], error: expect.stringContaining('larger than') });
+});
+
+test('a file that hangs counts as unreadable, is asked only once, and counts again when it answers', () => {
+  const host = new Host();
+  const reads: ((bytes: Buffer) => void)[] = [];
+  host.env.disk.reread = (_path, _length, cb) => reads.push(cb);
+  const file = new MembersFile(host.env, '/members');
+  for (let i = 0; i < 3; i++) host.wait((done) => file.refresh(done));
+  expect([host.ms, reads.length]).toEqual([3000, 1]);
+  expect(file.list).toEqual({ entries: [], error: '/members: no answer for 3 s; check the mount' });
+  reads[0]!(Buffer.from(LINES));
+  expect(file.list).toEqual(read(LINES));
 });

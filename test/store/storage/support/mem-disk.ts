@@ -78,6 +78,10 @@ export class MemDisk implements Disk {
     return Buffer.from(file.bytes.subarray(offset, offset + length));
   }
 
+  reread(path: string, length: number, cb: (result: Buffer | Error) => void): void {
+    cb(this.read(path, 0, length));
+  }
+
   rename(from: string, to: string): void {
     this.#change();
     this.#name(to, this.#files.get(from)!, [from, null]);

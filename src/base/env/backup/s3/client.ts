@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import type * as S3 from '@aws-sdk/client-s3';
 import type * as Config from '@smithy/core/config';
 import { makeAgents } from './agents.js';
+import { credentialFiles, whileFilesAnswer } from './credential-files.js';
 import { loadOptional } from './optional.js';
 
 export type Sdk = typeof S3;
@@ -46,10 +47,15 @@ export async function makeClient(
     },
     NODE_REGION_CONFIG_FILE_OPTIONS,
   );
-  const resolveEndpoint = new sdk.S3Client({ region }).config.endpointProvider;
+  const { endpointProvider: resolveEndpoint, credentialDefaultProvider } = new sdk.S3Client({ region }).config;
+  const files = credentialFiles(process.env, await setting('web_identity_token_file'));
+  const readsFiles = assumesRole || !process.env.AWS_ACCESS_KEY_ID;
   const client = new sdk.S3Client({
     region,
     ...(credentials && { credentials }),
+    ...(readsFiles && {
+      credentialDefaultProvider: (init) => whileFilesAnswer(credentialDefaultProvider(init), files, warn),
+    }),
     followRegionRedirects: true,
     // Otherwise the SDK reads the credentials file only once in a process.
     ...{ ignoreCache: true },
