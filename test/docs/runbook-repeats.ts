@@ -52,7 +52,7 @@ echo "members: $(keelctl member list | grep -c .)"`;
 
 export function withRepeats(steps: readonly Step[]): Step[] {
   const restore = steps.find(({ block }) => block.text.includes('snapshot restore backup.db'));
-  const force = steps.find(({ block }) => block.text.includes('--force-new-cluster'));
+  const force = steps.find(({ block }) => block.text.includes('member m1 2379 2380 --force-new-cluster'));
   if (restore === undefined || force === undefined) throw new Error('the runbook lacks a procedure that is repeated');
   return steps.flatMap((step) => {
     const shell = (text: string, ...prints: string[]): Step => ({ block: { ...step.block, text }, prints });
