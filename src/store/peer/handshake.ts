@@ -4,10 +4,18 @@ import type { PeerIdentity } from './api.js';
 import { packr, unpack } from './envelope.js';
 import type { Stamp } from './lineage.js';
 import { isStamp } from './lineage.js';
-import type { Dialer } from './member-rule.js';
 
 /** The version of the frame protocol. A peer with a different version is refused. */
 export const PEER_PROTOCOL = 1;
+
+/** What a process says of itself when it dials us, in either protocol. */
+export interface Dialer {
+  /** Its member ID; 0n if it has none. */
+  readonly from: bigint;
+  readonly peerUrls: readonly string[];
+  /** As in `PeerIdentity`. It is empty for an etcd, and for a Keel before 0.7.0. */
+  readonly incarnation: string;
+}
 
 export interface Hello extends Dialer {
   readonly protocol: number;

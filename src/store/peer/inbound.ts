@@ -4,9 +4,8 @@ import { decodeForward, decodeForwardInTerm, decodeMessages, decodeRequest, pack
 import type { ForeignClient } from './foreign-client.js';
 import { detectForeignClient, isHttp } from './foreign-client.js';
 import { FRAME_BYTES_MAX, FrameType, frameHeader, PeerFrameReader } from './frame.js';
-import type { Hello, Refuse } from './handshake.js';
+import type { Dialer, Hello, Refuse } from './handshake.js';
 import { checkHello, decodeHello, encodeRefuse, encodeWelcome } from './handshake.js';
-import type { Dialer } from './member-rule.js';
 import { SNAPSHOT_STALL_MS } from './snapshot-stream.js';
 import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from './strangers.js';
 import { Watchdog } from './watchdog.js';

@@ -3,17 +3,9 @@
  * rule and its limits. The functions are pure.
  */
 import { canonicalUrl } from '../../base/util/addresses.js';
+import type { Dialer } from './handshake.js';
 import type { MembersResponse } from './members-response.js';
 import type { PeerLink } from './peer-link.js';
-
-/** What a process says of itself when it dials us, in either protocol. */
-export interface Dialer {
-  /** Its member ID; 0n if it has none. */
-  readonly from: bigint;
-  readonly peerUrls: readonly string[];
-  /** As in `PeerIdentity`. It is empty for an etcd, and for a Keel before 0.7.0. */
-  readonly incarnation: string;
-}
 
 /** What a member knows when it reads another member's record of the cluster. */
 export interface OwnView {

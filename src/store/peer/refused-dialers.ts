@@ -1,8 +1,7 @@
 import type { Env, TimerHandle } from '../../base/util/env.js';
 import { hex } from '../../base/util/hex.js';
 import type { Logger } from '../../base/util/log.js';
-import type { Refuse } from './handshake.js';
-import type { Dialer } from './member-rule.js';
+import type { Dialer, Refuse } from './handshake.js';
 
 /** A real member is refused too, until our own dial has reached it. So a dialer is reported only after this time, ms. */
 const GRACE_MS = 3000;

@@ -1,7 +1,7 @@
 import { hex, parseHex } from '../../../base/util/hex.js';
 import type { PeerIdentity } from '../api.js';
+import type { Dialer } from '../handshake.js';
 import { checkVersions, incarnationOf } from '../handshake.js';
-import type { Dialer } from '../member-rule.js';
 
 /** Header that marks requests and streams from Keel members, which normally speak frames with each other. */
 export const KEEL = 'x-keel-version';
