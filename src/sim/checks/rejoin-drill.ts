@@ -24,7 +24,9 @@ export function lostByMost(lab: DataDirLab): void {
   withAutoRejoin(lab);
   lab.begin();
   const [survivor, ...lost] = lab.rng.shuffle([...lab.nodes]) as [SimNode, SimNode, SimNode];
-  completeLists(lab);
+  // Only the members know each other in a grown cluster, whose first member names itself alone.
+  const initialCluster = lab.nodes.map(({ name, config }) => ({ name, peerUrls: config.advertisePeerUrls }));
+  for (const node of lab.nodes) node.configure({ initialCluster });
   if (lab.rng.chance(1, 2)) survivor.crash('process');
   for (const node of lost) node.loseVolume();
   for (const next of [lost, [survivor]]) {
@@ -49,13 +51,6 @@ export function lostAndFound(lab: DataDirLab): void {
   const node = lab.nodes[0]!;
   const old = lab.copy(node, lab.files(node));
   node.loseVolume();
-  if (node.config.initialCluster.length === 1) {
-    node.start();
-    lab.cluster.run(3500);
-    if (node.member !== null) throw new LabFailure(`${node.name} has started, although it lists none of its peers`);
-    node.crash('process');
-    completeLists(lab);
-  }
   mustBeWhole(lab);
   lab.write(2);
   lab.putBack(node, old);
@@ -64,12 +59,6 @@ export function lostAndFound(lab: DataDirLab): void {
   node.gone = false;
   node.loseVolume();
   mustBeWhole(lab);
-}
-
-function completeLists(lab: DataDirLab): void {
-  // Only the members know each other in a grown cluster, whose first member names itself alone.
-  const initialCluster = lab.nodes.map(({ name, config }) => ({ name, peerUrls: config.advertisePeerUrls }));
-  for (const node of lab.nodes) node.configure({ initialCluster });
 }
 
 export function withAutoRejoin({ cluster }: DataDirLab): void {

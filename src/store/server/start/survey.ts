@@ -153,6 +153,8 @@ export class Survey implements WaitingHandlers {
     if (clusterId === 0n) return;
     if (this.#clusters.size < LEARNED_MAX) this.#clusters.add(hex(clusterId));
     if (peerUrls.length > 0 && this.#dialers.size < LEARNED_MAX) this.#dialers.set(peerUrls.join(), hex(clusterId));
+    // The first member of a grown cluster still names only itself in --initial-cluster, and has nobody else to ask.
+    if (!this.#flags.membersFile && this.#flags.initialCluster.length === 1) this.#watch(peerUrls);
   }
 
   #giveUp({ clusterId, id, name = this.#flags.name }: RequestOf<'give-up-id'>, reply: PeerResponder): void {

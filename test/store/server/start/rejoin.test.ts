@@ -217,12 +217,7 @@ describe('a member with --auto-rejoin that has lost its data directory', () => {
       cluster.join(name);
       cluster.run(10_000);
     }
-    const first = cluster.node('m1');
-    wipe(first);
-    expect(cluster.waitOf(first)).toContain('--initial-cluster names no other member');
-    // One real peer in the list is enough.
-    first.configure({ initialCluster: cluster.node('m2').config.initialCluster });
-    wipe(first);
+    wipe(cluster.node('m1'));
     cluster.expectWhole();
   });
 
