@@ -30,6 +30,15 @@ groups:
           summary: '{{ $labels.instance }} has no connection to the member {{ $labels.Remote }}.'
           runbook_url: docs/store/monitoring.md#keelpeerunreachable
 
+      - alert: KeelMemberDegraded
+        expr: max by (job, member, peer) (keel_degraded{job=~".*keel.*"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Member {{ $labels.member }} is slow or unreachable for {{ or $labels.peer "all its peers" }}.'
+          runbook_url: docs/store/monitoring.md#keelmemberdegraded
+
       - alert: KeelNoLeader
         expr: etcd_server_has_leader{job=~".*keel.*"} == 0
         for: 1m

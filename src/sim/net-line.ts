@@ -7,6 +7,8 @@ export interface LineShape {
   readonly delayUs: number;
   /** Longest wait in the queue before the line, which all its connections share. */
   readonly queueUs: number;
+  /** The percentage of chunks that are lost once, and so arrive late. Default 0. */
+  readonly lossPercent?: number;
 }
 
 /** Connection as a line sees it. */

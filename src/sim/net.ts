@@ -28,6 +28,9 @@ export const netDefaults: NetOptions = {
 /** Interval at which a dial without an answer is repeated. */
 const REDIAL_US = 200_000;
 
+/** The delay of a lost chunk, which is the least retransmission timeout of Linux. */
+const RETRANSMIT_US = 200_000;
+
 interface Host {
   readonly name: string;
   life: Incarnation | null;
@@ -182,7 +185,8 @@ export class SimNet implements Routes {
   worstDelayUs(from: string, to: string): number {
     const shape = this.lineOf(from, to)?.shape;
     const clogUs = this.#clogged.get(`${from}>${to}`) ?? 0;
-    return this.options.maxDelayUs + clogUs + (shape === undefined ? 0 : shape.delayUs + shape.queueUs);
+    const lossUs = shape?.lossPercent ? RETRANSMIT_US : 0;
+    return this.options.maxDelayUs + clogUs + lossUs + (shape === undefined ? 0 : shape.delayUs + shape.queueUs);
   }
 
   /** Lets each look-up of a name take `us`, also that of a dial. Infinity: until this is called again; 0: no time. */
@@ -247,7 +251,9 @@ export class SimNet implements Routes {
 
   linkDelayUs(from: string, to: string): number {
     const extra = this.#clogged.size === 0 ? undefined : this.#clogged.get(`${from}>${to}`);
-    return this.delayUs() + (extra === undefined ? 0 : this.#rng.below(extra + 1));
+    const lossPercent = this.lineOf(from, to)?.shape.lossPercent;
+    const lossUs = lossPercent && this.#rng.chance(lossPercent, 100) ? RETRANSMIT_US : 0;
+    return this.delayUs() + lossUs + (extra === undefined ? 0 : this.#rng.below(extra + 1));
   }
 
   packetDelayUs(from: string, to: string): number {

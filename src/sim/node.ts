@@ -90,6 +90,8 @@ export class SimNode {
   gone = false;
   /** Error of the wall clock in ms. May jump. */
   wallOffsetMs = 0;
+  /** The time in ms that counts as the work of its process. Code takes no virtual time, so only a fault adds to it. */
+  busyMs = 0;
   #driftPpm: number;
   /** Virtual time and local time at the last change of the drift. */
   #clockSet = { at: 0, us: 0 };
@@ -281,6 +283,7 @@ export class SimNode {
     return {
       clock: {
         now: () => this.#localUs() / 1000,
+        busy: () => this.busyMs,
         wall: () => WALL_START + this.wallOffsetMs + Math.floor(engine.now / 1000),
       },
       timers: {

@@ -11,6 +11,7 @@ import { makeTokenSigner } from './auth/token-signer.js';
 import { FolderStore } from './backup/folder-store.js';
 import { realPacker } from './backup/real-packer.js';
 import { openS3 } from './backup/s3/index.js';
+import { busyMs } from './busy-time.js';
 import type { LevelOptions } from './disk/level-store.js';
 import { LevelStores } from './disk/level-store.js';
 import { RealDisk } from './disk/real-disk.js';
@@ -32,6 +33,7 @@ export interface RealEnvOptions {
 const clock: Clock = {
   now: () => performance.now(),
   wall: () => Date.now(),
+  busy: busyMs,
 };
 
 /** Timers that end with their environment: one that outlived a member would keep it in memory, and its process alive. */

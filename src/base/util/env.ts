@@ -32,6 +32,8 @@ export interface Clock {
   now(): number;
   /** Unix time in milliseconds. May jump; never used for leases or timeouts. */
   wall(): number;
+  /** Milliseconds in which this thread has run or waited for a CPU, from an arbitrary start. Absent if that is not measured. */
+  busy?(): number;
 }
 
 export type TimerHandle = unknown;

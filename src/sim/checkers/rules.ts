@@ -43,6 +43,7 @@ export const RULES = [
   'answer of a read',
   'answer of a write',
   'data directory',
+  'leadership',
   'dense log',
   'known revision',
   'leader',

@@ -14,6 +14,7 @@ import type { SimOptions } from '../options.js';
 import { kvOf } from '../workload/requests.js';
 import type { SimClient } from '../workload/sim-client.js';
 import { dataDirDrill } from './data-dir-drill.js';
+import { leaderDrill } from './leader-drill.js';
 import { hasMemoryDrill, memoryDrill } from './memory-drill.js';
 import type { Oracle } from './oracle.js';
 import { leakedResources } from './resources.js';
@@ -53,6 +54,7 @@ export function finalChecks(input: FinalInput): void {
   if (!input.failed()) checkDataDir(input);
   if (!input.failed()) checkListDrill(input);
   if (!input.failed()) checkMemoryDrill(input);
+  if (!input.failed()) checkLeaderDrill(input);
   if (input.failed() || input.rng.chance(1, 2)) return;
   const { cluster, note } = input;
   note('all lose power, once more');
@@ -74,6 +76,11 @@ function checkListDrill({ oracle, options }: FinalInput): void {
 function checkMemoryDrill({ oracle, options }: FinalInput): void {
   const found = hasMemoryDrill(options) ? memoryDrill(options.seed) : null;
   if (found !== null) oracle.report('I25 memory', found);
+}
+
+function checkLeaderDrill({ oracle, options }: FinalInput): void {
+  const found = leaderDrill(options.seed);
+  if (found !== null) oracle.report('leadership', found);
 }
 
 function checkHistories({ oracle, records, watches, others, rng }: FinalInput): void {

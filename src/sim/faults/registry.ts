@@ -1,4 +1,5 @@
 import { confRace } from './conf-race.js';
+import { lossyLine, partialCut, stutter } from './degraded.js';
 import { diskHang, fullDisk, misdirected, rot, staleSector, stall, syncError } from './disks.js';
 import type { FaultKind, FaultSpec } from './kinds.js';
 import { lateSnapshot } from './late-snapshot.js';
@@ -49,6 +50,9 @@ export const FAULTS: readonly FaultSpec[] = [
   freeze,
   snapshotCut,
   diskHang,
+  lossyLine,
+  partialCut,
+  stutter,
   lostVolume,
 ];
 

@@ -7,6 +7,7 @@ import { MEMORY_MUTANTS } from './memory.js';
 import type { Mutant } from './mutant.js';
 import { MVCC_MUTANTS } from './mvcc.js';
 import { OWN_LOG_MUTANTS } from './own-log.js';
+import { PLACEMENT_MUTANTS } from './placement.js';
 import { PROGRESS_MUTANTS } from './progress.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RESTORE_MUTANTS } from './restore.js';
@@ -26,6 +27,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORAGE_MUTANTS,
   ...VALUE_MUTANTS,
   ...PROGRESS_MUTANTS,
+  ...PLACEMENT_MUTANTS,
   ...BACKUP_MUTANTS,
   ...RESTORE_MUTANTS,
   ...MEMORY_MUTANTS,

@@ -70,6 +70,13 @@ export class Lessor {
     return 1000 * this.#leases.size + 150 * this.#keys.size + this.#keyBytes;
   }
 
+  /** The longest TTL of any lease, in seconds. It visits all leases. */
+  longestTtl(): number {
+    let longest = 0;
+    for (const { ttl } of this.#leases.values()) longest = Math.max(longest, ttl);
+    return longest;
+  }
+
   get isPrimary(): boolean {
     return this.#primary;
   }

@@ -242,6 +242,11 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     return this.#links.get(id)?.activeSince ?? -1;
   }
 
+  lastPingMs(id: bigint): number {
+    const link = this.#links.get(id);
+    return link instanceof Link ? link.roundTripMs : -1;
+  }
+
   versionOf(id: bigint): string | null {
     return this.#links.get(id)?.version ?? null;
   }

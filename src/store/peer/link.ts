@@ -247,7 +247,9 @@ export class Link implements PeerLink {
   }
 
   #ping(): void {
-    this.#after(this.#times.pingMs, () => this.#ping());
+    // Vary the interval, so that pings do not fall into step with a periodic stall of the peer, as heartbeats can.
+    const { pingMs } = this.#times;
+    this.#after(pingMs - this.#env.rng.below(Math.ceil(pingMs / 10)), () => this.#ping());
     this.#pingAt = this.#env.clock.now();
     this.#control?.write(FrameType.Ping, []);
     if (this.#bulk?.open === true) this.#bulk.write(FrameType.Ping, []);

@@ -1,5 +1,6 @@
 import type { Check } from './field-checks.js';
 import { isHexId, isId, isInteger, isLeaseId, isTexts } from './field-checks.js';
+import type { LinkReport } from './link-report.js';
 import type { MembersResponse } from './members-response.js';
 
 type Empty = Record<never, never>;
@@ -41,6 +42,16 @@ export interface PeerRequests {
   limit: { request: { request: Uint8Array }; response: Uint8Array };
   /** Both sides send the `Status` of server/backup/peers.ts, and the backup checks its fields. */
   backup: { request: object; response: object };
+  /** Measures a round trip. The response is the member's `Clock.busy`. */
+  probe: { request: Empty; response: number };
+  /** A follower tells the leader that one of its links has become slower, or was lost or restored. */
+  'links-changed': { request: Empty; response: null };
+  /** The leader asks a voter to probe its links for `forMs`. */
+  'measure-links': { request: { forMs: number }; response: LinkReport };
+  /** The leader announces a hand-over for speed. No member may begin another within `restMs`. */
+  'hand-over': { request: { restMs: number }; response: null };
+  /** The leader tells a member that the operator has chosen it to lead in `term`. */
+  'chosen-leader': { request: { term: number }; response: null };
 }
 
 export type RequestKind = keyof PeerRequests;
@@ -68,6 +79,11 @@ const CHECKS: { readonly [K in RequestKind]: { readonly [Field in keyof RequestO
   traffic: { sort: (sort) => typeof sort === 'string' },
   limit: { request: (bytes) => bytes instanceof Uint8Array },
   backup: {},
+  probe: {},
+  'links-changed': {},
+  'measure-links': { forMs: isInteger },
+  'hand-over': { restMs: isInteger },
+  'chosen-leader': { term: isInteger },
 };
 
 export function isRequestKind(kind: string): kind is RequestKind {

@@ -18,6 +18,7 @@ export interface MemberApi {
   /** Current revision of the store, for response headers. */
   readonly revision: number;
   readonly raftTerm: number;
+  /** Stays true during the election of an announced hand-over. */
   readonly hasLeader: boolean;
   /** Time for which this member has known no leader; 0 while it knows one. */
   readonly leaderlessMs: number;

@@ -29,6 +29,8 @@ export interface MemberConfig {
   readonly quotaBackendBytes: number;
   /** Compacted revisions do not count against the quota, and NOSPACE clears by itself (maintenance/auto-defrag.ts); default false */
   readonly autoDefrag?: boolean;
+  /** A leader hands over to a member that can clearly serve better (replication/placement/DESIGN.md). Default true. */
+  readonly autoMoveLeader?: boolean;
   /**
    * Memory that the member may use, from which its caches and buffers get their sizes (base/memory/). Default 0: the
    * limit of the container, if there is one.
@@ -237,6 +239,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     maxWals: 5,
     quotaBackendBytes: 0,
     autoDefrag: false,
+    autoMoveLeader: true,
     memoryBudget: 0,
     maxRequestBytes: 1_572_864,
     maxTxnOps: 128,

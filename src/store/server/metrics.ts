@@ -81,8 +81,17 @@ export interface MemberMetrics {
   readonly walBytes: number;
   readonly backendCommit: Histogram;
   readonly peers: readonly PeerMetrics[];
+  /** Empty unless this member leads. */
+  readonly degraded: readonly Degraded[];
   /** Null without --backup-url. */
   readonly backup: BackupMetrics | null;
+}
+
+/** A member whose links are all much worse than the cluster's best, or one such link. */
+export interface Degraded {
+  readonly member: string;
+  /** The name of the member at the link's other end; empty if all links are affected. */
+  readonly peer: string;
 }
 
 export interface BackupMetrics {

@@ -1,6 +1,7 @@
 import { signal } from '@preact/signals';
 import { metricsOf } from '../api/call.js';
 import { readBackup } from './backup.js';
+import { readDegraded } from './degraded.js';
 import { leaderId, members } from './members.js';
 import { whileVisible } from './while-visible.js';
 
@@ -30,6 +31,7 @@ async function poll(): Promise<void> {
   const means = new Map<string, number>();
   const metrics = await metricsOf(leader.origin);
   readBackup(metrics);
+  readDegraded(metrics);
   for (const [, part, to, value] of metrics.matchAll(HISTOGRAM)) {
     const id = String(BigInt(`0x${to}`));
     const totals = now.get(`${leader.id} ${id}`) ?? { seconds: 0, count: 0 };

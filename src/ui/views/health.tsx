@@ -1,3 +1,4 @@
+import { degraded } from '../state/degraded.js';
 import type { JSX } from 'preact';
 import { needsLogin } from '../api/call.js';
 import type { Leadership, MemberRow } from '../state/members.js';
@@ -29,7 +30,7 @@ function judge(all: readonly MemberRow[], leader: string | null, error: string):
   const quiet = silent.length === 0 ? '' : `${silent.map((member) => member.name).join(', ')} not answering`;
   if (name === undefined) return ['bad', quiet === '' ? 'No leader' : `No leader, ${quiet}`];
   const alarms = all.flatMap((member) => (member.status?.alarms ?? []).map((alarm) => `${alarm} at ${member.name}`));
-  const trouble = [...(quiet === '' ? [] : [quiet]), ...alarms];
+  const trouble = [...(quiet === '' ? [] : [quiet]), ...alarms, ...degraded.value.map((what) => `${what} degraded`)];
   if (trouble.length > 0) return ['warn', `${name} leads, ${trouble.join(', ')}`];
   return ['good', all.length === 1 ? `${name} is well` : `${name} leads, all ${all.length} members are well`];
 }

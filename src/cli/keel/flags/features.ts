@@ -151,6 +151,12 @@ export const OWN = group('Keel', [
     'Do not count space that a compaction has freed against the quota, and clear the NOSPACE alarm when there is room again.',
   ],
   [
+    'auto-move-leader',
+    'bool',
+    { config: 'autoMoveLeader' },
+    'As the leader, hand leadership over to a member that reaches more members, or reaches a quorum much faster.',
+  ],
+  [
     'on-disk-damage',
     'string',
     'repair',

@@ -208,6 +208,11 @@ function serverMetrics(metrics: Metrics, member: MemberApi): void {
     'Why the members differ from --members-file: 1 for the current reason, else 0.',
     () => MISMATCHES.map((reason) => ({ labels: { reason }, value: yes(current().listMismatch === reason) })),
   );
+  metrics.gauges(
+    'keel_degraded',
+    "At the leader: 1 for a member whose link to 'peer' is broken or much slower than others. 'peer' is empty if all its links are.",
+    () => current().degraded.map(({ member: name, peer }) => ({ labels: { member: name, peer }, value: 1 })),
+  );
   metrics.gauges('etcd_server_feature_enabled', 'Feature gates that have an effect here: 1 if on, 0 if off.', () =>
     Object.entries(current().features).map(([name, isOn]) => ({
       labels: { name, stage: name === 'FastLeaseKeepAlive' ? 'BETA' : 'ALPHA' },

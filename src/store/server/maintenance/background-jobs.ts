@@ -4,6 +4,7 @@ import type { HashKvResult } from '../../mvcc/index.js';
 import type { AlarmRequest as AlarmArgs, Completion, Refused } from '../api.js';
 import { quotaBytes, requestTimeoutMs } from '../config.js';
 import type { MemberParts } from '../replication/parts.js';
+import type { Successors } from '../replication/placement/successors.js';
 import { AlarmAction, AlarmType } from '../state/alarms.js';
 import { Quota } from '../state/quota.js';
 import { AutoCompactor } from './auto-compactor.js';
@@ -20,6 +21,7 @@ export interface BackgroundJobsParts
     'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms' | 'membership'
   > {
   readonly log: Logger;
+  readonly successors: Successors;
   readonly proposer: { propose(kind: number, body: Buffer, done: Completion<never>): void };
   /** Runs `go` after a round of ReadIndex. */
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };

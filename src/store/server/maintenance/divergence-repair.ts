@@ -5,6 +5,7 @@ import { noteDamage } from '../data-dir/damage.js';
 import { memberFolder } from '../data-dir/paths.js';
 import { handOver } from '../replication/hand-over.js';
 import type { MemberParts } from '../replication/parts.js';
+import type { Successors } from '../replication/placement/successors.js';
 
 const HOUR_MS = 3_600_000;
 const PREFIX = 'diverged: ';
@@ -49,15 +50,15 @@ function lastRebuilt(disk: Disk, dataDir: string): number {
  * @param sound members of the majority
  */
 export function stopDiverged(
-  parts: Pick<MemberParts, 'env' | 'config' | 'hub' | 'raft' | 'memberId'>,
+  parts: Pick<MemberParts, 'env' | 'config' | 'hub' | 'raft'> & { readonly successors: Successors },
   index: number,
   sound: readonly bigint[],
 ): void {
-  const { env, config, hub } = parts;
+  const { env, config, successors } = parts;
   const others = sound.map(hex).join(' ');
   const reason = `${PREFIX}at entry ${index} the state differs from that of members ${others}`;
-  const connected = sound.filter((id) => id !== parts.memberId && hub.activeSince(id) >= 0);
-  handOver(parts, connected[0] ?? 0n, config.electionMs, () => {
+  const successor = successors.ranked().find((id) => sound.includes(id));
+  handOver(parts, successor, config.electionMs, () => {
     noteDamage(env.disk, config.dataDir, 'store', reason);
     env.fatal(new DivergedError(reason));
   });

@@ -7,6 +7,7 @@ import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
 import { BackgroundJobs } from '../maintenance/background-jobs.js';
 import { VersionMonitor } from '../maintenance/version-monitor.js';
+import { isUnlisted } from '../reconcile/decide.js';
 import { depart } from '../reconcile/departure.js';
 import { Inspector } from '../reconcile/inspector.js';
 import { Reconciler } from '../reconcile/reconciler.js';
@@ -17,6 +18,8 @@ import { LogCompactor } from '../replication/log-compactor.js';
 import type { MemberParts } from '../replication/parts.js';
 import { PeerInbox } from '../replication/peer-inbox.js';
 import { PeerList } from '../replication/peer-list.js';
+import { Placement } from '../replication/placement/placement.js';
+import { Successors } from '../replication/placement/successors.js';
 import { Proposals } from '../replication/proposals.js';
 import { Pump } from '../replication/pump.js';
 import { ReadIndexer } from '../replication/read-index.js';
@@ -32,7 +35,6 @@ import { WithheldVote } from '../replication/withheld-vote.js';
 import { AuthCalls } from '../requests/auth-calls.js';
 import { AuthGate } from '../requests/auth-gate.js';
 import { ClusterTraffic } from '../requests/cluster-traffic.js';
-import { longestConnected } from '../requests/connectivity.js';
 import { Deadlines } from '../requests/deadlines.js';
 import { LeaderCalls } from '../requests/leader-calls.js';
 import { LeaseExpiry } from '../requests/lease-expiry.js';
@@ -63,7 +65,8 @@ export function makeMember(opened: MemberParts): Member {
   const timeoutMs = requestTimeoutMs(config);
   const log = env.log.with({ caller: 'store/server/member/member.ts' });
   const waker = new Waker(env);
-  const base = { ...opened, log, clock: env.clock, wake: waker.wake };
+  const successors = new Successors(opened);
+  const base = { ...opened, log, successors, clock: env.clock, wake: waker.wake };
 
   // Requests
   const ids = new RequestIds(opened.memberId, env.clock.wall());
@@ -141,6 +144,9 @@ export function makeMember(opened: MemberParts): Member {
   const finder = new PeerFinder({ ...opened, publisher, peers });
   const inspector = new Inspector({ ...opened, changes, peers, publisher });
   const reconciler = new Reconciler({ ...base, reads, changes, inspector });
+  const mayLead = (): boolean =>
+    !config.trial && proposer.open && inspector.state === 'serving' && !isUnlisted(inspector.facts());
+  const placement = new Placement({ ...base, mayLead });
 
   // Backup
   const backup = config.backupUrl === '' ? null : new Backup({ ...opened, reads });
@@ -194,8 +200,8 @@ export function makeMember(opened: MemberParts): Member {
   const stalls = new Stalls({ ...base, publisher });
   const requests = [proposer, reads, tokens, gate, initialAuth];
   // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.
-  const stepDown = { tick: () => handOver(opened, longestConnected(raft, opened.hub), electionMs, () => {}) };
-  const leading = config.trial ? [stepDown] : [leases, jobs, versions];
+  const stepDown = { tick: () => handOver(opened, successors.ranked()[0], electionMs, () => {}) };
+  const leading = config.trial ? [stepDown] : [leases, jobs, versions, placement];
   const state = [
     mvcc.watch,
     mvcc,
@@ -213,21 +219,33 @@ export function makeMember(opened: MemberParts): Member {
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers
-  const questions = new PeerQuestions({ ...opened, leases, changes, inspector, reconciler, jobs, backup, traffic });
+  const questions = new PeerQuestions({
+    ...opened,
+    leases,
+    changes,
+    inspector,
+    reconciler,
+    jobs,
+    backup,
+    traffic,
+    placement,
+  });
   leadership.ticker = ticker;
-  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, questions };
+  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, questions, linkWatch: placement.watch };
   opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: () => memory.pools.requests }, timeoutMs);
 
   const running = { waker, pump, compactor, ticker, publisher, peers, removal, refuseRequests };
   const lifecycle = new Lifecycle({
     ...opened,
     ...running,
+    successors,
     backup,
     depart: (cb) => depart({ ...base, inspector, removal }, cb),
   });
   const readTimes = new ReadTimes(env.clock, slowApplies);
   const counting = {
     readTimes,
+    placement,
     memory,
     transfer,
     proposals,
@@ -243,7 +261,7 @@ export function makeMember(opened: MemberParts): Member {
   const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, versions, quota };
   const member: Member = new Member(
     { ...opened, applier, installer, leadership, agreement },
-    { ...services, lifecycle, counting, traffic },
+    { ...services, lifecycle, counting, placement, traffic },
   );
   return member;
 }

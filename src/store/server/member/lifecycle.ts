@@ -1,14 +1,15 @@
 import { handOver } from '../replication/hand-over.js';
 import type { LogCompactor } from '../replication/log-compactor.js';
 import type { MemberParts } from '../replication/parts.js';
+import type { Successors } from '../replication/placement/successors.js';
 import type { Pump } from '../replication/pump.js';
 import type { Waker } from '../replication/waker.js';
-import { longestConnected } from '../requests/connectivity.js';
 
 const POLL_MS = 10;
 
 export interface LifecycleParts extends MemberParts {
   readonly waker: Waker;
+  readonly successors: Successors;
   readonly pump: Pump;
   readonly compactor: LogCompactor;
   readonly peers: { update(): void };
@@ -47,13 +48,11 @@ export class Lifecycle {
   }
 
   #leave(): void {
-    const { raft, hub, config, publisher, refuseRequests, waker, backup } = this.#parts;
+    const { successors, config, publisher, refuseRequests, waker, backup } = this.#parts;
     publisher.stop();
     refuseRequests();
     const close = (): void => this.#close();
-    handOver(this.#parts, longestConnected(raft, hub), config.electionMs, () =>
-      backup ? backup.stop(close) : close(),
-    );
+    handOver(this.#parts, successors.ranked()[0], config.electionMs, () => (backup ? backup.stop(close) : close()));
     waker.wake();
   }
 

@@ -41,6 +41,7 @@ import type { VersionMonitor } from '../maintenance/version-monitor.js';
 import type { MemberMetrics } from '../metrics.js';
 import type { Leadership } from '../replication/leadership.js';
 import type { MemberEvents, MemberParts } from '../replication/parts.js';
+import type { Placement } from '../replication/placement/placement.js';
 import type { SnapshotInstaller } from '../replication/snapshots/snapshot-install.js';
 import type { AuthGate } from '../requests/auth-gate.js';
 import type { Deadlines } from '../requests/deadlines.js';
@@ -78,6 +79,7 @@ export interface MemberServices {
   readonly changes: Reconfiguration;
   readonly versions: VersionMonitor;
   readonly quota: Quota;
+  readonly placement: Placement;
   readonly lifecycle: Lifecycle;
   readonly counting: CounterSources;
 }
@@ -166,7 +168,7 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   get hasLeader(): boolean {
-    return this.inside.raft.leader !== 0n;
+    return this.inside.raft.leader !== 0n || this.#services.placement.isHandingOver;
   }
 
   get isLearner(): boolean {
@@ -358,7 +360,7 @@ export class Member implements MemberApi, MemberEvents {
   moveLeader(target: bigint, ctx: CallContext, done: Completion<void>): void {
     this.#gate.asRoot(ctx, done, () => {
       const until = this.#services.deadlines.of(ctx);
-      const move = (): void => moveLeader(this.inside, target, until, done);
+      const move = (): void => moveLeader({ ...this.inside, placement: this.#services.placement }, target, until, done);
       // Catch up first if the transferee is not a known voter: its promotion may not be applied here yet. Otherwise do not wait, since a
       // hanging disk may be the reason for the transfer.
       if (this.inside.raft.isLeader && !this.configuration.voters.includes(target)) this.#reads.whenCurrent(done, move);

@@ -3,6 +3,7 @@ import type { Backup } from '../backup/backup.js';
 import type { MemberMetrics } from '../metrics.js';
 import type { Reconciler } from '../reconcile/reconciler.js';
 import type { MemberParts } from '../replication/parts.js';
+import type { Placement } from '../replication/placement/placement.js';
 import type { Proposals } from '../replication/proposals.js';
 import type { Pump } from '../replication/pump.js';
 import type { ReadIndexer } from '../replication/read-index.js';
@@ -18,6 +19,7 @@ export interface CounterSources {
   readonly memory: MemoryBudget;
   readonly proposals: Proposals;
   readonly indexer: ReadIndexer;
+  readonly placement: Placement;
   readonly pump: Pump;
   readonly slowApplies: SlowApplies;
   readonly readTimes: ReadTimes;
@@ -87,6 +89,7 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     walSync: wal.syncTimes,
     walBytes: wal.writtenBytes,
     backendCommit: backend.commits,
+    degraded: counting.placement.degraded,
     peers: hub.metrics(),
     backup: counting.backup?.metrics() ?? null,
   };

@@ -183,6 +183,13 @@ function findSeat({ list, members }: Facts, key: string, knownSeat: Seat | undef
   return { seat: { ...entry, isVoter: true }, old: memberOf(entry, list.entries, members) };
 }
 
+/** Whether this member is missing from a valid list, and so is about to be stopped. */
+export function isUnlisted({ list, members, ownId }: Facts): boolean {
+  if (list === null) return false;
+  const comparison = compare(list, members);
+  return typeof comparison !== 'string' && comparison.unlisted.some(({ id }) => id === ownId);
+}
+
 /** Whether a stopping member must keep voting, because the remaining members would lose their quorum without it. */
 export function isNeeded({ members }: Pick<Facts, 'members'>): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner);

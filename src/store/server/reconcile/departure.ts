@@ -2,6 +2,7 @@ import type { Logger } from '../../../base/util/log.js';
 import type { Task } from '../../../base/util/task.js';
 import { runTask, wait } from '../../../base/util/task.js';
 import type { MemberParts } from '../replication/parts.js';
+import type { Successors } from '../replication/placement/successors.js';
 import { isNeeded } from './decide.js';
 import { stateOf } from './facts.js';
 import type { Inspector } from './inspector.js';
@@ -12,6 +13,7 @@ const POLL_MS = 250;
 
 export interface DepartureParts extends MemberParts {
   readonly log: Logger;
+  readonly successors: Successors;
   readonly inspector: Inspector;
   readonly removal: { readonly isKnown: boolean; readonly isOver: boolean };
   readonly wake: () => void;
@@ -23,7 +25,7 @@ export function depart(parts: DepartureParts, cb: () => void): void {
   runTask(keepVoting(parts), (err) => (err === null ? cb() : parts.env.fatal(err)));
 }
 
-function* keepVoting({ env, log, raft, inspector, removal, wake }: DepartureParts): Task<void> {
+function* keepVoting({ env, log, raft, inspector, removal, successors, wake }: DepartureParts): Task<void> {
   // Set this before asking the peers. If two members stop together, at least one of them then learns of the other.
   inspector.isStopping = true;
   const until = env.clock.now() + VOTING_MS;
@@ -35,8 +37,9 @@ function* keepVoting({ env, log, raft, inspector, removal, wake }: DeparturePart
       const wayOut = 'it stops once it is removed from --members-file, or the other members are back or stop too';
       log.warn(`this member goes on voting, since the quorum needs it; ${wayOut}`, { 'timeout-ms': VOTING_MS });
     }
-    const successor = facts.members.find((member) => !member.isLearner && stateOf(member) === 'serving');
-    if (raft.isLeader && successor !== undefined) raft.transferLeadership(successor.id);
+    const serving = facts.members.filter((member) => stateOf(member) === 'serving').map(({ id }) => id);
+    const successor = successors.ranked().find((id) => serving.includes(id));
+    if (successor !== undefined) raft.transferLeadership(successor);
     wake();
     yield* wait((done) => env.timers.set(POLL_MS, () => done(null)));
   }

@@ -6,6 +6,7 @@ import type { Raft } from '../../raft/index.js';
 export interface DiskWatchParts {
   readonly raft: Raft;
   readonly log: Logger;
+  readonly successors: { ranked(): bigint[] };
   readonly backend: { readonly full: boolean };
   readonly memory: Pick<MemoryBudget, 'pools'>;
   readonly config: { readonly electionMs: number; readonly heartbeatMs: number };
@@ -62,12 +63,14 @@ export class DiskWatch {
   }
 
   #maybeHandOver(ahead: readonly bigint[]): void {
-    const { raft, log, config } = this.#parts;
+    const { raft, log, config, successors } = this.#parts;
     if (!raft.isLeader) this.#attempts = 0;
     if (this.#restTicks-- > 0 || ahead.length === 0) return;
     const { logHangs } = this;
     if (!logHangs && this.#storeTicks < STORE_TIMEOUTS * this.#electionTicks) return;
-    const target = ahead[this.#attempts++ % ahead.length] as bigint;
+    const ranked = successors.ranked().filter((id) => ahead.includes(id));
+    if (ranked.length === 0) return;
+    const target = ranked[this.#attempts++ % ranked.length] as bigint;
     this.#restTicks = RETRY_TIMEOUTS * this.#electionTicks;
     log.warn(`the disk of the ${logHangs ? 'log' : 'store'} hangs; handing leadership over`, {
       'waited-ms': Math.max(this.#logTicks, this.#storeTicks) * config.heartbeatMs,
@@ -76,12 +79,9 @@ export class DiskWatch {
     raft.transferLeadership(target);
   }
 
-  /** Leader: the other voters that have entries after `index` on their disks, the furthest ahead first. */
+  /** Leader: the other voters that have entries after `index` on their disks. */
   #votersAfter(index: number): bigint[] {
     const { progress, id: own } = this.#parts.raft.status();
-    return progress
-      .filter(({ id, isLearner, match }) => id !== own && !isLearner && match > index)
-      .sort((a, b) => b.match - a.match)
-      .map(({ id }) => id);
+    return progress.filter(({ id, isLearner, match }) => id !== own && !isLearner && match > index).map(({ id }) => id);
   }
 }

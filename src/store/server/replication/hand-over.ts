@@ -11,12 +11,12 @@ const LINGER_MS = 50;
  */
 export function handOver(
   parts: Pick<MemberParts, 'raft' | 'env' | 'hub'>,
-  target: bigint,
+  target: bigint | undefined,
   timeoutMs: number,
   cb: () => void,
 ): void {
   const { raft, env, hub } = parts;
-  if (!raft.isLeader || target === 0n || raft.transferLeadership(target) !== 'started') return cb();
+  if (!raft.isLeader || target === undefined || raft.transferLeadership(target) !== 'started') return cb();
   let until = env.clock.now() + timeoutMs;
   const poll = (): void => {
     const now = env.clock.now();

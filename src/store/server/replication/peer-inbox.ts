@@ -18,6 +18,7 @@ export interface PeerInboxParts {
   readonly removal: { refused(by: bigint): void };
   readonly questions: Pick<PeerHandlers, 'onRequest'>;
   readonly ticker: { heartbeat(): void; appended(): void; hurry(): void };
+  readonly linkWatch: { heartbeatAnswered(from: bigint): void };
   readonly wake: () => void;
   /** A member that is behind in syncing or applying drops further entries while it has more bytes of entries than this in memory. */
   readonly backlogBytes: () => number;
@@ -33,14 +34,15 @@ export class PeerInbox implements PeerHandlers {
     this.#requestTimeoutMs = requestTimeoutMs;
   }
 
-  onMessages(_from: bigint, messages: Message[]): void {
-    const { raft, ticker, wake } = this.#parts;
+  onMessages(from: bigint, messages: Message[]): void {
+    const { raft, ticker, linkWatch, wake } = this.#parts;
     const tellsNothingNew = messages.every((message) => this.#isLateResponse(message));
     for (const message of messages) {
       if (message.kind === MessageKind.Heartbeat) {
         this.#checkLogEnd(message);
         ticker.heartbeat();
       } else if (message.kind === MessageKind.App) ticker.appended();
+      else if (message.kind === MessageKind.HeartbeatResp) linkWatch.heartbeatAnswered(from);
       if (!this.#hasNoRoomFor(message)) raft.step(message);
     }
     if (!tellsNothingNew || raft.hasReady()) wake();

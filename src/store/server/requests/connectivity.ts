@@ -28,16 +28,3 @@ export function timeoutCause(
   }
   return refusal('ERR_TIMEOUT');
 }
-
-/** Finds the voter that has been connected longest, as the target of a leadership transfer; 0n if none is connected. */
-export function longestConnected(raft: Raft, hub: PeerHub): bigint {
-  let best = 0n;
-  let since = Number.POSITIVE_INFINITY;
-  for (const id of raft.confState.voters) {
-    const active = id === raft.id ? -1 : hub.activeSince(id);
-    if (active < 0 || active >= since) continue;
-    best = id;
-    since = active;
-  }
-  return best;
-}

@@ -3,6 +3,7 @@ import { hex } from '../../../base/util/hex.js';
 import type { MembersResponse, PeerResponder, RequestHandlers } from '../../peer/index.js';
 import { isRequestKind, requestError } from '../../peer/index.js';
 import type { Backend } from '../../storage/backend/index.js';
+import type { Placement } from '../replication/placement/placement.js';
 import type { ClusterVersion } from '../state/cluster-version.js';
 import { isDowngrading } from '../state/downgrade.js';
 import { memberToWire } from '../state/member-record.js';
@@ -26,6 +27,7 @@ export interface PeerQuestionsParts {
     readonly corruption: { onHashKv: RequestHandlers['hash-kv'] };
     readonly divergence: { onStateHashes: RequestHandlers['state-hashes']; onDiverged: RequestHandlers['diverged'] };
   };
+  readonly placement: Placement;
   readonly traffic: ClusterTraffic;
   readonly backup: { onRequest(from: bigint, status: object, reply: PeerResponder<object>): void } | null;
 }
@@ -46,6 +48,7 @@ export class PeerQuestions {
     this.#parts = parts;
     const { leases, changes, config, reconciler, jobs, traffic, backup } = parts;
     this.#handlers = {
+      ...parts.placement.handlers,
       members: (_request, reply) => reply(null, this.#members()),
       rejoin: ({ peerUrls }, reply) =>
         config.autoRejoin ? reconciler.onRequest(peerUrls, reply) : reply(NO_REJOIN, null),

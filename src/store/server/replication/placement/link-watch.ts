@@ -1,0 +1,93 @@
+import type { MemberParts } from '../parts.js';
+import { MARGIN_MS } from './decide.js';
+import { otherVoters } from './link-survey.js';
+
+/** The links are judged once in this time, which is also the interval of the pings, ms. */
+const PERIOD_MS = 2000;
+/** A link has changed if its round trip has grown by this factor, plus the margin. */
+const GROWTH = 1.5;
+
+type LinkWatchParts = Pick<MemberParts, 'env' | 'raft' | 'hub' | 'config'>;
+
+/** Notices that a link may have changed. It times only the heartbeats and pings that are sent anyway, so an idle cluster stays idle. */
+export class LinkWatch {
+  readonly #parts: LinkWatchParts;
+  #links = new Map<bigint, WatchedLink>();
+  #tickedAt = 0;
+  #periodEnd = 0;
+
+  constructor(parts: LinkWatchParts) {
+    this.#parts = parts;
+  }
+
+  /** Forgets what is usual, so that a new leader hears of every link that is slow or broken. */
+  reset(now: number): void {
+    this.#links.clear();
+    this.#beginPeriod(now);
+    this.#tickedAt = now;
+  }
+
+  heartbeatAnswered(from: bigint): void {
+    const link = this.#links.get(from);
+    if (link?.heartbeatDueAt != null) link.endHeartbeat(this.#parts.env.clock.now());
+  }
+
+  /** @returns whether a link has changed */
+  tick(now: number): boolean {
+    const { raft, config } = this.#parts;
+    const hasChanged = now >= this.#periodEnd && this.#endPeriod(now);
+    // Time a heartbeat from when it was due, so that a stall of this process counts too.
+    const dueAt = Math.min(now, this.#tickedAt + config.heartbeatMs);
+    if (raft.isLeader) for (const link of this.#links.values()) link.heartbeatDueAt ??= dueAt;
+    this.#tickedAt = now;
+    return hasChanged;
+  }
+
+  #endPeriod(now: number): boolean {
+    const { hub } = this.#parts;
+    let hasChanged = false;
+    for (const [id, link] of this.#links) {
+      link.endHeartbeat(now);
+      if (link.endPeriod(hub.activeSince(id) >= 0, hub.lastPingMs(id))) hasChanged = true;
+    }
+    this.#beginPeriod(now);
+    return hasChanged;
+  }
+
+  #beginPeriod(now: number): void {
+    this.#periodEnd = now + PERIOD_MS;
+    this.#links = new Map(otherVoters(this.#parts).map((id) => [id, this.#links.get(id) ?? new WatchedLink()]));
+  }
+}
+
+class WatchedLink {
+  /** The time at which the oldest unanswered heartbeat was due. */
+  heartbeatDueAt: number | null = null;
+  #heartbeats = 0;
+  #heartbeatsMs = 0;
+  #lastPingMs = 0;
+  #wasConnected = true;
+  /** It rises only with a reported change, so that a slow creep is reported too in the end. */
+  #usualMs = 0;
+
+  endHeartbeat(now: number): void {
+    if (this.heartbeatDueAt === null) return;
+    this.#heartbeats++;
+    this.#heartbeatsMs += now - this.heartbeatDueAt;
+    this.heartbeatDueAt = null;
+  }
+
+  /** @returns whether the link has changed */
+  endPeriod(isConnected: boolean, pingMs: number): boolean {
+    const meanHeartbeatMs = this.#heartbeatsMs / Math.max(1, this.#heartbeats);
+    // One slow ping may be chance, so it counts fully only if the ping before was slow too.
+    const ms = isConnected ? Math.max(meanHeartbeatMs, pingMs / 3, Math.min(pingMs, this.#lastPingMs)) : 0;
+    const hasChanged = isConnected !== this.#wasConnected || ms > GROWTH * this.#usualMs + MARGIN_MS;
+    this.#usualMs = hasChanged ? ms : Math.min(this.#usualMs, (this.#usualMs + ms) / 2);
+    this.#wasConnected = isConnected;
+    this.#lastPingMs = pingMs;
+    this.#heartbeats = 0;
+    this.#heartbeatsMs = 0;
+    return hasChanged;
+  }
+}
