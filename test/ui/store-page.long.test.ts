@@ -31,6 +31,21 @@ describe("the store's page in a long session", needs('chromium'), () => {
     await page.close();
   });
 
+  test('names a follower that keeps being suspended as degraded', async () => {
+    const { cluster } = world;
+    const leader = await cluster.leader();
+    const { name } = cluster.members.find((member) => member.name !== leader)!;
+    const page = await world.open('', leader);
+    const stalls = setInterval(() => {
+      cluster.pause(name);
+      setTimeout(() => cluster.resume(name), 400);
+    }, 600);
+    const named = page.getByRole('status').getByText(`, ${name} degraded`);
+    await named.waitFor({ timeout: 90_000 }).finally(() => clearInterval(stalls));
+    expect(await cluster.leader()).toBe(leader);
+    await page.close();
+  }, 120_000);
+
   test('can be navigated with the keyboard', async () => {
     await ctl('put', '/walk/a/one', '1');
     await ctl('put', '/walk/b', '2');

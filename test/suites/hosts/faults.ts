@@ -1,4 +1,5 @@
 import { sleep } from '../../support/member-process.js';
+import { DEGRADED_FAULTS } from './degraded.js';
 import { cutOffUnderGoClient } from './go-calls.js';
 import type { Load } from './load.js';
 import { fill } from './load.js';
@@ -214,6 +215,7 @@ export const FAULTS: Record<string, Fault> = {
       return { readMs: median(times) };
     },
   },
+  ...DEGRADED_FAULTS,
   'silent-names': {
     title: "a follower is gone, its name gets no answer, and after 10 s the leader's process restarts",
     elects: true,

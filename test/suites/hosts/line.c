@@ -1,4 +1,4 @@
-// line TAP TAP MS: makes two tap devices and passes every packet from one to the other after MS milliseconds.
+// line TAP TAP MS LOSS: makes two tap devices, and passes packets from one to the other after MS milliseconds. LOSS percent are dropped.
 // Not every kernel has netem. Segments of up to 64 KiB pass whole, so a fast transfer costs little CPU and loses nothing.
 #define _GNU_SOURCE
 #include <err.h>
@@ -35,7 +35,7 @@ static struct pollfd tap(const char *name) {
 }
 
 int main(int argc, char **argv) {
-  if (argc != 4) errx(2, "usage: line TAP TAP MS");
+  if (argc != 5) errx(2, "usage: line TAP TAP MS LOSS");
   struct pollfd ends[] = {tap(argv[1]), tap(argv[2])};
   // The caller waits for this process to end, and then the devices exist.
   if (daemon(1, 0) < 0) err(1, "daemon");
@@ -52,6 +52,7 @@ int main(int argc, char **argv) {
     poll(ends, 2, !first ? -1 : wait > 0 ? (int)wait + 1 : 0);
     for (int i = 0, length; i < 2; i++) {
       while ((length = read(ends[i].fd, buffer, sizeof buffer)) > 0) {
+        if (100 * drand48() < atof(argv[4])) continue;
         struct packet *got = malloc(sizeof *got + length);
         *got = (struct packet){NULL, now() + atof(argv[3]), ends[1 - i].fd, length};
         memcpy(got->bytes, buffer, length);

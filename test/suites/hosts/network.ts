@@ -66,6 +66,19 @@ export class Network {
     return ip([`link set peer${host} master peers`]);
   }
 
+  /** Silently drops the packets between two hosts, by sending them to a MAC address that no host has. */
+  async separate(a: number, b: number): Promise<void> {
+    await Promise.all([this.#setNeighbour(a, b, mac(0)), this.#setNeighbour(b, a, mac(0))]);
+  }
+
+  async reunite(a: number, b: number): Promise<void> {
+    await Promise.all([this.#setNeighbour(a, b, mac(b)), this.#setNeighbour(b, a, mac(a))]);
+  }
+
+  #setNeighbour(host: number, other: number, address: string): Promise<void> {
+    return ip([`neighbour replace ${peerAddress(other)} lladdr ${address} dev eth0`], this.enter(host));
+  }
+
   /** Limits what reaches the host from its peers, behind a queue of 50 ms. */
   async throttle(host: number, megabytesPerSecond: number): Promise<void> {
     const tbf = `tbf rate ${megabytesPerSecond * 8}mbit burst 128k latency 50ms`;
@@ -76,9 +89,9 @@ export class Network {
     await run('tc', `qdisc delete dev peer${host} root`.split(' '));
   }
 
-  /** Delays each packet to and from the host's peers, for the rest of the trial. */
-  async delay(host: number, ms: number): Promise<void> {
-    await run(join(this.#tools, 'line'), [`near${host}`, `far${host}`, String(ms)]);
+  /** Delays each packet to and from the host's peers, and may lose some, for the rest of the trial. */
+  async delay(host: number, ms: number, { lossPercent = 0 } = {}): Promise<void> {
+    await run(join(this.#tools, 'line'), [`near${host}`, `far${host}`, String(ms), String(lossPercent)]);
     await ip([
       `link add name site${host} up type bridge`,
       `link set near${host} txqueuelen 10000 master peers up`,

@@ -62,6 +62,7 @@ export function judge({ name, elects, keel, etcd }: Row): Verdict {
   if (sum(keel, 'failedCalls') > 0) verdict.problems.push('calls failed');
   if (sum(keel, 'silentWatches') > 0) verdict.problems.push('watches went silent');
   if (name === 'join' && most(keel, 'snapshots') > 1) verdict.problems.push('more than one snapshot');
+  if (sum(keel, 'badLeaders') > 0) verdict.problems.push('no hand-over');
   return verdict;
 }
 
@@ -76,6 +77,8 @@ function cells(row: Row): string[] {
   const both = (cell: (rounds: Round[]) => string | number): string =>
     (etcd.length > 0 ? [keel, etcd] : [keel]).map(cell).join(' / ');
   const time = (field: Field): string => both((rounds) => seconds(median(values(rounds, field))));
+  const millis = (field: Field): string =>
+    both((rounds) => median(values(rounds, field)).toFixed(0).replace('NaN', '-'));
   const has = (field: Field): boolean => values(keel, field).length > 0;
   const also = [
     has('startMs') && `start of the process: ${time('startMs')} s`,
@@ -83,6 +86,7 @@ function cells(row: Row): string[] {
     has('calls') && `failed calls: ${both((rounds) => `${sum(rounds, 'failedCalls')} of ${sum(rounds, 'calls')}`)}`,
     has('silentWatches') && `silent watches: ${both((rounds) => sum(rounds, 'silentWatches'))}`,
     has('readMs') && `read at a follower: ${time('readMs')} s`,
+    has('putMs') && `median put: ${millis('putMs')} ms; 99th percentile: ${millis('slowPutMs')} ms`,
   ];
   const { problems, doubts } = judge(row);
   return [

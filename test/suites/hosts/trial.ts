@@ -28,7 +28,7 @@ export interface Round {
   /** Median of linearizable reads at the followers. */
   readMs?: number;
   snapshots?: number;
-  /** Calls of a Go client with all endpoints, those of them that failed, and its watches that got no event. */
+  /** Calls under a lasting fault, those of them that failed, and the watches that got no event. */
   calls?: number;
   failedCalls?: number;
   silentWatches?: number;
@@ -38,6 +38,11 @@ export interface Round {
   writes: number;
   /** Acknowledged writes that are missing, at the member that misses most. */
   writesLost: number;
+  /** The median and the 99th percentile of puts under a lasting fault. */
+  putMs?: number;
+  slowPutMs?: number;
+  /** 1 if the leader should have handed over, and still leads. */
+  badLeaders?: number;
 }
 
 const UNSHARE = [

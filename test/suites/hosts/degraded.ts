@@ -1,0 +1,72 @@
+/** Faults that leave a member running, but slow or half reachable. */
+import { sleep } from '../../support/member-process.js';
+import type { Fault, Scene } from './faults.js';
+import type { Member } from './member.js';
+import { median } from './table.js';
+
+const SETTLE_MS = 20_000;
+const MEASURE_MS = 15_000;
+const PUT_TIMEOUT_MS = 2000;
+
+/** Lets the cluster settle, and then sends 20 puts a second at random moments. */
+async function measurePuts({ leader }: Scene, at: Member) {
+  await sleep(SETTLE_MS);
+  const times: number[] = [];
+  const put = async (): Promise<void> => {
+    const began = performance.now();
+    const { ok } = await at.client.run({ kind: 'put', key: 'k', value: 'v', lease: '0', prev: false }, PUT_TIMEOUT_MS);
+    if (ok) times.push(performance.now() - began);
+  };
+  const puts: Promise<void>[] = [];
+  for (const end = performance.now() + MEASURE_MS; performance.now() < end; await sleep(100 * Math.random()))
+    puts.push(put());
+  await Promise.all(puts);
+  const status = await leader.status();
+  return {
+    calls: puts.length,
+    failedCalls: puts.length - times.length,
+    putMs: median(times),
+    slowPutMs: times.sort((a, b) => a - b)[Math.floor(0.99 * times.length)] ?? Number.NaN,
+    badLeaders: Number(status !== undefined && status.leader === status.memberId),
+  };
+}
+
+export const DEGRADED_FAULTS: Record<string, Fault> = {
+  'leader-delay': {
+    title: "the leader's packets take 50 ms longer each way",
+    elects: true,
+    async run(scene) {
+      await scene.network.delay(scene.leader.host, 50);
+      return measurePuts(scene, scene.sound);
+    },
+  },
+  'leader-loss': {
+    title: "a tenth of the leader's packets are lost",
+    elects: true,
+    async run(scene) {
+      await scene.network.delay(scene.leader.host, 0, { lossPercent: 10 });
+      return measurePuts(scene, scene.sound);
+    },
+  },
+  'leader-stall': {
+    title: 'the leader is suspended for 400 of every 500 ms',
+    elects: true,
+    async run(scene) {
+      const { process } = scene.leader;
+      const stalls = setInterval(() => {
+        process.pause();
+        setTimeout(() => process.resume(), 400);
+      }, 500);
+      return measurePuts(scene, scene.sound).finally(() => clearInterval(stalls));
+    },
+  },
+  'follower-partial': {
+    title: 'a follower and the leader cannot reach each other, and both reach the third member',
+    elects: true,
+    async run(scene) {
+      const { network, leader, follower } = scene;
+      await network.separate(leader.host, follower.host);
+      return measurePuts(scene, follower).finally(() => network.reunite(leader.host, follower.host));
+    },
+  },
+};
