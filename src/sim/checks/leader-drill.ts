@@ -48,7 +48,7 @@ export const LEADER_SITUATIONS = {
     lab.mustRest();
   },
   'a hiccup moves nothing'(lab) {
-    lab.degrade(lab.leader, drawDegradation(lab.rng), 3000);
+    lab.degrade(lab.leader, drawDegradation(lab.rng), 5000);
     lab.mustRest(20_000);
   },
   'a busy leader stays'(lab) {

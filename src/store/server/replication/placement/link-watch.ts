@@ -6,6 +6,8 @@ import { otherVoters } from './link-survey.js';
 const PERIOD_MS = 2000;
 /** A link has changed if its round trip has grown by this factor, plus the margin. */
 const GROWTH = 1.5;
+/** The growth must show twice within so many periods. A survey costs too much CPU time to follow every hiccup. */
+const CONFIRM_PERIODS = 5;
 
 type LinkWatchParts = Pick<MemberParts, 'env' | 'raft' | 'hub' | 'config'>;
 
@@ -69,6 +71,7 @@ class WatchedLink {
   #wasConnected = true;
   /** It rises only with a reported change, so that a slow creep is reported too in the end. */
   #usualMs = 0;
+  #periodsSinceGrowth = Number.POSITIVE_INFINITY;
 
   endHeartbeat(now: number): void {
     if (this.heartbeatDueAt === null) return;
@@ -82,7 +85,9 @@ class WatchedLink {
     const meanHeartbeatMs = this.#heartbeatsMs / Math.max(1, this.#heartbeats);
     // One slow ping may be chance, so it counts fully only if the ping before was slow too.
     const ms = isConnected ? Math.max(meanHeartbeatMs, pingMs / 3, Math.min(pingMs, this.#lastPingMs)) : 0;
-    const hasChanged = isConnected !== this.#wasConnected || ms > GROWTH * this.#usualMs + MARGIN_MS;
+    const hasGrown = ms > GROWTH * this.#usualMs + MARGIN_MS;
+    const hasChanged = isConnected !== this.#wasConnected || (hasGrown && this.#periodsSinceGrowth < CONFIRM_PERIODS);
+    this.#periodsSinceGrowth = hasGrown ? 0 : this.#periodsSinceGrowth + 1;
     this.#usualMs = hasChanged ? ms : Math.min(this.#usualMs, (this.#usualMs + ms) / 2);
     this.#wasConnected = isConnected;
     this.#lastPingMs = pingMs;

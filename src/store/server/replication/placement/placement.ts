@@ -158,8 +158,8 @@ export class Placement {
     const areFast = (bound: keyof RoundTrip): boolean =>
       links.every(({ roundTrip }) => roundTrip !== null && roundTrip[bound] <= MARGIN_MS);
     if (areFast('highMs')) return;
-    // If load explains all delays, do not add to it.
-    if (areFast('lowMs')) this.#pauseMs = Math.max(this.#pauseMs, PAUSE_MS.degraded);
+    // If load explains all delays, add little to it. But keep looking, since the load may hide a fault.
+    if (areFast('lowMs')) this.#pauseMs = PAUSE_MS.degraded;
     this.#surveyAt = Math.min(this.#surveyAt, this.#parts.env.clock.now() + this.#pauseMs);
     this.#pauseMs = Math.min(4 * this.#pauseMs, degraded.length > 0 ? PAUSE_MS.degraded : PAUSE_MS.slow);
   }

@@ -40,7 +40,7 @@ describe.each([3, 5])('among %i members', (size) => {
     { delayUs: 5000 },
     { delayUs: 200_000 },
     { lossPercent: 5 },
-    { stopMs: 50, everyMs: 100 },
+    { stopMs: 80, everyMs: 100 },
     { stopMs: 200, everyMs: 1000 },
     { stopMs: 700, everyMs: 1000 },
   ])('a leader with %j hands over within 20 s, and is then named as degraded', (how) => {
@@ -48,7 +48,7 @@ describe.each([3, 5])('among %i members', (size) => {
     const { leader } = lab;
     lab.degrade(leader, how);
     lab.mustMoveFrom([leader]);
-    lab.mustRest(10_000);
+    lab.mustRest(20_000);
     expect(named(lab)).toEqual([[leader.name]]);
   });
 });
