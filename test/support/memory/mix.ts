@@ -83,6 +83,6 @@ export const anyMix: fc.Arbitrary<Mix> = fc.noBias(
     dataMiB: fc.constantFrom(10, 60, 150),
     isLeased: flag,
     actions: fc.array(anyAction, { minLength: 1, maxLength: 8, size: 'max' }),
-    roundTripMs: fc.constantFrom(0, 0, 20, 80),
+    roundTripMs: fc.constantFrom(0, 0, 20, 120),
   }),
 );
