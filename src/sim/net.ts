@@ -70,7 +70,7 @@ export class SimNet implements Routes {
     this.options = { ...netDefaults, ...options };
   }
 
-  /** Returns the network for one run of the process on host `name`. */
+  /** Returns the network for one run of the process on host `name`. Further processes on that host are named `name/1` and so on. */
   attach(name: string, life: Incarnation): Net {
     const host = this.#host(name);
     host.life = life;
@@ -315,7 +315,7 @@ export class SimNet implements Routes {
       if (this.isCut(host.name, target.name) || this.isCut(target.name, host.name)) return again();
       const onConn = target.listeners.get(address);
       if (onConn === undefined || target.life === null) return near.break('ECONNREFUSED');
-      const far = new SimConn(this, this.#engine, target.name, target.life, host.name);
+      const far = new SimConn(this, this.#engine, target.name, target.life, host.name.split('/')[0]!);
       target.conns.add(far);
       far.onGone = () => target.conns.delete(far);
       near.peer = far;

@@ -28,6 +28,10 @@ export interface NodeOptions {
   readonly objects?: SimObjects;
   /** Name under which the destination of backups knows this machine. Default: the member's. */
   readonly machine?: string;
+  /** Peer URL at which it listens. Default: the last one that it advertises. */
+  readonly listenUrl?: string;
+  /** Time until work runs that was deferred to the end of a turn of the event loop. Default 0. */
+  readonly turnUs?: number;
 }
 
 /** Duration from which an operation of the disk counts as a stall. */
@@ -273,8 +277,12 @@ export class SimNode {
     });
   }
 
+  get listenUrl(): string {
+    return this.#options.listenUrl ?? this.#options.config.advertisePeerUrls.at(-1) ?? '';
+  }
+
   get #peerAddress(): string {
-    return (this.#options.config.advertisePeerUrls.at(-1) ?? '').replace('http://', '').replace('https://', 'tls://');
+    return this.listenUrl.replace('http://', '').replace('https://', 'tls://');
   }
 
   #env(life: Incarnation): Env {
@@ -289,7 +297,7 @@ export class SimNode {
       timers: {
         set: (delayMs, fn) => life.schedule((delayMs * 1e9) / (1_000_000 + this.#driftPpm), fn),
         clear: (handle) => engine.cancel(handle as SimTimer),
-        defer: (fn) => life.schedule(0, fn),
+        defer: (fn) => life.schedule(this.#options.turnUs ?? 0, fn),
       },
       rng: this.#rng.split(`life ${this.#lives}`),
       disk: this.disk,

@@ -14,6 +14,8 @@ export interface SimOptions {
   readonly members: number;
   /** Whether the members follow lists that change during the run (lists/list-actor.ts). */
   readonly lists: boolean;
+  /** Whether the run ends with a cluster beside copies and strangers (worlds/worlds-drill.ts). */
+  readonly secondWorld: boolean;
   /** Whether the members start from a snapshot of another cluster. */
   readonly restored: boolean;
   /** At the first start, one of three or more members may start late. A learner that never starts may be added meanwhile. */

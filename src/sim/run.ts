@@ -60,6 +60,7 @@ export interface RunResult {
   readonly refused: number;
   /** Outcome of the check of progress while faults last. */
   readonly progress: Verdict;
+  readonly hadSecondWorld: boolean;
   readonly traceHash: number;
 }
 
@@ -188,6 +189,7 @@ class Run {
       watchEvents: this.#watchRecords().reduce((sum, w) => sum + w.batches.reduce((n, b) => n + b.events.length, 0), 0),
       refused: this.#oracle.model.auth.refused,
       progress: this.#progress,
+      hadSecondWorld: this.#options.secondWorld,
       traceHash: engine.traceHash,
     };
   }

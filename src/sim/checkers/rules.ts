@@ -44,6 +44,7 @@ export const RULES = [
   'answer of a write',
   'data directory',
   'leadership',
+  'second world',
   'dense log',
   'known revision',
   'leader',

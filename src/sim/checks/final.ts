@@ -13,6 +13,7 @@ import type { SimNode } from '../node.js';
 import type { SimOptions } from '../options.js';
 import { kvOf } from '../workload/requests.js';
 import type { SimClient } from '../workload/sim-client.js';
+import { worldsDrill } from '../worlds/worlds-drill.js';
 import { dataDirDrill } from './data-dir-drill.js';
 import { leaderDrill } from './leader-drill.js';
 import { hasMemoryDrill, memoryDrill } from './memory-drill.js';
@@ -53,6 +54,7 @@ export function finalChecks(input: FinalInput): void {
   if (!input.failed()) checkSpace(input);
   if (!input.failed()) checkDataDir(input);
   if (!input.failed()) checkListDrill(input);
+  if (!input.failed()) checkSecondWorld(input);
   if (!input.failed()) checkMemoryDrill(input);
   if (!input.failed()) checkLeaderDrill(input);
   if (input.failed() || input.rng.chance(1, 2)) return;
@@ -71,6 +73,11 @@ function checkDataDir({ oracle, options }: FinalInput): void {
 function checkListDrill({ oracle, options }: FinalInput): void {
   const found = options.lists ? listDrill(options.seed) : null;
   if (found !== null) oracle.report('I26 member list', found);
+}
+
+function checkSecondWorld({ oracle, options }: FinalInput): void {
+  const found = options.secondWorld ? worldsDrill(options.seed) : null;
+  if (found !== null) oracle.report('second world', found);
 }
 
 function checkMemoryDrill({ oracle, options }: FinalInput): void {

@@ -5,7 +5,7 @@ import type { SimNode } from '../node.js';
 export type List = ReadonlyMap<string, string>;
 
 export const NAMES = ['m1', 'm2', 'm3', 'm4', 'm5'];
-const FILE = '/etc/members';
+export const MEMBERS_FILE = '/etc/members';
 
 export function listOf(names: readonly string[], urlOf = (name: string): string => `http://${name}:2380`): List {
   return new Map(names.map((name) => [name, urlOf(name)]));
@@ -19,7 +19,7 @@ export function textOf(list: List): string {
 }
 
 export function giveFile(node: SimNode, content: List | string): void {
-  node.disk.mounted.set(FILE, Buffer.from(typeof content === 'string' ? content : textOf(content)));
+  node.disk.mounted.set(MEMBERS_FILE, Buffer.from(typeof content === 'string' ? content : textOf(content)));
 }
 
 /** Five machines with --members-file, and what a StatefulSet or an operator does with their processes. */
@@ -33,7 +33,7 @@ export class Fleet {
     this.wanted = listOf(cluster.nodes.map(({ name }) => name));
     for (const name of NAMES) {
       const node = this.wanted.has(name) ? cluster.node(name) : cluster.addNode(name, []);
-      node.configure({ membersFile: FILE, initialClusterState: 'new' });
+      node.configure({ membersFile: MEMBERS_FILE, initialClusterState: 'new' });
       node.gone = node.leaving = !this.wanted.has(name);
       giveFile(node, this.wanted);
     }

@@ -15,6 +15,7 @@ import { SERVER_MUTANTS } from './server.js';
 import { START_MUTANTS } from './start.js';
 import { STORAGE_MUTANTS } from './storage.js';
 import { VALUE_MUTANTS } from './values.js';
+import { WORLD_MUTANTS } from './worlds.js';
 
 /** All known bugs that the simulator can put back, by folder. */
 export const MUTANTS: readonly Mutant[] = [
@@ -33,6 +34,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMORY_MUTANTS,
   ...START_MUTANTS,
   ...LIST_MUTANTS,
+  ...WORLD_MUTANTS,
 ];
 
 /** @throws Error with a message for the user */

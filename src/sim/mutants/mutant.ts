@@ -27,7 +27,16 @@ export interface Mutant {
 /** Returns settings for short runs of three members, with these faults only and no clients but those of keys. */
 export function focus(faultKinds: readonly FaultKind[], more: Overrides = {}): Overrides {
   const load = { loadMs: 8000, opsPerSecond: 60, watchers: 0, leaseHolders: 0, others: {} };
-  return { members: 3, backup: 'none', ...load, progress: false, faultKinds, faultEveryMs: 800, ...more };
+  return {
+    members: 3,
+    backup: 'none',
+    ...load,
+    progress: false,
+    secondWorld: false,
+    faultKinds,
+    faultEveryMs: 800,
+    ...more,
+  };
 }
 
 /** Whether a member that was away for a second needs a snapshot. */

@@ -14,12 +14,14 @@ export class Coverage {
   watchEvents = 0;
   refused = 0;
   faults = 0;
+  secondWorlds = 0;
   readonly #kinds = new Map<string, number>();
   readonly #verdicts = new Map<string, number>();
   readonly #pairs = new Map<string, number>();
 
   add(result: RunResult): void {
     this.seeds++;
+    if (result.hadSecondWorld) this.secondWorlds++;
     this.virtualMs += result.virtualMs;
     this.events += result.events;
     this.operations += result.operations;
@@ -49,6 +51,7 @@ export class Coverage {
       `${this.acknowledged} of ${this.operations} operations acknowledged, ${this.revisions} revisions, ${this.watchEvents} watch events`,
       `${this.leaderChanges} leaders elected, ${this.snapshots} snapshots installed, ${this.refused} entries refused by auth`,
       `progress while faults last: ${[...this.#verdicts].map(([verdict, n]) => `${n} ${verdict}`).join(', ')}`,
+      `seeds with a second world: ${this.secondWorlds}`,
       'faults by kind',
       ...kinds,
       `pairs in one run: ${all.length - never.length} of ${all.length}; least often: ${least.map(([pair, n]) => `${pair} ${n}`).join(', ')}`,

@@ -1,0 +1,30 @@
+import { describe, expect, test } from 'vitest';
+import { drawOptions } from '../../src/sim/draw-options.js';
+import { worldsDrill } from '../../src/sim/worlds/worlds-drill.js';
+import { mutated } from '../support/mutants.js';
+import { extended } from '../support/tiers.js';
+
+describe('the second world', () => {
+  test.each([1, 2, 3, 4, 5, 6])('does the first cluster no harm in seed %i', (seed) => {
+    expect(worldsDrill(seed)).toBeNull();
+  });
+
+  test.each([
+    ['peer-dials-forced-copy', /takes itself for removed/],
+    ['peer-dials-plain-copy', /does not serve|has keys of the/],
+    ['start-serves-clone', /the clone .* has acknowledged a write/],
+    ['rejoin-asks-dialers', /has lost its seat|has keys of the/],
+  ])('finds the known bug %s', extended, async (name, harm) => {
+    const broken = await mutated<{ worldsDrill: typeof worldsDrill }>(name, 'sim/worlds/worlds-drill.js');
+    const seeds = Array.from({ length: 100 }, (_, i) => i + 1);
+    const seed = seeds.find((one) => harm.test(broken.worldsDrill(one) ?? ''));
+    expect(seed).toBeDefined();
+    expect(worldsDrill(seed as number)).toBeNull();
+  });
+
+  test('is drawn in about a third of the seeds', () => {
+    const drawn = Array.from({ length: 1000 }, (_, seed) => drawOptions(seed)).filter(({ secondWorld }) => secondWorld);
+    expect(drawn.length).toBeGreaterThan(300);
+    expect(drawn.length).toBeLessThan(400);
+  });
+});
