@@ -9,9 +9,11 @@ import type { PeerLink } from './peer-link.js';
 
 /** What a member knows when it reads another member's record of the cluster. */
 export interface OwnView {
-  /** Both IDs are hexadecimal. */
+  /** All IDs are hexadecimal. */
   readonly clusterId: string;
   readonly memberId: string;
+  /** The members in its own record. */
+  readonly knownIds: readonly string[];
   readonly peerUrls: readonly string[];
   readonly appliedIndex: number;
   /** The entries of --members-file; none without that flag. */
@@ -50,8 +52,13 @@ export function recordCounts(record: MembersResponse, url: string, own: OwnView)
   if (record.clusterId !== own.clusterId) return false;
   // An older record may name an address that its member has left, and where its old disk runs again.
   if (record.appliedIndex !== undefined && record.appliedIndex <= own.appliedIndex) return false;
-  if (isGiven([url], own.givenUrls)) return true;
+  if (isGiven([url], own.givenUrls)) return !mayBeForcedCopy(record, own);
   return !own.isQuorumConnected && includesUs(record, own) && agreesWithOwnList(record, own);
+}
+
+/** A forced copy of a peer may run on a dead member's machine. If this member was really removed, that peer says so at its own URL. */
+function mayBeForcedCopy({ members }: MembersResponse, { memberId, knownIds }: OwnView): boolean {
+  return members.every(({ id }) => id !== memberId) && members.some(({ id }) => knownIds.includes(id));
 }
 
 /** A forced copy has removed this member, and copies with a list of their own expect it somewhere else. */

@@ -65,6 +65,7 @@ export class PeerFinder {
     return {
       clusterId: hex(clusterId),
       memberId: hex(memberId),
+      knownIds: membership.all().map(({ id }) => hex(id)),
       peerUrls: [...config.advertisePeerUrls, ...(membership.get(memberId)?.peerUrls ?? [])],
       appliedIndex: backend.appliedIndex,
       listed: peers.listed ?? [],
