@@ -32,7 +32,8 @@ export interface LinkTimes {
 export const linkTimes: LinkTimes = {
   retryMs: 50,
   retryMaxMs: 500,
-  pingMs: 2000,
+  // Not a round number, so that pings do not fall into step with a periodic stall of the peer, as heartbeats can.
+  pingMs: 1963,
   silenceMs: 4500,
   pendingBytesMax: 128 << 20,
 };
@@ -247,9 +248,7 @@ export class Link implements PeerLink {
   }
 
   #ping(): void {
-    // Vary the interval, so that pings do not fall into step with a periodic stall of the peer, as heartbeats can.
-    const { pingMs } = this.#times;
-    this.#after(pingMs - this.#env.rng.below(Math.ceil(pingMs / 10)), () => this.#ping());
+    this.#after(this.#times.pingMs, () => this.#ping());
     this.#pingAt = this.#env.clock.now();
     this.#control?.write(FrameType.Ping, []);
     if (this.#bulk?.open === true) this.#bulk.write(FrameType.Ping, []);

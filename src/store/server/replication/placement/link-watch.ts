@@ -2,7 +2,7 @@ import type { MemberParts } from '../parts.js';
 import { MARGIN_MS } from './decide.js';
 import { otherVoters } from './link-survey.js';
 
-/** The links are judged once in this time, which is also the interval of the pings, ms. */
+/** The links are judged once in this time, in which each has had a new ping, ms. */
 const PERIOD_MS = 2000;
 /** A link has changed if its round trip has grown by this factor, plus the margin. */
 const GROWTH = 1.5;
