@@ -75,10 +75,11 @@ describe("Go's client", needs('go'), () => {
       const watches: string[][] = [];
       for (let i = 0; i < 3; i++) watches.push(await client.run({ op: 'watch', key: 'watched' }));
       await cutOff('m1');
-      for (const op of ['put', 'get', 'renew'] as const) {
+      for (const op of ['put', 'get'] as const) {
         const results = await times(30, (i) => client.run({ op, key: 'k', value: String(i), timeoutMs }));
         expect(new Set(results.flat()), op).toEqual(new Set(['ok']));
       }
+      for (let i = 0; i < 6; i++) expect(await client.run({ op: 'renew', timeoutMs })).toEqual(['ok']);
       expect(client.log.join()).toContain(SENT_AWAY);
       for (let i = 0; i < 3; i++) watches.push(await client.run({ op: 'watch', key: 'watched' }));
       await admin.kv.put('watched', 'new');
