@@ -1,3 +1,4 @@
+import { redactedVariable } from '../../base/util/redact.js';
 import type { FlagSpec, Flags } from './flags.js';
 import { flag, WRITE_OUT } from './flags.js';
 
@@ -86,7 +87,7 @@ export function applyEnv(
     problems.push({
       level: 'warn',
       msg: 'unrecognized environment variable',
-      variable: `${variable}=${env[variable]}`,
+      variable: redactedVariable(variable, env[variable]),
     });
   }
   return problems;

@@ -1,4 +1,5 @@
 import { didYouMean, nearest } from '../../base/util/did-you-mean.js';
+import { redactedVariable, withoutCredentials } from '../../base/util/redact.js';
 import type { Flag, FlagKind, FlagValue } from './flag-value.js';
 import { parseValue } from './flag-value.js';
 
@@ -176,7 +177,7 @@ export function withVariables(
         throw new FlagError(`invalid value "${value}" for ${name}: ${(err as Error).message}`);
       }
       given.add(flag.name);
-      const shown = flag.name.endsWith('password') ? '***' : value;
+      const shown = flag.name.endsWith('password') ? '***' : withoutCredentials(value);
       notes.push({
         level: 'info',
         msg: 'recognized and used environment variable',
@@ -196,7 +197,10 @@ export function withVariables(
     notes.push({
       level: 'warn',
       msg: 'unrecognized environment variable',
-      fields: { 'environment-variable': `${name}=${value}`, ...(meant === '' ? {} : { 'did-you-mean': meant }) },
+      fields: {
+        'environment-variable': redactedVariable(name, value),
+        ...(meant === '' ? {} : { 'did-you-mean': meant }),
+      },
     });
   }
   return { values, given, notes };

@@ -1,5 +1,6 @@
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
 import type { Logger } from '../../base/util/log.js';
+import { redactedArgs } from '../../base/util/redact.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import type { RunningMember } from '../../index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
@@ -84,23 +85,13 @@ function reportFlagError(err: unknown): void {
     log.log('fatal', err.message, { 'environment-variable': err.variable });
     return;
   }
-  log.info('Running: ', { args: process.argv.slice(1).map(withoutCredentials) });
+  log.info('Running: ', { args: redactedArgs(process.argv.slice(1)) });
   log.warn('failed to verify flags', { error: err.message });
-}
-
-/**
- * Hides a URL that has a user or a query. --backup-url is refused for those, which are likely to be keys for S3.
- * Also hides a secret key that was given in place of a public one.
- */
-function withoutCredentials(arg: string): string {
-  if (/AGE-SECRET-KEY-/i.test(arg)) return arg.replace(/(AGE-SECRET-KEY-).*/is, '$1***');
-  const at = arg.indexOf('://');
-  return at >= 0 && /[@?]/.test(arg.slice(at)) ? `${arg.slice(0, at)}://***` : arg;
 }
 
 function logSettings(log: Logger, { given, notes, values }: Parsed): void {
   for (const { level, msg, fields } of notes) log[level](msg, fields);
-  log.info('Running: ', { args: process.argv.slice(1).map(withoutCredentials) });
+  log.info('Running: ', { args: redactedArgs(process.argv.slice(1)) });
   for (const flag of serverFlags) {
     if (!given.has(flag.name)) continue;
     if (flag.name.startsWith('experimental-')) {

@@ -240,3 +240,10 @@ describe('the configuration of a member', () => {
     ]);
   });
 });
+
+test('the warning about an unknown variable shows no password', () => {
+  const env = { ETCD_ROOT_PASSWORD: 'hunter2', ETCD_ROOT_USER: 'root:hunter2', ETCD_URL: 'http://root:hunter2@host' };
+  const { notes } = parseFlags([], [], env, ['ETCD']);
+  expect(notes).toHaveLength(3);
+  expect(JSON.stringify(notes)).not.toContain('hunter2');
+});
