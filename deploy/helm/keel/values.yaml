@@ -116,11 +116,12 @@ initialClusterToken: etcd-cluster-k8s
 logLevel: info
 # Any other flag, as in {name: ETCD_QUOTA_BACKEND_BYTES, value: "4294967296"}.
 extraEnvVars: []
-# The names of a ConfigMap and a Secret with more variables. Unlike extraEnvVars, they do not replace the chart's own.
+# The names of a ConfigMap and a Secret with more variables. They replace the chart's defaults, but not the values that you have changed,
+# and not the chart's names, paths and URLs.
 extraEnvVarsCM: ""
 extraEnvVarsSecret: ""
 
-# Kubernetes lets none of these change after the installation.
+# Kubernetes lets none of these change after the installation. The manual says how to grow a volume.
 persistence:
   # With false, the data is lost when most pods are deleted at once.
   enabled: true
@@ -154,6 +155,7 @@ readinessProbe:
   failureThreshold: 3
 
 # Together, these two meet the restricted Pod Security Standard. On OpenShift, the IDs are left out.
+# If neither names a user, a running release keeps its user, and a new one runs as root.
 podSecurityContext:
   enabled: true
   runAsNonRoot: true
@@ -167,6 +169,11 @@ containerSecurityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
+# For volumes that ignore fsGroup, such as hostPath and NFS: an init container runs chown as root.
+volumePermissions:
+  enabled: false
+  # Needed too with `helm template` or Argo CD, and in a release that already runs Keel without that container.
+  force: false
 
 # soft prefers a node for each member, and hard requires one. `affinity` replaces the preset.
 podAntiAffinityPreset: soft
@@ -201,8 +208,18 @@ service:
   peerPort: ""
   # These count only for the types NodePort and LoadBalancer. clientPort and peerPort are the older names.
   nodePorts: { client: "", peer: "", clientPort: "", peerPort: "" }
+  # These are the Service's fields of the same names. clusterIP and loadBalancerClass cannot change later.
+  clusterIP: ""
+  externalIPs: []
+  externalTrafficPolicy: ""
+  loadBalancerIP: ""
+  loadBalancerClass: ""
   loadBalancerSourceRanges: []
+  sessionAffinity: ""
+  sessionAffinityConfig: {}
   annotations: {}
+  headless:
+    annotations: {}
 
 # The account has no permissions, and its token is not mounted.
 serviceAccount:

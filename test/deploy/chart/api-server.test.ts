@@ -1,10 +1,11 @@
 // @module-tag extended
 /** The chart on a real kube-apiserver, without nodes. kubelets.long.test.ts runs its pods. */
 import { execFile } from 'node:child_process';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestMember } from '../../../src/testing/index.js';
-import { findProgram } from '../../support/binaries.js';
+import { findProgram, REPO_ROOT } from '../../support/binaries.js';
 import { ApiServer } from '../../support/kube-apiserver.js';
 import { needsSystem } from '../../support/systems.js';
 import { needs } from '../../support/tiers.js';
@@ -187,6 +188,124 @@ describe('the Helm chart on kube-apiserver', {
     expect(await secret('twelve-etcd-jwt-token')).toEqual({ 'jwt-token.pem': btoa('key') });
     expect(await hasPolicy('twelve-etcd')).toBe(true);
   });
+
+  const simple = { auth: { token: { type: 'simple' } } };
+  const podSpec = async (name: string) => (await statefulSet(name)).spec.template.spec;
+  const service = async (name: string) =>
+    (await server.call('GET', `/api/v1/namespaces/default/services/${name}`)).body.spec;
+
+  test('refuses each change of an immutable field before it applies anything, and takes a new size as the manual says', async () => {
+    const addresses = { loadBalancerIP: '192.0.2.10', externalIPs: ['192.0.2.11'], loadBalancerClass: 'a.test/b' };
+    const values = { ...simple, persistence: { size: '1.5Gi' }, service: { type: 'LoadBalancer', ...addresses } };
+    await upgrade('fixed', CHART, values);
+    expect(await service('fixed-etcd')).toMatchObject(addresses);
+    for (const change of [
+      'persistence.enabled=false',
+      'persistence.size=2Gi',
+      'persistence.storageClass=-',
+      'persistence.accessModes={ReadWriteOncePod}',
+      'persistence.labels.a=b',
+      'persistence.annotations.a=b',
+      'persistence.selector.matchLabels.a=b',
+      'service.loadBalancerClass=',
+      'service.clusterIP=None,service.type=ClusterIP',
+      'nameOverride=other',
+      'namespaceOverride=kube-public',
+    ]) {
+      const [value] = /^\w+(\.\w+)?/.exec(change)!;
+      await expect(upgrade('fixed', CHART, values, `--set=${change}`)).rejects.toThrow(
+        new RegExp(`execution error.*${value}`),
+      );
+    }
+    await upgrade(
+      'fixed',
+      CHART,
+      values,
+      '--set=nameOverride=other,fullnameOverride=fixed-etcd,updateStrategy.type=OnDelete',
+    );
+    expect((await service('fixed-etcd')).selector['app.kubernetes.io/name']).toBe('etcd');
+
+    await server.call('DELETE', '/apis/apps/v1/namespaces/default/statefulsets/fixed-etcd');
+    const { manifest } = JSON.parse(
+      await upgrade('fixed', CHART, values, '--set=persistence.size=2Gi', '--output=json'),
+    );
+    const rendered = objectsIn(manifest).find(({ kind }) => kind === 'StatefulSet');
+    expect((await statefulSet('fixed-etcd')).spec.volumeClaimTemplates).toEqual(rendered.spec.volumeClaimTemplates);
+  });
+
+  test('names changes of authentication in its notes, and its test fails while the cluster differs', async () => {
+    const withRbac = (rbac: object) => upgrade('auth', CHART, { auth: { ...simple.auth, rbac } });
+    const member = await startTestMember();
+    onTestFinished(() => member.stop());
+    const shell = (script: string, env = {}) =>
+      promisify(execFile)('/bin/sh', ['-ec', `etcdctl() { "$NODE" "$CTL" "$@"; }\n${script}`], {
+        env: {
+          ...env,
+          NODE: process.execPath,
+          CTL: join(REPO_ROOT, 'dist/cli/keelctl.js'),
+          ETCDCTL_ENDPOINTS: member.endpoints[0],
+          ETCDCTL_DIAL_TIMEOUT: '30s',
+          ETCDCTL_COMMAND_TIMEOUT: '30s',
+        },
+      });
+    const helmTest = async (ETCDCTL_USER = '') => {
+      const [pod] = objectsIn(await helm(['get', 'hooks', 'auth'], undefined, server.kubeconfig()));
+      return shell(pod.spec.containers[0].command.at(-1), { ETCDCTL_USER }).then(
+        () => 'passed',
+        ({ stdout }) => stdout,
+      );
+    };
+    await withRbac({ create: false });
+    expect(await withRbac({ rootPassword: 'one' })).toContain('does not turn authentication on');
+    expect(await helmTest('root:one')).toContain('but off in the cluster');
+    await shell('etcdctl user add root:one; etcdctl auth enable');
+    expect(await withRbac({ rootPassword: 'one' })).not.toContain('This upgrade does not');
+    expect(await helmTest('root:one')).toBe('passed');
+    expect(await withRbac({ rootPassword: 'two' })).toContain("does not change root's password");
+    expect(await helmTest('root:two')).toContain('differs from that in the cluster');
+    expect(await withRbac({ create: false })).toContain('does not turn authentication off');
+    expect(await helmTest()).toContain('but on in the cluster');
+  });
+
+  test("keeps the user and the chown of a release, and names the user's variables that it does not use", async () => {
+    await kubectl([
+      'create',
+      'configmap',
+      'own',
+      '--from-literal=ETCD_DATA_DIR=/a',
+      '--from-literal=ETCD_LOG_LEVEL=warn',
+    ]);
+    const values = { ...simple, volumePermissions: on, extraEnvVarsCM: 'own' };
+    expect((await upgrade('user', CHART, values)).match(/ETCD_\w+/g)).toEqual(['ETCD_DATA_DIR']);
+    await upgrade('user', CHART, { ...values, podSecurityContext: { enabled: false } });
+    expect(await podSpec('user-etcd')).toMatchObject({
+      initContainers: [{ command: ['chown', '-hR', '1001', '/bitnami/etcd'] }],
+      containers: [{ securityContext: { runAsUser: 1001 } }],
+    });
+  });
+
+  test(
+    'upgrades a release of 0.6.0 with values that it ignored, needs no root for it, and goes back',
+    needs('keel-0.6.0'),
+    async () => {
+      const ignored = {
+        volumePermissions: on,
+        service: { clusterIP: 'None' },
+        commonLabels: { 'app.kubernetes.io/name': 'shop' },
+      };
+      const values = { ...simple, ...ignored };
+      await upgrade('six', join(findProgram('keel-0.6.0')!, '../../deploy/helm/keel'), values);
+      const before = await podSpec('six-etcd');
+      for (const flag of ['--reuse-values', '--reset-values']) {
+        const notes = await upgrade('six', CHART, values, flag);
+        for (const name of ['volumePermissions.force', 'service.clusterIP', 'app.kubernetes.io/name'])
+          expect(notes).toContain(name);
+        expect((await podSpec('six-etcd')).initContainers).toBeUndefined();
+        await helm(['rollback', 'six'], undefined, server.kubeconfig());
+        expect(await podSpec('six-etcd')).toEqual(before);
+      }
+    },
+  );
 
   test("names each step that a release like those of Bitnami's chart 8 needs first", async () => {
     const old = { password: 'old', jwtKey: 'key' };

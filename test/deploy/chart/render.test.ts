@@ -20,7 +20,14 @@ async function render(values: object, ...args: string[]) {
   const [container] = spec.template.spec.containers;
   const env = Object.fromEntries(container.env.map(({ name, value }: any) => [name, value]));
   expect(container.env).toHaveLength(Object.keys(env).length);
-  return { objects, find, spec, pod: spec.template.spec, container, env };
+  return {
+    objects,
+    find,
+    spec,
+    pod: spec.template.spec,
+    container,
+    env: { ...find('ConfigMap', 'app-etcd-defaults').data, ...env },
+  };
 }
 
 async function valuesWithoutEffect(values: object): Promise<string[]> {
@@ -164,6 +171,37 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     expect(Object.keys(container.lifecycle.preStop)).toEqual(['exec']);
   });
 
+  test("puts its defaults before the user's sources of variables, and changed values after them", async () => {
+    const values = { extraEnvVarsCM: 'mine', extraEnvVarsSecret: 'secret', backup: { url: 's3://bucket' } };
+    const tunables = ({ env }: any) => env.filter(({ name }: any) => /COMPACTION|RETENTION|LEVEL|TOKEN/.test(name));
+    const { container } = await render(values);
+    const sources = container.envFrom.map((from: any) => (from.configMapRef ?? from.secretRef).name);
+    expect(sources).toEqual(['app-etcd-defaults', 'mine', 'secret']);
+    expect(tunables(container)).toEqual([]);
+    const changed = await render({ ...values, autoCompactionRetention: 0 });
+    expect(tunables(changed.container)).toEqual([{ name: 'ETCD_AUTO_COMPACTION_RETENTION', value: '0' }]);
+  });
+
+  test('renders without a section that is null, or names that section', { timeout: 300_000 }, async () => {
+    const sections = (values: object): string[] =>
+      Object.entries(values)
+        .filter(([, value]) => value.constructor === Object && Object.keys(value).length > 0)
+        .flatMap(([key, value]) => [key, ...sections(value).map((path) => `${key}.${path}`)]);
+    for (const path of sections(parse(readFileSync(join(CHART, 'values.yaml'), 'utf8')))) {
+      await render({}, `--set=${path}=null`).catch(({ stderr }) =>
+        expect(stderr).toContain(`${path} must not be null`),
+      );
+    }
+  });
+
+  test("lets a member that runs as root open another user's data", async () => {
+    for (const podSecurityContext of [{ enabled: false }, { runAsUser: 0 }]) {
+      const { pod, container } = await render({ podSecurityContext });
+      expect(pod.securityContext.runAsNonRoot).toBeUndefined();
+      expect(container.securityContext.capabilities).toEqual({ drop: ['ALL'], add: ['DAC_OVERRIDE'] });
+    }
+  });
+
   test('passes on a password and a URL as text', async () => {
     const text = `a: "b' #{{ fail }} $(HOME) \\n`;
     const { find, env } = await render({ auth: { rbac: { rootPassword: text } }, backup: { url: `s3://b/${text}` } });
@@ -174,7 +212,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
   test('names the values without an effect in its notes', async () => {
     const values = {
       image: { tag: '3.5', digest: '' },
-      volumePermissions: { enabled: true },
+      volumePermissions: { image: { tag: '12' } },
       auth: { rbac: { rootPasword: 'misspelled' } },
       preUpgradeJob: { enabled: false },
       restore: { history: 'without-enabled' },
@@ -185,7 +223,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
       'image.tag',
       'preUpgradeJob.enabled',
       'restore.history',
-      'volumePermissions.enabled',
+      'volumePermissions.image.tag',
     ]);
   });
 

@@ -13,7 +13,7 @@ ETCD_ADVERTISE_CLIENT_URLS: {{ $clientUrl }},{{ include "keel.serviceUrl" . }}
 ETCD_INITIAL_ADVERTISE_PEER_URLS: {{ include "keel.memberUrl" (list . "$(MY_POD_NAME)" "peer") }}
 ETCD_LOG_LEVEL: {{ .Values.logLevel }}
 ETCD_AUTO_COMPACTION_MODE: {{ .Values.autoCompactionMode }}
-ETCD_AUTO_COMPACTION_RETENTION: {{ include "keel.literal" .Values.autoCompactionRetention }}
+ETCD_AUTO_COMPACTION_RETENTION: {{ get .Values "autoCompactionRetention" | include "keel.text" | quote }}
 ETCD_AUTO_DEFRAG: {{ .Values.defrag.enabled }}
 
 {{- with include "keel.password" . | fromYaml }}
@@ -66,6 +66,33 @@ ETCD_RESTORE_IDENTITY_FILE: /etc/keel/restore/{{ .identitySecretKey }}
 {{- if or .Values.auth.client.secureTransport (ne (int $ports.client) 2379) }}
 {{ include "keel.etcdctlEnv" (list . $clientUrl) }}
 {{- end }}
+{{- end -}}
+
+{{/* The variables that values.yaml leads to and that a user may replace. Names, paths and URLs are not among them: the pod depends on those. */}}
+{{- define "keel.defaultEnv" -}}
+ETCD_IMPORT_ETCD_DATA: "true"
+ETCD_INITIAL_CLUSTER_TOKEN: etcd-cluster-k8s
+ETCD_LOG_LEVEL: info
+ETCD_AUTO_COMPACTION_MODE: periodic
+ETCD_AUTO_COMPACTION_RETENTION: 1h
+ETCD_BACKUP_RETENTION: 7d
+{{- if not (or .Values.auth.token.type .Values.auth.token.privateKey.existingSecret) }}
+ETCD_AUTH_TOKEN: jwt,priv-key=/etc/keel/jwt/jwt-token.pem,sign-method=RS256,ttl=10m
+{{- end }}
+{{- end -}}
+
+{{/* Splits the member's variables into "defaults" and "settings", as JSON. It leaves out those that extraEnvVars replaces. */}}
+{{- define "keel.variables" -}}
+{{- $settings := include "keel.memberEnv" . | fromYaml -}}
+{{- range include "keel.extraEnv" . | fromYamlArray }}{{ $_ := unset $settings (regexReplaceAll "^KEEL_" .name "ETCD_") }}{{ end -}}
+{{- $defaults := dict -}}
+{{- range $name, $default := include "keel.defaultEnv" . | fromYaml -}}
+  {{- if eq (get $settings $name | toString) $default -}}
+    {{- $_ := set $defaults $name $default -}}
+    {{- $_ := unset $settings $name -}}
+  {{- end -}}
+{{- end -}}
+{{- dict "defaults" $defaults "settings" $settings | toJson -}}
 {{- end -}}
 
 {{/* Returns etcdctl's variables as a map. Takes the context and an endpoint. */}}

@@ -52,15 +52,23 @@ start an empty cluster beside its volumes.
 keel/{{ include "keel.namespace" . }}/{{ include "keel.fullname" . }}
 {{- end -}}
 
-{{/* The pods of all versions of Bitnami's chart have these two labels too, so the Services find them during an upgrade. */}}
+{{/*
+The pods of all versions of Bitnami's chart have these two labels too, so the Services find them during an upgrade. A StatefulSet's
+selector cannot change, so a release keeps the contents that it has. Bitnami's chart may have taken them from the user's labels.
+*/}}
 {{- define "keel.selector" -}}
-app.kubernetes.io/name: {{ include "keel.name" . | quote }}
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- $live := include "keel.livePod" . | fromJson | dig "metadata" "labels" dict -}}
+app.kubernetes.io/name: {{ get $live "app.kubernetes.io/name" | default (include "keel.name" .) | quote }}
+app.kubernetes.io/instance: {{ get $live "app.kubernetes.io/instance" | default .Release.Name | quote }}
 {{- end -}}
 
 {{- define "keel.memberLabels" -}}
 {{ include "keel.selector" . }}
 app.kubernetes.io/component: etcd
+{{- end -}}
+
+{{- define "keel.setSelector" -}}
+{{ include (.Values.selectByComponent | ternary "keel.memberLabels" "keel.selector") . }}
 {{- end -}}
 
 {{/* Returns a value as YAML. Takes the context and the value, which may be a text and may contain templates, as in Bitnami's chart. */}}

@@ -4,7 +4,7 @@ serviceAccountName: {{ include "keel.serviceAccountName" . | quote }}
 automountServiceAccountToken: false
 {{- /* Otherwise a Service named keel or etcd sets variables that look like settings. */}}
 enableServiceLinks: false
-securityContext: {{ include "keel.securityContext" (list . .Values.podSecurityContext) }}
+securityContext: {{ (include "keel.security" . | fromJson).pod | toJson }}
 {{- with concat (.Values.keelImage.pullSecrets | default list) ((.Values.global).imagePullSecrets | default list) | uniq }}
 imagePullSecrets:
   {{- range . }}
@@ -14,21 +14,24 @@ imagePullSecrets:
 {{- include "keel.fields" (list . (pick .Values "nodeSelector" "tolerations" "priorityClassName")) }}
 {{- end -}}
 
-{{- define "keel.containerFields" -}}
+{{- define "keel.image" -}}
 image: {{ print .Values.keelImage.repository ":" (include "keel.text" (.Values.keelImage.tag | default .Chart.AppVersion)) | quote }}
 imagePullPolicy: {{ .Values.keelImage.pullPolicy }}
-securityContext: {{ include "keel.securityContext" (list . .Values.containerSecurityContext) }}
 {{- end -}}
 
-{{/* Takes the context and a security context from the values. OpenShift assigns the IDs, and refuses a pod that has others. */}}
-{{- define "keel.securityContext" -}}
-{{- $ := first . -}}
-{{- $fields := omit (last .) "enabled" -}}
-{{- $adapt := ((($.Values.global).compatibility).openshift).adaptSecurityContext | default "auto" -}}
-{{- if or (eq $adapt "force") (and (eq $adapt "auto") ($.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}
-  {{- $fields = omit $fields "runAsUser" "runAsGroup" "fsGroup" -}}
+{{- define "keel.containerFields" -}}
+{{ include "keel.image" . }}
+securityContext: {{ (include "keel.security" . | fromJson).container | toJson }}
 {{- end -}}
-{{- (last .).enabled | ternary $fields dict | toJson -}}
+
+{{/* In values.yaml, Helm would merge the default request with a user's lower limit, which Kubernetes refuses. */}}
+{{- define "keel.resources" -}}
+{{- if or (.Values.resources).requests (.Values.resources).limits -}}
+{{ toYaml .Values.resources }}
+{{- else -}}
+requests: { cpu: 250m, memory: 1Gi }
+limits: { memory: 1Gi }
+{{- end -}}
 {{- end -}}
 
 {{/* Writes the entries of a map that are not empty, each on a new line. Takes the context and the map. */}}

@@ -6,7 +6,7 @@
   extraEnvVars extraEnvVarsCM extraEnvVarsSecret persistence resources livenessProbe readinessProbe podSecurityContext
   containerSecurityContext podAntiAffinityPreset affinity nodeSelector tolerations topologySpreadConstraints priorityClassName podLabels
   podAnnotations updateStrategy extraVolumes extraVolumeMounts initContainers sidecars extraDeploy containerPorts service serviceAccount
-  pdb networkPolicy metrics
+  pdb networkPolicy metrics volumePermissions
 global.: imagePullSecrets storageClass defaultStorageClass compatibility
 auth.: rbac token client peer
 auth.rbac.: create enabled rootPassword existingSecret existingSecretPasswordKey
@@ -15,11 +15,13 @@ auth.token.privateKey.: existingSecret filename
 auth.client.: secureTransport useAutoTLS existingSecret certFilename certKeyFilename enableAuthentication caFilename
 auth.peer.: secureTransport useAutoTLS existingSecret certFilename certKeyFilename enableAuthentication caFilename allowedCommonName
 defrag.: enabled
+volumePermissions.: enabled force
 persistence.: enabled storageClass accessModes size selector labels annotations
 livenessProbe.: &probe enabled initialDelaySeconds periodSeconds timeoutSeconds successThreshold failureThreshold
 readinessProbe.: *probe
 containerPorts.: client peer metrics
-service.: type ports port peerPort nodePorts loadBalancerSourceRanges annotations
+service.: type ports port peerPort nodePorts annotations headless {{ include "keel.serviceFields" . }}
+service.headless.: annotations
 service.ports.: client peer
 service.nodePorts.: {{ eq .Values.service.type "ClusterIP" | ternary "" "client peer clientPort peerPort" | quote }}
 serviceAccount.: create name annotations
@@ -45,6 +47,35 @@ restore.: enabled identitySecretKey
     {{- end -}}
   {{- else if not (or $isUsed (has (toJson $value) (list `""` "[]" "null"))) -}}
     {{- printf "\n  %s" $path -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Lists the values of `service` that become fields of the same name. Kubernetes refuses some of them for other types of Service. */}}
+{{- define "keel.serviceFields" -}}
+{{- $type := .Values.service.type -}}
+externalIPs sessionAffinity sessionAffinityConfig
+{{- if not (has $type (list "NodePort" "LoadBalancer")) }} clusterIP{{ end }}
+{{- if ne $type "ClusterIP" }} externalTrafficPolicy{{ end }}
+{{- if not (has $type (list "ClusterIP" "NodePort")) }} loadBalancerIP loadBalancerClass loadBalancerSourceRanges{{ end }}
+{{- end -}}
+
+{{/* Writes a line for each variable of the user's that has no effect. */}}
+{{- define "keel.unusedVariables" -}}
+{{- $settings := (include "keel.variables" . | fromJson).settings -}}
+{{- $names := list -}}
+{{- range include "keel.extraEnv" . | fromYamlArray }}{{ $names = append $names .name }}{{ end -}}
+{{- range $kind, $source := dict "ConfigMap" .Values.extraEnvVarsCM "Secret" .Values.extraEnvVarsSecret -}}
+  {{- if $source -}}
+    {{- $object := lookup "v1" $kind (include "keel.namespace" $) (include "keel.render" (list $ $source)) -}}
+    {{- $names = concat $names (dig "data" dict $object | keys) -}}
+  {{- end -}}
+{{- end -}}
+{{- range $names | uniq | sortAlpha -}}
+  {{- if get $settings . }}
+  {{ . }}: the chart sets it from its values.
+  {{- else if eq . "ETCD_ROOT_PASSWORD" }}
+  {{ . }}: use auth.rbac.rootPassword or auth.rbac.existingSecret.
   {{- end -}}
 {{- end -}}
 {{- end -}}

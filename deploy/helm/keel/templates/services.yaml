@@ -1,11 +1,14 @@
-{{- $service := .Values.service -}}
+{{- $service := deepCopy .Values.service -}}
+{{- range $field, $_ := omit (include "keel.serviceConflicts" . | fromYaml) "type" }}{{ $_ := unset $service $field }}{{ end -}}
 apiVersion: v1
 kind: Service
 {{ include "keel.metadata" (dict "root" . "annotations" $service.annotations) }}
 spec:
   type: {{ $service.type }}
-  {{- if and (eq $service.type "LoadBalancer") $service.loadBalancerSourceRanges }}
-  loadBalancerSourceRanges: {{ toJson $service.loadBalancerSourceRanges }}
+  {{- range $field := include "keel.serviceFields" . | splitList " " }}
+  {{- with get $service $field }}
+  {{ $field }}: {{ toJson . }}
+  {{- end }}
   {{- end }}
   selector: {{- include "keel.selector" . | nindent 4 }}
   ports:
@@ -21,7 +24,7 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-{{ include "keel.metadata" (dict "root" . "suffix" "-headless") }}
+{{ include "keel.metadata" (dict "root" . "suffix" "-headless" "annotations" ($service.headless).annotations) }}
 spec:
   clusterIP: None
   {{- /* A member becomes ready only after the others have found it. */}}

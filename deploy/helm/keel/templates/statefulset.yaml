@@ -1,7 +1,6 @@
 {{- $configVolumes := include "keel.configVolumes" . | fromYaml -}}
 {{- $extraEnv := include "keel.extraEnv" . | fromYamlArray -}}
-{{- $env := include "keel.memberEnv" . | fromYaml -}}
-{{- range $extraEnv }}{{ $_ := unset $env (regexReplaceAll "^KEEL_" .name "ETCD_") }}{{ end -}}
+{{- $variables := include "keel.variables" . | fromJson -}}
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "keel.metadata" (dict "root" .) }}
@@ -15,18 +14,24 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy: {{ .Values.updateStrategy | default (dict "type" "RollingUpdate" "rollingUpdate" (dict "partition" 0)) | toJson }}
   selector:
-    matchLabels: {{- include (.Values.selectByComponent | ternary "keel.memberLabels" "keel.selector") . | nindent 6 }}
+    matchLabels: {{- include "keel.setSelector" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "keel.merge" (list . .Values.commonLabels .Values.podLabels (include "keel.memberLabels" .)) | nindent 8 }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{- include "keel.merge" (list $ .) | nindent 8 }}
-      {{- end }}
+      {{- /* A container reads its variables only at its start, so the pods must restart when the defaults change. */}}
+      {{- $checksum := dict "checksum/defaults" (toJson $variables.defaults | sha256sum) }}
+      annotations: {{- include "keel.merge" (list . .Values.podAnnotations $checksum) | nindent 8 }}
     spec:
       {{- include "keel.podFields" . | nindent 6 }}
       {{- /* After the 30 s of preStop, a member that the quorum needs goes on voting for up to three minutes, until it is removed. */}}
       terminationGracePeriodSeconds: 240
-      {{- include "keel.fields" (list . (pick .Values "affinity" "topologySpreadConstraints" "initContainers")) | indent 6 }}
+      {{- include "keel.fields" (list . (pick .Values "affinity" "topologySpreadConstraints")) | indent 6 }}
+      {{- with compact (list (include "keel.volumePermissions" .) .Values.initContainers) }}
+      initContainers:
+        {{- range . }}
+        {{- include "keel.render" (list $ .) | nindent 8 }}
+        {{- end }}
+      {{- end }}
       {{- if and .Values.podAntiAffinityPreset (not .Values.affinity) }}
       {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "keel.selector" . | fromYaml)) }}
       affinity:
@@ -49,20 +54,19 @@ spec:
           env:
             - { name: MY_POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: MY_POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
-            {{- include "keel.envList" $env | trim | nindent 12 }}
+            {{- include "keel.envList" $variables.settings | trim | nindent 12 }}
             {{- range $extraEnv }}
             - {{ toJson . }}
             {{- end }}
-          {{- $envSecrets := compact (list .Values.backup.s3.existingSecret .Values.extraEnvVarsSecret) }}
-          {{- if or $envSecrets .Values.extraEnvVarsCM }}
           envFrom:
+            {{- /* A rollback to the chart of 0.6.0 deletes this ConfigMap while pods still name it. */}}
+            - configMapRef: { name: {{ include "keel.fullname" . }}-defaults, optional: true }
             {{- with .Values.extraEnvVarsCM }}
             - configMapRef: { name: {{ include "keel.render" (list $ .) | quote }} }
             {{- end }}
-            {{- range $envSecrets }}
+            {{- range compact (list .Values.backup.s3.existingSecret .Values.extraEnvVarsSecret) }}
             - secretRef: { name: {{ include "keel.render" (list $ .) | quote }} }
             {{- end }}
-          {{- end }}
           ports:
             {{- range list "client" "peer" "metrics" }}
             - { name: {{ . }}, containerPort: {{ get $.Values.containerPorts . }} }
@@ -95,14 +99,7 @@ spec:
             {{- else }}
             preStop: { exec: { command: [sleep, "30"] } }
             {{- end }}
-          {{- /* In values.yaml, Helm would merge the default request with a user's lower limit, which Kubernetes refuses. */}}
-          resources:
-            {{- if or (.Values.resources).requests (.Values.resources).limits }}
-            {{- toYaml .Values.resources | nindent 12 }}
-            {{- else }}
-            requests: { cpu: 250m, memory: 1Gi }
-            limits: { memory: 1Gi }
-            {{- end }}
+          resources: {{- include "keel.resources" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /bitnami/etcd }
             {{- range $name, $_ := $configVolumes }}
@@ -125,19 +122,7 @@ spec:
         {{- with .Values.extraVolumes }}
         {{- include "keel.render" (list $ .) | nindent 8 }}
         {{- end }}
-  {{- with .Values.persistence }}
-  {{- if .enabled }}
-  {{- /* Kubernetes lets nothing in here change, so it must stay as Bitnami's chart has it, without labels of ours. */}}
+  {{- if .Values.persistence.enabled }}
   volumeClaimTemplates:
-    - metadata:
-        name: data
-        {{- include "keel.fields" (list $ (pick . "labels" "annotations")) | indent 8 }}
-      spec:
-        {{- include "keel.fields" (list $ (pick . "accessModes" "selector")) | indent 8 }}
-        resources:
-          requests: { storage: {{ quote .size }} }
-        {{- with coalesce ($.Values.global).storageClass .storageClass ($.Values.global).defaultStorageClass }}
-        storageClassName: {{ eq . "-" | ternary "" . | quote }}
-        {{- end }}
-  {{- end }}
+    - {{ include "keel.claim" . | indent 6 | trim }}
   {{- end }}

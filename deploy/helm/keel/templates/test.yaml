@@ -12,8 +12,22 @@ spec:
       {{- include "keel.containerFields" . | nindent 6 }}
       command:
         - sh
-        - -exc
+        - -ec
         - |
+          fail() { echo "$1"; exit 1; }
+          status=$(etcdctl auth status 2>&1) || true
+          case "$status" in
+          {{- if include "keel.password" . }}
+            *'Status: false'*)
+              fail 'Authentication is on in the values, but off in the cluster. Run "etcdctl user add root" and "etcdctl auth enable".' ;;
+            *'authentication failed'*)
+              fail 'The password of root in the values differs from that in the cluster. Correct the values, or run "etcdctl user passwd root".' ;;
+          {{- else }}
+            *'Status: true'* | *'user name is empty'* | *'user name not found'* | *'permission denied'*)
+              fail 'Authentication is off in the values, but on in the cluster. Set auth.rbac, or run "etcdctl auth disable".' ;;
+          {{- end }}
+          esac
+          set -x
           etcdctl put "keel-helm-test/$POD_UID" written
           etcdctl get "keel-helm-test/$POD_UID" --print-value-only | grep -x written
           etcdctl del "keel-helm-test/$POD_UID"

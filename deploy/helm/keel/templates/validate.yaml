@@ -2,8 +2,26 @@
 {{- $values := .Values -}}
 {{- $name := include "keel.fullname" . -}}
 
-{{- if not (hasKey ($values.restore | default dict) "identitySecretKey") -}}
+{{- if not (or $values.restore $values.backup) -}}
   {{- fail "The chart's default values are missing. Upgrade with --reset-then-reuse-values instead of --reuse-values." -}}
+{{- end -}}
+{{- /* Helm drops the default of a value that is null, and a template cannot read values.yaml. Releases of 0.6.0 may lack the first two. */ -}}
+{{- with $values.service }}{{ $_ := merge . (dict "type" "ClusterIP") }}{{ end -}}
+{{- if and $values.auth (not $values.auth.token) -}}
+  {{- $_ := set $values.auth "token" (dict "enabled" true "privateKey" (dict "filename" "jwt-token.pem") "signMethod" "RS256" "ttl" "10m") -}}
+{{- end -}}
+{{- range $path := regexSplit `\s+` `keelImage keelImage.repository clusterDomain selectByComponent auth auth.rbac
+  auth.token.privateKey auth.client auth.client.secureTransport auth.peer auth.peer.secureTransport certManager backup backup.s3 restore
+  restore.identitySecretKey defrag persistence livenessProbe readinessProbe podSecurityContext podSecurityContext.enabled
+  containerSecurityContext containerSecurityContext.enabled containerPorts containerPorts.client containerPorts.peer containerPorts.metrics
+  service service.ports service.nodePorts serviceAccount pdb networkPolicy metrics metrics.serviceMonitor
+  metrics.prometheusRule metrics.dashboard` -1 -}}
+  {{- $value := $values -}}
+  {{- range splitList "." $path }}{{ $value = index $value . }}{{ end -}}
+  {{- if kindIs "invalid" $value }}{{ fail (printf "%s must not be null. Leave it out to get its default." $path) }}{{ end -}}
+{{- end -}}
+{{- with $values.persistence -}}
+  {{- if and .enabled (not (and .size .accessModes)) }}{{ fail "persistence.size and persistence.accessModes must not be null." }}{{ end -}}
 {{- end -}}
 {{- if gt (len $name) 52 -}}
   {{- fail (printf "The name %s has more than 52 characters, so Kubernetes could not create its pods. Set fullnameOverride." $name) -}}
@@ -37,12 +55,17 @@
 {{- with $values.containerPorts -}}
   {{- if lt (list .client .peer .metrics | toStrings | uniq | len) 3 }}{{ fail "containerPorts needs three different ports." }}{{ end -}}
 {{- end -}}
+{{- with $values.service -}}
+  {{- if lt (list (.port | default .ports.client) (.peerPort | default .ports.peer) | compact | toStrings | uniq | len) 2 -}}
+    {{- fail "service.ports needs two different ports." -}}
+  {{- end -}}
+{{- end -}}
 {{- with $values.auth.token -}}
   {{- if and (include "keel.jwt" $) (not .privateKey.existingSecret) (not (regexMatch "^[RP]S" .signMethod)) -}}
     {{- fail (printf "auth.token.signMethod %s needs auth.token.privateKey.existingSecret, since the chart makes only RSA keys." .signMethod) -}}
   {{- end -}}
 {{- end -}}
-{{- if and $values.certManager.enabled (not $values.certManager.issuerRef.name) -}}
+{{- if and $values.certManager.enabled (not ($values.certManager.issuerRef).name) -}}
   {{- fail "certManager.enabled needs the name of an issuer in certManager.issuerRef.name." -}}
 {{- end -}}
 
@@ -58,29 +81,5 @@
   {{- end -}}
   {{- if and .enabled $values.backup.encryptTo (not (or .url .identitySecret)) -}}
     {{- fail "The backup is encrypted, so restore.enabled needs restore.identitySecret, a Secret with the private key." -}}
-  {{- end -}}
-{{- end -}}
-
-{{- /* `helm template` finds no StatefulSet, and skips the remaining checks. */ -}}
-{{- with (lookup "apps/v1" "StatefulSet" (include "keel.namespace" .) $name).spec -}}
-  {{- $byComponent := hasKey .selector.matchLabels "app.kubernetes.io/component" -}}
-  {{- if ne $byComponent $values.selectByComponent -}}
-    {{- fail (printf "The selector of the StatefulSet %s cannot change. Set selectByComponent=%t." $name $byComponent) -}}
-  {{- end -}}
-  {{- $containers := toJson .template.spec.containers -}}
-  {{- $runsEtcd := not (contains "--members-file" $containers) -}}
-  {{- if and $runsEtcd .replicas -}}
-    {{- if contains "prestop.sh" $containers -}}
-      {{- fail "Each etcd pod would remove its member as it stops. First upgrade with Bitnami's chart and removeMemberOnContainerTermination=false, and wait for its pods." -}}
-    {{- end -}}
-    {{- if ne (int .replicas) (int $values.replicaCount) -}}
-      {{- fail (printf "The members cannot change while they run etcd. Set replicaCount=%d, and scale in a later upgrade." (int .replicas)) -}}
-    {{- end -}}
-    {{- if not .volumeClaimTemplates -}}
-      {{- fail "The etcd pods have no persistent volumes, so the upgrade would delete their data. Install another release, and copy the keys." -}}
-    {{- end -}}
-  {{- end -}}
-  {{- if ne .podManagementPolicy "Parallel" -}}
-    {{- fail (printf "The StatefulSet %s needs podManagementPolicy Parallel. Delete it with --cascade=orphan, which keeps its pods, and upgrade again." $name) -}}
   {{- end -}}
 {{- end -}}
