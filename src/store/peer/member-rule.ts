@@ -62,9 +62,10 @@ function mayBeForcedCopy({ members }: MembersResponse, { memberId, knownIds }: O
 }
 
 /** A forced copy has removed this member, and copies with a list of their own expect it somewhere else. */
-function includesUs({ members, list }: MembersResponse, { memberId, peerUrls }: OwnView): boolean {
+function includesUs({ members, list, unlistedUrls = [] }: MembersResponse, { memberId, peerUrls }: OwnView): boolean {
   const recorded = members.find(({ id }) => id === memberId)?.peerUrls ?? [];
-  return isGiven(peerUrls, recorded) && (list === undefined || isGiven(peerUrls, list.key.split(/[ =,]/)));
+  if (!isGiven(peerUrls, recorded)) return false;
+  return list === undefined ? !isGiven(peerUrls, unlistedUrls) : isGiven(peerUrls, list.key.split(/[ =,]/));
 }
 
 function agreesWithOwnList({ members }: MembersResponse, { listed }: OwnView): boolean {

@@ -11,6 +11,8 @@ export interface MembersResponse {
   readonly isLeader?: boolean;
   /** Tells which of two records is newer. Absent in responses of etcd and of older versions. */
   readonly appliedIndex?: number;
+  /** The URLs in `members` that the member's last --members-file did not name. Absent in responses of etcd and of older versions. */
+  readonly unlistedUrls?: readonly string[];
   /** Absent unless the member has --auto-rejoin. */
   readonly rejoin?: RejoinState;
   /** Absent unless the member has --members-file. */
@@ -51,9 +53,17 @@ export interface RejoinState {
 
 /** Checks a response from an address at which any program may listen. */
 export function isMembersResponse(body: unknown): body is MembersResponse {
-  const { clusterId, clusterVersion, members, rejoin, list, appliedIndex = 0 } = (body ?? {}) as MembersResponse;
+  const {
+    clusterId,
+    clusterVersion,
+    members,
+    rejoin,
+    list,
+    appliedIndex = 0,
+    unlistedUrls = [],
+  } = (body ?? {}) as MembersResponse;
   if (!isHexId(clusterId) || (clusterVersion !== null && typeof clusterVersion !== 'string')) return false;
-  if (!isInteger(appliedIndex)) return false;
+  if (!isInteger(appliedIndex) || !isTexts(unlistedUrls)) return false;
   if (rejoin !== undefined && !isInteger(rejoin?.term)) return false;
   if (list !== undefined && !(isTexts(list?.connected) && typeof list.key === 'string')) return false;
   const { volume = '0', founders = [] } = rejoin ?? {};

@@ -14,6 +14,8 @@ interface Refused {
   readonly peerUrls: readonly string[];
   readonly timer: TimerHandle;
   isReported: boolean;
+  /** The reason for the last refusal. A member that has just started may not have known the dialer's ID at the first one. */
+  message: string;
   dialedAt: number;
 }
 
@@ -42,7 +44,8 @@ export class RefusedDialers {
   /** @param givenUrls those of the member whose ID the dialer has; none if that ID is unknown */
   refuse(dialer: Dialer, remote: string, givenUrls: readonly string[]): Refuse {
     const message = explain(dialer, givenUrls);
-    const refused = this.#refused.get(keyOf(dialer)) ?? this.#add(dialer, remote, message);
+    const refused = this.#refused.get(keyOf(dialer)) ?? this.#add(dialer, remote);
+    refused.message = message;
     refused.dialedAt = this.#env.clock.now();
     if (refused.isReported) return { code: 'ERR_NOT_AT_GIVEN_URL', message };
     return {
@@ -51,7 +54,7 @@ export class RefusedDialers {
     };
   }
 
-  #add(dialer: Dialer, remote: string, error: string): Refused {
+  #add(dialer: Dialer, remote: string): Refused {
     const [oldest] = this.#refused.keys();
     if (this.#refused.size === DIALERS_MAX) this.#delete(oldest as string);
     const timer = this.#env.timers.set(GRACE_MS, () => {
@@ -60,10 +63,10 @@ export class RefusedDialers {
         'remote-addr': remote,
         'remote-peer-id': hex(dialer.from),
         'remote-peer-urls': dialer.peerUrls,
-        error,
+        error: refused.message,
       });
     });
-    const refused = { peerUrls: dialer.peerUrls, timer, isReported: false, dialedAt: 0 };
+    const refused = { peerUrls: dialer.peerUrls, timer, isReported: false, message: '', dialedAt: 0 };
     this.#refused.set(keyOf(dialer), refused);
     return refused;
   }

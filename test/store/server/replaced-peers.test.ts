@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimCluster } from '../../../src/sim/cluster.js';
+import { copyDisk, entryOf, giveList } from '../../../src/sim/worlds/machines.js';
 
 const others = (names: string[]) => names.map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
 
@@ -80,4 +81,26 @@ test.each([
   late.start();
   cluster.run(20_000, () => late.ready);
   expect(late.ready).toBe(true);
+});
+
+test('a member whose peers are down does not follow their copies, even after these have dropped their members file', () => {
+  const cluster = new SimCluster({ seed: 7 });
+  cluster.startAll();
+  cluster.run(5000);
+  const live = cluster.node('m1');
+  const copies = ['m2', 'm3'].map((name) => {
+    const copy = cluster.addNode(`spare-${name}`, []);
+    copy.configure({ name, dataDir: `/${name}` });
+    copyDisk(cluster.node(name), copy, 'files');
+    cluster.node(name).crash('process');
+    return copy;
+  });
+  const list = [...copies.map(entryOf), { name: 'm1', peerUrls: ['http://spare-m1:2380'] }];
+  for (const mode of ['--members-file', '--auto-rejoin'] as const) {
+    for (const node of [live, ...copies]) node.crash('process');
+    for (const copy of copies) giveList(copy, mode, list);
+    for (const node of [live, ...copies]) node.start();
+    cluster.run(20_000);
+    expect([live, ...copies].map(({ ready }) => ready)).toEqual([false, true, true]);
+  }
 });

@@ -54,6 +54,7 @@ export type Note =
   | 'root.hash'
   | 'restored'
   | 'stamps'
+  | 'unlisted'
   | 'removed'
   | 'removed.moving'
   | 'forced';

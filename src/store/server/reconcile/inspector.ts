@@ -12,6 +12,7 @@ import { urlsKey } from '../requests/peer-urls.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 import type { Facts, Report, Seat } from './facts.js';
 import { listKey, MembersFile } from './members-file.js';
+import { UnlistedUrls } from './unlisted-urls.js';
 
 export interface InspectorParts extends MemberParts {
   readonly changes: Reconfiguration;
@@ -22,6 +23,7 @@ export interface InspectorParts extends MemberParts {
 /** Reads the list, the members and their reports into facts, and makes this member's own report. It decides nothing. */
 export class Inspector {
   isStopping = false;
+  readonly unlisted: UnlistedUrls;
   readonly #parts: InspectorParts;
   readonly #founders: readonly string[];
   /** Seats of --initial-cluster, and of all members that this process has seen, by urlsKey. */
@@ -31,6 +33,7 @@ export class Inspector {
   constructor(parts: InspectorParts) {
     this.#parts = parts;
     const { env, config } = parts;
+    this.unlisted = new UnlistedUrls(env.disk, config.dataDir);
     this.#founders = config.autoRejoin ? readFounders(env.disk, config.dataDir) : [];
     for (const { peerUrls } of config.initialCluster) this.#seats.set(urlsKey(peerUrls), { peerUrls, isVoter: true });
     // The start has put the file's entries into `initialCluster`.
@@ -50,7 +53,11 @@ export class Inspector {
     const file = this.#file;
     if (file === null) return done(null);
     file.refresh(() => {
-      if (file.list.error === null) peers.follow(file.list.entries);
+      if (file.list.error === null) {
+        // A read may end after the member has stopped, and the data directory is then no longer its own.
+        if (!this.isStopping) this.unlisted.update(membership.all(), file.list.entries);
+        peers.follow(file.list.entries);
+      }
       done(null);
     });
   }

@@ -21,7 +21,10 @@ export interface PeerQuestionsParts {
   readonly leases: LeaseExpiry;
   readonly changes: Reconfiguration;
   readonly config: { readonly autoRejoin?: boolean; readonly trial?: boolean };
-  readonly inspector: { report(): Pick<MembersResponse, 'rejoin' | 'list'> };
+  readonly inspector: {
+    readonly unlisted: { readonly urls: readonly string[] };
+    report(): Pick<MembersResponse, 'rejoin' | 'list'>;
+  };
   readonly reconciler: { onRequest(peerUrls: readonly string[], reply: PeerResponder<null>): void };
   readonly jobs: {
     readonly corruption: { onHashKv: RequestHandlers['hash-kv'] };
@@ -98,6 +101,7 @@ export class PeerQuestions {
       isDowngrading: isDowngrading(backend) && !this.#awaitsOlderMember(),
       isLeader: raft.isLeader,
       appliedIndex: this.#parts.backend.appliedIndex,
+      unlistedUrls: inspector.unlisted.urls,
       ...inspector.report(),
       members: membership.all().map(({ id, name, peerUrls, clientUrls, isLearner }) => {
         return { id: hex(id), name, peerUrls, clientUrls, isLearner };
