@@ -1,7 +1,7 @@
 import type { Endpoint } from './endpoints.js';
 import type { ConnectionUser } from './redialer.js';
 import type { Status } from './status.js';
-import { CLOSED } from './status.js';
+import { CLOSED, isTokenStale } from './status.js';
 import type { Link } from './token.js';
 import { callMetadata } from './token.js';
 import type { Call, Stream, StreamHandlers } from './transport.js';
@@ -12,7 +12,7 @@ const ATTEMPTS_MAX = 10;
 const SLOW_MS = 200;
 const CONNECT_MS = 20_000;
 
-/** A server stream with one request. Retried only until a connection succeeds; never resumed. */
+/** A server stream with one request. Retried only until a connection succeeds, and once for a stale token; never resumed. */
 export class OneStream implements Call, ConnectionUser {
   readonly #link: Link;
   readonly #path: string;
@@ -23,6 +23,8 @@ export class OneStream implements Call, ConnectionUser {
   #inUse: Endpoint | null = null;
   #attempts = 0;
   #connectingMs = 0;
+  /** False after the first reply, and after one new login. */
+  #mayLogIn = true;
   #over = false;
   #staysOpen = false;
 
@@ -97,15 +99,25 @@ export class OneStream implements Call, ConnectionUser {
       return;
     }
     const startedAt = env.clock.now();
+    const { generation } = tokens;
     this.#inUse = endpoint;
     const stream = endpoints.use(endpoint, this).stream(
       this.#path,
       { timeoutMs: 0, metadata: callMetadata(tokens, false) },
       {
-        message: (reply) => this.#handlers.message(reply),
+        message: (reply) => {
+          this.#mayLogIn = false;
+          this.#handlers.message(reply);
+        },
         end: (status) => {
           if (this.#over) return;
           this.#release();
+          if (this.#mayLogIn && tokens.used && isTokenStale(status.message)) {
+            this.#mayLogIn = false;
+            this.#stream = null;
+            tokens.stale(generation);
+            return this.#open();
+          }
           if (!status.sent) {
             this.#stream = null;
             endpoints.lost(endpoint);

@@ -89,6 +89,10 @@ const TOKEN_STALE = new Set([
   'etcdserver: invalid auth token',
   'etcdserver: revision of auth store is old',
   'etcdserver: user name is empty',
+  // The maintenance calls of etcd 3.5 pass on the texts of its auth store.
+  'auth: invalid auth token',
+  'auth: revision in header is old',
+  'auth: user name is empty',
 ]);
 
 export function isTokenStale(message: string): boolean {
