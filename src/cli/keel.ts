@@ -2,9 +2,10 @@
 import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/user-signals.js';
 import { isStartedAs, showAs } from './as-etcd.js';
-import { obeyStopSignalsAsPid1 } from './stop-signals.js';
+import { obeyNohup, obeyStopSignalsAsPid1 } from './stop-signals.js';
 
 ignoreUserSignals();
+obeyNohup();
 useOwnResolver();
 obeyStopSignalsAsPid1();
 showAs('keel');

@@ -7,9 +7,10 @@ import { runCommandLine } from './ctl/main.js';
 import { rawArguments } from './ctl/raw-text.js';
 import { ROOT } from './ctl/tree.js';
 import { movedCommand, runMovedCommand } from './moved-commands.js';
-import { obeyStopSignalsAsPid1 } from './stop-signals.js';
+import { obeyNohup, obeyStopSignalsAsPid1 } from './stop-signals.js';
 
 ignoreUserSignals();
+obeyNohup();
 useOwnResolver();
 obeyStopSignalsAsPid1();
 // grpc-js names servers by their addresses, which Node notes on stderr: scripts read that.

@@ -1,11 +1,28 @@
 import { constants } from 'node:os';
+import { isatty } from 'node:tty';
 
 /** Signals that ask a program to stop. Windows has Ctrl-C, Ctrl-Break (SIGBREAK) and a closed console (SIGHUP). */
 export const STOP_SIGNALS: readonly NodeJS.Signals[] =
   process.platform === 'win32' ? ['SIGINT', 'SIGBREAK', 'SIGHUP'] : ['SIGINT', 'SIGTERM'];
 
-/** The same for a program that belongs to its terminal, and ends with it. */
-export const TERMINAL_STOP_SIGNALS: readonly NodeJS.Signals[] = [...new Set([...STOP_SIGNALS, 'SIGHUP' as const])];
+/** The standard streams that nohup takes off the terminal. That of macOS leaves stdin as it is. */
+const REDIRECTED_BY_NOHUP = process.platform === 'linux' ? [0, 1, 2] : [1, 2];
+
+/**
+ * nohup makes a program ignore SIGHUP, but Node resets that before any script runs. So a program that starts without a terminal
+ * counts as one under nohup.
+ */
+const IGNORES_HANGUP = process.platform !== 'win32' && !REDIRECTED_BY_NOHUP.some((fd) => isatty(fd));
+
+/** The stop signals of a program that also cleans up when its terminal closes. */
+export const TERMINAL_STOP_SIGNALS: readonly NodeJS.Signals[] = IGNORES_HANGUP
+  ? STOP_SIGNALS
+  : [...new Set([...STOP_SIGNALS, 'SIGHUP' as const])];
+
+/** Lets a program under nohup outlive the session that has started it. */
+export function obeyNohup(): void {
+  if (IGNORES_HANGUP) process.on('SIGHUP', () => {});
+}
 
 /**
  * Makes the first process of a container exit at a stop signal that the program does not handle, as during a member's start. The

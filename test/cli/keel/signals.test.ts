@@ -2,13 +2,15 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { KEEL_PROGRAM } from '../../support/binaries.js';
+import { KEEL_PROGRAM, onPath } from '../../support/binaries.js';
 import { freePorts } from '../../support/ports.js';
 import { needsSystem } from '../../support/systems.js';
+import { skipFor } from '../../support/tiers.js';
+import { until } from '../../support/until.js';
 
 let dir: string;
 const children: { child: ChildProcess; closed: Promise<unknown> }[] = [];
@@ -30,9 +32,14 @@ function run(...args: string[]) {
   return { child, says, output: () => output };
 }
 
-async function runMember() {
+async function memberFlags() {
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
   const flags = [`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`, `--listen-peer-urls=${peer}`];
+  return { client, flags };
+}
+
+async function runMember() {
+  const { client, flags } = await memberFlags();
   const member = run(KEEL_PROGRAM, 'server', ...flags);
   await member.says('ready to serve client requests');
   const post = async (path: string, body: object): Promise<number> =>
@@ -41,7 +48,7 @@ async function runMember() {
 }
 
 test(
-  'SIGUSR1 opens no debugger in a member or in keelctl, and SIGUSR2 stops neither',
+  'SIGUSR1 opens no debugger in a member or in keelctl, and without a terminal neither stops at SIGUSR2 or SIGHUP',
   needsSystem('posix'),
   async () => {
     const member = await runMember();
@@ -54,7 +61,8 @@ test(
       'key',
     );
     await watch.says('before');
-    for (const { child } of [member, watch]) for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) child.kill(signal);
+    for (const { child } of [member, watch])
+      for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGHUP'] as const) child.kill(signal);
     await member.says('changed the log level');
     await member.post('kv/put', { key: btoa('key'), value: btoa('after') });
     await watch.says('after');
@@ -69,3 +77,28 @@ test('a member serves on when the reader of its log has gone, also after it has 
   // Each defragmentation is logged.
   for (let i = 0; i < 3; i++) expect(await member.post('maintenance/defragment', {})).toBe(200);
 });
+
+test.for([
+  ['', 'SIGHUP', 129],
+  ['nohup', 'the SIGTERM after SIGHUP', 143],
+] as const)(
+  '"%s keel server" in a terminal ends at %s',
+  skipFor(!(process.platform === 'linux' && onPath('script')) && 'needs script of util-linux'),
+  async ([prefix, , status]) => {
+    const { client, flags } = await memberFlags();
+    const command = `echo $$ >pid; exec ${prefix} '${process.execPath}' '${KEEL_PROGRAM}' server ${flags.join(' ')} >log 2>&1`;
+    const terminal = spawn('script', ['-qec', command, '/dev/null'], { cwd: dir });
+    const closed = once(terminal, 'close');
+    children.push({ child: terminal, closed });
+    const serves = () =>
+      fetch(`${client}/health`).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+    await until(serves);
+    const pid = Number(readFileSync(join(dir, 'pid'), 'utf8'));
+    process.kill(pid, 'SIGHUP');
+    if (await serves()) process.kill(pid, 'SIGTERM');
+    expect((await closed)[0]).toBe(status);
+  },
+);
