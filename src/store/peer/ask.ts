@@ -68,7 +68,8 @@ function askAt(env: Env, identity: PeerIdentity, address: string, request: Quest
         http = new HttpClient(env, () => [address]);
         return askEtcd(http, {}, request, cb);
       }
-      cb(peerError('ERR_PEER_UNREACHABLE', refused?.message ?? err?.message ?? `no answer from ${address}`), null);
+      const reason = refused?.message ?? err?.message ?? `${address} has closed the connection`;
+      cb(peerError('ERR_PEER_UNREACHABLE', reason), null);
     },
   });
   return () => {

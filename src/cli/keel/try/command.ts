@@ -11,6 +11,7 @@ import { processIo } from '../../ctl/io.js';
 import { TERMINAL_STOP_SIGNALS } from '../../stop-signals.js';
 import { Etcd } from './etcd.js';
 import { Output } from './output.js';
+import { printWithFallback } from './print.js';
 import type { TrialOptions } from './trial.js';
 import { runTrial } from './trial.js';
 import { messageOf } from './trial-error.js';
@@ -63,7 +64,9 @@ Tries Keel on the data of a running etcd 3.5 to 3.7. It checks the cluster, and 
 learner that serves no client, and keeps comparing its hash with etcd's. At Ctrl-C it leaves, deletes its copy, and prints a report.
 After a kill, run the same command again: it removes what was left.
 
-The exit status is 0 if all hashes agreed, 1 if any differed, and 2 if the trial failed or compared nothing.
+It leaves early if etcd nears its quota, or if etcd's delays near --command-timeout.
+
+The exit status is 0 if the learner kept up and all hashes agreed, 1 if any differed, and 2 if the trial failed or is inconclusive.
 
 Flags:
 ${flagLines(OWN_FLAGS).join('\n')}
@@ -94,8 +97,10 @@ export async function tryCommand(args: readonly string[]): Promise<never> {
     if (err instanceof HelpRequested) {
       process.stdout.write(USAGE);
       status = 0;
-    } else
-      io.err(`Error: ${messageOf(err)}\n${err instanceof FlagError ? 'Use "keel try --help" for the flags.\n' : ''}`);
+    } else {
+      const hint = err instanceof FlagError ? 'Use "keel try --help" for the flags.\n' : '';
+      await printWithFallback(`Error: ${messageOf(err)}\n${hint}`, [process.stderr]);
+    }
   }
   await new Promise((flushed) => process.stdout.write('', flushed));
   // A member that has failed cannot be stopped, and would keep the process alive.
@@ -123,6 +128,7 @@ function optionsOf(flags: Flags): TrialOptions {
     dataDir: resolve(flags.string('data-dir')),
     durationMs: flags.changed('for') ? flags.duration('for') : Number.POSITIVE_INFINITY,
     compareIntervalMs: flags.duration('compare-interval'),
+    commandTimeoutMs: flags.duration('command-timeout'),
     isConfirmed: flags.bool('yes'),
     debug: flags.bool('debug'),
     listenPeerUrls: flags.strings('listen-peer-urls'),

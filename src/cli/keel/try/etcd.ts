@@ -16,6 +16,11 @@ export function referenceAmong(statuses: readonly EndpointStatus[]): EndpointSta
   return follower ?? (statuses[0] as EndpointStatus);
 }
 
+function metricOf(page: string | null, name: string): number | null {
+  const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(page ?? '')?.[1];
+  return value === undefined ? null : Number(value);
+}
+
 /** The cluster under trial, as its endpoints show it. */
 export class Etcd {
   readonly client: KeelClient;
@@ -33,22 +38,36 @@ export class Etcd {
     return { ...(await this.client.maintenance.status(endpoint)), endpoint };
   }
 
-  /** Picks the member to compare with among those that answer now. @throws the error of an endpoint if none does */
-  async referenceMember(): Promise<EndpointStatus> {
+  /** Reads the cluster's revision, by default with a linearizable read. The read looks up one key in the index. */
+  async revision(options: { serializable?: boolean; timeoutMs?: number } = {}): Promise<number> {
+    return (await this.client.get('\0', { ...options, countOnly: true })).header.revision;
+  }
+
+  /** Picks the member to compare with among those that answer now, and that have reached a revision. @throws if there is none */
+  async referenceMember(revision: number): Promise<EndpointStatus> {
     const results = await Promise.allSettled(this.endpoints.map((endpoint) => this.status(endpoint)));
     const statuses = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     if (statuses.length === 0) throw (results[0] as PromiseRejectedResult).reason;
-    return referenceAmong(statuses);
+    const current = statuses.filter(({ header }) => header.revision >= revision);
+    if (current.length === 0) throw new Error(`no endpoint that answers has reached revision ${revision}`);
+    return referenceAmong(current);
+  }
+
+  /** @returns a member's quota, which is Infinity if it is turned off, or null if the member does not tell it */
+  async quotaBytes({ endpoint, dbSizeQuota }: EndpointStatus): Promise<number | null> {
+    // The status of etcd 3.5 lacks the quota.
+    const quota = dbSizeQuota || metricOf(await this.page(endpoint, '/metrics'), 'etcd_server_quota_backend_bytes');
+    if (!quota) return null;
+    return quota < 0 ? Number.POSITIVE_INFINITY : quota;
   }
 
   /** Reads a member's memory and CPU time from its metrics. Either is null if its client port does not serve them. */
   async usage(endpoint: string): Promise<{ memoryBytes: number | null; cpuSeconds: number | null }> {
-    const page = (await this.page(endpoint, '/metrics')) ?? '';
-    const metric = (name: string): number | null => {
-      const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(page)?.[1];
-      return value === undefined ? null : Number(value);
+    const page = await this.page(endpoint, '/metrics');
+    return {
+      memoryBytes: metricOf(page, 'process_resident_memory_bytes'),
+      cpuSeconds: metricOf(page, 'process_cpu_seconds_total'),
     };
-    return { memoryBytes: metric('process_resident_memory_bytes'), cpuSeconds: metric('process_cpu_seconds_total') };
   }
 
   /** @returns the body of a page at the client port, or null if it cannot be had */

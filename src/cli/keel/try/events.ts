@@ -46,11 +46,23 @@ export type Comparison =
       readonly hashes: { readonly keel: number; readonly etcd: number };
     };
 
+/** The first and the last comparison that had a result. The times are in ISO 8601. */
+export interface Coverage {
+  readonly fromRevision: number;
+  readonly toRevision: number;
+  readonly fromTime: string;
+  readonly toTime: string;
+}
+
 export interface Report {
-  /** `unknown` if the learner has failed, or if no comparison was possible. */
+  /** `equal` needs a learner that has applied every write itself, and a comparison at the end. `unknown` means inconclusive. */
   readonly verdict: 'equal' | 'different' | 'unknown';
   readonly summary: string;
   readonly comparisons: Readonly<Record<Comparison['verdict'], number>>;
+  /** null if no comparison had a result. */
+  readonly coverage: Coverage | null;
+  /** The longest that a hash can have delayed a member's writes. */
+  readonly longestHashMs: number;
   readonly status: Status;
   readonly note: string;
   /** The value for --memory-budget, in bytes. */

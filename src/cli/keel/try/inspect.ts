@@ -6,6 +6,7 @@ import { hex } from '../../../base/util/hex.js';
 import { compareVersions, ETCD_VERSION, OLDEST_VERSION } from '../../../base/util/versions.js';
 import type { Member } from '../../../client/index.js';
 import { KeelError } from '../../../client/index.js';
+import { defaultQuotaBytes } from '../../../store/embed/trial.js';
 import { formatBytes } from '../../ctl/format-bytes.js';
 import type { TrialDirectory } from './directory.js';
 import type { EndpointStatus, Etcd } from './etcd.js';
@@ -33,6 +34,10 @@ export interface Facts {
   readonly raftIndex: number;
   readonly dbSize: number;
   readonly dbSizeInUse: number;
+  /** The smallest quota among the endpoints, or null if none tells its quota. */
+  readonly quotaBytes: number | null;
+  /** The names of the members that are not among the endpoints. */
+  readonly unwatched: readonly string[];
   readonly keys: number;
   readonly hasAuth: boolean;
   readonly hasV2Api: boolean;
@@ -41,17 +46,23 @@ export interface Facts {
   readonly freeMemoryBytes: number;
 }
 
-/** @throws TrialError if the cluster does not answer */
+/** @throws TrialError if the cluster does not answer, or has a version that Keel cannot join */
 export async function inspect(etcd: Etcd, directory: TrialDirectory): Promise<Facts> {
   const { client } = etcd;
   const statuses = await Promise.all(
     etcd.endpoints.map((endpoint) => explained(etcd.status(endpoint), `cannot read the status of ${endpoint}`)),
   );
+  // An older etcd lacks some of the following calls.
+  statuses.forEach(checkVersion);
   const { header, members } = await explained(client.cluster.memberList(), 'cannot list the members');
   const stranger = statuses.find((status) => status.header.clusterId !== header.clusterId);
   if (stranger !== undefined) throw new TrialError('the endpoints belong to different clusters; correct --endpoints');
   const count = async (key: string, fromKey = false): Promise<number> =>
     (await explained(client.get(key, { fromKey, countOnly: true }), 'cannot count the keys')).count;
+  const quotas = (await Promise.all(statuses.map((status) => etcd.quotaBytes(status)))).filter(
+    (quota) => quota !== null,
+  );
+  const watched = new Set(statuses.map((status) => status.header.memberId));
   return {
     clusterId: header.clusterId,
     members,
@@ -60,6 +71,8 @@ export async function inspect(etcd: Etcd, directory: TrialDirectory): Promise<Fa
     raftIndex: Math.max(...statuses.map(({ raftIndex }) => raftIndex)),
     dbSize: Math.max(...statuses.map(({ dbSize }) => dbSize)),
     dbSizeInUse: Math.max(...statuses.map(({ dbSizeInUse }) => dbSizeInUse)),
+    quotaBytes: quotas.length > 0 ? Math.min(...quotas) : null,
+    unwatched: members.filter(({ id }) => !watched.has(id)).map(({ name }) => name),
     keys: await count('\0', true),
     hasAuth: (await explained(client.auth.status(), 'cannot read the status of authentication')).enabled,
     hasV2Api: (await etcd.page(etcd.endpoints[0] as string, '/v2/stats/self')) !== null,
@@ -67,6 +80,18 @@ export async function inspect(etcd: Etcd, directory: TrialDirectory): Promise<Fa
     freeDiskBytes: directory.freeBytes(),
     freeMemoryBytes: Math.min(freemem(), memoryLimit() || Number.POSITIVE_INFINITY),
   };
+}
+
+/** @throws TrialError */
+export function checkVersion({ endpoint, version }: Pick<EndpointStatus, 'endpoint' | 'version'>): void {
+  if (compareVersions(version, OLDEST_VERSION) < 0 || compareVersions(version, ETCD_VERSION) > 0) {
+    throw new TrialError(`${endpoint} is etcd ${version}, and Keel joins only etcd 3.5 to 3.7`);
+  }
+}
+
+/** Returns the quota that the trial watches. An unknown quota counts as etcd's default, unless the database is already larger. */
+export function watchedQuotaOf({ quotaBytes, dbSize }: Facts): number {
+  return quotaBytes ?? (dbSize < defaultQuotaBytes ? defaultQuotaBytes : Number.POSITIVE_INFINITY);
 }
 
 /** Awaits a call, and turns its error into one that says what has failed. */
@@ -96,10 +121,7 @@ export function needsOf({ dbSize, dbSizeInUse, keys }: Facts): { diskBytes: numb
 
 /** Returns the reason why no learner should join now, or null. */
 export function refusalOf(facts: Facts): string | null {
-  for (const { endpoint, version, errors, downgrade } of facts.statuses) {
-    if (compareVersions(version, OLDEST_VERSION) < 0 || compareVersions(version, ETCD_VERSION) > 0) {
-      return `${endpoint} is etcd ${version}, and Keel joins only etcd 3.5 to 3.7`;
-    }
+  for (const { endpoint, errors, downgrade } of facts.statuses) {
     if (errors.length > 0) return `${endpoint} is not healthy: ${errors.join(', ').trim()}; mend that first`;
     if (downgrade?.enabled) return 'the cluster is being downgraded; finish or cancel the downgrade first';
   }

@@ -2,6 +2,8 @@
 import type { RunningMember } from '../../../index.js';
 import { formatBytes } from '../../ctl/format-bytes.js';
 import { Comparisons } from './comparisons.js';
+import type { Comparison } from './events.js';
+import type { Guard } from './guard.js';
 import type { Facts } from './inspect.js';
 import { DISK_RESERVE_BYTES } from './inspect.js';
 import type { Learner, LearnerParts } from './learner.js';
@@ -13,6 +15,7 @@ import { TrialError } from './trial-error.js';
 export interface ObserveParts extends Omit<LearnerParts, 'options'> {
   readonly options: { readonly durationMs: number; readonly compareIntervalMs: number };
   readonly learner: Learner;
+  readonly guard: Guard;
   readonly running: RunningMember;
   readonly stop: AbortSignal;
 }
@@ -21,8 +24,11 @@ const POLL_MS = 200;
 const STATUS_INTERVAL_MS = 10_000;
 /** A learner that neither stores nor applies anything for this long will not catch up. */
 const STALLED_MS = 120_000;
-/** The learner leaves without its last comparison if that takes longer. */
-const LAST_COMPARISON_MS = 10_000;
+/** The learner leaves without its last comparison after this time, plus three times that of the longest comparison. */
+const LAST_COMPARISON_MS = 40_000;
+
+const SKIPPED_WRITES =
+  'The learner fell so far behind that it got a snapshot instead of the writes. Check its network link and its disk.';
 
 /** Shows a progress bar until the learner has caught up. @throws TrialError if the trial ends before that */
 export async function catchUp(parts: ObserveParts, { raftIndex, dbSize, dbSizeInUse }: Facts): Promise<void> {
@@ -34,8 +40,11 @@ export async function catchUp(parts: ObserveParts, { raftIndex, dbSize, dbSizeIn
   );
   let last = { position: '', at: 0 };
   while (!isReady) {
-    const ending = endingOf(parts);
+    const ending = abortOf(parts) ?? endingOf(parts);
     if (ending !== null) throw new TrialError(`the learner has not caught up. ${ending}`);
+    if (!parts.guard.seesQuota) {
+      throw new TrialError("no endpoint answers, so the trial cannot watch etcd's quota while the learner catches up");
+    }
     const { appliedIndex } = running.member.metrics();
     const copiedBytes = directory.databaseBytes();
     if (appliedIndex > 0) output.progress.show('Applying the log', appliedIndex, Math.max(appliedIndex, raftIndex));
@@ -51,10 +60,15 @@ export async function catchUp(parts: ObserveParts, { raftIndex, dbSize, dbSizeIn
 
 /** Compares and measures the learner until the trial has to end. */
 export async function observe(parts: ObserveParts, { referenceEndpoint }: Facts): Promise<Findings> {
-  const { etcd, directory, output, options, learner, running } = parts;
+  const { etcd, directory, output, options, learner, guard, running } = parts;
   const { member } = running;
   const meter = new Meter(etcd, referenceEndpoint, member, directory);
-  const comparisons = new Comparisons(etcd, member);
+  const comparisons = new Comparisons(etcd, member, guard);
+  const snapshotsAtStart = snapshotsOf(running);
+  const doubt = (): string | null => {
+    learner.failure ??= comparisons.failure;
+    return abortOf(parts) ?? (snapshotsOf(running) > snapshotsAtStart ? SKIPPED_WRITES : null);
+  };
   const end = new AbortController();
   const deadline = performance.now() + options.durationMs;
 
@@ -72,13 +86,13 @@ export async function observe(parts: ObserveParts, { referenceEndpoint }: Facts)
     hasCompared = true;
     if (!isOver) output.emit({ type: 'comparison', ...result });
   });
-  const finished = Promise.all([keepMeasuring(), comparing]);
+  let last: Comparison | null = null;
+  void Promise.all([comparing, keepMeasuring()]).then(([result]) => (last = result));
 
   let ending: string | null = null;
   while (ending === null) {
     await pause(POLL_MS, parts.stop);
-    learner.failure ??= comparisons.failure;
-    ending = endingOf(parts);
+    ending = doubt() ?? endingOf(parts);
     if (learner.votes)
       ending ??= 'Somebody has promoted the learner. It leaves, so that the quorum does not depend on it.';
     // The first comparison of a large database can take longer than the whole trial was meant to.
@@ -86,21 +100,35 @@ export async function observe(parts: ObserveParts, { referenceEndpoint }: Facts)
   }
   output.step(ending);
   end.abort();
-  if (learner.failure === null && !learner.isRemoved) await Promise.race([finished, pause(LAST_COMPARISON_MS)]);
+  const endedAt = performance.now();
+  const mayWait = (): boolean => performance.now() - endedAt < LAST_COMPARISON_MS + 3 * comparisons.longestMs;
+  while (last === null && doubt() === null && mayWait()) await pause(20);
   isOver = true;
   return {
     counts: { ...comparisons.counts },
     firstDifference: comparisons.firstDifference,
-    failure: learner.failure ?? comparisons.failure,
+    last,
+    doubt: doubt(),
+    coverage: comparisons.coverage,
+    longestHashMs: comparisons.longestHashMs,
     disputes: member.inside.agreement.met,
     keysBytes: meter.keysBytesMax,
     status,
   };
 }
 
-function endingOf({ stop, learner, directory }: ObserveParts): string | null {
+function snapshotsOf({ member }: RunningMember): number {
+  return [...member.metrics().snapshotsReceived.values()].reduce((sum, { succeeded }) => sum + succeeded.count, 0);
+}
+
+/** Returns why the trial ends without a last comparison, or null. */
+function abortOf({ learner, guard }: ObserveParts): string | null {
   if (learner.isRemoved) return 'Somebody has removed the learner from the cluster.';
   if (learner.failure !== null) return `The learner has failed: ${learner.failure.message}`;
+  return guard.danger;
+}
+
+function endingOf({ stop, directory }: ObserveParts): string | null {
   if (stop.aborted) return 'The trial was interrupted.';
   return directory.freeBytes() < DISK_RESERVE_BYTES ? `The disk of ${directory.path} is nearly full.` : null;
 }

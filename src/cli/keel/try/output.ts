@@ -4,6 +4,7 @@ import type { Io } from '../../ctl/io.js';
 import { readLine } from '../../ctl/password.js';
 import { Progress } from '../../ctl/progress.js';
 import type { Comparison, Plan, Report, Status, TrialEvent, Usage } from './events.js';
+import { printWithFallback } from './print.js';
 
 /** Prints a trial's events to stdout, and its question and its progress bar to stderr. */
 export class Output {
@@ -19,7 +20,15 @@ export class Output {
 
   emit(event: TrialEvent): void {
     this.progress.clear();
-    process.stdout.write(`${this.#isJson ? JSON.stringify(event) : textOf(event)}\n`);
+    process.stdout.write(this.#format(event));
+  }
+
+  report(report: Report): Promise<void> {
+    return printWithFallback(this.#format({ type: 'report', ...report }), [process.stdout, process.stderr]);
+  }
+
+  #format(event: TrialEvent): string {
+    return `${this.#isJson ? JSON.stringify(event) : textOf(event)}\n`;
   }
 
   step(message: string): void {
@@ -73,14 +82,14 @@ export function comparisonText(result: Comparison): string {
   return `The hashes DIFFER at revision ${revision}: Keel has ${hashes.keel}, and ${endpoint} has ${hashes.etcd}.`;
 }
 
-function reportText({ summary, status, note, memoryBudget, differences, steps }: Report): string {
+function reportText({ summary, longestHashMs, status, note, memoryBudget, differences, steps }: Report): string {
   const titles = ['resident memory', `CPU time in ${formatDurationMs(1000 * status.seconds)}`, 'database on disk'];
   const [keel, etcd] = [figuresOf(status.keel), figuresOf(status.etcd)];
   const row = (title = '', left = '', right = ''): string => `  ${title.padEnd(24)}${left.padEnd(12)}${right}`;
   return paragraphs(
     ['', summary],
     [row('', 'Keel', `etcd at ${status.etcd.endpoint}`), ...titles.map((title, i) => row(title, keel[i], etcd[i]))],
-    [note],
+    [note, `A hash has delayed a member's writes for at most ${formatDurationMs(longestHashMs)}.`],
     [`Memory budget that this data needs: --memory-budget=${memoryBudget / 2 ** 20}MiB`],
     ['Differences that would affect this cluster:', ...bulleted(differences)],
     ...(steps.length > 0 ? [['The steps of the move:', ...numbered(steps)]] : []),

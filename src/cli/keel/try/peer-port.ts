@@ -98,7 +98,10 @@ export async function checkPeers({ probe, advertisePeerUrls }: PeerPort, { clust
 
 function adviceFor(error: string, peerUrls: readonly string[]): string {
   if (error.includes('x509:')) return "; --peer-trusted-ca-file must have the CA of the members' peer certificates";
-  if (!peerUrls[0]?.startsWith('https:') || /refused|no answer|timeout|lookup/i.test(error)) return '';
+  if (!peerUrls[0]?.startsWith('https:') || /refused|lookup/i.test(error)) return '';
+  // etcd looks up the names of a certificate that lacks the dialer's address, and is silent while its name server is.
+  if (/no answer|timeout/i.test(error))
+    return "; check the firewall, and that --peer-cert-file names this machine's address";
   return "; the member's log says why it refuses --peer-cert-file, which must be from the cluster's peer CA and name this machine's address";
 }
 

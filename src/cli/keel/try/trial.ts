@@ -5,8 +5,9 @@ import type { TrialRecord } from './directory.js';
 import { TrialDirectory } from './directory.js';
 import type { Etcd } from './etcd.js';
 import type { Report } from './events.js';
+import { Guard } from './guard.js';
 import type { Facts } from './inspect.js';
-import { inspect, needsOf, refusalOf } from './inspect.js';
+import { inspect, needsOf, refusalOf, watchedQuotaOf } from './inspect.js';
 import type { LearnerParts } from './learner.js';
 import { Learner } from './learner.js';
 import { catchUp, observe } from './observe.js';
@@ -70,7 +71,9 @@ async function confirm({ options, output, stop }: TrialParts): Promise<void> {
 }
 
 async function joinAndLeave(parts: TrialParts, facts: Facts, port: PeerPort): Promise<Report['verdict']> {
-  const { output, stop } = parts;
+  const { etcd, options, output, stop } = parts;
+  const guard = new Guard(etcd, watchedQuotaOf(facts), options.commandTimeoutMs);
+  guard.start();
   const learner = new Learner(parts, recordOf(facts, port));
   let findings: Findings | null = null;
   const errors: string[] = [];
@@ -78,13 +81,14 @@ async function joinAndLeave(parts: TrialParts, facts: Facts, port: PeerPort): Pr
     output.step(`Added the learner ${await learner.add()}.`);
     await awaitDials(port, facts, stop);
     await port.probe.close();
-    const observing = { ...parts, learner, running: await learner.start() };
+    const observing = { ...parts, learner, guard, running: await learner.start() };
     await catchUp(observing, facts);
     output.step('The learner has caught up.');
     findings = await observe(observing, facts);
   } catch (err) {
     errors.push(messageOf(err));
   }
+  guard.stop();
   try {
     await learner.leave();
     output.step('The cluster has no member of the trial any more, and the copy of the data is deleted.');
@@ -92,7 +96,7 @@ async function joinAndLeave(parts: TrialParts, facts: Facts, port: PeerPort): Pr
     errors.push(messageOf(err));
   }
   const report = findings && reportOf(facts, findings);
-  if (report !== null) output.emit({ type: 'report', ...report });
+  if (report !== null) await output.report(report);
   if (report === null || errors.length > 0) throw new TrialError(errors.join('\nError: '));
   return report.verdict;
 }

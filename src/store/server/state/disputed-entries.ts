@@ -139,7 +139,7 @@ function plainWrite(op: RequestOp): RequestOp[] {
 }
 
 /** Whether an etcd of this version agrees with Keel. */
-export function agrees({ agreedSince }: Dispute, version: string): boolean {
+export function agrees({ agreedSince }: Pick<Dispute, 'agreedSince'>, version: string): boolean {
   const [minor, patch] = minorAndPatch(version);
   const since = agreedSince.map(minorAndPatch).findLast(([first]) => first <= minor);
   return since !== undefined && (since[0] < minor || since[1] <= patch);

@@ -2,6 +2,7 @@ import { afterEach, expect, onTestFinished, test } from 'vitest';
 import type { Context } from '../../../../src/cli/ctl/context.js';
 import { Comparisons } from '../../../../src/cli/keel/try/comparisons.js';
 import { Etcd } from '../../../../src/cli/keel/try/etcd.js';
+import { Guard } from '../../../../src/cli/keel/try/guard.js';
 import { KeelClient } from '../../../../src/client/index.js';
 import { Members } from '../../../support/members.js';
 
@@ -15,7 +16,7 @@ test('a comparison with a learner that has stopped, as after its removal, is no 
   const client = new KeelClient({ endpoints });
   onTestFinished(() => client.close());
   const etcd = new Etcd({ client, endpoints, clientOptions: () => ({}) } as unknown as Context);
-  const comparisons = new Comparisons(etcd, learner.member);
+  const comparisons = new Comparisons(etcd, learner.member, new Guard(etcd, 2 ** 30, 60_000));
   const compareOnce = () => comparisons.run(0, AbortSignal.abort(), () => {});
 
   await compareOnce();

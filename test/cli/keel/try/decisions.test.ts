@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Facts } from '../../../../src/cli/keel/try/inspect.js';
-import { memoryBudgetFor, refusalOf } from '../../../../src/cli/keel/try/inspect.js';
+import { checkVersion, memoryBudgetFor, refusalOf } from '../../../../src/cli/keel/try/inspect.js';
 import { isOwnMember } from '../../../../src/cli/keel/try/learner.js';
+import { planOf } from '../../../../src/cli/keel/try/plan.js';
 import type { Findings } from '../../../../src/cli/keel/try/report.js';
 import { reportOf } from '../../../../src/cli/keel/try/report.js';
 
@@ -22,6 +23,8 @@ const FACTS: Facts = {
   raftIndex: 9,
   dbSize: GiB,
   dbSizeInUse: GiB,
+  quotaBytes: 2 * GiB,
+  unwatched: [],
   keys: 1000,
   hasAuth: false,
   hasV2Api: false,
@@ -33,7 +36,10 @@ const USAGE = { memoryBytes: 1, cpuSeconds: 1, diskBytes: 1 };
 const FINDINGS: Findings = {
   counts: { equal: 2, different: 0, incomparable: 1 },
   firstDifference: null,
-  failure: null,
+  last: { verdict: 'equal', revision: 9, endpoint: 'a:2379', hashes: { keel: 1, etcd: 1 } },
+  doubt: null,
+  coverage: { fromRevision: 2, toRevision: 9, fromTime: '2026-01-01T10:00:00Z', toTime: '2026-01-01T10:01:30Z' },
+  longestHashMs: 1,
   disputes: new Set(),
   keysBytes: 1000,
   status: { seconds: 1, revision: 1, lagEntries: 0, keel: USAGE, etcd: { ...USAGE, endpoint: 'a:2379' } },
@@ -43,9 +49,19 @@ test('a trial joins a healthy cluster if there is room for its copy', () => {
   expect(refusalOf(FACTS)).toBeNull();
 });
 
+test.for(['3.4.37', '3.8.0'])('a trial refuses etcd %s, and names the version', (version) => {
+  expect(() => checkVersion({ ...STATUS, version })).toThrow(`is etcd ${version}`);
+});
+
+test('a plan warns of the quotas that the trial cannot watch', () => {
+  const options = { dataDir: 'd', advertisePeerUrls: [], durationMs: 1, compareIntervalMs: 1, commandTimeoutMs: 5000 };
+  const warnings = (facts: Partial<Facts>) => planOf({ ...FACTS, ...facts }, options).warnings.join();
+  expect(warnings({})).not.toContain('quota');
+  expect(warnings({ unwatched: ['b', 'c'] })).toContain('the quota of b, c');
+  expect(warnings({ quotaBytes: null })).toContain('No endpoint tells its quota');
+});
+
 test.for<[string, Partial<Facts>]>([
-  ['is etcd 3.4.37', { statuses: [{ ...STATUS, version: '3.4.37' }] }],
-  ['is etcd 3.8.0', { statuses: [STATUS, { ...STATUS, version: '3.8.0' }] }],
   ['alarm:NOSPACE', { statuses: [{ ...STATUS, errors: ['memberID:1 alarm:NOSPACE '] }] }],
   ['being downgraded', { statuses: [{ ...STATUS, downgrade: { enabled: true, targetVersion: '3.6.0' } }] }],
   ['no room for a learner', { members: [member(1n, 'a'), { ...member(2n, 'b'), isLearner: true }] }],
@@ -74,10 +90,31 @@ test('a trial that does not know its ID takes only a new learner at its own URLs
   expect(isOwnMember({ ...record, memberId: '8' }, own)).toBe(false);
 });
 
-test('a report says that the hashes agreed only if some were compared, and the learner has not failed', () => {
+test('a report says that the hashes agreed only if the learner has kept up until a last comparison', () => {
   expect(reportOf(FACTS, FINDINGS).verdict).toBe('equal');
-  expect(reportOf(FACTS, { ...FINDINGS, counts: { equal: 0, different: 0, incomparable: 3 } }).verdict).toBe('unknown');
-  expect(reportOf(FACTS, { ...FINDINGS, failure: new Error('EIO') }).verdict).toBe('unknown');
+  const gaps: Partial<Findings>[] = [
+    { last: null },
+    { last: { verdict: 'incomparable', reason: 'lag' } },
+    { doubt: 'EIO' },
+  ];
+  for (const gap of gaps) {
+    const summary = expect.stringMatching(/inconclusive.*revisions 2 to 9, and the 1m30s/s);
+    expect(reportOf(FACTS, { ...FINDINGS, ...gap })).toMatchObject({ verdict: 'unknown', summary, steps: [] });
+  }
+});
+
+test.for([
+  ['3.5.16', true],
+  ['3.5.28', false],
+  ['3.6.8', true],
+  ['3.6.9', false],
+  ['3.7.0', false],
+] as const)('a report on etcd %s names the calls that will need a login: %s', ([version, isNamed]) => {
+  const names = (hasAuth: boolean) =>
+    /MemberList.*Compact/.test(
+      reportOf({ ...FACTS, hasAuth, statuses: [{ ...STATUS, version }] }, FINDINGS).differences.join(),
+    );
+  expect([names(true), names(false)]).toEqual([isNamed, false]);
 });
 
 test('a report names only the differences that the cluster would meet, and moves the leader last', () => {

@@ -16,14 +16,15 @@ const NEXT_COMPARISONS_MS = 400_000;
 
 describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_000 }, () => {
   // With a short log the learner gets a snapshot. etcd 3.5 always keeps 5,000 entries, so there it replays the log.
-  const SHORT_LOG = ['--snapshot-count=5', '--snapshot-catchup-entries=2'];
+  const SHORT_LOG = ['--snapshot-count=5', '--snapshot-catchup-entries=100'];
 
   test.for([
     ['etcd', []],
     ['etcd-3.6', SHORT_LOG],
     ['etcd-3.7', SHORT_LOG],
   ] as const)('agrees with %s through a change of leader, and leaves no trace', async ([release, flags]) => {
-    const { cluster, trial, moveLeader, expectNoTrace } = await busyCluster(release, 3, flags);
+    const { cluster, traffic, trial, moveLeader, expectNoTrace } = await busyCluster(release, 3, flags);
+    await until(() => traffic.writes > 120);
     const running = trial();
     await running.printed(AGREED);
     expect((await cluster.members()).filter(({ isLearner }) => isLearner)).toMatchObject([{ name: 'keel-try' }]);
@@ -64,7 +65,7 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
     await expectNoTrace();
   });
 
-  test('deletes only its own files, and ends when somebody removes the learner', async () => {
+  test('deletes only its own files, and is inconclusive when somebody removes the learner', async () => {
     const { cluster, trial, learnerId } = await busyCluster('etcd-3.7', 1);
     mkdirSync(join(cluster.trialDir, 'member'), { recursive: true });
     const running = trial();
@@ -74,8 +75,8 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
     expect(second.stderr).toContain('another trial is running');
 
     await cluster.change(['remove', await learnerId()]);
-    expect(await running.exited, running.output).toBe(0);
-    expect(running.stdout).toContain('Somebody has removed the learner');
+    expect(await running.exited, running.output).toBe(2);
+    expect(running.report?.summary).toContain('Somebody has removed the learner');
     expect(readdirSync(cluster.trialDir)).toEqual(['member']);
   });
 

@@ -173,5 +173,5 @@ test.each([
   ['3.6.11', true],
   ['3.7.0', true],
 ])('whether etcd %s has a fix of 3.5.30 and 3.6.11: %s', (version, has) => {
-  expect(agrees({ what: '', agreedSince: ['3.5.30', '3.6.11'] }, version)).toBe(has);
+  expect(agrees({ agreedSince: ['3.5.30', '3.6.11'] }, version)).toBe(has);
 });

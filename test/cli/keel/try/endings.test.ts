@@ -1,0 +1,121 @@
+/** Trials that end early, and what follows a trial. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Context } from '../../../../src/cli/ctl/context.js';
+import { Etcd } from '../../../../src/cli/keel/try/etcd.js';
+import { Guard } from '../../../../src/cli/keel/try/guard.js';
+import { KeelClient } from '../../../../src/client/index.js';
+import { withCluster } from '../../../support/cluster.js';
+import { MemberProcess } from '../../../support/member-process.js';
+import { needs } from '../../../support/tiers.js';
+import { AGREED } from '../../../support/trial/fixture.js';
+import { linkedEtcd, TOKEN_TTL_MS } from '../../../support/trial/linked-etcd.js';
+import { until } from '../../../support/until.js';
+
+describe('keel try', { ...needs('etcd', 'etcd-3.7'), timeout: 240_000 }, () => {
+  test('is inconclusive if the learner got a snapshot instead of some writes', async () => {
+    const etcd = await linkedEtcd('etcd-3.7', ['--snapshot-count=100', '--snapshot-catchup-entries=5']);
+    const running = etcd.trial();
+    await running.printed(AGREED);
+    etcd.spoil('peer', { cut: true });
+    for (let n = 0; n < 110; n++) await etcd.client.put('key', `${n}`);
+    etcd.heal('peer');
+    expect(await running.exited, running.output).toBe(2);
+    expect(running.report?.summary).toContain('got a snapshot instead of the writes');
+  });
+
+  test.for([
+    ['etcd', AGREED],
+    ['etcd-3.7', 'Added the learner'],
+  ] as const)('leaves if %s nears its quota after the line %s', async ([release, line]) => {
+    const etcd = await linkedEtcd(release, ['--quota-backend-bytes=10000000']);
+    const running = etcd.trial();
+    await running.printed(line);
+    while ((await etcd.client.maintenance.status()).dbSize < 8_100_000) {
+      await etcd.client.put('key', Buffer.alloc(100_000));
+      await sleep(50);
+    }
+    expect(await running.exited, running.output).toBe(2);
+    expect(running.output).toMatch(/leaves to protect etcd.*its quota is 10 MB/);
+    expect((await etcd.client.cluster.memberList()).members).toHaveLength(1);
+    await etcd.client.put('after', 'the trial');
+  });
+
+  test('has to leave if reads keep waiting for the quorum, or if a hash takes too long', () =>
+    withCluster({ kind: 'etcd', size: 2, peerProxies: true }, async ({ endpoints, net }) => {
+      const client = new KeelClient({ endpoints });
+      onTestFinished(() => client.close());
+      const etcd = new Etcd({ client, endpoints, clientOptions: () => ({}) } as unknown as Context);
+      const [reads, hashes] = [new Guard(etcd, 2 ** 30, 1000), new Guard(etcd, 2 ** 30, 1000)];
+      onTestFinished(() => reads.stop());
+      net?.delay(150, 0);
+      reads.start();
+      expect(await until(() => reads.danger)).toContain('5 reads in a row by more than 100ms');
+
+      hashes.checkHashTime('m1', 500);
+      expect(hashes.danger).toBeNull();
+      hashes.checkHashTime('m1', 501);
+      expect(hashes.danger).toContain('a hash has delayed the writes at m1');
+    }));
+
+  test('has a client that logs in again when a maintenance call of etcd 3.5 refuses its token', async () => {
+    const { client } = await linkedEtcd('etcd');
+    const { hash } = await client.maintenance.hashKv();
+    await client.auth.roleAdd('outdates the token');
+    expect(await client.maintenance.hashKv()).toMatchObject({ hash });
+    await sleep(TOKEN_TTL_MS + 1000);
+    let chunks = 0;
+    for await (const _chunk of client.maintenance.snapshot()) chunks++;
+    expect(chunks).toBeGreaterThan(0);
+  });
+
+  test('reports to stderr if stdout has no reader, with steps that move an etcd with --config-file', async () => {
+    const { cluster, client, trial } = await linkedEtcd('etcd');
+    await client.put('key', 'value');
+    const running = trial('-w', 'simple');
+    await running.printed('The hashes agree');
+    running.child.stdout?.destroy();
+    expect(await running.stop('SIGINT'), running.output).toBe(0);
+    const lines = /Add the lines "(.*)" and "(.*)" to that file/.exec(running.stderr)?.slice(1) ?? [];
+    expect(lines).toHaveLength(2);
+
+    const { dataDir, endpoint, peerPort } = cluster.member('m1');
+    const calls = Object.entries({
+      MemberList: 'cluster/member/list',
+      Status: 'maintenance/status',
+      Alarm: 'maintenance/alarm',
+      LeaseGrant: 'lease/grant',
+      LeaseLeases: 'lease/leases',
+      LeaseTimeToLive: 'lease/timetolive',
+    });
+    const servedWithoutLogin = async (): Promise<string[]> => {
+      const responses = await Promise.all(
+        calls.map(([, path]) => fetch(`http://${endpoint}/v3/${path}`, { method: 'POST', body: '{}' })),
+      );
+      return calls.filter((_, i) => responses[i]?.ok).map(([name]) => name);
+    };
+    for (const name of await servedWithoutLogin()) expect(running.stderr).toContain(name);
+
+    await cluster.stop('m1');
+    const file = join(cluster.dir, 'etcd.yaml');
+    const urls = [`listen-client-urls: http://${endpoint}`, `advertise-client-urls: http://${endpoint}`];
+    writeFileSync(
+      file,
+      ['name: m1', `data-dir: ${dataDir}`, `listen-peer-urls: http://127.0.0.1:${peerPort}`, ...urls, ...lines].join(
+        '\n',
+      ),
+    );
+    const keel = new MemberProcess({
+      kind: 'keel',
+      name: 'm1',
+      flags: ['--config-file', file],
+      logFile: `${file}.log`,
+    });
+    onTestFinished(() => keel.kill9());
+    keel.start();
+    expect(await client.get('key')).toMatchObject({ count: 1 });
+    expect(await servedWithoutLogin()).toEqual([]);
+  });
+});
