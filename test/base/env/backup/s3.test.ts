@@ -229,6 +229,26 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     },
   );
 
+  test.each(['RequestTimeout', 'ExpiredToken', 'BadDigest', 'IncompleteBody', 'KMS.ThrottlingException'])(
+    'writes stay conditional after a 400 with the code %s',
+    async (code) => {
+      let fails = true;
+      const conditions = new Set<unknown>();
+      const url = await serve(async (req, res) => {
+        await buffer(req);
+        conditions.add(req.headers['if-none-match']);
+        if (fails) refuse(res, 400, code);
+        else res.end();
+      });
+      vi.stubEnv('AWS_ENDPOINT_URL', url);
+      const store = open('conditional');
+      await expect(store.put('a', Buffer.from('x'))).rejects.toThrow(code);
+      fails = false;
+      await store.put('a', Buffer.from('x'));
+      expect([...conditions]).toEqual(['*']);
+    },
+  );
+
   test.each([
     [2, ['*', '*', '*', '*']],
     [Number.POSITIVE_INFINITY, ['*', '*', '*', '*', undefined, undefined]],
@@ -386,6 +406,17 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     forget('AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY');
     vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
     await expect(open('p').list('')).rejects.toThrow(/no AWS credentials were found.*AWS_ACCESS_KEY_ID/);
+  });
+
+  test.each([
+    ['AWS_CONTAINER_CREDENTIALS_FULL_URI', 'Pod Identity', () => serve((_, res) => refuse(res, 400, 'AccessDenied'))],
+    ['AWS_WEB_IDENTITY_TOKEN_FILE', 'the web identity', () => writeTemporary('token')],
+    ['AWS_CONFIG_FILE', 'credential_process', () => writeTemporary('[default]\ncredential_process = false\n')],
+  ])('a source of credentials in %s that fails is named', async (variable, source, value) => {
+    forget('AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY');
+    vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
+    vi.stubEnv(variable, await value());
+    await expect(open('p').list('')).rejects.toThrow(source);
   });
 
   test('a profile gives the credentials, the region and the endpoint', async () => {

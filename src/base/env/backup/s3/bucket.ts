@@ -96,7 +96,7 @@ export class S3Bucket {
         const status = (error as S3Error).$metadata?.httpStatusCode;
         // The object exists, as when the SDK has repeated a request whose response was lost.
         if (status === 412) return;
-        if (!mayLackConditions(status)) throw error;
+        if (!mayLackConditions(error as S3Error)) throw error;
         if (status !== 409 || attempt === CONFLICT_ATTEMPTS) break;
         await sleep(CONFLICT_BACKOFF_MS * 2 ** (attempt - 1), undefined, { signal: this.#closed.signal });
       }
@@ -229,11 +229,36 @@ export class S3Bucket {
   }
 }
 
+/** S3's error codes that name another cause than a header. Most come with status 400, and may be gone at the next request. */
+const OTHER_CAUSES = new Set([
+  'AuthorizationHeaderMalformed',
+  'BadDigest',
+  'EntityTooLarge',
+  'EntityTooSmall',
+  'ExpiredToken',
+  'IncompleteBody',
+  'InvalidBucketName',
+  'InvalidDigest',
+  'InvalidPart',
+  'InvalidPartOrder',
+  'InvalidToken',
+  'MalformedXML',
+  'NoSuchBucket',
+  'NoSuchUpload',
+  'RequestExpired',
+  'RequestTimeout',
+  'ThrottlingException',
+  'TokenRefreshRequired',
+  'XAmzContentSHA256Mismatch',
+]);
+
 /**
  * Servers refuse If-None-Match in many ways; some releases of MinIO answer 404 NoSuchKey. So every refusal of the request
- * counts, except those that are about the credentials, a timeout or the rate of requests.
+ * counts, unless its status or its code names another cause, such as the credentials, a timeout or the rate of requests.
  */
-function mayLackConditions(status = 0): boolean {
+function mayLackConditions({ name, $metadata }: S3Error): boolean {
+  if (OTHER_CAUSES.has(name) || name.startsWith('KMS.')) return false;
+  const status = $metadata?.httpStatusCode ?? 0;
   return status === 501 || (status >= 400 && status < 500 && ![401, 403, 408, 429].includes(status));
 }
 

@@ -4,6 +4,7 @@ import type * as S3 from '@aws-sdk/client-s3';
 import type * as Config from '@smithy/core/config';
 import { makeAgents } from './agents.js';
 import { credentialFiles, whileFilesAnswer } from './credential-files.js';
+import { credentialSources, NoCredentials } from './credential-sources.js';
 import { loadOptional } from './optional.js';
 
 export type Sdk = typeof S3;
@@ -50,12 +51,16 @@ export async function makeClient(
   const { endpointProvider: resolveEndpoint, credentialDefaultProvider } = new sdk.S3Client({ region }).config;
   const files = credentialFiles(process.env, await setting('web_identity_token_file'));
   const readsFiles = assumesRole || !process.env.AWS_ACCESS_KEY_ID;
+  const sources = await credentialSources(process.env, setting);
   const client = new sdk.S3Client({
     region,
     ...(credentials && { credentials }),
-    ...(readsFiles && {
-      credentialDefaultProvider: (init) => whileFilesAnswer(credentialDefaultProvider(init), files, warn),
-    }),
+    credentialDefaultProvider: (init) => {
+      const provide = credentialDefaultProvider(init);
+      const explained: typeof provide = (options) =>
+        provide(options).catch((err) => Promise.reject(new NoCredentials(sources, err)));
+      return readsFiles ? whileFilesAnswer(explained, files, warn) : explained;
+    },
     followRegionRedirects: true,
     // Otherwise the SDK reads the credentials file only once in a process.
     ...{ ignoreCache: true },

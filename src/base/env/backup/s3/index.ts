@@ -10,6 +10,7 @@ import type {
 import type { Multipart, S3Error } from './bucket.js';
 import { S3Bucket } from './bucket.js';
 import { makeClient } from './client.js';
+import { NoCredentials } from './credential-sources.js';
 
 /** S3 wants parts of at least 5 MiB, and at most 10,000 of them. Some servers want all but the last of one size. */
 const PART_BYTES = 8 * 1024 * 1024;
@@ -114,10 +115,7 @@ class S3Store implements ObjectStore {
   /** Makes a new error, because the SDK's has the request and the response in its fields. */
   async #explain(what: string, error: S3Error): Promise<Error> {
     const code = codeOf(error);
-    if (error.name === 'CredentialsProviderError') {
-      const advice = 'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE or AWS_WEB_IDENTITY_TOKEN_FILE';
-      return Object.assign(new Error(`${what}: no AWS credentials were found. ${advice}`), { code });
-    }
+    if (error instanceof NoCredentials) return Object.assign(new Error(`${what}: ${error.message}`), { code });
     const told = [error.name === 'Error' ? '' : error.name, error.message || error.code].filter(Boolean).join(': ');
     const why = await this.#bucket.then((bucket) => bucket.withoutSecrets(told)).catch(() => told);
     const advice = code === 'ERR_S3_DENIED' && what.startsWith('cannot write') ? DENIED_ADVICE : '';
