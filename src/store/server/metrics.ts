@@ -109,6 +109,8 @@ export interface BackupMetrics {
   readonly uncheckedFiles?: number;
   /** 1 for a day after this member has found that the history or its newest snapshot is gone; else 0. */
   readonly historyVanished?: number;
+  /** Where this member would upload, and the public keys to which it would encrypt. The history is empty until it is known. */
+  readonly destination?: { readonly url: string; readonly history: string; readonly keys: readonly string[] };
 }
 
 /** The reasons why the members may differ from --members-file. */

@@ -2,7 +2,7 @@
  * The certificates of a cluster. One CA signs for the client port, and another for the peer port, so no client can pose as a member.
  * A member's certificate for the client port is only a server's, so no member can pose as a user.
  */
-import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { CertificateSpec, KeyAndCertificate } from '../../../base/pki/certificate.js';
 import { makeCertificate, parseCertificate } from '../../../base/pki/certificate.js';
@@ -12,6 +12,7 @@ import type { Folder } from './folder.js';
 import { OPERATOR } from './folder.js';
 import { InitError } from './init-error.js';
 import { isLoopback } from './names.js';
+import { certificatesIn, isKey, isPair, issuerOf } from './pem.js';
 
 const DAY_MS = 24 * 3_600_000;
 const CA_LIFE_MS = 3650 * DAY_MS;
@@ -23,30 +24,31 @@ const BACKDATED_MS = DAY_MS;
 export const BROWSER_PASSWORD = 'keel';
 
 /** `ca` signs for the client port. */
-type CaName = 'ca' | 'peer-ca';
+export const CA_NAMES = ['ca', 'peer-ca'] as const;
+export type CaName = (typeof CA_NAMES)[number];
+
+export function makeCa(commonName: string): KeyAndCertificate {
+  const now = Date.now();
+  return makeCertificate({ commonName, isCa: true, notBefore: now - BACKDATED_MS, notAfter: now + CA_LIFE_MS });
+}
 
 /** Decides which keys and certificates a folder needs, and puts them among its changes. */
 export class Certificates {
   readonly #folder: Folder;
   readonly #renews: boolean;
   readonly #now = Date.now();
-  /** The earliest end of a certificate that this run has issued, in Unix ms. */
-  validUntil = Number.POSITIVE_INFINITY;
+  readonly #hasNewCas: boolean;
 
-  constructor(folder: Folder, { renews }: { readonly renews: boolean }) {
+  constructor(folder: Folder, { renews, hasNewCas }: { readonly renews: boolean; readonly hasNewCas: boolean }) {
     this.#folder = folder;
-    this.#renews = renews;
+    this.#renews = renews || hasNewCas;
+    this.#hasNewCas = hasNewCas;
   }
 
   /** Only for a new folder. */
   makeCas(token: string): void {
-    for (const name of ['ca', 'peer-ca']) {
-      const { cert, key } = makeCertificate({
-        commonName: `${token} ${name}`,
-        isCa: true,
-        notBefore: this.#now - BACKDATED_MS,
-        notAfter: this.#now + CA_LIFE_MS,
-      });
+    for (const name of CA_NAMES) {
+      const { cert, key } = makeCa(`${token} ${name}`);
       this.#folder.putSecret(`${OPERATOR}/${name}.key`, key);
       this.#folder.put(`${OPERATOR}/${name}.crt`, cert);
     }
@@ -74,8 +76,16 @@ export class Certificates {
     this.#copyCa('peer-ca', dir);
   }
 
-  forUser(dir: string, name: string): void {
+  /** `isNamed` says whether --user names the user in this run. */
+  forUser(dir: string, name: string, { isNamed }: { readonly isNamed: boolean }): void {
     this.#ensure(`${dir}/client`, 'ca', { commonName: name, usages: ['client'] });
+    // The JSON gateway refuses a certificate with a common name. Folders before 0.7.0 lack this one, and may lack the CA's key too.
+    const issuer = {
+      cert: this.#folder.read(`${OPERATOR}/ca.crt`) ?? '',
+      key: this.#folder.read(`${OPERATOR}/ca.key`) ?? '',
+    };
+    if (isPair(issuer) && (isNamed || this.#renews))
+      this.#ensure(`${dir}/http`, 'ca', { organization: name, usages: ['client'] });
     this.#copyCa('ca', dir);
   }
 
@@ -87,11 +97,13 @@ export class Certificates {
 
   /**
    * Keeps a key that exists. A renewal then replaces a single file, so the key and the certificate match at every moment, here and on
-   * the member's machine.
+   * the member's machine. Only new CAs bring new keys, because a leaked key is a reason to replace the CAs.
    */
   #ensure(path: string, ca: CaName, spec: CertificateSpec, fits = (_cert: string) => true): void {
-    const key = this.#folder.read(`${path}.key`);
     const cert = this.#folder.read(`${path}.crt`);
+    const needsKey =
+      this.#hasNewCas && issuerOf(cert, String(certificatesIn(this.#caFile(`${ca}.crt`))[0])) === undefined;
+    const key = needsKey ? null : this.#folder.read(`${path}.key`);
     if (key !== null && cert !== null && isPair({ key, cert }) && fits(cert) && !this.#renews) return;
     if (key !== null && !isKey(key)) {
       throw new InitError(`${this.#folder.pathOf(`${path}.key`)} is not a private key; delete it to get a new one`);
@@ -106,10 +118,8 @@ export class Certificates {
     const path = this.#folder.pathOf(`${OPERATOR}/${ca}`);
     if (!isPair(issuer)) throw new InitError(`${path}.key is not the unencrypted key of ${path}.crt`);
     const caEnd = parseCertificate(issuer.cert).notAfter;
-    if (caEnd <= this.#now)
-      throw new InitError(`${path}.crt has expired; see "Changing the CAs" in docs/store/deployment.md`);
+    if (caEnd <= this.#now) throw new InitError(`${path}.crt has expired; replace the CAs with --replace-ca 1`);
     const notAfter = Math.min(this.#now + LIFE_MS, caEnd);
-    this.validUntil = Math.min(this.validUntil, notAfter);
     return makeCertificate({ ...spec, issuer, notBefore: this.#now - BACKDATED_MS, notAfter });
   }
 
@@ -121,7 +131,9 @@ export class Certificates {
     const path = `${OPERATOR}/${name}`;
     const text = this.#folder.read(path);
     if (text !== null) return text;
-    throw new InitError(`${this.#folder.pathOf(path)} is missing. Put it back: keel init never replaces a CA`);
+    throw new InitError(
+      `${this.#folder.pathOf(path)} is missing. Put it back. If it is lost, replace the CAs with --replace-ca 1`,
+    );
   }
 }
 
@@ -133,21 +145,4 @@ function asPkcs8(key: string): string {
 function isValidFor(cert: string, host: string): boolean {
   const certificate = new X509Certificate(cert);
   return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
-}
-
-function isKey(key: string): boolean {
-  try {
-    createPrivateKey(key);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-function isPair({ key, cert }: KeyAndCertificate): boolean {
-  try {
-    return createPublicKey(createPrivateKey(key)).equals(createPublicKey(cert));
-  } catch {
-    return false;
-  }
 }

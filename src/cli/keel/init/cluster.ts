@@ -13,6 +13,19 @@ export interface Backup {
   readonly url: string;
   /** The public half of the backup's key. */
   readonly encryptTo: string;
+  /** The public keys that it has had before. A keel.yaml, here or on a machine, may still name one of them. */
+  readonly formerKeys?: readonly string[];
+}
+
+export const ROUNDS = [1, 2, 3] as const;
+export type Round = (typeof ROUNDS)[number];
+
+/** The latest replacement of the CAs. */
+export interface CaChange {
+  /** The last round that the folder has gone through. */
+  readonly round: Round;
+  /** Whether it began because the operator's folder was lost. */
+  readonly recovers: boolean;
 }
 
 export interface Cluster {
@@ -22,6 +35,9 @@ export interface Cluster {
   /** Removed members whose folders the operator has not deleted yet. */
   readonly removed: readonly Member[];
   readonly backup?: Backup;
+  readonly caChange?: CaChange;
+  /** Digests of the files that install.sh may replace on a machine (see install-guards.ts). */
+  readonly knownFiles?: readonly string[];
 }
 
 export const CLIENT_PORT = 2379;
@@ -112,16 +128,32 @@ function mustReachEachOther(machines: readonly Machine[]): void {
   throw new InitError(`${remote.name} cannot reach ${local.name} at ${local.host}, which is a loopback address`);
 }
 
+/** Returns the text of cluster.json. Its fields have a fixed order, so that a repeated run changes nothing. */
+export function clusterText({ token, members, removed, backup, caChange, knownFiles }: Cluster): string {
+  return `${JSON.stringify({ token, members, removed, backup, caChange, knownFiles }, null, 2)}\n`;
+}
+
 /** Reads the text of cluster.json, which the operator may have edited, as strictly as the arguments. @throws Error */
 export function parseCluster(text: string): Cluster {
-  const { token, members, removed = [], backup } = JSON.parse(text) as Cluster;
+  const { token, members, removed = [], backup, caChange, knownFiles = [] } = JSON.parse(text) as Cluster;
   if (typeof token !== 'string' || !/^[\w-]+$/.test(token)) throw new Error('it has no valid "token"');
   if (!Array.isArray(members) || members.length === 0) throw new Error('it has no "members"');
-  const cluster = { token, members: members.map(parseMember), removed: removed.map(parseMember) };
+  if (caChange !== undefined && !ROUNDS.includes(caChange.round))
+    throw new Error('its "caChange" has no valid "round"');
+  if (!knownFiles.every((digest) => /^[\da-f]+$/.test(digest))) throw new Error('its "knownFiles" are not digests');
+  const cluster = {
+    token,
+    members: members.map(parseMember),
+    removed: removed.map(parseMember),
+    knownFiles,
+    ...(caChange && { caChange }),
+  };
   mustDiffer(cluster.members);
   if (backup === undefined) return cluster;
   checkBackupUrl(String(backup.url));
-  if (!/^age1[a-z\d]+$/.test(backup.encryptTo)) throw new Error('its backup has no valid "encryptTo"');
+  const isPublicKey = (key: string): boolean => /^age1[a-z\d]+$/.test(key);
+  if (!isPublicKey(backup.encryptTo)) throw new Error('its backup has no valid "encryptTo"');
+  if (!(backup.formerKeys ?? []).every(isPublicKey)) throw new Error('its backup has invalid "formerKeys"');
   return { ...cluster, backup };
 }
 

@@ -15,9 +15,10 @@ const UNFINISHED = '.keel-init-';
 /** What `writeDurably` leaves if its process is killed. */
 const TEMPORARY_FILE = /\.\d+\.new$/;
 const USER_PREFIX = 'user-';
+const MEMBER_PREFIX = 'member-';
 
 export function memberFolder(name: string): string {
-  return `member-${name}`;
+  return `${MEMBER_PREFIX}${name}`;
 }
 
 export function userFolder(name: string): string {
@@ -32,19 +33,25 @@ interface Change {
 /** All paths are relative to the folder, with `/`. */
 export class Folder {
   readonly dir: string;
-  /** Whether no earlier run has made a cluster here. */
+  /** Whether the operator's folder has yet to be made. */
   readonly isNew: boolean;
+  /** Whether members have folders here, and the operator has none. */
+  readonly hasLostOperator: boolean;
   /** In the order in which they are written. */
   readonly #changes = new Map<string, Change>();
+  readonly #removals: string[] = [];
   #unlock = (): void => {};
 
-  /** Keeps other runs out of an existing cluster's folder until `close`. */
-  constructor(dir: string) {
+  /** Keeps other runs out of an existing cluster's folder until `close`, unless it only reads. */
+  constructor(dir: string, { onlyReads = false } = {}) {
     if (dir === '' || hasControlCharacter(resolve(dir))) {
       throw new InitError(`${JSON.stringify(dir)} cannot be the folder: its path is empty or has a control character`);
     }
     this.dir = resolve(dir);
     this.isNew = !this.has(CLUSTER_FILE);
+    this.#mustNotBeFile(this.dir);
+    this.hasLostOperator = this.isNew && this.members().length > 0;
+    if (onlyReads || this.hasLostOperator) return;
     if (this.isNew) this.#mustBeEmpty();
     else this.#lock();
   }
@@ -71,9 +78,18 @@ export class Folder {
 
   /** Names of the users that have a folder. */
   users(): string[] {
+    return this.#namesWith(USER_PREFIX, 'client.crt');
+  }
+
+  /** Names of the members that have a folder, whether or not they are removed. */
+  members(): string[] {
+    return this.#namesWith(MEMBER_PREFIX, 'keel.yaml');
+  }
+
+  #namesWith(prefix: string, file: string): string[] {
     return this.#entries(this.dir)
-      .filter((entry) => entry.startsWith(USER_PREFIX) && this.has(`${entry}/client.crt`))
-      .map((entry) => entry.slice(USER_PREFIX.length));
+      .filter((entry) => entry.startsWith(prefix) && this.has(`${entry}/${file}`))
+      .map((entry) => entry.slice(prefix.length));
   }
 
   put(path: string, text: string): void {
@@ -82,6 +98,11 @@ export class Folder {
 
   putSecret(path: string, content: string | Buffer): void {
     this.#changes.set(path, { content, mode: 0o600 });
+  }
+
+  /** `save` deletes the file after it has written all others. */
+  remove(path: string): void {
+    this.#removals.push(path);
   }
 
   /** Writes the changes. If it is interrupted, the same command completes them. */
@@ -95,6 +116,7 @@ export class Folder {
       writeDurably(this.pathOf(path), content, { mode });
     }
     this.#changes.clear();
+    for (const path of this.#removals.splice(0)) rmSync(this.pathOf(path), { force: true });
   }
 
   close(): void {
@@ -127,7 +149,6 @@ export class Folder {
   }
 
   #mustBeEmpty(): void {
-    this.#mustNotBeFile(this.dir);
     const foreign = this.#entries(this.dir).find((entry) => !entry.startsWith(UNFINISHED));
     if (foreign === undefined) return;
     throw new InitError(

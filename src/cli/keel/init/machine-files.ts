@@ -1,6 +1,8 @@
 /** The files that put a member on a machine with systemd. */
 import type { Cluster, Member } from './cluster.js';
-import { editsInShell } from './config-edits.js';
+import { editsInShell, STOP_TIMEOUT } from './config-edits.js';
+import type { Folder } from './folder.js';
+import { guardsInShell } from './install-guards.js';
 import { backupPathOf, shellWord } from './names.js';
 
 /** deploy/systemd/keel.service has the same settings except the memory limit, and a test holds the two together. */
@@ -23,8 +25,7 @@ Restart=on-failure
 RestartSec=2
 # A member is ready once a majority runs, however long that takes.
 TimeoutStartSec=0
-# With members-file, a member goes on voting for up to 3 minutes if the others would lose their quorum without it.
-TimeoutStopSec=240
+${STOP_TIMEOUT}
 LimitNOFILE=65536
 # The member sizes its caches and buffers from this limit. Lower it if other programs share the machine.
 MemoryMax=75%
@@ -75,13 +76,14 @@ function mountUnitsOf(path: string): string[] {
   return names.map((_, i) => `${names.slice(0, i + 1).join('-')}.mount`);
 }
 
-export function installScript({ token, backup }: Cluster, member: Member): string {
+export function installScript(folder: Folder, cluster: Cluster, member: Member): string {
+  const { token, backup } = cluster;
   const { name } = member;
   return `#!/bin/sh
 # Run as root on the machine of the member ${name}. It is safe to run again. keel init replaces this file.
 #   sh install.sh            installs the member in /etc/keel, and starts it
-#   sh install.sh --members  gives an installed member the current list of members, and keeps its certificates
-#   sh install.sh --renew    only replaces its certificates, which it loads without a restart
+#   sh install.sh --members  gives an installed member the current list of members and backup key, and keeps its certificates
+#   sh install.sh --renew    only replaces its certificates and CAs, which it loads without a restart
 set -eu
 cd "$(dirname "$0")"
 PATH=$PATH:/usr/sbin
@@ -100,20 +102,24 @@ put_once() {
   [ -e "$4/$3" ] || put "$@"
   cmp -s "$3" "$4/$3" || echo "kept $4/$3, which differs from $PWD/$3"
 }
-put_certificates() {
+${guardsInShell(folder, cluster, member)}put_certificates() {
+  for file in ca.crt peer-ca.crt; do
+    if is_known $file; then put root 644 $file /etc/keel; else put_once root 644 $file /etc/keel; fi
+  done
   for port in server peer; do
     put keel 600 $port.key /etc/keel
     put root 644 $port.crt /etc/keel
   done
 }
-# These two print a keel.yaml with an edit that keel init has made in its own copy.
-${editsInShell(member)}config=/etc/keel/keel.yaml
-needs_edit() { [ "$("$1" $config)" != "$(cat $config)" ]; }
+# These print a file with an edit that keel init has made in its own copy.
+${editsInShell(member, backup)}config=/etc/keel/keel.yaml
+unit=/etc/systemd/system/keel.service
+needs_edit() { [ -e $2 ] && [ "$($1 $2)" != "$(cat $2)" ]; }
 edit() {
-  cp -p $config $config.new
-  "$1" $config >$config.new
-  sync $config.new
-  mv $config.new $config
+  cp -p $2 $2.new
+  $1 $2 >$2.new
+  sync $2.new
+  mv $2.new $2
 }
 
 case $* in '' | --members | --renew) ;; *) fail 'the options are --members and --renew' ;; esac
@@ -127,9 +133,11 @@ else
     [ ! -e $old ] || fail "$old belongs to another member; stop that member, and move it aside"
   done
 fi
-if [ $# = 1 ] && needs_edit with_current_host; then
+if [ $# = 1 ] && needs_edit with_current_host $config; then
   fail "${name} has another host now; run this script without $*"
 fi
+[ "$*" = --renew ] || check_list
+[ "$*" = --members ] || check_certificates "$@"
 if [ "$*" = --renew ]; then
   put_certificates
   echo 'renewed the certificates of ${name}'
@@ -146,23 +154,25 @@ echo "$member" >/etc/keel/installed.new
 sync /etc/keel/installed.new
 mv /etc/keel/installed.new /etc/keel/installed
 put keel 600 root.hash /etc/keel
+[ ! -e /etc/keel/members ] || entries /etc/keel/members | grep -vxFf members | sed 's/^/no longer listed: /'
 put root 644 members /etc/keel
 if [ $# = 0 ]; then
   put_certificates
-  for file in ca.crt peer-ca.crt; do put_once root 644 $file /etc/keel; done
   put_once root 644 keel.service /etc/systemd/system
 fi
+if needs_edit with_stop_timeout $unit; then edit with_stop_timeout $unit; fi
 ${backup === undefined ? '' : backupSteps(backup.url)}systemctl daemon-reload
 
 [ -e $config ] || put root 644 keel.yaml /etc/keel
-if needs_edit with_current_host; then
+if needs_edit with_current_host $config; then
   # A restart would wait for a quorum, which may need the next machine to move too.
   systemctl stop keel
-  edit with_current_host
+  edit with_current_host $config
 fi
-if needs_edit with_members_file; then
-  edit with_members_file
-  echo "added members-file to $config; if ${name} is running, it restarts now"
+if needs_edit with_members_file $config || needs_edit with_current_key $config; then
+  edit with_members_file $config
+  edit with_current_key $config
+  echo "updated members-file or backup-encrypt-to in $config; if ${name} is running, it restarts now"
   systemctl try-restart keel
 fi
 if [ $# = 1 ]; then

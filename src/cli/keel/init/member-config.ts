@@ -89,7 +89,17 @@ export function commonSettings({ members, backup }: Cluster): Settings[] {
 
 /** Returns the peer URLs in a member's configuration file, where the operator may have chosen another port or network. */
 export function peerUrlsIn(config: string, member: Member): string[] {
-  return String(settingsIn(config)['initial-advertise-peer-urls'] ?? '').match(/[^\s,]+/g) ?? [peerUrl(member)];
+  const urls = listIn(config, 'initial-advertise-peer-urls');
+  return urls.length > 0 ? urls : [peerUrl(member)];
+}
+
+export function textIn(config: string, key: string): string | undefined {
+  return String(settingsIn(config)[key] ?? '') || undefined;
+}
+
+/** Returns the items of a setting that is a list with commas. */
+export function listIn(config: string, key: string): string[] {
+  return textIn(config, key)?.match(/[^\s,]+/g) ?? [];
 }
 
 /** Lists the keys that have other values in two configuration files. Text that is not valid YAML has no keys. */
@@ -99,10 +109,12 @@ export function differingKeys(one: string, other: string): string[] {
   return Object.keys({ ...ones, ...others }).filter((key) => !isDeepStrictEqual(ones[key], others[key]));
 }
 
-/** Whether a configuration file has the setting of this line, in any spelling. */
+/** Whether a configuration file has the setting of this line, in any spelling, or as one item of a list. */
 export function hasSetting(text: string, line: string): boolean {
   const settings = settingsIn(text);
-  return Object.entries(settingsIn(line)).every(([key, value]) => settings[key] === value);
+  return Object.entries(settingsIn(line)).every(
+    ([key, value]) => settings[key] === value || listIn(text, key).includes(String(value)),
+  );
 }
 
 function settingsIn(text: string): Record<string, unknown> {

@@ -1,13 +1,16 @@
 /** Decides what one run of `keel init` changes in its folder. It writes nothing. */
 import { randomBytes } from 'node:crypto';
-import { makeIdentity, recipientOf } from '../../../base/env/backup/real-packer.js';
-import { Certificates } from './certificates.js';
-import type { Backup, Cluster, Member } from './cluster.js';
-import { endpoints, named, parseCluster, withMachines } from './cluster.js';
-import { lacksMembersFile, withCurrentHost, withMembersFile } from './config-edits.js';
+import { planBackup } from './backup-key.js';
+import { caChangeAfter, copiesOf, planCas } from './ca-change.js';
+import { CA_NAMES, Certificates } from './certificates.js';
+import type { Cluster, Member, Round } from './cluster.js';
+import { clusterText, endpoints, named, parseCluster, withMachines } from './cluster.js';
+import { lacksMembersFile, withCurrentHost, withCurrentKey, withMembersFile, withStopTimeout } from './config-edits.js';
 import type { Folder } from './folder.js';
 import { CLUSTER_FILE, memberFolder, OPERATOR, userFolder } from './folder.js';
 import { InitError } from './init-error.js';
+import { digestOf } from './install-guards.js';
+import { recoverCluster } from './lost-operator.js';
 import { backupDropIn, installScript, S3_VARIABLES, UNIT } from './machine-files.js';
 import { memberConfig, peerUrlsIn } from './member-config.js';
 import type { Machine } from './names.js';
@@ -22,6 +25,8 @@ export interface Options {
   readonly users: readonly string[];
   readonly backupUrl: string | undefined;
   readonly renews: boolean;
+  /** The round of --replace-ca. */
+  readonly caRound: Round | undefined;
 }
 
 export interface Plan {
@@ -34,47 +39,68 @@ export interface Plan {
   readonly upgrades: boolean;
   /** All users that have a folder, after this run. */
   readonly users: readonly string[];
-  /** The earliest end of a certificate that this run issues, in Unix ms. */
-  readonly validUntil: number;
+  /** Whether this run gives the members another key for the backup. */
+  readonly changesKey: boolean;
+  /** Whether members had no folders, as after a copy of the operator's folder was put back. */
+  readonly rebuilds: boolean;
 }
 
 export async function plan(folder: Folder, options: Options): Promise<Plan> {
-  if (folder.isNew && (options.machines.length === 0 || options.removals.length > 0 || options.renews)) {
-    throw new InitError(`${folder.dir} has no cluster yet; make one with "keel init DIR NAME=HOST..."`);
-  }
-  const before = folder.isNew
-    ? { token: `keel-${randomBytes(6).toString('hex')}`, members: [], removed: [] }
-    : readCluster(folder);
-  const cluster: Cluster = {
+  const { caRound } = options;
+  const before = clusterBefore(folder, options);
+  const backupUrl = options.backupUrl ?? before.backup?.url;
+  let cluster: Cluster = {
     ...withMachines(before, options.machines, options.removals),
-    ...(options.backupUrl === undefined ? {} : { backup: await backupAt(options.backupUrl, folder, before) }),
+    ...(backupUrl !== undefined && { backup: await planBackup(folder, backupUrl, before.backup) }),
+    ...(caRound !== undefined && { caChange: caChangeAfter(folder, before.caChange, caRound) }),
   };
+  const rebuilds = before.members.some(({ name }) => !folder.has(memberFolder(name)));
+  const changesKey = before.backup !== undefined && before.backup.encryptTo !== cluster.backup?.encryptTo;
   const added = cluster.members.filter(({ name }) => named(before.members, name) === undefined);
   const moved = cluster.members.filter(({ name, host }) => (named(before.members, name)?.host ?? host) !== host);
   const upgrades = before.members.some(({ name }) => lacksMembersFile(folder.configOf(name)));
   const unknown = added.filter(({ name }) => named(before.removed, name) === undefined);
   const stale = unknown.map(({ name }) => memberFolder(name)).find((dir) => folder.has(dir));
   if (stale !== undefined) throw new InitError(`${folder.pathOf(stale)} is left from an earlier member; move it away`);
+  if (before.members.length > 0) cluster = knowing(cluster, replacedFiles(folder, before, options));
   // This comes after the backup's key and before the members, so an interrupted run leaves nothing that the next one cannot complete.
-  folder.put(CLUSTER_FILE, `${JSON.stringify(cluster, null, 2)}\n`);
+  folder.put(CLUSTER_FILE, clusterText(cluster));
 
-  const certificates = new Certificates(folder, options);
-  if (folder.isNew) certificates.makeCas(cluster.token);
+  const certificates = new Certificates(folder, { renews: options.renews, hasNewCas: caRound === 2 });
+  if (caRound !== undefined) planCas(folder, cluster, caRound);
+  else if (folder.isNew) certificates.makeCas(cluster.token);
   certificates.forOperator(cluster.token);
   folder.put(`${OPERATOR}/keelctl.env`, variables(folder, cluster));
-  for (const member of cluster.members) certificates.forMember(memberFolder(member.name), member);
   // A removed member gets the list too. If its folder is ever installed again, it then waits, and founds no cluster.
   const withFolders = [...cluster.members, ...cluster.removed];
+  // If a removed member is taken back later, it needs certificates of the new CAs.
+  for (const member of caRound === 2 ? withFolders : cluster.members)
+    certificates.forMember(memberFolder(member.name), member);
   for (const member of withFolders) planConfig(folder, cluster, member);
+  cluster = knowing(cluster, replacedFiles(folder, cluster, options));
+  folder.put(CLUSTER_FILE, clusterText(cluster));
   const shared = { list: membersFile(folder, cluster), rootHash: planRootHash(folder) };
   for (const member of withFolders) planMachine(folder, cluster, member, shared);
   const users = withUsers(folder.users(), options.users);
-  for (const user of users) certificates.forUser(userFolder(user), user);
+  for (const user of users) certificates.forUser(userFolder(user), user, { isNamed: options.users.includes(user) });
   for (const user of options.users) certificates.convertKey(userFolder(user));
-  return { cluster, added, moved, upgrades, users, validUntil: certificates.validUntil };
+  return { cluster, added, moved, upgrades, users, changesKey, rebuilds };
 }
 
-function readCluster(folder: Folder): Cluster {
+function clusterBefore(folder: Folder, { machines, removals, renews, caRound }: Options): Cluster {
+  if (folder.hasLostOperator)
+    return caRound === 1 && !folder.has(OPERATOR) ? recoverCluster(folder) : readCluster(folder);
+  const founds = folder.isNew && machines.length > 0 && removals.length === 0 && !renews;
+  return founds ? { token: `keel-${randomBytes(6).toString('hex')}`, members: [], removed: [] } : readCluster(folder);
+}
+
+export function readCluster(folder: Folder): Cluster {
+  if (folder.hasLostOperator) {
+    throw new InitError(
+      `${folder.pathOf(CLUSTER_FILE)} is missing. Put your copy of ${OPERATOR}/ back. If you have none, move any rest of ${OPERATOR}/ away, and make new secrets with --replace-ca 1`,
+    );
+  }
+  if (folder.isNew) throw new InitError(`${folder.dir} has no cluster yet; make one with "keel init DIR NAME=HOST..."`);
   try {
     const cluster = parseCluster(folder.read(CLUSTER_FILE) ?? '');
     return { ...cluster, removed: cluster.removed.filter(({ name }) => folder.has(memberFolder(name))) };
@@ -83,23 +109,21 @@ function readCluster(folder: Folder): Cluster {
   }
 }
 
-/** A cluster keeps its key when the URL changes, even if the operator has taken the secret half to a safer place. */
-async function backupAt(url: string, folder: Folder, { backup }: Cluster): Promise<Backup> {
-  if (backup !== undefined) return { url, encryptTo: backup.encryptTo };
-  const path = `${OPERATOR}/backup.key`;
-  if (!folder.has(path)) {
-    const identity = await makeIdentity();
-    folder.putSecret(path, `# public key: ${await recipientOf(identity)}\n${identity}\n`);
-  }
-  const encryptTo = await recipientOf(/^AGE-SECRET-KEY-\S+/m.exec(folder.read(path) ?? '')?.[0] ?? '');
-  if (encryptTo === null) throw new InitError(`${folder.pathOf(path)} is not a secret key in the age format`);
-  return { url, encryptTo };
+/** Returns the present texts of the files that this run is to replace on the machines. */
+function replacedFiles(folder: Folder, cluster: Cluster, { caRound }: Options): string[] {
+  const caFiles =
+    caRound === undefined ? [] : CA_NAMES.flatMap((ca) => [`${OPERATOR}/${ca}.crt`, ...copiesOf(folder, cluster, ca)]);
+  return [membersFile(folder, cluster), ...caFiles.flatMap((path) => folder.read(path) ?? [])];
+}
+
+function knowing(cluster: Cluster, files: readonly string[]): Cluster {
+  return { ...cluster, knownFiles: [...new Set([...(cluster.knownFiles ?? []), ...files.map(digestOf)])] };
 }
 
 function planConfig(folder: Folder, cluster: Cluster, member: Member): void {
   const path = `${memberFolder(member.name)}/keel.yaml`;
   const config = folder.read(path) ?? memberConfig(cluster, member);
-  folder.put(path, withCurrentHost(withMembersFile(config), member));
+  folder.put(path, withCurrentKey(withCurrentHost(withMembersFile(config), member), cluster.backup));
 }
 
 function membersFile(folder: Folder, { members }: Cluster): string {
@@ -119,13 +143,13 @@ function planMachine(
   folder.put(`${dir}/members`, list);
   if (folder.read(`${dir}/root.hash`) !== rootHash) folder.putSecret(`${dir}/root.hash`, rootHash);
   // The operator may have edited the unit.
-  if (!folder.has(`${dir}/keel.service`)) folder.put(`${dir}/keel.service`, UNIT);
+  folder.put(`${dir}/keel.service`, withStopTimeout(folder.read(`${dir}/keel.service`) ?? UNIT));
   if (cluster.backup !== undefined) {
     const usesS3 = backupPathOf(cluster.backup.url) === null;
     if (usesS3 && !folder.has(`${dir}/s3.env`)) folder.putSecret(`${dir}/s3.env`, S3_VARIABLES);
     folder.put(`${dir}/backup.conf`, backupDropIn(cluster.backup.url));
   }
-  folder.put(`${dir}/install.sh`, installScript(cluster, member));
+  folder.put(`${dir}/install.sh`, installScript(folder, cluster, member));
 }
 
 function withUsers(known: readonly string[], wanted: readonly string[]): string[] {

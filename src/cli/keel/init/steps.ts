@@ -1,15 +1,22 @@
 /** What `keel init` prints: sentences at the margin, and commands for a POSIX shell indented by four spaces. */
+
+import { BACKUP_KEY_FILE, secretKeys } from './backup-key.js';
+import { caRound, nextRound } from './ca-steps.js';
 import { BROWSER_PASSWORD } from './certificates.js';
 import type { Cluster, Member } from './cluster.js';
-import { bracketed, clientUrl, endpoints, named, namesOf } from './cluster.js';
+import { clientUrl, endpoints, named, namesOf } from './cluster.js';
+import { earliestInFolder, expiryText } from './expiry.js';
 import type { Folder } from './folder.js';
 import { memberFolder, OPERATOR, userFolder } from './folder.js';
-import { commonSettings, differingKeys, hasSetting, memberConfig, peerUrlsIn } from './member-config.js';
+import { commonSettings, differingKeys, hasSetting, listIn, memberConfig, peerUrlsIn } from './member-config.js';
 import { backupPathOf, shellWord } from './names.js';
 import type { Options, Plan } from './plan.js';
+import { handOver, IMPORT_AGAIN, install, step, WAIT_FOR_ALL } from './step.js';
 
-/** A learner is not healthy, so this also waits until new members vote. */
-const WAIT_FOR_ALL = 'until keelctl endpoint health; do sleep 1; done';
+const REBUILT = `Folders of members were missing, and have been written anew, without your edits. If ${OPERATOR}/ is a copy, it may lack later changes.
+So first compare its members with "keelctl member list", and repeat those changes with keel init.`;
+
+const OTHER_KEY = `Members encrypt to another key than that of ${BACKUP_KEY_FILE}. If theirs is the right one, put it into that file, and run keel init again.`;
 
 const UPGRADE = `Keel 0.5.0 wrote this folder. Its members now follow a list, so that a machine that is installed again rejoins the cluster.
 First install this version of Keel on every machine, and check that "keelctl member list" shows no member that the folder lacks.
@@ -20,7 +27,10 @@ export function steps(folder: Folder, options: Options, plan: Plan): string {
   const { cluster } = plan;
   const changesMembers = options.machines.length > 0 || options.removals.length > 0;
   const changesBackup = options.backupUrl !== undefined;
-  const hasArguments = changesMembers || changesBackup || options.renews || options.users.length > 0;
+  const caChange = options.caRound === undefined ? undefined : cluster.caChange;
+  const changesKey = plan.changesKey || (caChange?.round === 1 && caChange.recovers);
+  const hasArguments =
+    caChange !== undefined || changesMembers || changesBackup || options.renews || options.users.length > 0;
   const toInstall = cluster.members.filter(({ name }) => !hasArguments || named(options.machines, name) !== undefined);
   const others = cluster.members.filter((member) => !toInstall.includes(member));
   const leaving = cluster.removed.filter(({ name }) => options.removals.includes(name));
@@ -30,34 +40,31 @@ export function steps(folder: Folder, options: Options, plan: Plan): string {
       `Run all commands in one shell. The folder ${OPERATOR}/ has the secrets: keep a copy, and give it to nobody.`,
       [`cd ${shellWord(folder.dir)}`, `. ${OPERATOR}/keelctl.env`],
     ),
+    ...(plan.rebuilds ? [REBUILT] : []),
+    ...(caChange === undefined ? [] : caRound(plan, caChange)),
     ...(options.renews ? renewal(plan, others) : []),
     ...moveWarning(plan),
     ...(plan.upgrades ? [UPGRADE] : []),
-    ...(changesMembers || changesBackup ? missingSettings(folder, plan) : []),
-    ...(changesMembers || plan.upgrades ? newList(leaving, others) : []),
+    ...(changesKey ? newKey(cluster) : []),
+    ...(plan.added.length > 0 ? absentKey(folder, cluster) : []),
+    ...(changesMembers || changesBackup || changesKey ? missingSettings(folder, plan) : []),
+    ...(changesMembers || plan.upgrades || changesKey ? newList(leaving, others) : []),
     ...plan.added.flatMap((member) => editsOfOthers(folder, cluster, member)),
     ...installation(cluster, toInstall),
     ...leaving.map((member) => removal(folder, member)),
     ...(installsAll ? [step('Check that authentication is on.', ['keelctl auth status'])] : []),
     ...[...new Set(options.users)].flatMap((name) => user(cluster, name)),
-    ...(installsAll || changesBackup ? backupCheck(cluster) : []),
+    ...(installsAll || changesBackup || changesKey ? backupCheck(cluster) : []),
     ...(installsAll ? webUi(cluster) : []),
     ...(installsAll || changesMembers ? sizeWarning(cluster) : []),
-    ...expiry(plan),
+    ...expiry(folder, cluster),
+    ...nextRound(cluster),
+    step(`Check that the cluster agrees with this folder. Then update your copy of ${OPERATOR}/.`, [
+      'keel init . --check',
+    ]),
   ];
   // Several steps can have the same precondition.
   return `${[...new Set(paragraphs)].filter((text) => text !== '').join('\n\n')}\n`;
-}
-
-/** Returns empty text if there are no commands. */
-function step(sentence: string, commands: readonly string[]): string {
-  if (commands.length === 0) return '';
-  return [sentence, ...commands.map((command) => `    ${command}`)].join('\n');
-}
-
-function install({ name, host }: Member, option = ''): string {
-  const dir = memberFolder(name);
-  return `scp -rp ${dir} ${shellWord(`root@${bracketed(host)}:`)} && ssh root@${host} sh ${dir}/install.sh${option}`;
 }
 
 /**
@@ -111,11 +118,15 @@ function removal(folder: Folder, member: Member): string {
 
 function editsOfOthers(folder: Folder, cluster: Cluster, member: Member): string[] {
   const common = commonSettings(cluster).flatMap(({ lines }) => lines);
-  const isWorthCopying = (key: string): boolean =>
-    !key.startsWith('initial-') && !common.some((line) => line.startsWith(`${key}:`));
+  // `missingSettings` names the common settings that a member lacks.
+  const isWorthCopying = (key: string, config: string): boolean =>
+    !key.startsWith('initial-') && !common.some((line) => line.startsWith(`${key}:`) && !hasSetting(config, line));
   const others = cluster.members.filter((other) => other !== member);
-  const edited = others.flatMap((other) => differingKeys(folder.configOf(other.name), memberConfig(cluster, other)));
-  const keys = [...new Set(edited)].filter(isWorthCopying).map((key) => JSON.stringify(key));
+  const edited = others.flatMap((other) => {
+    const config = folder.configOf(other.name);
+    return differingKeys(config, memberConfig(cluster, other)).filter((key) => isWorthCopying(key, config));
+  });
+  const keys = [...new Set(edited)].map((key) => JSON.stringify(key));
   if (keys.length === 0) return [];
   return [
     `You have changed ${keys.join(', ')} for other members. Do the same in ${memberFolder(member.name)}/keel.yaml.`,
@@ -133,7 +144,12 @@ function missingSettings(folder: Folder, { cluster, moved }: Plan): string[] {
   // A member with a new host restarts in a later step, when the others know that host.
   const unmoved = behind.filter((member) => !moved.includes(member));
   const restart = (member: Member): string => `${install(member)} && ssh root@${member.host} systemctl restart keel`;
+  const hasOtherKey = behind.some(({ name }) => {
+    const keys = listIn(folder.configOf(name), 'backup-encrypt-to');
+    return cluster.backup !== undefined && keys.length > 0 && !keys.includes(cluster.backup.encryptTo);
+  });
   return [
+    ...(hasOtherKey ? [OTHER_KEY] : []),
     [`Put these lines into ${files}, and into /etc/keel/keel.yaml on those machines:`, ...lines].join('\n'),
     ...backupNeeds(cluster),
     step(`Then restart ${namesOf(unmoved)}. Each command returns when its member serves again.`, unmoved.map(restart)),
@@ -141,17 +157,17 @@ function missingSettings(folder: Folder, { cluster, moved }: Plan): string[] {
 }
 
 function renewal({ users }: Plan, installed: readonly Member[]): string[] {
-  const folders = users.map(userFolder);
   const commands = installed.map((member) => install(member, ' --renew'));
   return [
     step('Give the members their new certificates. They load them without a restart.', commands),
-    ...(folders.length === 0 ? [] : [`Give the users their folders again: ${folders.join(', ')}.`]),
-    `If you use the web UI, import ${OPERATOR}/browser.p12 again. Its password is "${BROWSER_PASSWORD}".`,
+    ...handOver(users),
+    IMPORT_AGAIN,
   ];
 }
 
 function user(cluster: Cluster, name: string): string[] {
   return [
+    'A program that speaks HTTP and JSON connects with http.crt and http.key, and logs in by password. For its user, leave out --no-password.',
     step(`Add the user ${name}, who may read and write the keys below ${name}/. Change that prefix as you need.`, [
       `keelctl user add ${name} --no-password`,
       `keelctl role add ${name}`,
@@ -169,11 +185,31 @@ function backupNeeds({ backup }: Cluster): string[] {
   return [`First mount the same shared directory at ${path} on every machine.`];
 }
 
+function newKey({ backup }: Cluster): string[] {
+  if (backup === undefined) return [];
+  return [
+    `${BACKUP_KEY_FILE} has a new key. Each member restarts once, when install.sh gives it that key with its list.
+Older backups cannot be read with the new key, so it restores nothing until the snapshot below is complete.`,
+  ];
+}
+
+function absentKey(folder: Folder, { backup }: Cluster): string[] {
+  if (backup === undefined || secretKeys(folder).length > 0) return [];
+  return [
+    `${BACKUP_KEY_FILE} is missing or has no key, so new members encrypt to the last key that it had, ${backup.encryptTo}.
+If the backup has another key by now, first put that key into the file, and run keel init again.`,
+  ];
+}
+
 function backupCheck({ backup }: Cluster): string[] {
   if (backup === undefined) return ['The cluster has no backup. To add one, run keel init again with --backup-url.'];
+  const snapshot = 'keelctl backup now --command-timeout 10m';
+  // `verify` would fail on the files that only a former key opens.
+  if (backup.formerKeys !== undefined)
+    return [step('Wait for a snapshot under the current key.', [WAIT_FOR_ALL, snapshot])];
   return [
     step(`Check the backup. The second command must be able to read it. Without ${OPERATOR}/backup.key, it is lost.`, [
-      'keelctl backup now --command-timeout 10m',
+      snapshot,
       `keelutl backup verify ${shellWord(backup.url)} --identity ${OPERATOR}/backup.key`,
     ]),
   ];
@@ -192,8 +228,7 @@ function sizeWarning({ members: { length } }: Cluster): string[] {
   return [];
 }
 
-function expiry({ validUntil }: Plan): string[] {
-  if (!Number.isFinite(validUntil)) return [];
-  const day = new Date(validUntil).toISOString().slice(0, 10);
-  return [`The new certificates expire on ${day}. Before that day, run keel init again with --renew.`];
+function expiry(folder: Folder, cluster: Cluster): string[] {
+  const first = earliestInFolder(folder, cluster);
+  return first === undefined ? [] : [expiryText(first)];
 }

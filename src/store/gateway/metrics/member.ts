@@ -64,10 +64,20 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
 
 /** The backup metrics have no samples without --backup-url. */
 function backupMetrics(metrics: Metrics, member: MemberApi): void {
-  const samples = (field: keyof NonNullable<MemberMetrics['backup']>) => (): Sample[] => {
+  const samples = (field: Exclude<keyof NonNullable<MemberMetrics['backup']>, 'destination'>) => (): Sample[] => {
     const value = member.metrics().backup?.[field] ?? null;
     return value === null ? [] : [{ value }];
   };
+  metrics.gauges(
+    'keel_backup_info',
+    "Always 1. The labels have this member's backup URL, its history, and the last 12 characters of each public key to which it encrypts.",
+    () => {
+      const destination = member.metrics().backup?.destination;
+      if (destination === undefined) return [];
+      const { url, history, keys } = destination;
+      return [{ labels: { url, history, key_suffixes: keys.map((key) => key.slice(-12)).join(',') }, value: 1 }];
+    },
+  );
   metrics.gauges('keel_backup_revision', 'Newest revision that can be restored from the backup.', samples('revision'));
   metrics.gauges(
     'keel_backup_newest_write_age_seconds',

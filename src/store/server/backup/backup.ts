@@ -234,7 +234,7 @@ export class Backup {
 
   metrics(): BackupMetrics {
     const uncheckedFiles = this.#role === 'standby' ? 0 : (this.#ownership.writer?.maintenance.uncheckedFiles ?? 0);
-    return this.#report.metrics(this.#decide(), uncheckedFiles);
+    return this.#report.metrics(this.#decide(), uncheckedFiles, this.#status().history?.name ?? '');
   }
 
   /** Writes a snapshot that has all writes up to now, and responds once the snapshot has been read back. */

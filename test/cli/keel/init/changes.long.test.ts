@@ -57,7 +57,7 @@ async function reinstallInIsolation(): Promise<void> {
   await machines.wipe(host(1));
   for (const n of [2, 3]) machines.signal(host(n), 'SIGSTOP');
   const commands = await commandsOf(`a=${host(1)}`);
-  await machines.run(commands.filter((command) => !command.startsWith('until')));
+  await machines.run(commands.filter((command) => !/^(until|keel init) /.test(command)));
   const log = () => readFileSync(machines.pathOn(host(1), 'log'), 'utf8');
   await until(() => /this member waits|ready to serve/.test(log()));
   expect(log()).not.toContain('ready to serve');

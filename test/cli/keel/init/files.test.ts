@@ -5,9 +5,9 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { Decrypter, Encrypter } from 'age-encryption';
+import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { compareSync } from 'bcryptjs';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { lockFile } from '../../../../src/base/env/disk/file-lock.js';
 import { readConfigFile } from '../../../../src/cli/keel/config-file.js';
 import { init } from '../../../../src/cli/keel/init/command.js';
@@ -47,6 +47,19 @@ function changedSince(before: Record<string, string>): string[] {
   return Object.keys(before)
     .filter((path) => now[path] !== before[path])
     .sort();
+}
+
+function runDaysAgo(days: number, ...args: string[]): Promise<string> {
+  const then = Date.now() - days * 24 * 3_600_000;
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(then);
+  return run(...args).finally(() => clock.mockRestore());
+}
+
+/** @returns the public key */
+async function replaceBackupKey(): Promise<string> {
+  const identity = await generateX25519Identity();
+  fs.writeFileSync(join(dir, 'operator/backup.key'), identity);
+  return identityToRecipient(identity);
 }
 
 async function configOf(name: string) {
@@ -149,7 +162,8 @@ describe('a first run', () => {
   test('prints commands and variables that a shell reads as they are meant', needsSystem('posix'), async () => {
     const url = "file:///mnt/it's $a `backup` 100%25";
     const commands = commandsIn(await run('a=fd00::1', '--backup-url', url));
-    const printing = 'for name in scp ssh keelctl keelutl; do eval "$name() { printf \'%s\\n\' \\"\\$@\\"; }"; done';
+    const printing =
+      'for name in scp ssh keel keelctl keelutl; do eval "$name() { printf \'%s\\n\' \\"\\$@\\"; }"; done';
     const script = [printing, ...commands, 'pwd', 'echo "$ETCDCTL_KEY"'].join('\n');
     const words = execFileSync('sh', ['-ec', script], { encoding: 'utf8' }).split('\n');
     expect(words).toEqual(expect.arrayContaining([dir, `${dir}/operator/root.key`, url, 'root@[fd00::1]:']));
@@ -234,6 +248,10 @@ describe('a mistake', () => {
   });
 
   test.each([
+    [['--replace-ca'], 'takes the round'],
+    [['--replace-ca=2'], 'the next is --replace-ca 1'],
+    [['--replace-ca=1', 'd=10.0.0.4'], 'takes no other change'],
+    [['--check', '--renew'], '--check only reads'],
     [['a=10.0.0.2'], 'a and b both have the host'],
     [['--remove', 'x'], 'there is no member "x" to remove; the members are a, b, c'],
     [['--remove', 'c', 'c=10.0.0.9'], 'c cannot both stay and be removed'],
@@ -250,7 +268,14 @@ describe('a mistake', () => {
 
 describe('a later run', () => {
   test('with the same arguments changes nothing, and prints the same commands', async () => {
-    for (const args of [[...THREE, ...BACKUP], [...THREE, 'd=10.0.0.4'], ['--user=shop'], ['b=two'], ['--remove=c']]) {
+    for (const args of [
+      [...THREE, ...BACKUP],
+      [...THREE, 'd=10.0.0.4'],
+      ['--user=shop'],
+      ['b=two'],
+      ['--remove=c'],
+      ['--replace-ca=1'],
+    ]) {
       const commands = commandsIn(await run(...args));
       const before = files();
       expect(commandsIn(await run(...args))).toEqual(commands);
@@ -270,7 +295,7 @@ describe('a later run', () => {
       'd/install.sh',
     ]);
     expect(changedSince(before)).toEqual([
-      ...[...'abc'].map((name) => `member-${name}/members`),
+      ...[...'abc'].flatMap((name) => [`member-${name}/install.sh`, `member-${name}/members`]),
       'operator/cluster.json',
       'operator/keelctl.env',
     ]);
@@ -294,7 +319,7 @@ describe('a later run', () => {
     for (const name of 'abc') expect(namesIn(name)).toEqual(['a', 'b']);
     expect(read('operator/keelctl.env') + (await run('--renew')) + (await run())).not.toContain('10.0.0.3');
     await run(THREE[2]!);
-    expect(changedSince(before).filter((path) => !/\.(crt|p12)$/.test(path))).toEqual([]);
+    expect(changedSince(before).filter((path) => !/\.(crt|p12|sh|json)$/.test(path))).toEqual([]);
     await run('--remove', 'c');
     fs.rmSync(join(dir, 'member-c'), { recursive: true });
     await run();
@@ -340,8 +365,10 @@ describe('a later run', () => {
     await run(...THREE, ...BACKUP, '--user', 'shop');
     const before = files();
     await run('--renew');
-    const leaves = Object.keys(before).filter((path) => /(server|peer|root|client)\.crt$/.test(path));
-    expect(changedSince(before)).toEqual([...leaves, 'operator/browser.p12'].sort());
+    const leaves = Object.keys(before).filter((path) => /(server|peer|root|client|http)\.crt$/.test(path));
+    expect(changedSince(before).filter((path) => !path.endsWith('install.sh'))).toEqual(
+      [...leaves, 'operator/browser.p12'].sort(),
+    );
     for (const name of leaves.map((path) => path.replace('.crt', '')))
       expect(certificate(name).checkPrivateKey(createPrivateKey(read(`${name}.key`)))).toBe(true);
   });
@@ -390,6 +417,69 @@ describe('a later run', () => {
     }
   });
 
+  test('gives old and new members the key in backup.key, and keeps a second key', async () => {
+    await run(...THREE, ...BACKUP);
+    edit(join(dir, 'member-a/keel.yaml'), /age1\w+/, '$&,age1second');
+    const key = await replaceBackupKey();
+    expect(await run('d=10.0.0.4')).toMatch(
+      /backup.key has a new key.*changed "backup-encrypt-to".*keelctl backup now/s,
+    );
+    const keysOf = (name: string) => read(`member-${name}/keel.yaml`).match(/age1\w+/g);
+    expect([...'abd'].map(keysOf)).toEqual([[key, 'age1second'], [key], [key]]);
+  });
+
+  test.each(['d=10.0.0.4', 'b=10.0.0.9', '--user=shop'])(
+    'with %s names the earliest expiry of all certificates',
+    async (arg) => {
+      await runDaysAgo(330, ...THREE);
+      const day = new Date(certificate('member-a/peer').validTo).toISOString().slice(0, 10);
+      expect((await run(arg)).match(/\d{4}-\d\d-\d\d/g)).toEqual([day]);
+    },
+  );
+
+  test('recommends new CAs when a renewal can no longer help', async () => {
+    await runDaysAgo(3600, ...THREE);
+    expect(await run('--renew')).toContain('Before that day, run keel init again with --replace-ca 1');
+  });
+
+  test('gives a user a certificate without a common name, for the JSON gateway', async () => {
+    await run(...THREE, '--user=db');
+    expect(certificate('user-db/http').subject).toBe('O=db');
+    expect(certificate('user-db/http').verify(certificate('member-a/ca').publicKey)).toBe(true);
+  });
+
+  test.each([
+    ['', () => {}],
+    [" after the operator's folder was lost", () => fs.rmSync(join(dir, 'operator'), { recursive: true })],
+  ])('replaces the CAs and keys%s, and each round fits the one before', async (loss, lose) => {
+    await run(...THREE, ...BACKUP, '--user=shop');
+    await run('--remove=c');
+    const first = files();
+    lose();
+    if (loss !== '') await expect(run(...THREE)).rejects.toThrow('Put your copy of operator/ back');
+    const pairs = [
+      ['member-a/peer-ca', 'member-c/peer'],
+      ['member-b/ca', 'user-shop/client'],
+      ['user-shop/ca', 'member-a/server'],
+    ];
+    const trust = (truster: typeof first, holder: typeof first) =>
+      pairs.map(([cas, leaf]) =>
+        truster[`${cas}.crt`]!.split(/(?=-----BEGIN)/).some((ca) =>
+          new X509Certificate(holder[`${leaf}.crt`]!).verify(new X509Certificate(ca).publicKey),
+        ),
+      );
+    for (const round of '112233') {
+      const before = files();
+      await run('--replace-ca', round);
+      expect([...trust(before, files()), ...trust(files(), before)]).not.toContain(false);
+    }
+    expect(trust(files(), first)).not.toContain(true);
+    expect(Object.keys(files()).sort()).toEqual(Object.keys(first).sort());
+    const kept = Object.keys(first).filter((path) => /\.(key|password)$/.test(path) && read(path) === first[path]);
+    expect(kept.sort()).toEqual(loss === '' ? ['operator/backup.key', 'operator/root.password'] : []);
+    expect(namesIn('a')).toEqual(['a', 'b']);
+  });
+
   test('is refused while another one works in the folder', async () => {
     await run(...THREE);
     const unlock = lockFile(join(dir, 'operator/lock'), 'exclusive')!;
@@ -420,6 +510,32 @@ describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
     }
   });
 
+  test('refuses an older list, expired certificates and a skipped round', async () => {
+    const machines = new Machines({ startsMembers: false });
+    try {
+      dir = join(machines.dir, 'prod');
+      const install = (option = '') =>
+        machines.run(['scp -rp prod/member-a root@one:', `ssh root@one sh member-a/install.sh ${option}`]);
+      await runDaysAgo(400, ...THREE);
+      await expect(install()).rejects.toThrow('have expired');
+      await run('--renew');
+      await machines.run(['cp -Rp prod/operator safe']);
+      await run('d=10.0.0.4');
+      await install();
+      await machines.run(['rm -r prod/*', 'mv safe prod/operator']);
+      expect(await run('--remove=c')).toContain('keelctl member list');
+      await expect(install('--members')).rejects.toThrow(/older copy.*d=https:..10.0.0.4/s);
+      await run(THREE[2]!, 'd=10.0.0.4');
+      await install('--members');
+      for (const round of '12') await run('--replace-ca', round);
+      await expect(install('--renew')).rejects.toThrow('does not trust the CA');
+      await install();
+      expect(fs.readFileSync(machines.pathOn('one', 'etc/keel/ca.crt'), 'utf8')).toBe(read('operator/ca.crt'));
+    } finally {
+      machines.close();
+    }
+  });
+
   test(
     "brings the files of Keel 0.5.0 up to date, follows each new host, and keeps the machine's edits",
     needs('keel-0.5.0'),
@@ -435,7 +551,10 @@ describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
           expect(fs.readFileSync(config, 'utf8')).toBe(copied.replace('retention: 1h', 'retention: 2h'));
         };
         machines.installKeel(findProgram('keel-0.5.0')!);
-        await machines.run(['keel init prod a=10.0.0.1 --user shop', 'keel init prod b=10.0.0.2']);
+        await machines.run([
+          'keel init prod a=10.0.0.1 --user shop --backup-url s3://bucket/prod',
+          'keel init prod b=10.0.0.2',
+        ]);
         await install();
         edit(config, 'retention: 1h', 'retention: 2h');
         const key = createPrivateKey(read('user-shop/client.key'));
@@ -453,6 +572,11 @@ describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
         await install('--members');
         expectSameEdits();
 
+        const unit = fs.readFileSync(machines.pathOn('one', 'etc/systemd/system/keel.service'), 'utf8');
+        expect(unit).toBe(fs.readFileSync(machines.pathOn('one', 'root/member-a/keel.service'), 'utf8'));
+        expect(unit.match(/TimeoutStopSec.*/g)).toEqual(['TimeoutStopSec=240']);
+
+        await replaceBackupKey();
         await run('a=10.9.9.9');
         await expect(install('--renew')).rejects.toThrow('a has another host now');
         for (const host of ['fd00::1', 'one.example']) {

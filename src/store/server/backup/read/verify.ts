@@ -3,7 +3,7 @@ import type { Archive, Chunks } from '../layout/file-bytes.js';
 import { checkSum, gather, plainBytes, storedBytes } from '../layout/file-bytes.js';
 import type { BackupFile } from '../layout/layout.js';
 import { continues, DamagedFile } from '../layout/layout.js';
-import { LogListing } from '../layout/listing.js';
+import { LogListing, listSnapshots } from '../layout/listing.js';
 import { decodeLogFile } from '../layout/log-file.js';
 import { checkSnapshot } from '../layout/snapshot-file.js';
 import { Catalog } from './catalog.js';
@@ -17,7 +17,24 @@ export interface Verdict {
 }
 
 /** Reads and checks every file of a history. @param onRead gets the number of bytes read since its last call */
-export function* verifyHistory(archive: Archive, listed: Catalog, onRead: (bytes: number) => void): Task<Verdict> {
+export function verifyHistory(archive: Archive, listed: Catalog, onRead: (bytes: number) => void): Task<Verdict> {
+  return verifyFrom(0, archive, listed, onRead);
+}
+
+/** Reads and checks only the files of the newest state: the newest snapshot, and the log after it. */
+export function* verifyNewest(archive: Archive, history: string): Task<Verdict> {
+  const all = yield* listSnapshots(archive.store, history);
+  const index = all.at(-1)?.index ?? 0;
+  const snapshots = all.filter((snapshot) => snapshot.index === index);
+  return yield* verifyFrom(index + 1, archive, { history, snapshots }, () => {});
+}
+
+function* verifyFrom(
+  logIndex: number,
+  archive: Archive,
+  listed: Pick<Catalog, 'history' | 'snapshots'>,
+  onRead: (bytes: number) => void,
+): Task<Verdict> {
   const { store, identities } = archive;
   const checked = new Catalog(listed.history);
   let unopenedFiles = 0;
@@ -46,7 +63,7 @@ export function* verifyHistory(archive: Archive, listed: Catalog, onRead: (bytes
   }
 
   const snapshots = listed.snapshots.toReversed();
-  const logs = new BackupLogReader(store, new LogListing(store, listed.history));
+  const logs = new BackupLogReader(store, new LogListing(store, listed.history, logIndex));
   for (;;) {
     const open = yield* logs.next();
     while (snapshots.length > 0 && (open === null || (snapshots.at(-1) as BackupFile).index < open.file.index)) {

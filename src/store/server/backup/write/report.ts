@@ -36,8 +36,8 @@ export class Report {
     this.#parts = parts;
   }
 
-  metrics({ restorable, lagMs }: Decision, uncheckedFiles: number): BackupMetrics {
-    const { env, clocks } = this.#parts;
+  metrics({ restorable, lagMs }: Decision, uncheckedFiles: number, history: string): BackupMetrics {
+    const { env, clocks, config, encryption } = this.#parts;
     return {
       revision: restorable?.revision ?? 0,
       ageSeconds: restorable === null ? null : Math.max(0, env.clock.wall() - restorable.time) / 1000,
@@ -46,6 +46,7 @@ export class Report {
       clockSkewSeconds: clocks.skewMs / 1000,
       uncheckedFiles,
       historyVanished: env.clock.now() - this.#vanishedAt < DAY_MS ? 1 : 0,
+      destination: { url: config.backupUrl ?? '', history, keys: encryption.keys ?? [] },
     };
   }
 
