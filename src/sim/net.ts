@@ -48,6 +48,8 @@ export class SimNet implements Routes {
   readonly options: NetOptions;
   /** The hosts that can dial with TLS. */
   readonly withCertificates = new Set<string>();
+  /** The hosts whose TLS listeners accept connections without TLS too. */
+  readonly #acceptingPlaintext = new Set<Host>();
   readonly #hosts = new Map<string, Host>();
   readonly #addresses = new Map<string, Host>();
   /** Partitioned directions, as `from>to`. */
@@ -74,7 +76,9 @@ export class SimNet implements Routes {
   attach(name: string, life: Incarnation): Net {
     const host = this.#host(name);
     host.life = life;
+    this.#acceptingPlaintext.delete(host);
     return {
+      acceptPlaintext: (accepts) => void this.#acceptingPlaintext[accepts ? 'add' : 'delete'](host),
       listen: (address, onConn, cb) => this.#listen(host, life, address, onConn, cb),
       dial: (address) => this.#dial(host, life, address),
       lookup: (wanted, cb) => this.#lookUp(wanted, () => life.schedule(0, () => cb([wanted]))),
@@ -303,6 +307,11 @@ export class SimNet implements Routes {
     return near;
   }
 
+  #listenerFor(address: string): string {
+    const host = this.#addresses.get(`tls://${address}`);
+    return host !== undefined && this.#acceptingPlaintext.has(host) ? `tls://${address}` : address;
+  }
+
   /** Sends the first packet of a connection. Without a route it is retried, as in TCP, until the dialer gives up. */
   #connect(near: SimConn, host: Host, address: string): void {
     const again = (): void => void this.#engine.schedule(REDIAL_US, () => this.#connect(near, host, address));
@@ -310,10 +319,11 @@ export class SimNet implements Routes {
       if (near.closed) return;
       if (!this.#arePresent(host.name, hostOf(address))) return again();
       if (isTls(address) && !this.withCertificates.has(host.name)) return near.break('ERR_TLS');
-      const target = this.#addresses.get(address);
+      const listening = this.#listenerFor(address);
+      const target = this.#addresses.get(listening);
       if (target === undefined) return near.break('ECONNREFUSED');
       if (this.isCut(host.name, target.name) || this.isCut(target.name, host.name)) return again();
-      const onConn = target.listeners.get(address);
+      const onConn = target.listeners.get(listening);
       if (onConn === undefined || target.life === null) return near.break('ECONNREFUSED');
       const far = new SimConn(this, this.#engine, target.name, target.life, host.name.split('/')[0]!);
       target.conns.add(far);

@@ -1,9 +1,11 @@
 import * as net from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { Names } from '../dns/name-lookup.js';
 import { trustIn } from '../pki/authorities.js';
 import { connectTls } from '../pki/x509/connect.js';
 import { isEveryAddress, remoteOf } from '../util/addresses.js';
 import type { Conn, IoError, Net, NetListener } from '../util/env.js';
+import { isTlsHandshake, readHead } from '../util/read-head.js';
 import { DeferredConn } from './deferred-conn.js';
 import type { TlsDialer, TlsServer } from './tls/index.js';
 import { tlsErrorText } from './tls/index.js';
@@ -26,6 +28,7 @@ export class RealNet implements Net {
   readonly #reserved = new Map<string, Reservation>();
   readonly #names: Names;
   #dialer: TlsDialer | null = null;
+  #acceptsPlaintext = false;
 
   constructor(names = new Names()) {
     this.#names = names;
@@ -34,6 +37,10 @@ export class RealNet implements Net {
   /** Sets the dialer of `tls://` addresses. Default: no certificate, and the system's authorities. */
   dialWith(dialer: TlsDialer): void {
     this.#dialer = dialer;
+  }
+
+  acceptPlaintext(accepts: boolean): void {
+    this.#acceptsPlaintext = accepts;
   }
 
   /**
@@ -83,7 +90,7 @@ export class RealNet implements Net {
       this.#reserved.delete(address);
       setImmediate(() => {
         cb(null, reservation);
-        reservation.open(accept);
+        reservation.open(accept, () => this.#acceptsPlaintext);
       });
       return;
     }
@@ -145,12 +152,12 @@ class Reservation implements NetListener {
     this.#held.push(socket);
   }
 
-  open(accept: (socket: net.Socket) => void): void {
+  open(accept: (socket: net.Socket) => void, acceptsPlaintext: () => boolean): void {
     const server = this.#server;
     this.#accept = accept;
     if (server !== null) {
       server.onSecure = accept;
-      this.#accept = (socket) => server.accept(socket);
+      this.#accept = (socket) => (acceptsPlaintext() ? acceptEither(server, socket) : server.accept(socket));
     }
     for (const socket of this.#held.splice(0)) if (!socket.destroyed) this.#accept(socket);
   }
@@ -159,6 +166,17 @@ class Reservation implements NetListener {
     for (const socket of this.#held.splice(0)) socket.destroy();
     this.#accept = (socket) => socket.destroy();
   }
+}
+
+/** Hands a connection to the present owner of a TLS port, with a handshake only if the dialer begins one. */
+function acceptEither(server: TlsServer, socket: net.Socket): void {
+  socket.on('error', () => {});
+  const handOn = (head: Buffer): void => {
+    if (isTlsHandshake(head)) return server.accept(socket);
+    server.onSecure(socket as TLSSocket, '');
+    socket.resume();
+  };
+  readHead(socket, (head) => head.length >= 3 && (() => handOn(head)));
 }
 
 function bind(

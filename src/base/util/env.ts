@@ -256,6 +256,8 @@ export interface Net {
   ): void;
   /** Connects to `host:port`, or over TLS to `tls://host:port`. Calls the connection's `onOpen` or `onClose` later. */
   dial(address: string): Conn;
+  /** Sets whether the listeners with TLS also accept connections without it. At first they do not. */
+  acceptPlaintext?(accepts: boolean): void;
   /** Looks up the IP addresses of a host; none for an unknown name. Calls back in a later turn. */
   lookup(host: string, cb: (addresses: string[]) => void): void;
 }

@@ -49,12 +49,14 @@ export class Fleet {
     for (const node of this.#cluster.nodes) {
       const url = wanted.get(node.name);
       if (url === undefined) this.stop(node);
-      else if (node.gone && !node.up) {
-        node.gone = node.leaving = false;
-        node.configure({ advertisePeerUrls: [url] });
-        node.start();
-      }
+      else if (node.gone && !node.up) this.start(node, url);
     }
+  }
+
+  start(node: SimNode, url: string): void {
+    node.gone = node.leaving = false;
+    node.configure({ advertisePeerUrls: [url] });
+    node.start();
   }
 
   /** Sends SIGTERM. If the machine is wanted, `run` starts it again with its new flags. */

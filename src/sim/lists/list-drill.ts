@@ -4,6 +4,7 @@ import { LabFailure } from '../checks/data-dir-lab.js';
 import type { SimNode } from '../node.js';
 import { giveFile, listOf, NAMES } from './fleet.js';
 import { first, ListLab } from './list-lab.js';
+import { StatefulSet } from './stateful-set.js';
 
 export const LIST_SITUATIONS = {
   'a bad file changes nothing': badFile,
@@ -20,6 +21,7 @@ export const LIST_SITUATIONS = {
   'the peers move to https one by one': toHttps,
   'a cluster without a quorum does not shrink, and the old list brings it back': shrinkWithoutQuorum,
   'a list of empty volumes founds a second cluster, which never mixes with the first': secondCluster,
+  'a StatefulSet scales while its pods and their TLS change': drawnUpdates,
 } as const satisfies Record<string, (lab: ListLab) => void>;
 
 export type ListSituation = keyof typeof LIST_SITUATIONS;
@@ -193,6 +195,12 @@ function toHttps(lab: ListLab): void {
     lab.until(`${node.name} serves`, () => node.ready);
   }
   lab.reach(secure);
+}
+
+function drawnUpdates(lab: ListLab): void {
+  const set = new StatefulSet(lab);
+  for (let left = 4; left > 0; left--)
+    set.update({ size: lab.rng.pick([1, 1, 2, 3, 3, 4, 5]), hasTls: lab.rng.chance(1, 2), image: lab.rng.below(3) });
 }
 
 function shrinkWithoutQuorum(lab: ListLab): void {

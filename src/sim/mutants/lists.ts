@@ -82,7 +82,13 @@ export const LIST_MUTANTS: readonly Mutant[] = [
     name: 'list-stops-at-once',
     breaks: 'members that stop before their removal take the quorum with them',
     ...shownByActor([]),
-    edits: [{ file: 'store/server/reconcile/departure.js', from: '!isNeeded(facts)', to: 'true' }],
+    edits: [{ file: 'store/server/reconcile/departure.js', from: '!mustStay', to: 'true' }],
+  },
+  {
+    name: 'list-pods-all-exit',
+    breaks: 'an update that shrinks a StatefulSet and replaces its pods loses the quorum',
+    ...shownBy('a StatefulSet scales while its pods and their TLS change'),
+    edits: [{ file: 'store/server/reconcile/departure.js', from: 'config.statefulSet', to: 'false' }],
   },
   {
     name: 'list-stays-removed',

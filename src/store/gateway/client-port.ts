@@ -1,6 +1,7 @@
 import type { Server as HttpServer } from 'node:http';
 import * as net from 'node:net';
 import { readAsStream } from '../../base/util/http-over-tls.js';
+import { readHead } from '../../base/util/read-head.js';
 import { rememberBelowTls } from '../../base/util/tcp-reset.js';
 import { maxFiles } from './metrics/process.js';
 
@@ -28,8 +29,6 @@ export interface TlsAcceptor {
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 /** First byte of a TLS connection: a handshake record. No plain request starts with it. */
 const TLS_HANDSHAKE = 0x16;
-/** Time for a connection to send its first bytes, ms. */
-const SILENCE_MS = 10_000;
 /** Connections that may wait until the member serves. More are closed. */
 const WAITING_MAX = 1024;
 /** Connections that the system queues until they are accepted. Node's default is 511; the system may allow less. */
@@ -191,22 +190,4 @@ export class ClientPort {
       socket.resume();
     }
   }
-}
-
-/** Reads until `judge` returns a function, then puts the bytes back and runs that function. Closes connections that stay silent. */
-function readHead(socket: net.Socket, judge: (head: Buffer) => (() => void) | false): void {
-  socket.setTimeout(SILENCE_MS, () => socket.destroy());
-  let head: Buffer = Buffer.alloc(0);
-  const look = (): void => {
-    for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) head = Buffer.concat([head, chunk]);
-    const go = judge(head);
-    if (go === false) return;
-    socket.off('readable', look);
-    socket.setTimeout(0);
-    socket.removeAllListeners('timeout');
-    if (!socket.destroyed) socket.unshift(head);
-    go();
-  };
-  socket.on('readable', look);
-  look();
 }

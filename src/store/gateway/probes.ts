@@ -36,11 +36,23 @@ const nonLearner: Check = {
     cb(knowsRole ? null : 'this member does not know its role in the cluster yet');
   },
 };
+/** The pods of etcd stop without a delay, so an update must not go on to the next one before all members can find this pod. */
+const dnsCaches: Check = {
+  name: 'dns_caches',
+  // Wait for a read, since a member that has just started does not know yet which of its peers run etcd.
+  run: (member, cb) =>
+    tryRead(member, false, () =>
+      cb(member.awaitsDnsCaches ? 'the other members may not know the address of this pod yet' : null),
+    ),
+};
 
 /** Checks that the process works. */
 export const LIVEZ: readonly Check[] = [serializableRead];
 /** The checks of whether the member can serve requests. An exceeded quota does not fail them: reads and deletes still work. */
-export const READYZ: readonly Check[] = [dataCorruption, serializableRead, linearizableRead, nonLearner];
+export function readyzOf(member: MemberApi): readonly Check[] {
+  const ofPod = member.awaitsDnsCaches === undefined ? [] : [dnsCaches];
+  return [dataCorruption, serializableRead, linearizableRead, nonLearner, ...ofPod];
+}
 
 /**
  * Serves /livez and /readyz, and a path for each of their checks, like etcd. `exclude=name` skips a check. The response lists the checks

@@ -9,7 +9,7 @@ import type { JsonGateway } from './json-gateway.js';
 import type { AuditCounts, Expiry, RpcCounts } from './metrics/index.js';
 import { HealthCounts, metricsHandler } from './metrics/index.js';
 import { pageHandlers, toPage } from './page.js';
-import { LIVEZ, probeHandler, READYZ } from './probes.js';
+import { LIVEZ, probeHandler, readyzOf } from './probes.js';
 import { PROFILES, profileHandlers } from './profiles.js';
 import { cleanPath, encodePath } from './target.js';
 
@@ -119,7 +119,7 @@ function* operatorPaths(member: MemberApi, log: Logger, options: SiteOptions): G
   const counts = new HealthCounts();
   const logger = log.with({ caller: 'store/gateway/probes.ts' });
   yield ['/health', healthHandler(member, counts)];
-  for (const [root, checks] of [['/livez', LIVEZ] as const, ['/readyz', READYZ] as const]) {
+  for (const [root, checks] of [['/livez', LIVEZ] as const, ['/readyz', readyzOf(member)] as const]) {
     yield [root, probeHandler(member, root.slice(1), checks, logger, counts)];
     for (const check of checks)
       yield [`${root}/${check.name}`, probeHandler(member, root.slice(1), [check], logger, counts)];

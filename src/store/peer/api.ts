@@ -55,6 +55,8 @@ export interface PeerHub {
   sendDatabase(message: Message, database: Database, cb: (err: Error | null) => void): void;
   /** Monotonic clock time in ms when the peer was connected; -1 if it is not. */
   activeSince(id: bigint): number;
+  /** The incarnation that has last answered at each of the peer's addresses. */
+  incarnationsOf(id: bigint): string[];
   /** Round trip of the last ping to a Keel member, ms; -1 if there is none. */
   lastPingMs(id: bigint): number;
   /** etcd version that the peer announced at its last connection; null before the first. */

@@ -1,3 +1,5 @@
+import { isTlsHandshake } from '../../base/util/read-head.js';
+
 /** Response to clients that connect to the peer port. */
 export const FOR_MEMBERS = 'this port is for the members of the cluster; clients are served at --listen-client-urls';
 
@@ -11,8 +13,7 @@ export interface ForeignClient {
 
 /** @param first first bytes of a connection. @returns null if they may be a frame (see frame.ts) */
 export function detectForeignClient(first: Buffer): ForeignClient | null {
-  // The third byte tells TLS from a frame: it is the minor version in TLS, and 0 in the length of a hello.
-  if (first[0] === 0x16 && first[1] === 3 && first[2] !== 0) {
+  if (isTlsHandshake(first)) {
     return { what: 'a TLS handshake came to a port without TLS', respond: null };
   }
   const start = first.toString('latin1', 0, 16);

@@ -242,6 +242,10 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     return this.#links.get(id)?.activeSince ?? -1;
   }
 
+  incarnationsOf(id: bigint): string[] {
+    return [...(this.#links.get(id)?.incarnations.values() ?? [])];
+  }
+
   lastPingMs(id: bigint): number {
     const link = this.#links.get(id);
     return link instanceof Link ? link.roundTripMs : -1;

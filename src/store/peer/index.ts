@@ -18,7 +18,7 @@ export { NetPeerHub } from './hub.js';
 export { Lineage, type Stamp } from './lineage.js';
 export { type LinkTimes, linkTimes, linkTimesFor } from './link.js';
 export { isLinkReport, type LinkReport, type RoundTrip } from './link-report.js';
-export { isGiven, type OwnView, recordCounts } from './member-rule.js';
+export { hasTls, isGiven, type OwnView, recordCounts, withoutTls } from './member-rule.js';
 export { isMembersResponse, type ListReport, type MembersResponse, type RejoinState } from './members-response.js';
 export {
   isRequestKind,

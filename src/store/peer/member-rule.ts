@@ -47,6 +47,11 @@ export function hasTls(urls: readonly string[]): boolean {
   return urls.some((url) => url.startsWith('https:'));
 }
 
+/** Returns the http form of each https URL. */
+export function withoutTls(urls: readonly string[]): string[] {
+  return urls.filter((url) => hasTls([url])).map((url) => url.replace('https:', 'http:'));
+}
+
 /** Whether the URLs in a record, which was read at `url`, count as given. */
 export function recordCounts(record: MembersResponse, url: string, own: OwnView): boolean {
   if (record.clusterId !== own.clusterId) return false;

@@ -36,6 +36,8 @@ export interface ListReport {
   /** The IDs of the members to which the member is connected. */
   readonly connected: readonly string[];
   readonly state: 'starting' | 'serving' | 'stopping';
+  /** The secret behind the member's last incarnation with TLS. Only a member that runs without TLS now reveals it. */
+  readonly tlsProof?: string;
 }
 
 export interface RejoinState {

@@ -23,6 +23,8 @@ export interface MemberApi {
   /** Time for which this member has known no leader; 0 while it knows one. */
   readonly leaderlessMs: number;
   readonly isLearner: boolean;
+  /** Whether an etcd is a member, and DNS caches may still have this pod's former address. Undefined without --stateful-set. */
+  readonly awaitsDnsCaches?: boolean | undefined;
 
   /**
    * Checks the quota before a write is validated. If the write does not fit, `done` fails once NOSPACE is raised.

@@ -67,6 +67,10 @@ export interface MemberConfig {
   readonly autoRejoin?: boolean;
   /** File with the list that the members follow. It replaces `initialCluster`, and implies `autoRejoin`; default '': none */
   readonly membersFile?: string;
+  /** The members are the pods of a StatefulSet, and allow for the order in which Kubernetes replaces them; default false */
+  readonly statefulSet?: boolean;
+  /** Members may join and leave while `membersFile` turns peer TLS on or off; default false */
+  readonly allowPeerTlsChange?: boolean;
   /** Destination of continuous backups, `file:///DIR` or `s3://BUCKET/PREFIX`; default '': none */
   readonly backupUrl: string;
   /** Time for which every state stays restorable, ms; default seven days */
@@ -260,6 +264,8 @@ export function memberDefaults(name = 'default'): MemberConfig {
     clientFailover: true,
     autoRejoin: false,
     membersFile: '',
+    statefulSet: false,
+    allowPeerTlsChange: false,
     backupUrl: '',
     backupRetentionMs: 7 * 24 * 3_600_000,
     backupEncryptTo: '',

@@ -132,6 +132,18 @@ describe('/livez and /readyz', () => {
     expect(await ask(state, url)).toEqual({ status: 503, headers: NOSNIFF, body });
   });
 
+  test('a pod is not ready if it finds an etcd among its peers while the probe waits for a leader', async () => {
+    const reads: (() => void)[] = [];
+    const member = Object.assign(memberIn({}), { awaitsDnsCaches: false });
+    const { range } = member;
+    member.range = (...args) => void reads.push(() => range(...args));
+    const exchange = new FakeExchange({ method: 'GET', url: '/readyz', headers: {} });
+    new Site(member, memoryLogger([])).handle(exchange);
+    member.awaitsDnsCaches = true;
+    for (const answer of reads) answer();
+    expect((await exchange.done).body.toString()).toContain('[-]dns_caches failed');
+  });
+
   test('warn about an unknown check in exclude, and do not exclude it', async () => {
     const log: LogLine[] = [];
     expect((await ask({}, '/livez?exclude=nonsense', { log })).status).toBe(200);

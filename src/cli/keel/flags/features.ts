@@ -99,6 +99,18 @@ export const OWN = group('Keel', [
     'File that lists the members as --initial-cluster does. The cluster adds, removes and readdresses members until it matches the file. Replaces --initial-cluster, and implies --auto-rejoin.',
   ],
   [
+    'stateful-set',
+    'bool',
+    { config: 'statefulSet' },
+    'With --members-file: the members are the pods of a StatefulSet. If all stop, they wait up to three minutes for the first one to return with a shorter list.',
+  ],
+  [
+    'allow-peer-tls-change',
+    'bool',
+    { config: 'allowPeerTlsChange' },
+    'With --members-file: let members join and leave while peer TLS is turned on or off. A starting member that finds no cluster over TLS then also asks its peers without TLS.',
+  ],
+  [
     'backup-url',
     'string',
     { config: 'backupUrl' },

@@ -57,6 +57,8 @@ export type Note =
   | 'unlisted'
   | 'removed'
   | 'removed.moving'
+  | 'joined.urls'
+  | 'tls.proof'
   | 'forced';
 
 export const notePath = (dataDir: string, note: Note): string => `${dataDir}/member/${note}`;

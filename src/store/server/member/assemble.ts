@@ -11,6 +11,7 @@ import { isUnlisted } from '../reconcile/decide.js';
 import { depart } from '../reconcile/departure.js';
 import { Inspector } from '../reconcile/inspector.js';
 import { Reconciler } from '../reconcile/reconciler.js';
+import { TlsChange } from '../reconcile/tls-change.js';
 import { DiskWatch } from '../replication/disk-watch.js';
 import { handOver } from '../replication/hand-over.js';
 import { Leadership } from '../replication/leadership.js';
@@ -143,7 +144,8 @@ export function makeMember(opened: MemberParts): Member {
   });
   const finder = new PeerFinder({ ...opened, publisher, peers });
   const inspector = new Inspector({ ...opened, changes, peers, publisher });
-  const reconciler = new Reconciler({ ...base, reads, changes, inspector });
+  const tlsChange = new TlsChange({ ...opened, peers, inspector, removal });
+  const reconciler = new Reconciler({ ...base, reads, changes, inspector, tlsChange });
   const mayLead = (): boolean =>
     !config.trial && proposer.open && inspector.state === 'serving' && !isUnlisted(inspector.facts());
   const placement = new Placement({ ...base, mayLead });

@@ -64,6 +64,9 @@ import type { Lifecycle } from './lifecycle.js';
 import type { CounterSources } from './read-metrics.js';
 import { readMemberMetrics } from './read-metrics.js';
 
+/** Kubernetes' DNS caches an address for 30 s, and needs a moment to learn a new one. */
+const DNS_CACHE_MS = 35_000;
+
 /** Objects that the calls of a member use, made in assemble.ts. */
 export interface MemberServices {
   readonly log: Logger;
@@ -108,10 +111,12 @@ export class Member implements MemberApi, MemberEvents {
   readonly #gate: AuthGate;
   readonly #proposer: Proposer;
   readonly #reads: ReadRequests;
+  readonly #openedAt: number;
 
   constructor(parts: MemberInside, services: MemberServices) {
     const { config } = parts;
     this.inside = parts;
+    this.#openedAt = parts.env.clock.now();
     this.#services = services;
     this.#gate = services.gate;
     this.#proposer = services.proposer;
@@ -173,6 +178,12 @@ export class Member implements MemberApi, MemberEvents {
 
   get isLearner(): boolean {
     return this.inside.raft.isLearner;
+  }
+
+  get awaitsDnsCaches(): boolean | undefined {
+    if (!this.config.statefulSet) return undefined;
+    const { env, hub, membership } = this.inside;
+    return env.clock.now() < this.#openedAt + DNS_CACHE_MS && membership.all().some(({ id }) => hub.runsEtcd(id));
   }
 
   get watch(): WatchHub {

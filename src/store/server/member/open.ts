@@ -15,6 +15,7 @@ import { spillFolder, storeFolder } from '../data-dir/paths.js';
 import { openLineage } from '../data-dir/stamps.js';
 import { findCheckpoint } from '../maintenance/checkpoint-file.js';
 import { IndexCheckpoint } from '../maintenance/index-checkpoint.js';
+import { drawIncarnation } from '../reconcile/tls-change.js';
 import { parseConfState } from '../state/conf-changes.js';
 import type { ReplicatedState } from '../state/load.js';
 import { openState } from '../state/load.js';
@@ -44,7 +45,7 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
   const pools = poolsOf(config);
   const versions = { version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
   const lineage = openLineage(env.disk, config.dataDir);
-  const incarnation = env.crypto.randomBytes(8).toString('hex');
+  const incarnation = drawIncarnation(env, config);
   const identity = { clusterId, memberId, ...versions, peerUrls: config.advertisePeerUrls, lineage, incarnation };
   const hub = new NetPeerHub(env, identity, {
     ...linkTimesFor(config.electionMs),

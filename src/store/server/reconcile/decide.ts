@@ -8,7 +8,7 @@ import { quorum } from '../requests/strict-reconfig.js';
 import type { Admission, Change, Decision, Facts, MemberFacts, Seat, Wait } from './facts.js';
 import { stateOf } from './facts.js';
 import type { MemberList } from './members-file.js';
-import { listKey, memberOf } from './members-file.js';
+import { listKey, memberOf, namesIn } from './members-file.js';
 
 /** The members, compared with a list. */
 interface Comparison {
@@ -18,6 +18,11 @@ interface Comparison {
   readonly absent: readonly InitialMember[];
   readonly moved: readonly { readonly member: MemberFacts; readonly peerUrls: readonly string[] }[];
 }
+
+const NO_QUORUM = wait(
+  'no-quorum',
+  'most voters are disconnected; go back to the previous list, and start its members',
+);
 
 export function decideChange(facts: Facts): Decision {
   const { members, list } = facts;
@@ -39,8 +44,7 @@ export function decideChange(facts: Facts): Decision {
   }
   const change = removal(facts, comparison) ?? update(facts, comparison) ?? promotion(learners.filter(serves));
   // The entry would wait in the log until a voter comes back, and might then remove that voter and keep one that is lost.
-  if (change?.kind === 'remove' && !isQuorumConnected(members))
-    return wait('no-quorum', 'most voters are disconnected; go back to the previous list, and start its members');
+  if (change?.kind === 'remove' && !isQuorumConnected(members)) return NO_QUORUM;
   return change ?? explain(facts, comparison);
 }
 
@@ -140,6 +144,12 @@ function explain(facts: Facts, comparison: Comparison): Wait {
   );
 }
 
+/** Says why a member finds no leader after its start, if the cause is a list that is too short for a quorum. */
+export function explainStranded({ list, members }: Facts): Wait | null {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  return list !== null && list.entries.length < quorum(voters.length) && !isQuorumConnected(members) ? NO_QUORUM : null;
+}
+
 /**
  * Decides on an empty member that asks for an ID.
  * @param knownSeat the seat with its peer URLs, if the cluster has ever had one. It is ignored with --members-file.
@@ -195,9 +205,34 @@ export function isNeeded({ members }: Pick<Facts, 'members'>): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner);
   if (!voters.some(stays)) return false;
   if (!isQuorumConnected(members)) return false;
+  return !hasQuorumThatStays(members);
+}
+
+/**
+ * `isNeeded` for a pod of a StatefulSet. An update that also shrinks the set deletes the pods that leave together with the last one that
+ * stays, and none of them gets the new list. So a pod that is sure to return exits, and the others keep the quorum for it.
+ * @param restarted the members that have started since this one was told to stop, and whose lists are therefore current
+ */
+export function isPodNeeded({ members, ownId }: Facts, restarted: readonly MemberFacts[]): boolean {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const own = voters.find(({ id }) => id === ownId);
+  if (own === undefined) return isNeeded({ members });
+  // Two voters have no quorum while one of them restarts, however long it waits.
+  if (voters.every(({ name }) => name >= own.name)) return voters.length > 2 && isNeeded({ members });
+  const isAwaited = voters.filter(serves).some((voter) => {
+    const names = namesIn(voter.report?.list?.key ?? '');
+    // A cluster shrinks to two members only once both serve.
+    const shrinksToTwo = names.length === 2 && voters.length > 2;
+    return names.includes(own.name) && (shrinksToTwo || restarted.includes(voter));
+  });
+  return !isAwaited && !hasQuorumThatStays(members);
+}
+
+function hasQuorumThatStays(members: readonly MemberFacts[]): boolean {
+  const voters = members.filter(({ isLearner }) => !isLearner);
   // A learner that leaves counts as a voter, since its promotion may be in the log already.
   const size = members.filter((member) => !member.isLearner || !stays(member)).length;
-  return !hasQuorum(voters, size);
+  return hasQuorum(voters, size);
 }
 
 function isQuorumConnected(members: readonly MemberFacts[]): boolean {

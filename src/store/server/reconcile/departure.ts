@@ -3,7 +3,7 @@ import type { Task } from '../../../base/util/task.js';
 import { runTask, wait } from '../../../base/util/task.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Successors } from '../replication/placement/successors.js';
-import { isNeeded } from './decide.js';
+import { isNeeded, isPodNeeded } from './decide.js';
 import { stateOf } from './facts.js';
 import type { Inspector } from './inspector.js';
 
@@ -25,16 +25,22 @@ export function depart(parts: DepartureParts, cb: () => void): void {
   runTask(keepVoting(parts), (err) => (err === null ? cb() : parts.env.fatal(err)));
 }
 
-function* keepVoting({ env, log, raft, inspector, removal, successors, wake }: DepartureParts): Task<void> {
+function* keepVoting(parts: DepartureParts): Task<void> {
+  const { env, log, config, hub, raft, inspector, removal, successors, wake } = parts;
+  // A pod that has never served may have wrong settings, and should make way for its replacement.
+  const isPod = config.statefulSet && inspector.state === 'serving';
+  const known = inspector.facts().members.flatMap(({ id }) => hub.incarnationsOf(id));
   // Set this before asking the peers. If two members stop together, at least one of them then learns of the other.
   inspector.isStopping = true;
   const until = env.clock.now() + VOTING_MS;
   for (let polls = 0; env.clock.now() < until; polls++) {
     const facts = yield* inspector.ask();
+    const restarted = facts.members.filter(({ id }) => hub.incarnationsOf(id).some((one) => !known.includes(one)));
+    const mustStay = isPod ? isPodNeeded(facts, restarted) : isNeeded(facts);
     // If this member was removed, wait for `Removal` to end it. That must happen while the data directory is still locked.
-    if (removal.isKnown ? removal.isOver : !isNeeded(facts)) return;
+    if (removal.isKnown ? removal.isOver : !mustStay) return;
     if (polls === 1 && !removal.isKnown) {
-      const wayOut = 'it stops once it is removed from --members-file, or the other members are back or stop too';
+      const wayOut = `it stops once it is removed from --members-file, or the other members are back${isPod ? '' : ' or stop too'}`;
       log.warn(`this member goes on voting, since the quorum needs it; ${wayOut}`, { 'timeout-ms': VOTING_MS });
     }
     const serving = facts.members.filter((member) => stateOf(member) === 'serving').map(({ id }) => id);

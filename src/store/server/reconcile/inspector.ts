@@ -2,9 +2,9 @@ import { hex } from '../../../base/util/hex.js';
 import type { Task } from '../../../base/util/task.js';
 import { begin, wait } from '../../../base/util/task.js';
 import type { ListReport } from '../../peer/index.js';
-import { isMembersResponse } from '../../peer/index.js';
+import { hasTls, isMembersResponse } from '../../peer/index.js';
 import { requestTimeoutMs } from '../config.js';
-import { readFounders } from '../data-dir/markers.js';
+import { readFounders, readNote } from '../data-dir/markers.js';
 import { awaitsPromotion } from '../ids.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { PeerList } from '../replication/peer-list.js';
@@ -13,6 +13,9 @@ import type { Reconfiguration } from '../requests/reconfiguration.js';
 import type { Facts, Report, Seat } from './facts.js';
 import { listKey, MembersFile } from './members-file.js';
 import { UnlistedUrls } from './unlisted-urls.js';
+
+/** Time for which a starting member may know no leader before it looks for the cause, ms. */
+const STRANDED_MS = 5000;
 
 export interface InspectorParts extends MemberParts {
   readonly changes: Reconfiguration;
@@ -29,6 +32,8 @@ export class Inspector {
   /** Seats of --initial-cluster, and of all members that this process has seen, by urlsKey. */
   readonly #seats = new Map<string, Seat>();
   readonly #file: MembersFile | null;
+  readonly #tlsProof: string | null;
+  readonly #startedAt: number;
 
   constructor(parts: InspectorParts) {
     this.#parts = parts;
@@ -38,6 +43,9 @@ export class Inspector {
     for (const { peerUrls } of config.initialCluster) this.#seats.set(urlsKey(peerUrls), { peerUrls, isVoter: true });
     // The start has put the file's entries into `initialCluster`.
     this.#file = config.membersFile ? new MembersFile(env, config.membersFile, config.initialCluster) : null;
+    const revealsProof = config.allowPeerTlsChange && !hasTls(config.advertisePeerUrls);
+    this.#tlsProof = revealsProof ? readNote(env.disk, config.dataDir, 'tls.proof') : null;
+    this.#startedAt = env.clock.now();
   }
 
   /**
@@ -71,6 +79,12 @@ export class Inspector {
     return this.#parts.publisher.isDone ? 'serving' : 'starting';
   }
 
+  /** Whether this member has not served since its start some time ago, and knows no leader. */
+  get isStranded(): boolean {
+    const { env, raft } = this.#parts;
+    return this.state === 'starting' && raft.leader === 0n && env.clock.now() > this.#startedAt + STRANDED_MS;
+  }
+
   report(): Report {
     const { raft, config, hub } = this.#parts;
     if (!config.autoRejoin) return {};
@@ -82,6 +96,7 @@ export class Inspector {
       peerUrls: urlsKey(config.advertisePeerUrls),
       connected,
       state: this.state,
+      ...(this.#tlsProof !== null && { tlsProof: this.#tlsProof }),
     };
     return { rejoin, list };
   }

@@ -87,6 +87,11 @@ export function listKey(entries: readonly InitialMember[]): string {
     .join(' ');
 }
 
+/** Returns the names in a `listKey`. */
+export function namesIn(key: string): string[] {
+  return key.split(' ').map((entry) => entry.slice(0, entry.indexOf('=')));
+}
+
 /** Finds the member for an entry of the list. It matches by name, or by peer URLs if the member's name is not in the list. */
 export function memberOf<M extends InitialMember>(
   entry: InitialMember,

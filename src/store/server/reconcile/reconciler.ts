@@ -3,6 +3,7 @@ import type { Logger } from '../../../base/util/log.js';
 import type { Task } from '../../../base/util/task.js';
 import { runTask, wait } from '../../../base/util/task.js';
 import type { PeerResponder } from '../../peer/index.js';
+import { hasTls, withoutTls } from '../../peer/index.js';
 import type { Completion } from '../api.js';
 import { requestTimeoutMs } from '../config.js';
 import type { ServerError } from '../errors.js';
@@ -11,7 +12,7 @@ import type { Mismatch } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { ReadRequests } from '../requests/reads.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
-import { decideAdmission, decideChange } from './decide.js';
+import { decideAdmission, decideChange, explainStranded } from './decide.js';
 import type { Change, Seat, Wait } from './facts.js';
 import type { Inspector } from './inspector.js';
 import { READ_MS } from './members-file.js';
@@ -21,6 +22,7 @@ export interface ReconcilerParts extends MemberParts {
   readonly reads: ReadRequests;
   readonly changes: Reconfiguration;
   readonly inspector: Inspector;
+  readonly tlsChange: { check(): void };
 }
 
 /** Error code for a new ID that the cluster has already removed. The empty member then draws a new nonce. */
@@ -53,6 +55,7 @@ export class Reconciler {
     if (now < this.#nextRound) return;
     this.#nextRound = now + READ_MS;
     this.#parts.inspector.refresh(() => {});
+    this.#parts.tlsChange.check();
     this.#wake();
   }
 
@@ -88,7 +91,11 @@ export class Reconciler {
     const facts = inspector.facts();
     // Decide nothing while this member replays its log, since its view of the members is old. But do report an error in its file, which may
     // be why the member cannot reach its peers.
-    if (inspector.state === 'starting' && facts.list?.error === null) return false;
+    if (inspector.state === 'starting' && facts.list?.error === null) {
+      const reason = inspector.isStranded ? explainStranded(facts) : null;
+      if (reason !== null) this.#report(reason);
+      return false;
+    }
     let decision = decideChange(facts);
     if (decision.kind === 'ask') decision = decideChange(yield* inspector.ask());
     if (decision.kind === 'done' || decision.kind === 'ask') this.#report(null);
@@ -163,8 +170,10 @@ export class Reconciler {
   #askSeat({ name, peerUrls }: Seat, oldId: bigint): Task<number | string> {
     const { hub, config, clusterId } = this.#parts;
     const question = { clusterId: hex(clusterId), id: hex(oldId), ...(name !== undefined && { name }) };
+    const lacksCertificates = config.allowPeerTlsChange && !hasTls(config.advertisePeerUrls);
+    const urls = [...peerUrls, ...(lacksCertificates ? withoutTls(peerUrls) : [])];
     return wait((done) =>
-      hub.requestAt([...peerUrls], 'give-up-id', question, requestTimeoutMs(config), (err, nonce) => {
+      hub.requestAt(urls, 'give-up-id', question, requestTimeoutMs(config), (err, nonce) => {
         const isNonce = typeof nonce === 'number' && nonce === nonce >>> 0;
         done(null, err?.message ?? (isNonce ? nonce : 'malformed answer'));
       }),

@@ -22,6 +22,10 @@ export class PeerList {
   readonly #parts: PeerListParts;
   /** The last valid content of --members-file, or null if there has been none. */
   listed: readonly InitialMember[] | null = null;
+  /** The http URLs at which this member, which has TLS, found the cluster that it is joining. */
+  joinedAt: readonly string[] = [];
+  /** The http URLs at which peers have proven that they were restarted without TLS. */
+  readonly #proven = new Map<bigint, string[]>();
   /** Keyed by ID and URLs, since two records may have different URLs for one member. */
   readonly #found = new Map<string, RecordedPeer>();
 
@@ -42,7 +46,7 @@ export class PeerList {
       if (id === memberId || membership.isRemoved(id)) continue;
       // Dial the listed URLs too: if all members have moved, they must find each other before they can record their new URLs.
       const listedUrls = this.listed?.find((entry) => entry.name === name)?.peerUrls ?? [];
-      urls.set(id, [...(urls.get(id) ?? []), ...listedUrls, ...peerUrls]);
+      urls.set(id, [...(urls.get(id) ?? []), ...listedUrls, ...peerUrls, ...(this.#proven.get(id) ?? [])]);
     }
     return [...urls].map(([id, all]) => ({ id, urls: [...new Set(all)] }));
   }
@@ -52,7 +56,11 @@ export class PeerList {
     const { memberId, membership } = this.#parts;
     // --initial-cluster may be years old, so it counts only until the applied members include this member.
     const isListCurrent = this.listed !== null || membership.get(memberId) === undefined;
-    return [...this.#peers().flatMap(({ urls }) => urls), ...(isListCurrent ? this.listedUrls() : [])];
+    return [
+      ...this.#peers().flatMap(({ urls }) => urls),
+      ...(isListCurrent ? this.listedUrls() : []),
+      ...this.joinedAt,
+    ];
   }
 
   /** The URLs of the other members in --members-file, or else in --initial-cluster. */
@@ -68,6 +76,11 @@ export class PeerList {
 
   found(peers: readonly RecordedPeer[]): void {
     for (const peer of peers) this.#found.set(`${peer.id} ${peer.peerUrls}`, peer);
+    this.update();
+  }
+
+  proven(id: bigint, url: string): void {
+    this.#proven.set(id, [url]);
     this.update();
   }
 

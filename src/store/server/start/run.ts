@@ -30,7 +30,7 @@ import { reportLaterWrites } from './later-writes.js';
 import { awaitListing, withList } from './listed.js';
 import { initialRootHash } from './root-password.js';
 import { Storage } from './storage.js';
-import { Survey } from './survey.js';
+import { answeredWithoutTls, plaintextPeers, Survey } from './survey.js';
 
 /**
  * Opens or creates a data directory, and makes the member, whose `start` must then be called. After an error nothing is left open.
@@ -185,6 +185,12 @@ class Start {
         return yield* installDownload(env, config.dataDir, { ...first, clusterId }, action.founders);
       }
       case 'join':
+        setNote(
+          env.disk,
+          config.dataDir,
+          'joined.urls',
+          answeredWithoutTls(config, facts.heard?.peers ?? []).join() || null,
+        );
         if (action.isFounder)
           setNote(
             env.disk,
@@ -240,14 +246,15 @@ class Start {
     setNote(env.disk, dataDir, 'forced', name);
   }
 
-  *#beginSurvey({ store, log }: Facts): Task<void> {
+  *#beginSurvey({ store, log, files }: Facts): Task<void> {
     const env = this.#env;
     const config = this.#config;
     const { dataDir, initialCluster, electionMs } = config;
     const survey = new Survey(env, config, this.#heardEarlier);
     this.#survey = survey;
     if (log?.isAlone) return survey.askAllOthers(initialCluster, 2 * electionMs);
-    if (log !== null) return survey.askOnce([...(store?.members ?? []), ...initialCluster], 2 * electionMs);
+    const listed = [...initialCluster, ...(files.wasRemoved ? plaintextPeers(config) : [])];
+    if (log !== null) return survey.askOnce([...(store?.members ?? []), ...listed], 2 * electionMs);
     const isNew = config.initialClusterState === 'new';
     // Wrong flags are reported before any wait.
     if (isNew)

@@ -3,11 +3,21 @@ import { hex } from '../../../base/util/hex.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
 import type { MembersResponse, PeerResponder, RequestOf, WaitingHandlers } from '../../peer/index.js';
-import { ANONYMOUS, ask, isGiven, isMembersResponse, requestError, WaitingPort } from '../../peer/index.js';
+import {
+  ANONYMOUS,
+  ask,
+  hasTls,
+  isGiven,
+  isMembersResponse,
+  requestError,
+  WaitingPort,
+  withoutTls,
+} from '../../peer/index.js';
 import { joinTimeoutMs, requestTimeoutMs } from '../config.js';
 import { rejoinIdsOf } from '../ids.js';
 import { READ_MS } from '../reconcile/members-file.js';
 import { ID_USED } from '../reconcile/reconciler.js';
+import { expectsPlaintextPeers } from '../reconcile/tls-change.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
 import type { Flags, Heard, Peer } from './facts.js';
 import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './identity.js';
@@ -21,6 +31,19 @@ const POLL_MS = 200;
 const REPORT_MS = 10_000;
 /** The maximum number of peers that are asked in addition to --initial-cluster, and the maximum number of clusters that are remembered. */
 const LEARNED_MAX = 16;
+
+/** Returns the other listed members with http URLs, if this member has TLS and they may not. */
+export function plaintextPeers(flags: Flags): { readonly peerUrls: readonly string[] }[] {
+  if (!expectsPlaintextPeers(flags)) return [];
+  const others = flags.initialCluster.filter(({ name, peerUrls }) => name !== flags.name && hasTls(peerUrls));
+  return others.map(({ peerUrls }) => ({ peerUrls: withoutTls(peerUrls) }));
+}
+
+/** Returns the http URLs at which a member with TLS has found its cluster. */
+export function answeredWithoutTls(flags: Flags, peers: readonly Peer[]): string[] {
+  if (!expectsPlaintextPeers(flags)) return [];
+  return peers.flatMap(({ urls, response }) => (response?.members.length && !hasTls(urls) ? urls : []));
+}
 
 /** Collects what the other members say during a start. It decides nothing. */
 export class Survey implements WaitingHandlers {
@@ -87,10 +110,20 @@ export class Survey implements WaitingHandlers {
     for (const { peerUrls } of this.#flags.initialCluster) this.#watch(peerUrls);
     this.#after(LISTEN_MS, () => {
       this.#hasListened = true;
+      for (const { peerUrls } of plaintextPeers(this.#flags)) this.#lookWithoutTls(peerUrls);
       this.#announce();
     });
     this.#after(2 * LISTEN_MS, () => this.#report());
     if (this.#flags.membersFile) this.#keepWaking();
+  }
+
+  /** Looks for a cluster that has no TLS yet, until some peer has shown its record. That record then names the URLs to ask. */
+  #lookWithoutTls(urls: readonly string[]): void {
+    if (this.heard().peers.some(({ response }) => response?.members.length)) return;
+    this.#ask(urls, joinTimeoutMs(this.#flags), ({ response }) => {
+      if (response?.members.length && this.#isOurs(response)) this.#watch(urls);
+      else this.#after(READ_MS, () => this.#lookWithoutTls(urls));
+    });
   }
 
   /** Wakes the start's loop regularly, so that it reads --members-file again even while no peer answers. */
@@ -128,6 +161,7 @@ export class Survey implements WaitingHandlers {
     this.#isClosed = true;
     for (const timer of this.#timers) this.#env.timers.clear(timer);
     this.#port.close();
+    this.#env.net.acceptPlaintext?.(false);
   }
 
   onRequest(kind: string, body: unknown, reply: PeerResponder): void {
@@ -235,6 +269,8 @@ export class Survey implements WaitingHandlers {
 
   #note(peer: Peer): void {
     this.#peers.set(urlsKey(peer.urls), peer);
+    // A leader without certificates has to dial this member before it gives it an ID.
+    this.#env.net.acceptPlaintext?.(answeredWithoutTls(this.#flags, [...this.#peers.values()]).length > 0);
     this.#announce();
   }
 

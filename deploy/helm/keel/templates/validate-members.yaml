@@ -1,0 +1,30 @@
+{{- /* Refuses the updates in which old and new pods could not work together. `helm template` finds no StatefulSet, and skips these checks. */ -}}
+{{- $set := lookup "apps/v1" "StatefulSet" (include "keel.namespace" .) (include "keel.fullname" .) -}}
+{{- $before := dig "spec" "replicas" 0 $set | int -}}
+{{- $after := int .Values.replicaCount -}}
+
+{{- if and (eq (include "keel.liveProgram" .) "keel") $before $after (gt (max $before $after) 1) -}}
+  {{- $live := dict -}}
+  {{- range (include "keel.liveContainer" . | fromJson).env }}{{ $_ := set $live .name .value }}{{ end -}}
+  {{- $oldUrl := get $live "ETCD_INITIAL_ADVERTISE_PEER_URLS" | splitList "://" -}}
+  {{- $newUrl := include "keel.memberUrl" (list . "$(MY_POD_NAME)" "peer") | splitList "://" -}}
+  {{- $scaleLater := printf "Set replicaCount=%d, and scale in a later upgrade." $before -}}
+
+  {{- if and (ne $before $after) (ne (last $oldUrl) (last $newUrl)) -}}
+    {{- fail (print "containerPorts.peer and clusterDomain cannot change together with the number of members. " $scaleLater) -}}
+  {{- end -}}
+
+  {{- $wasAuto := not (hasKey $live "ETCD_PEER_CERT_FILE") -}}
+  {{- $keepsTls := and (eq (first $oldUrl) "https") (eq (first $newUrl) "https") -}}
+  {{- $hasOwnFiles := contains "_PEER_CERT_FILE" (include "keel.extraEnv" .) -}}
+  {{- if and $keepsTls (not $hasOwnFiles) (eq $wasAuto (not .Values.auth.peer.useAutoTLS)) -}}
+    {{- fail (printf "auth.peer.useAutoTLS cannot change while the members run, since old and new pods would refuse each other's certificates. Upgrade with replicaCount=0 first, and then with %d." $before) -}}
+  {{- end -}}
+
+  {{- if eq (dig "metadata" "labels" "helm.sh/chart" "" $set) "keel-0.6.0" -}}
+    {{- $losesQuorum := and (lt $after $before) (le $after 2) (le (mul 2 $after) $before) -}}
+    {{- if or $losesQuorum (and (gt $after $before) (ne (first $oldUrl) (first $newUrl))) -}}
+      {{- fail (print "The pods of the chart 0.6.0 cannot follow this change of the members while they are replaced. " $scaleLater) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
