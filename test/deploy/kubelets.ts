@@ -26,13 +26,31 @@ const STORAGE_CLASS = {
   volumeBindingMode: 'WaitForFirstConsumer',
 };
 
+export interface KubeletOptions {
+  /** An archive of keel:local. The default is built from the Dockerfile. */
+  readonly keelImage?: string;
+  /** Whether the DNS keeps its answers for 30 s, as that of most clusters does. */
+  readonly cachesDns?: boolean;
+}
+
+const CACHING_COREFILE =
+  '.:53 {\n errors\n health\n ready\n kubernetes cluster.local in-addr.arpa {\n  ttl 30\n }\n cache 30\n}\n';
+
 /** Starts Kubernetes on booted hosts. @param images archives that the nodes get beside Keel's image */
-export async function startKubelets(cluster: HostCluster, images: readonly string[]): Promise<void> {
-  const keel = process.env.KEEL_TEST_IMAGE ?? (await buildKeelImage(cluster.dir));
+export async function startKubelets(
+  cluster: HostCluster,
+  images: readonly string[],
+  { keelImage, cachesDns }: KubeletOptions = {},
+): Promise<void> {
+  const keel = process.env.KEEL_TEST_IMAGE ?? keelImage ?? (await buildKeelImage(cluster.dir));
   // On a busy machine, the controllers would lose their leases and restart again and again.
   await cluster.startKeel('--leader-elect-lease-duration 120s --leader-elect-renew-deadline 100s');
   const line = await cluster.joinCommand();
   await cluster.prepareNodes([keel, ...images]);
+  if (cachesDns) {
+    const patch = jsonFile(cluster, { data: { Corefile: CACHING_COREFILE } });
+    await cluster.kubectl(`-n kube-system patch configmap coredns --patch-file ${patch}`);
+  }
   await Promise.all(cluster.nodes.map((host) => joinAs(host, line)));
   await vi.waitFor(() => cluster.kubectl(`get nodes ${cluster.nodes.map(({ name }) => name).join(' ')}`), PATIENT);
   await cluster.kubectl('wait --for condition=Ready nodes --all --timeout 170s');

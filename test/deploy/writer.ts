@@ -11,11 +11,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { KeelClient } from '/usr/local/lib/keel/dist/client/index.js';
 const [ca, cert, key] = ['ca.crt', 'client.crt', 'client.key'].map((name) => '/client/' + name);
 const tls = existsSync(ca) && { tls: { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) } };
-const client = new KeelClient({ ...JSON.parse(process.argv[1]), ...tls });
-for (let n = 0; ; await sleep(100)) {
-  await client.put('written/' + n, '', { signal: AbortSignal.timeout(3000) }).then(
+const { endpoints, auth, pauseMs } = JSON.parse(process.argv[1]);
+const clients = endpoints.map((url) => new KeelClient({ endpoints: [url], auth, ...(!url.startsWith('http:') && tls) }));
+for (let n = 0; ; await sleep(pauseMs)) {
+  await clients[0].put('written/' + n, '', { signal: AbortSignal.timeout(3000) }).then(
     () => console.log('acknowledged', 'written/' + n++, Date.now()),
-    (err) => console.log('failed', 'written/' + n, Date.now(), err.message),
+    (err) => {
+      console.log('failed', 'written/' + n, Date.now(), err.message);
+      clients.push(clients.shift());
+    },
   );
 }`;
 
@@ -28,9 +32,13 @@ export class Writer {
     this.#namespace = namespace;
   }
 
-  /** The client takes its certificates from the Secret `client`, if there is one. @param password that of root */
-  async start(endpoint: string, password?: string): Promise<void> {
-    const options = { endpoints: [endpoint], auth: password && { name: 'root', password } };
+  /**
+   * The client takes its certificates from the Secret `client`, if there is one.
+   * @param endpoints URLs that are separated by commas. After a failure the writer tries the next one.
+   * @param password that of root
+   */
+  async start(endpoints: string, password?: string, pauseMs = 100): Promise<void> {
+    const options = { endpoints: endpoints.split(','), auth: password && { name: 'root', password }, pauseMs };
     const container = {
       name: 'writer',
       image: 'keel:local',
@@ -52,7 +60,7 @@ export class Writer {
   async expectProgress(): Promise<void> {
     const now = Date.now();
     const later = async () => (await this.acknowledged()).filter(({ time }) => time > now);
-    await vi.waitFor(async () => expect((await later()).length).toBeGreaterThan(5), { ...PATIENT, interval: 2000 });
+    await vi.waitFor(async () => expect((await later()).length).toBeGreaterThan(5), { ...PATIENT, interval: 5000 });
   }
 
   async acknowledged(): Promise<{ key: string; time: number }[]> {

@@ -86,15 +86,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
 
   afterAll(() => cluster?.stop(), 600_000);
 
-  async function releaseIn(namespace: string, { task, onTestFinished }: TestContext): Promise<Release> {
-    await cluster.kubectl(`create namespace ${namespace}`);
-    const release = new Release(cluster, namespace);
-    onTestFinished(async () => {
-      if (task.result?.state === 'fail') console.error(task.result.errors?.[0]?.stack, await release.report());
-      await cluster.kubectl(`delete namespace ${namespace} --wait=false`);
-    });
-    return release;
-  }
+  const releaseIn = (namespace: string, context: TestContext) => Release.create(cluster, namespace, context);
 
   /** Starts an S3 server on the control host. @returns the values of backup.s3 */
   async function startS3(release: Release): Promise<object> {

@@ -1,16 +1,18 @@
 /** A release named `app` on real kubelets, in a namespace of its own. etcd's own etcdctl checks its members from outside. */
 import { dirname, join } from 'node:path';
+import type { TestContext } from 'vitest';
 import { expect, vi } from 'vitest';
 import type { HostCluster } from '../../kube/support/hosts/host-cluster.js';
 import { findProgram, REPO_ROOT } from '../../support/binaries.js';
 import { jsonFile } from '../kubelets.js';
 import { Writer } from '../writer.js';
+import { CLIENT_TLS, PEER_TLS } from './changes.js';
 import { CHART } from './helm.js';
 
 export const PASSWORD = 'a-secret';
 const TIMEOUT_MS = 600_000;
 /** Each attempt starts kubectl, which takes processor time from the pods. */
-export const SLOWLY = { timeout: TIMEOUT_MS, interval: 4000 };
+export const SLOWLY = { timeout: TIMEOUT_MS, interval: 8000 };
 
 export const podName = (n: number): string => `app-etcd-${n}`;
 
@@ -22,12 +24,30 @@ export class Release {
   readonly #undone = new Set<string>();
   readonly #cluster: HostCluster;
   readonly #namespace: string;
-  #scheme = 'http';
 
   constructor(cluster: HostCluster, namespace: string) {
     this.#cluster = cluster;
     this.#namespace = namespace;
     this.writer = new Writer(cluster, namespace);
+  }
+
+  /** Makes the namespace for a test, and deletes it afterwards. */
+  static async create(
+    cluster: HostCluster,
+    namespace: string,
+    { task, onTestFinished }: TestContext,
+  ): Promise<Release> {
+    await cluster.kubectl(`create namespace ${namespace}`);
+    const release = new Release(cluster, namespace);
+    onTestFinished(async () => {
+      if (task.result?.state === 'fail') console.error(task.result.errors?.[0]?.stack, await release.report());
+      await cluster.kubectl(`delete namespace ${namespace} --wait=false`);
+    });
+    return release;
+  }
+
+  get #scheme(): string {
+    return this.values.auth?.client?.secureTransport ? 'https' : 'http';
   }
 
   /** Runs a script on the control host, in the release's folder. */
@@ -60,18 +80,11 @@ export class Release {
     await this.sh(`${REPO_ROOT}/deploy/certificates.sh app-etcd app-etcd.${domain} '*.app-etcd-headless.${domain}'`);
     await this.kubectl('create secret generic keel-tls --from-file tls');
     await this.kubectl('create secret generic client --from-file ca.crt --from-file client.crt --from-file client.key');
-    const tls = {
-      secureTransport: true,
-      existingSecret: 'keel-tls',
-      certFilename: 'tls.crt',
-      certKeyFilename: 'tls.key',
-    };
     this.values.auth = {
       rbac: { rootPassword: PASSWORD },
-      client: { ...tls, enableAuthentication: checksClients },
-      peer: { ...tls, enableAuthentication: true, allowedCommonName: 'keel-member' },
+      client: { ...CLIENT_TLS, enableAuthentication: checksClients },
+      peer: PEER_TLS,
     };
-    this.#scheme = 'https';
   }
 
   /** Installs or upgrades the release with some changed values, and does not wait for its pods. */
