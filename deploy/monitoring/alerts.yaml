@@ -143,6 +143,15 @@ groups:
           summary: 'The backup of {{ $labels.job }} lacks the writes of the last {{ $value | humanizeDuration }}.'
           runbook_url: docs/store/monitoring.md#keelbackupbehind
 
+      - alert: KeelRestoreMissed
+        expr: keel_restore_missed{job=~".*keel.*"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} runs in a cluster that was founded without the data of its backup.'
+          runbook_url: docs/store/monitoring.md#keelrestoremissed
+
       - alert: KeelBackupVanished
         expr: keel_backup_history_vanished{job=~".*keel.*"} > 0
         for: 1m

@@ -1,11 +1,13 @@
 /** --restore-from with real processes that are confined as in a pod, a real S3 server, encryption, and etcd's own client. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
+import { findProgram } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
+import { runProgram } from '../support/ctl.js';
 import { Etcdctl } from '../support/etcdctl.js';
 import { describeIsolated } from '../support/isolated.js';
 import { keyAt, repeat, valueAt } from '../support/memory/data.js';
@@ -58,7 +60,7 @@ async function failedStart({ members }: Cluster) {
 }
 
 describeIsolated(import.meta.url, 'a lost cluster', needs('weed', 'etcdctl'), () => {
-  test('comes back from an encrypted backup in S3, and again from the backup that it has then written', {
+  test('comes back from an encrypted backup in S3, from the backup that it has then written, and from a snapshot file', {
     timeout: 800_000,
   }, async () => {
     const s3 = await startSeaweedfs();
@@ -140,6 +142,25 @@ describeIsolated(import.meta.url, 'a lost cluster', needs('weed', 'etcdctl'), ()
     for (const { spec } of processes) spec.flags.push(`--restore-history=${histories[1]}`);
     await cluster.restart(...cluster.names);
     expect(await asRoot('get', 'last')).toBe('last\nsecond\n');
+    expect(await readKeys()).toEqual(keys);
+
+    const file = join(dir, 'snapshot.db');
+    await asRoot('put', 'last', 'third');
+    const save = [
+      `--endpoints=${cluster.endpoints[0]}`,
+      '--user=root:secret',
+      '--dial-timeout=30s',
+      'snapshot',
+      'save',
+      file,
+    ];
+    await runProgram(findProgram('etcdctl')!, { args: save });
+    await loseAll(cluster);
+    await s3.put('files/snapshot.db', readFileSync(file));
+    for (const { spec } of processes)
+      spec.flags.push(`--restore-from=s3://${BUCKET}/files/snapshot.db`, '--restore-history=');
+    await cluster.restart(...cluster.names);
+    expect(await asRoot('get', 'last')).toBe('last\nthird\n');
     expect(await readKeys()).toEqual(keys);
     expect(peakMiB).toBeLessThan(LIMIT_MIB);
   });

@@ -33,7 +33,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'state',
     'api+config+errors+ids+metrics',
   ],
-  'store/server/backup': ['backup index', 'ownership peers', 'history', 'read write', 'plan', 'layout'],
+  'store/server/backup': ['backup index missed-restore', 'ownership peers', 'history', 'read write', 'plan', 'layout'],
   kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
   'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],
   'kube/api': ['cel', '*'],

@@ -24,6 +24,7 @@ const WITH_OWN_TMP = 'exec 3<"$0" && mount --bind . /tmp && cd /tmp && exec /pro
 export interface Seaweedfs {
   /** The variables with which a program reaches `s3://backups/`. */
   readonly env: Record<string, string>;
+  put(key: string, bytes: Buffer): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -57,14 +58,17 @@ export async function startSeaweedfs(): Promise<Seaweedfs> {
   });
   return {
     env: { AWS_ENDPOINT_URL: endpoint, AWS_ACCESS_KEY_ID: ACCESS_KEY, AWS_SECRET_ACCESS_KEY: SECRET_KEY },
+    put: async (Key, Body) => {
+      const client = clientOf(endpoint);
+      await client.send(new PutObjectCommand({ Bucket: BUCKET, Key, Body })).finally(() => client.destroy());
+    },
     stop,
   };
 }
 
 /** Returns once the server has stored an object, which it does some time after it listens. */
 async function createBucket(endpoint: string): Promise<void> {
-  const credentials = { accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY };
-  const client = new S3Client({ endpoint, region: 'us-east-1', credentials });
+  const client = clientOf(endpoint);
   const patiently = { timeout: 100_000, interval: 200 };
   try {
     await vi.waitFor(() => client.send(new CreateBucketCommand({ Bucket: BUCKET })), patiently);
@@ -72,4 +76,9 @@ async function createBucket(endpoint: string): Promise<void> {
   } finally {
     client.destroy();
   }
+}
+
+function clientOf(endpoint: string): S3Client {
+  const credentials = { accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY };
+  return new S3Client({ endpoint, region: 'us-east-1', credentials });
 }

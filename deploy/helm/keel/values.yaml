@@ -96,7 +96,7 @@ backup:
 # Starts a cluster whose volumes are all empty from a backup. A volume that has data is never changed.
 restore:
   enabled: false
-  # The default is backup.url.
+  # A backup or a snapshot file, as s3://BUCKET/PATH or as file:///PATH in extraVolumeMounts. The default is backup.url.
   url: ""
   # A time with its zone, such as 2026-12-26T17:00:00Z. The default is the newest state.
   time: ""

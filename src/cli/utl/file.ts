@@ -1,10 +1,8 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { Sha256 } from '../../base/util/sha.js';
 import type { RandomRead } from '../../store/storage/bbolt/index.js';
-import { BboltError } from '../../store/storage/bbolt/index.js';
+import { BboltError, hasTrailer, TRAILER_BYTES } from '../../store/storage/bbolt/index.js';
 
-const TRAILER_BYTES = 32;
-const SECTOR_BYTES = 512;
 const CHUNK_BYTES = 256 << 10;
 /** Bytes that the hash reads by itself to keep up with a reader that has skipped some pages. */
 const GAP_BYTES_MAX = 1 << 20;
@@ -21,13 +19,13 @@ export class DatabaseFile implements RandomRead {
     this.bytes = fstatSync(this.#fd).size;
   }
 
-  /** Size without a trailer. Pages are whole sectors, so 32 further bytes are the SHA-256 of a snapshot. */
+  /** Size without a trailer. */
   get size(): number {
     return this.hasTrailer ? this.bytes - TRAILER_BYTES : this.bytes;
   }
 
   get hasTrailer(): boolean {
-    return this.bytes % SECTOR_BYTES === TRAILER_BYTES;
+    return hasTrailer(this.bytes);
   }
 
   read(offset: number, length: number, memory?: Buffer): Buffer {

@@ -31,7 +31,7 @@
 {{- $useVariables := "Give its settings as ETCD_* variables in extraEnvVars." -}}
 {{- range list
   (list "disasterRecovery.enabled" ($values.disasterRecovery).enabled "Use backup.url. Copy the old snapshots first, since Helm deletes their claim.")
-  (list "startFromSnapshot.enabled" ($values.startFromSnapshot).enabled "Turn it off if the volumes have data. Otherwise use restore.enabled.")
+  (list "startFromSnapshot.enabled" ($values.startFromSnapshot).enabled "Turn it off if the volumes have data. Otherwise use restore.enabled, with the file in restore.url.")
   (list "diagnosticMode.enabled" ($values.diagnosticMode).enabled "To stop the members, set replicaCount to 0.")
   (list "persistence.existingClaim" $values.persistence.existingClaim (printf "Name the claims data-%s-0, data-%s-1 and so on." $name $name))
   (list "extraVolumeClaimTemplates" $values.extraVolumeClaimTemplates "A member keeps all its data in the claim data.")

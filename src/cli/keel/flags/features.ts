@@ -141,7 +141,7 @@ export const OWN = group('Keel', [
     'restore-from',
     'string',
     { config: 'restoreFrom' },
-    'If all members are empty, start the cluster from the backup at this URL. Needs --members-file or --auto-rejoin. Give all members the same --restore-* flags.',
+    'If all members are empty, start the cluster from the backup or the snapshot file at this URL. Needs --members-file or --auto-rejoin. Give all members the same --restore-* flags.',
   ],
   [
     'restore-time',

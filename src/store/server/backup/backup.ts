@@ -232,6 +232,12 @@ export class Backup {
     if (!this.#parts.raft.isLeader && this.#role !== 'standby') this.#become('uploader');
   }
 
+  /** The name of the cluster's history; null until this member knows it. */
+  get history(): string | null {
+    const { claim } = this.#ownership;
+    return claim.state === 'none' ? null : claim.history.name;
+  }
+
   metrics(): BackupMetrics {
     const uncheckedFiles = this.#role === 'standby' ? 0 : (this.#ownership.writer?.maintenance.uncheckedFiles ?? 0);
     return this.#report.metrics(this.#decide(), uncheckedFiles, this.#status().history?.name ?? '');

@@ -27,6 +27,7 @@ export const restoreFolder = (dataDir: string): string => `${dataDir}/member.res
 
 /** --restore-from builds its store here. The folder is not part of the member's data, and any start may delete it. */
 export const downloadFolder = (dataDir: string): string => `${dataDir}/member/from-backup`;
+export const downloadedStore = (dataDir: string): string => `${downloadFolder(dataDir)}/keel`;
 
 /** An import makes Keel's files in these folders, each on the disk where they will stay. */
 export const newMemberFolder = (dataDir: string): string => `${dataDir}/member/importing`;
@@ -51,6 +52,7 @@ export type Note =
   | 'wal.replacing'
   | 'volume.id'
   | 'founders'
+  | 'founded'
   | 'root.hash'
   | 'restored'
   | 'stamps'

@@ -1,5 +1,6 @@
 import { MemoryBudget } from '../../../base/memory/index.js';
 import { Backup } from '../backup/backup.js';
+import { MissedRestore } from '../backup/missed-restore.js';
 import { requestTimeoutMs } from '../config.js';
 import { bestEffort, damageOf, noteDamage } from '../data-dir/damage.js';
 import { setNote } from '../data-dir/markers.js';
@@ -152,6 +153,7 @@ export function makeMember(opened: MemberParts): Member {
 
   // Backup
   const backup = config.backupUrl === '' ? null : new Backup({ ...opened, reads });
+  const missedRestore = new MissedRestore({ ...opened, backup });
 
   // Pump
   const slowApplies = new SlowApplies(env.clock, env.log, config.warningApplyMs);
@@ -217,6 +219,7 @@ export function makeMember(opened: MemberParts): Member {
     memory,
     disk,
     ...(backup === null ? [] : [backup]),
+    missedRestore,
   ];
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
@@ -242,10 +245,12 @@ export function makeMember(opened: MemberParts): Member {
     ...running,
     successors,
     backup,
+    missedRestore,
     depart: (cb) => depart({ ...base, inspector, removal }, cb),
   });
   const readTimes = new ReadTimes(env.clock, slowApplies);
   const counting = {
+    missedRestore,
     readTimes,
     placement,
     memory,

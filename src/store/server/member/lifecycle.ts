@@ -16,6 +16,7 @@ export interface LifecycleParts extends MemberParts {
   readonly removal: { applied(): void };
   readonly ticker: { start(): void; stop(): void };
   readonly publisher: { start(): void; stop(): void };
+  readonly missedRestore: { close(): void };
   readonly backup: { stop(done: () => void): void } | null;
   /** Calls back once the other members can do without this one. */
   readonly depart: (cb: () => void) => void;
@@ -50,6 +51,7 @@ export class Lifecycle {
   #leave(): void {
     const { successors, config, publisher, refuseRequests, waker, backup } = this.#parts;
     publisher.stop();
+    this.#parts.missedRestore.close();
     refuseRequests();
     const close = (): void => this.#close();
     handOver(this.#parts, successors.ranked()[0], config.electionMs, () => (backup ? backup.stop(close) : close()));

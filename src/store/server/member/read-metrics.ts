@@ -1,5 +1,6 @@
 import type { MemoryBudget } from '../../../base/memory/index.js';
 import type { Backup } from '../backup/backup.js';
+import type { MissedRestore } from '../backup/missed-restore.js';
 import type { MemberMetrics } from '../metrics.js';
 import type { Reconciler } from '../reconcile/reconciler.js';
 import type { MemberParts } from '../replication/parts.js';
@@ -28,6 +29,7 @@ export interface CounterSources {
   readonly changes: Reconfiguration;
   readonly reconciler: Reconciler;
   readonly transfer: SnapshotTransfer;
+  readonly missedRestore: MissedRestore;
   readonly backup: Backup | null;
 }
 
@@ -91,6 +93,7 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     backendCommit: backend.commits,
     degraded: counting.placement.degraded,
     peers: hub.metrics(),
+    isRestoreMissed: counting.missedRestore.isMissed,
     backup: counting.backup?.metrics() ?? null,
   };
 }

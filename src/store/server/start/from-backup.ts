@@ -13,17 +13,17 @@ import type { Archive, Catalog } from '../backup/index.js';
 import { Replica, rangeText, readCatalogs, rebuild } from '../backup/index.js';
 import type { FlagNames } from '../backup/layout/file-bytes.js';
 import type { RebuildEvents } from '../backup/read/export.js';
+import { REVISION_BUMP, RestoreSource } from '../backup/read/source.js';
 import type { MemberConfig } from '../config.js';
 import { ConfigError, restoreTargetOf } from '../config.js';
 import { bestEffort } from '../data-dir/damage.js';
 import { setNote } from '../data-dir/markers.js';
-import { downloadFolder, memberFolder, storeFolder } from '../data-dir/paths.js';
+import { downloadedStore, downloadFolder, memberFolder, storeFolder } from '../data-dir/paths.js';
 import { rowsOf } from '../state/load.js';
 import type { Bootstrap } from './bootstrap.js';
+import { buildFromSnapshot } from './from-snapshot.js';
 import { bumpRevisionTo, CLUSTER_BUCKETS, membersOf, putMembers } from './restore.js';
 
-/** Added to the backup's newest revision. It exceeds the number of revisions that a lost cluster can have made since its last upload. */
-const REVISION_BUMP = 1_000_000_000;
 /** Interval between log lines about the progress, ms. */
 const REPORT_MS = 10_000;
 const IDENTITY_FILE_BYTES_MAX = 1 << 16;
@@ -32,8 +32,6 @@ const FLAG_NAMES: FlagNames = {
   target: '--restore-time',
   exactTarget: 'an earlier or later --restore-time',
 };
-
-const downloadedStore = (dataDir: string): string => `${downloadFolder(dataDir)}/keel`;
 
 /**
  * Builds the chosen state of the backup as a store that belongs to no cluster. The data directory still counts as empty.
@@ -44,8 +42,13 @@ export function* downloadBackup(env: Env, config: MemberConfig): Task<void> {
   const log = env.log.with({ caller: 'store/server/start/from-backup.ts' });
   log.info('all members are empty; restoring the cluster from its backup', { url });
   discardDownload(env.disk, dataDir);
-  const store = env.openObjects(url, { onWait: (reason) => log.warn('the restore waits for the backup', { reason }) });
+  const source = new RestoreSource(env, url, {
+    onWait: (reason) => log.warn('the restore waits for the backup', { reason }),
+  });
   try {
+    const content = yield* source.find();
+    const { store } = content;
+    if (content.kind === 'file') return yield* buildFromSnapshot(env, config, store, content.name);
     const identities = restoreIdentityFile ? readIdentities(env.disk, restoreIdentityFile) : [];
     yield* buildState(env, log, config, { store, packer: env.packer, identities, flagNames: FLAG_NAMES });
   } catch (err) {
@@ -53,7 +56,7 @@ export function* downloadBackup(env: Env, config: MemberConfig): Task<void> {
     bestEffort(() => discardDownload(env.disk, dataDir));
     throw new ConfigError(`cannot restore the cluster from ${url}: ${(err as Error).message}`, { cause: err });
   } finally {
-    store.close();
+    source.close();
   }
 }
 
@@ -86,7 +89,9 @@ function* buildState(env: Env, log: Logger, config: MemberConfig, archive: Archi
  */
 function chooseHistory(catalogs: readonly Catalog[], name = ''): Catalog {
   if (catalogs.length === 0) {
-    throw new Error('there is no backup; give --restore-from the --backup-url of the lost cluster');
+    throw new Error(
+      'there is no backup; give --restore-from the --backup-url of the lost cluster, or the URL of a snapshot file',
+    );
   }
   const [chosen, another] = catalogs.filter(({ history }) => name === '' || history === name);
   if (chosen !== undefined && another === undefined) return chosen;
@@ -136,7 +141,9 @@ export function* installDownload(
       backend.endLocal();
     }
     putMembers(backend, membersOf(cluster));
-    backend.endLocal();
+    // A snapshot file gives no index. Its store is placed after a first election, ahead of the other founders with their empty logs.
+    if (backend.appliedIndex === 0) backend.setApplied(cluster.entries.length + 1, 2);
+    else backend.endLocal();
     backend.adopt({ memberId, clusterId });
   } finally {
     yield* wait((done) => backend.close(done));

@@ -137,12 +137,36 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   const { name, dataDir, initialCluster, initialClusterToken, advertisePeerUrls, bumpRevision } = options;
   const names = { name, dataDir, initialCluster, initialClusterToken, advertisePeerUrls };
   const boot = bootstrapNew({ ...memberDefaults(name), ...names });
+  const { revision, total } = checkSnapshot(reader, bumpRevision, options.onProgress);
+  const members = membersOf(boot);
+  return {
+    memberId: boot.memberId,
+    members,
+    revision,
+    skipped: reader.buckets().flatMap((bucket) => (bucketNumber(bucket.name) === 0 ? [bucket.name] : [])),
+    boot,
+    confState: { voters: members.map((member) => member.id), learners: [] },
+    bump: bumpRevision,
+    onWritten: (bytes) => options.onProgress?.('write', bytes, total),
+  };
+}
+
+/**
+ * Reads the whole file, and refuses one that cannot be restored.
+ * @returns the revision after the bump, and the total bytes of the rows
+ * @throws ConfigError, BboltError
+ */
+export function checkSnapshot(
+  reader: BboltReader,
+  bumpRevision: number,
+  onProgress?: RestoreOptions['onProgress'],
+): { revision: number; total: number } {
   let isUsed = false;
   let total = 0;
   let unreadable: unknown = null;
   const status = checkFile(reader, (bucket, key, value) => {
     total += key.length + value.length;
-    options.onProgress?.('check', total, reader.size);
+    onProgress?.('check', total, reader.size);
     isUsed ||= bucket === 'key' || bucket === 'members';
     try {
       if (bucket !== 'key') mustBeReadable(bucket, key, value);
@@ -158,17 +182,7 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   }
   const revision = status.revision + bumpRevision;
   if (!Number.isSafeInteger(revision)) throw new ConfigError(`the revision would be beyond 2^53: ${revision}`);
-  const members = membersOf(boot);
-  return {
-    memberId: boot.memberId,
-    members,
-    revision,
-    skipped: reader.buckets().flatMap((bucket) => (bucketNumber(bucket.name) === 0 ? [bucket.name] : [])),
-    boot,
-    confState: { voters: members.map((member) => member.id), learners: [] },
-    bump: bumpRevision,
-    onWritten: (bytes) => options.onProgress?.('write', bytes, total),
-  };
+  return { revision, total };
 }
 
 /**

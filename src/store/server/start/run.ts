@@ -211,6 +211,7 @@ class Start {
         if (facts.log === null)
           yield* this.#create({ nodeId, clusterId }, action.founders, 'starting as a member of a new cluster');
         setNote(env.disk, config.dataDir, 'root.hash', rootHash);
+        if (config.backupUrl) setNote(env.disk, config.dataDir, 'founded', String(env.clock.wall()));
         return yield* storage.append(hardState, entries);
       }
       case 'force':

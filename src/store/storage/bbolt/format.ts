@@ -94,3 +94,11 @@ function fnv1a(bytes: Buffer): bigint {
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
   return hash;
 }
+
+export const TRAILER_BYTES = 32;
+const SECTOR_BYTES = 512;
+
+/** Pages are whole sectors, so 32 further bytes are the SHA-256 of a snapshot. */
+export function hasTrailer(fileBytes: number): boolean {
+  return fileBytes % SECTOR_BYTES === TRAILER_BYTES;
+}

@@ -5,7 +5,7 @@ export { BboltExport } from './export.js';
 export type { FilePosition } from './file-pin.js';
 export { FilePin } from './file-pin.js';
 export { FileRows } from './file-rows.js';
-export { KEY_BYTES_MAX } from './format.js';
+export { hasTrailer, KEY_BYTES_MAX, TRAILER_BYTES } from './format.js';
 export type { FileBucket, RandomRead } from './reader.js';
 export { BboltReader } from './reader.js';
 export { bucketNumber, mustBeKnownVersion, mustBeReadable, revisionOf } from './schema.js';

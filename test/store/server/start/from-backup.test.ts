@@ -9,15 +9,15 @@ import { extended } from '../../../support/tiers.js';
 
 const URL = 'file:///backup';
 
-function labOf(members: 'one' | 'three', flags: Partial<MemberConfig>): DataDirLab {
-  const lab = new DataDirLab({ members, hasWalDir: false }, new Rng(1));
+function labOf(members: 'one' | 'three', flags: Partial<MemberConfig>, seed = 1): DataDirLab {
+  const lab = new DataDirLab({ members, hasWalDir: false }, new Rng(seed));
   for (const node of lab.nodes) node.configure({ autoRejoin: true, ...flags });
   return lab;
 }
 
 /** Returns empty members with --restore-from, and with the backup of a lost cluster of one. */
 function afterLoss(members: 'one' | 'three', backupEncryptTo = ''): DataDirLab {
-  const lost = labOf('one', { backupUrl: URL, backupEncryptTo });
+  const lost = labOf('one', { backupUrl: URL, backupEncryptTo }, 2);
   lost.begin();
   lost.cluster.run(5000);
   const lab = labOf(members, { restoreFrom: URL });
@@ -31,6 +31,40 @@ function founderOf(lab: DataDirLab): SimNode {
   lab.until('the cluster is founded', () => lab.cluster.members().length > 0);
   return lab.nodes.find(({ member }) => member !== null)!;
 }
+
+function reportsMissedRestore(lab: DataDirLab): boolean {
+  lab.cluster.run(5000);
+  return lab.nodes.some(({ member }) => member?.metrics().isRestoreMissed);
+}
+
+describe('a missed restore', () => {
+  const restart = (lab: DataDirLab, flags: Partial<MemberConfig>): DataDirLab => {
+    for (const node of lab.nodes) {
+      if (node.up) node.crash('process');
+      node.configure({ restoreFrom: '', backupUrl: '', ...flags });
+    }
+    lab.serveAll();
+    return lab;
+  };
+
+  test.each(['one', 'three'] as const)(
+    'is reported by a new cluster of %s, after a restart, and with a late --restore-from',
+    (size) => {
+      const lab = afterLoss(size, 'age1x');
+      const steps = [{ backupUrl: URL }, { backupUrl: URL }, { restoreFrom: URL }, {}];
+      expect(steps.map((flags) => reportsMissedRestore(restart(lab, flags)))).toEqual([true, true, true, false]);
+    },
+  );
+
+  test("is not reported for the cluster's own history, nor for a history without keys", () => {
+    const lab = restart(labOf('one', {}), { backupUrl: URL });
+    expect(reportsMissedRestore(lab)).toBe(false);
+    lab.nodes[0]!.loseVolume();
+    lab.begin();
+    expect(reportsMissedRestore(lab)).toBe(false);
+    expect(reportsMissedRestore(restart(lab, { backupUrl: URL, restoreFrom: URL }))).toBe(false);
+  });
+});
 
 describe('--restore-from', () => {
   test.each<[Partial<MemberConfig>, string]>([
@@ -73,7 +107,9 @@ describe('--restore-from', () => {
   });
 
   test('gives three members the keys of a lost cluster of one', () => {
-    afterLoss('three').mustHaveAll();
+    const lab = afterLoss('three');
+    lab.mustHaveAll();
+    expect(reportsMissedRestore(lab)).toBe(false);
   });
 
   test('follows a --members-file that grows during the restore, and ignores the password for a new cluster', () => {
@@ -104,7 +140,7 @@ describe('--restore-from', () => {
     }
     lab.nodes[0]!.loseVolume();
     lab.mustHaveAll();
-    expect(lab.cluster.objects.calls.list).toBe(0);
+    expect(reportsMissedRestore(lab)).toBe(false);
   });
 
   test('keeps a member from completing the empty cluster that a member without the flag has founded', () => {

@@ -1,0 +1,68 @@
+/** --restore-from with the URL of a file that `etcdctl snapshot save` has written. */
+import type { Env } from '../../../base/util/env.js';
+import type { ObjectStore } from '../../../base/util/object-store.js';
+import { Sha256 } from '../../../base/util/sha.js';
+import type { Task } from '../../../base/util/task.js';
+import { wait } from '../../../base/util/task.js';
+import { BboltReader, blockReader, hasTrailer, TRAILER_BYTES } from '../../storage/bbolt/index.js';
+import { REVISION_BUMP } from '../backup/read/source.js';
+import type { MemberConfig } from '../config.js';
+import { downloadedStore, downloadFolder } from '../data-dir/paths.js';
+import { buildStore } from './build-store.js';
+import { bumpRevisionTo, CLUSTER_BUCKETS, checkSnapshot } from './restore.js';
+
+const DOWNLOAD_BYTES = 4 << 20;
+const BLOCK_BYTES = 64 << 10;
+
+/** Builds the downloaded store. The file is copied to the volume first, since its pages are not read in their order. */
+export function* buildFromSnapshot(env: Env, config: MemberConfig, store: ObjectStore, name: string): Task<void> {
+  const { disk } = env;
+  if (config.restoreTime || config.restoreHistory) {
+    throw new Error('a snapshot file has only one state; remove --restore-time and --restore-history');
+  }
+  const path = `${downloadFolder(config.dataDir)}/snapshot.db`;
+  disk.mkdirp(downloadFolder(config.dataDir));
+  yield* download(env, store, name, path);
+  const database = new BboltReader(blockReader(disk, path, BLOCK_BYTES));
+  const { revision } = checkSnapshot(database, REVISION_BUMP);
+  yield* buildStore(env, downloadedStore(config.dataDir), {
+    database,
+    skipped: CLUSTER_BUCKETS,
+    stateHash: 0,
+    onRow: () => {},
+    finish: (backend) => {
+      bumpRevisionTo(backend, revision);
+      backend.endLocal();
+    },
+  });
+  disk.unlink(path);
+  env.log.info('read the snapshot file', {
+    caller: 'store/server/start/from-snapshot.ts',
+    'snapshot-revision': revision - REVISION_BUMP,
+    'new-revision': revision,
+  });
+}
+
+/** Copies the object to `path`, and checks the SHA-256 at its end. */
+function* download({ disk }: Env, store: ObjectStore, name: string, path: string): Task<void> {
+  const file = disk.openBulk(path);
+  const hash = new Sha256();
+  let trailer: Buffer | null = null;
+  try {
+    for (let offset = 0; ; offset += DOWNLOAD_BYTES) {
+      const chunk = yield* wait<Buffer>((done) => store.read(name, offset, DOWNLOAD_BYTES, done));
+      // Full chunks are whole sectors, so only the last chunk can have the trailer.
+      trailer = hasTrailer(chunk.length) ? chunk.subarray(-TRAILER_BYTES) : null;
+      hash.update(chunk.subarray(0, chunk.length - (trailer?.length ?? 0)));
+      if (chunk.length > 0) yield* wait((done) => file.append(offset, [chunk], (err) => done(err)));
+      if (chunk.length < DOWNLOAD_BYTES) break;
+    }
+  } finally {
+    file.close();
+  }
+  if (trailer === null) {
+    throw new Error('the file does not end in a checksum; give a whole, uncompressed file of "etcdctl snapshot save"');
+  }
+  if (!trailer.equals(hash.digest()))
+    throw new Error("the file's checksum differs; copy it again, or use another snapshot");
+}
