@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled, fail, npmCommand, root, say } from './ensure.mjs';
 
@@ -25,6 +25,7 @@ const USAGE = `Usage: npm run release -- [flags]
   --tag TAG         fail unless this git tag names the version in package.json`;
 
 const BUILDERS = ['docker', 'podman', 'buildah'];
+const ARCHITECTURES = ['amd64', 'arm64'];
 /** A host and a path. Builders take a first part without a dot or a port for a user of Docker Hub, and Helm takes it for a host. */
 const REGISTRY = /^(localhost|[a-z0-9-]+(\.[a-z0-9-]+)+|[a-z0-9.-]+:\d+)(\/[a-z0-9]+([._-]+[a-z0-9]+)*)*$/;
 
@@ -149,14 +150,20 @@ function buildImage() {
   const archive = join(files, `keel-image-${version}.tar`);
   // Podman and buildah would put a short name below localhost/, where Kubernetes does not look for it.
   const name = flags.registry === undefined ? `docker.io/library/${image}` : image;
-  run('building the image (--builder none leaves it out)', builder, [
-    'build',
-    '--file',
-    'deploy/Dockerfile',
-    '--tag',
-    name,
-    '.',
-  ]);
+  const own = process.arch === 'arm64' ? 'arm64' : 'amd64';
+  // With cached layers, the Dockerfile's first stage runs only once. Docker and Podman cache by default.
+  const build = ['build', '--file=deploy/Dockerfile', ...(builder === 'buildah' ? ['--layers'] : [])];
+  // buildah 1.28 would take the target's platform for its own.
+  build.push(`--build-arg=BUILDPLATFORM=linux/${own}`);
+  for (const arch of flags.registry === undefined ? [own] : ARCHITECTURES) {
+    run(`building the image for ${arch} (--builder none leaves it out)`, builder, [
+      ...build,
+      `--platform=linux/${arch}`,
+      `--tag=${name}-${arch}`,
+      '.',
+    ]);
+  }
+  run('naming the image', builder, ['tag', `${name}-${own}`, name]);
   const save =
     builder === 'buildah' ? ['push', name, `docker-archive:${archive}:${name}`] : ['save', '--output', archive, name];
   run('saving the image', builder, save);
@@ -177,11 +184,24 @@ function writeChecksums() {
 /** The image goes first, so that no published chart names an image that is missing. */
 function push(chartFile) {
   const isPlain = flags['plain-http'] === true;
-  // Docker has no such flag: the settings of its engine list the registries without TLS.
-  const builderFlags = isPlain && builder !== 'docker' ? ['--tls-verify=false'] : [];
-  if (builder !== 'none') run(`pushing ${image}`, builder, ['push', ...builderFlags, image]);
+  if (builder !== 'none') pushImage(isPlain);
   const charts = `oci://${flags.registry}/charts`;
   run(`pushing ${charts}/keel`, helm, ['push', chartFile, charts, ...(isPlain ? ['--plain-http'] : [])]);
+}
+
+/** Pushes the images of all architectures under one tag. */
+function pushImage(isPlain) {
+  const parts = ARCHITECTURES.map((arch) => `${image}-${arch}`);
+  if (builder === 'docker') {
+    // Docker joins only images that are in the registry. The settings of its engine list the registries without TLS.
+    for (const part of parts) run(`pushing ${part}`, builder, ['push', part]);
+    return run(`pushing ${image}`, builder, ['buildx', 'imagetools', 'create', '--tag', image, ...parts]);
+  }
+  const list = `localhost/${basename(work).toLowerCase()}`;
+  run('making the list of images', builder, ['manifest', 'create', list]);
+  for (const part of parts) run(`adding ${part}`, builder, ['manifest', 'add', list, `containers-storage:${part}`]);
+  const tls = isPlain ? ['--tls-verify=false'] : [];
+  run(`pushing ${image}`, builder, ['manifest', 'push', '--all', '--rm', ...tls, list, `docker://${image}`]);
 }
 
 function succeeds(program, ...args) {

@@ -42,9 +42,19 @@ export async function offlineBuildah(parent: string): Promise<{ buildah: string[
     `--runroot=${dir}/run`,
     '--storage-driver=overlay',
   ];
+  // The base image of the other architecture has no programs, so a build that runs anything in it fails.
+  const base = 'localhost/base:1';
+  const script = `
+    "$@" manifest create ${base}
+    "$@" manifest add ${base} containers-storage:$("$@" pull --quiet "docker-archive:$0")
+    other=$("$@" from scratch)
+    "$@" config --arch=${process.arch === 'arm64' ? 'amd64' : 'arm64'} $other
+    "$@" commit --rm --manifest=${base} $other localhost/other`;
+  await run('unshare', ['--net', '--mount', 'sh', '-ec', script, standInBase(dir), ...buildah]);
   const buildFlags = [
     '--isolation=chroot',
-    `--build-arg=BASE=docker-archive:${standInBase(dir)}`,
+    '--pull-never',
+    `--build-arg=BASE=${base}`,
     `--volume=${await npmSetting('cache')}:/npm-cache`,
     `--volume=${dir}/npmrc:/usr/local/etc/npmrc:ro`,
   ];

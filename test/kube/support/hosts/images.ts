@@ -55,6 +55,7 @@ export function buildImage(parent: string, { tags, programs, folders = {}, links
       os: 'linux',
       config: { Env: ['PATH=/bin:/usr/local/bin'], ...config },
       rootfs: { type: 'layers', diff_ids: [`sha256:${digest}`] },
+      history: [{ created: '1970-01-01T00:00:00Z' }],
     },
     'manifest.json': [{ Config: 'config.json', RepoTags: tags, Layers: ['layer.tar'] }],
   };
