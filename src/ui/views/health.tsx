@@ -1,6 +1,6 @@
-import { degraded } from '../state/degraded.js';
 import type { JSX } from 'preact';
 import { needsLogin } from '../api/call.js';
+import { degraded } from '../state/degraded.js';
 import type { Leadership, MemberRow } from '../state/members.js';
 import { leaderId, leadership, members, membersError } from '../state/members.js';
 import { clock } from './number-formats.js';
