@@ -44,7 +44,7 @@ export function parseClient(text: string): LimitedClient {
 
 /** Cuts the flag's value at its commas, except at those within a name. */
 export function splitLimits(text: string): string[] {
-  return text.split(/(?<==\d+) *, *|, *(?=user:|address:)/).filter((limit) => limit !== '');
+  return text.split(/(?=[ ,])(?<==\d+) *, *|, *(?=user:|address:)/).filter((limit) => limit !== '');
 }
 
 export function clientText({ kind, name }: LimitedClient): string {
