@@ -130,12 +130,13 @@ test('onClose is called as soon as the peer ends the connection', async () => {
   const [host, port] = listener.address.split(':') as [string, string];
   const socket = connect(Number(port), host);
   const own = new RealNet();
-  own.dialWith({ connect: () => socket } as unknown as TlsDialer);
+  own.dialWith({ refresh: async () => {}, connect: () => socket } as unknown as TlsDialer);
   const conn = own.dial(`tls://${listener.address}`);
   let isOver = false;
   conn.onClose = () => {
     isOver = true;
   };
+  await new Promise((resolve) => socket.on('connect', resolve));
   // Bytes written from here on reach nobody, and the writer must be told.
   await new Promise((resolve) => socket.on('end', resolve));
   expect({ isOver, isTaken: conn.write([Buffer.from('lost')]) }).toEqual({ isOver: true, isTaken: false });
