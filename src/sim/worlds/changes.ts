@@ -161,5 +161,7 @@ function replace(first: FirstWorld, second: SecondWorld): void {
     return;
   }
   if (mode !== '--members-file') first.announce((leader, done) => leader.memberRemove(first.idOf(dead), AS_ROOT, done));
+  // As in etcd, an added member's ID is a hash of its URLs and the current second, and a removed ID is never taken again.
+  if (url === urlOf(dead)) first.wait(1000);
   join(first, name, url);
 }
