@@ -29,8 +29,10 @@ describe.skipIf(!keelBuilt())('packed programs', () => {
   });
 
   test('load only classic-level, msgpackr and the registry of prom-client for keel server', () => {
-    const packages = packagesAtStart(join(cli, 'packed', 'keel-server.js'));
-    expect(packages.sort()).toEqual(['classic-level', 'msgpackr', 'prom-client/lib/registry.js']);
+    // The command and the member's code have the same name, so the bundler numbers one of their files.
+    const files = readdirSync(join(cli, 'packed')).filter((name) => /^keel-server\d*\.js$/.test(name));
+    const packages = new Set(files.flatMap((name) => packagesAtStart(join(cli, 'packed', name))));
+    expect([...packages].sort()).toEqual(['classic-level', 'msgpackr', 'prom-client/lib/registry.js']);
   });
 
   const texts = (): string[] =>
