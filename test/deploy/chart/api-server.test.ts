@@ -209,6 +209,7 @@ describe('the Helm chart on kube-apiserver', {
       'persistence.selector.matchLabels.a=b',
       'service.loadBalancerClass=',
       'service.clusterIP=None,service.type=ClusterIP',
+      'extraEnvVars[0].name=ETCD_DATA_DIR,extraEnvVars[0].value=/bitnami/etcd/other',
       'nameOverride=other',
       'namespaceOverride=kube-public',
     ]) {

@@ -3,7 +3,7 @@
 {{- $ports := .Values.containerPorts -}}
 {{- $clientUrl := include "keel.memberUrl" (list . "$(MY_POD_NAME)" "client") -}}
 ETCD_NAME: $(MY_POD_NAME)
-ETCD_DATA_DIR: /bitnami/etcd/data
+ETCD_DATA_DIR: {{ include "keel.dataDir" list }}
 ETCD_IMPORT_ETCD_DATA: "true"
 ETCD_STATEFUL_SET: "true"
 ETCD_ALLOW_PEER_TLS_CHANGE: "true"
@@ -97,6 +97,13 @@ ETCD_AUTH_TOKEN: jwt,priv-key=/etc/keel/jwt/jwt-token.pem,sign-method=RS256,ttl=
   {{- end -}}
 {{- end -}}
 {{- dict "defaults" $defaults "settings" $settings | toJson -}}
+{{- end -}}
+
+{{/* Returns the data directory that a list of variables names, or else the chart's own. */}}
+{{- define "keel.dataDir" -}}
+{{- $dir := "/bitnami/etcd/data" -}}
+{{- range . }}{{ if regexMatch "^(ETCD|KEEL)_DATA_DIR$" .name }}{{ $dir = .value | default $dir }}{{ end }}{{ end -}}
+{{- clean $dir -}}
 {{- end -}}
 
 {{/* Returns etcdctl's variables as a map. Takes the context and an endpoint. */}}

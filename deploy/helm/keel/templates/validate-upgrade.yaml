@@ -34,6 +34,12 @@ the upgrade half applied. `helm template` finds no objects, and skips these chec
   {{- if ne (empty .volumeClaimTemplates) (not $values.persistence.enabled) -}}
     {{- fail "persistence.enabled cannot change, because the members would lose their data. Install another release, and restore a snapshot there." -}}
   {{- end -}}
+  {{- if and .volumeClaimTemplates .replicas $values.replicaCount -}}
+    {{- $liveDir := include "keel.dataDir" (include "keel.liveContainer" $ | fromJson).env -}}
+    {{- if ne $liveDir (include "keel.extraEnv" $ | fromYamlArray | include "keel.dataDir") -}}
+      {{- fail (printf "extraEnvVars must keep ETCD_DATA_DIR at %s, or the members would start empty. To change it, set replicaCount=0, and move the data." $liveDir) -}}
+    {{- end -}}
+  {{- end -}}
   {{- range .volumeClaimTemplates -}}
     {{- if ne .metadata.name "data" -}}
       {{- fail (printf "The StatefulSet %s has the claim template %s, which this chart lacks. If the members can do without it, %s." $name .metadata.name $recreate) -}}
