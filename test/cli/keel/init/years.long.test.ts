@@ -16,6 +16,7 @@ import { parameters } from '../../../support/fc.js';
 import { takeAddresses } from '../../../support/fixed-addresses.js';
 import { needsSystem } from '../../../support/systems.js';
 import { needs } from '../../../support/tiers.js';
+import { until } from '../../../support/until.js';
 import { commandsIn, Machines } from './machines.js';
 
 const OPTIONS = { ...needsSystem('loopback'), ...needs('etcdctl', 'keel-0.6.0'), timeout: 1_800_000 };
@@ -194,6 +195,25 @@ describe('keel init --check', OPTIONS, () => {
     await machines.wipe(host(1));
     const { findings, earliestExpiry } = await checkByCommand();
     expect([new Set(findings.map(({ status }) => status)), earliestExpiry]).toEqual([new Set(['unknown']), null]);
+  });
+
+  test('objects to a change that is half done, and to a cluster that has lost its data', async () => {
+    members = [1];
+    await change([machine(1), '--backup-url', backupUrl()]);
+    await asRoot('mv operator/root.password ..', 'echo another >operator/root.password');
+    expect(await judge()).toMatch(/^failed authentication: Root's password/);
+    await asRoot('mv ../root.password operator');
+
+    const keyFile = path('operator/backup.key');
+    writeFileSync(keyFile, `${await generateX25519Identity()}\n${readFileSync(keyFile)}`);
+    await asRoot(...(await commandsOf([])).filter((command) => !command.includes('backup now')));
+    expect(await judge()).toMatch(/^failed backup: .*keelctl backup now/);
+    await asRoot('keelctl backup now');
+    await expectWell();
+
+    await machines.wipe(host(1));
+    await asRoot(...(await commandsOf([])));
+    await until(async () => /founded empty/.test(problemsIn(await check(path()))));
   });
 
   const { seed = Date.now() % 1_000_000 } = parameters({});

@@ -19,10 +19,26 @@ export async function checkBackup(folder: Folder, { backup }: Cluster, observed:
   const problems = observed.members.flatMap((member) => settingsOf(member, wanted));
   if (backup === undefined)
     return orOk(problems, 'Neither the folder nor the cluster has a backup. To add one, use --backup-url.');
-  const newest = await readNewest(backup.url, secretKeys(folder), observed).catch((err: Error) =>
+  // Use only the current key, since the operator may delete the former ones.
+  const newest = await readNewest(backup.url, secretKeys(folder).slice(0, 1), observed).catch((err: Error) =>
     unknown(`The backup cannot be read from here: ${err.message}`),
   );
-  return [...problems, newest];
+  return [...problems, ...troubleOf(observed), newest];
+}
+
+/** Reports what the backup's files cannot show. */
+function troubleOf({ members, isBackupLate }: Observations): Finding[] {
+  const findings: Finding[] = [];
+  if (isBackupLate)
+    findings.push(failed("Writes from before this check are not in the backup yet. The leader's log says why."));
+  if (members.flatMap((member) => samplesOf(member, 'keel_restore_missed')).some(({ value }) => value > 0)) {
+    findings.push(
+      failed(
+        'The cluster was founded empty beside a backup with data. See KeelRestoreMissed in docs/store/monitoring.md.',
+      ),
+    );
+  }
+  return findings;
 }
 
 /** The files show only the settings of the member that uploads now. Any other member may be the next to upload. */

@@ -30,7 +30,7 @@ export async function check(dir: string): Promise<CheckReport> {
     certificates: ofCertificates.every(({ status }) => status === 'ok')
       ? [...ofCertificates, ...nextRound(cluster).map(ok)]
       : ofCertificates,
-    authentication: checkAuthentication(observed.members),
+    authentication: checkAuthentication(observed),
     backup: await checkBackup(folder, cluster, observed),
   };
   const findings = Object.entries(bySubject).flatMap(([subject, all]) =>

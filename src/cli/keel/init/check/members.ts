@@ -1,10 +1,12 @@
+import { KeelError } from '../../../../client/index.js';
 import type { Cluster } from '../cluster.js';
 import { named, namesOf } from '../cluster.js';
 import type { Folder } from '../folder.js';
 import { peerUrlsIn } from '../member-config.js';
+import { PASSWORD_FILE } from '../root-password.js';
 import type { Finding } from './finding.js';
 import { failed, orOk, unknown } from './finding.js';
-import type { MemberState, Observation } from './observe.js';
+import type { MemberState, Observation, Observations } from './observe.js';
 import { listMismatchOf } from './observe.js';
 
 export function checkMembers(folder: Folder, cluster: Cluster, observed: readonly Observation[]): Finding[] {
@@ -55,9 +57,17 @@ function differencesFrom(folder: Folder, cluster: Cluster, { members }: MemberSt
   return differences;
 }
 
-export function checkAuthentication(observed: readonly Observation[]): Finding[] {
-  const states = observed.flatMap(({ state }) => (state instanceof Error ? [] : [state]));
+export function checkAuthentication({ members, loginError }: Observations): Finding[] {
+  const states = members.flatMap(({ state }) => (state instanceof Error ? [] : [state]));
   if (states.length === 0) return [unknown('No member has said whether authentication is on.')];
+  if (loginError instanceof KeelError && loginError.code === 'ERR_AUTH_FAILED') {
+    return [
+      failed(
+        `Root's password is not the one in ${PASSWORD_FILE}. Run "keelctl user passwd root", or correct that file.`,
+      ),
+    ];
+  }
+  if (loginError !== null) return [unknown(`Root's password could not be tried: ${loginError.message}`)];
   const isOn = states.every(({ hasAuthentication }) => hasAuthentication);
   return orOk(
     isOn ? [] : [failed('Authentication is off. Turn it on with "keelctl auth enable".')],

@@ -10,6 +10,7 @@ import { clientUrl } from '../cluster.js';
 import type { Folder } from '../folder.js';
 import { OPERATOR } from '../folder.js';
 import { listIn } from '../member-config.js';
+import { rootPassword } from '../root-password.js';
 
 const TIMEOUT_MS = 10_000;
 /** How long the members may take to follow a new list, and to upload the newest write. */
@@ -30,6 +31,7 @@ export interface MetricsPage {
 /** What one member has answered. A member without a quorum has no state, but still has its metrics. */
 export interface Observation {
   readonly name: string;
+  readonly url: string;
   readonly state: MemberState | Error;
   readonly metrics: MetricsPage | Error;
 }
@@ -38,18 +40,45 @@ export interface Observations {
   readonly members: readonly Observation[];
   /** The cluster's ID and revision when the check began; undefined if no member served. */
   readonly header: StatusResult['header'] | undefined;
+  /** Whether the backup still lacks a write from before the check. Changes of users and leases make no revision. */
+  readonly isBackupLate: boolean;
+  /** Why root cannot log in with the folder's password; null if it can, or if that was not tried. */
+  readonly loginError: Error | null;
 }
 
 export async function observe(folder: Folder, cluster: Cluster): Promise<Observations> {
   const askAll = () => Promise.all(cluster.members.map((member) => ask(folder, member)));
-  const deadline = performance.now() + SETTLE_MS;
+  const began = performance.now();
+  const elapsedMs = (): number => performance.now() - began;
   let members = await askAll();
   const [header] = members.flatMap(({ state }) => (state instanceof Error ? [] : [state.status.header]));
-  while (header !== undefined && !isSettled(members, header.revision) && performance.now() < deadline) {
+  const isBackupLate = (): boolean => backupLagMs(members) > elapsedMs();
+  while (header !== undefined && (isBackupLate() || !isSettled(members, header.revision)) && elapsedMs() < SETTLE_MS) {
     await sleep(1000);
     members = await askAll();
   }
-  return { members, header };
+  return { members, header, isBackupLate: isBackupLate(), loginError: await tryLogin(folder, members) };
+}
+
+/** Takes the smallest lag, since the other members hear of an upload later. */
+function backupLagMs(members: readonly Observation[]): number {
+  const lags = members.flatMap((member) => samplesOf(member, 'keel_backup_lag_seconds')).map(({ value }) => value);
+  return lags.length === 0 ? 0 : 1000 * Math.min(...lags);
+}
+
+async function tryLogin(folder: Folder, members: readonly Observation[]): Promise<Error | null> {
+  const password = rootPassword(folder);
+  const serving = members.find(({ state }) => !(state instanceof Error) && state.hasAuthentication);
+  if (!password || serving === undefined) return null;
+  const client = new KeelClient({ ...optionsFor(serving.url, folder), auth: { name: 'root', password } });
+  try {
+    await client.get('\0', { countOnly: true });
+    return null;
+  } catch (err) {
+    return err as Error;
+  } finally {
+    await client.close();
+  }
 }
 
 function isSettled(members: readonly Observation[], revision: number): boolean {
@@ -79,7 +108,7 @@ async function ask(folder: Folder, member: Member): Promise<Observation> {
     stateAt(url, folder).catch(asValue),
     metricsAt(url, folder).catch(asValue),
   ]);
-  return { name: member.name, state, metrics };
+  return { name: member.name, url, state, metrics };
 }
 
 function rootTls(folder: Folder): TlsOptions {
@@ -91,13 +120,12 @@ function rootTls(folder: Folder): TlsOptions {
   return { ca: read('ca.crt'), cert: read('root.crt'), key: read('root.key') };
 }
 
+function optionsFor(url: string, folder: Folder) {
+  return { endpoints: url, tls: rootTls(folder), dialTimeoutMs: TIMEOUT_MS, requestTimeoutMs: TIMEOUT_MS };
+}
+
 async function stateAt(url: string, folder: Folder): Promise<MemberState> {
-  const client = new KeelClient({
-    endpoints: url,
-    tls: rootTls(folder),
-    dialTimeoutMs: TIMEOUT_MS,
-    requestTimeoutMs: TIMEOUT_MS,
-  });
+  const client = new KeelClient(optionsFor(url, folder));
   try {
     // The list is linearizable, so it shows that the member has a quorum, and the revision after it is current.
     const { members } = await client.cluster.memberList();
