@@ -263,8 +263,10 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
         from: 'return await withLock(this, semaphore(name, count), work, options);',
         to: `if ((await this.get(name + '/', { prefix: true })).count >= count) return;
           const slot = await this.register(name + '/' + this.caller.core.env.rng.u32(), '', { ttl: options.ttl });
-          return await work({ signal: this.caller.closed }).finally(() => slot.close());`,
+          const guard = () => Compare.version(name, '<', 0);
+          return await work({ signal: this.caller.closed, guard }).finally(() => slot.close());`,
       },
+      { file: NAMESPACE, from: 'import { scan }', to: "import { Compare } from './ops.js'; import { scan }" },
     ],
   },
   {
