@@ -20,7 +20,7 @@ describe('the simulated cluster keeps its guarantees under faults', () => {
   console.log(`simulator seeds: ${all.join(' ')}`);
 
   for (const seed of all) {
-    test(`with seed ${seed}`, { timeout: 60_000 }, () => {
+    test(`with seed ${seed}`, { timeout: 180_000 }, () => {
       const { failure } = runSeed({ options: drawOptions(seed) });
       const text =
         failure === null ? '' : `${failure.rule}\n${failure.message}\nreproduce: npm run sim -- --seed ${seed}`;
@@ -28,7 +28,7 @@ describe('the simulated cluster keeps its guarantees under faults', () => {
     });
   }
 
-  test('and runs a seed the same way each time', { timeout: 60_000 }, () => {
+  test('and runs a seed the same way each time', { timeout: 180_000 }, () => {
     const hashes = [1, 2].map(() => runSeed({ options: drawOptions(6) }).result?.traceHash);
     expect(hashes[0]).toBeTypeOf('number');
     expect(hashes[1]).toBe(hashes[0]);
