@@ -82,6 +82,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   bcryptjs: ['base/env', 'cli'],
   '@preact/signals': ['ui'],
   'classic-level': ['base/env', 'base/leveldb'],
+  diff: ['cli', 'ui'],
   'dns-packet': ['kube'],
   msgpackr: ['store/peer', 'base/wire'],
   jose: ['kube'],
