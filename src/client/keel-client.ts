@@ -2,25 +2,25 @@ import type { OptionNames } from '../base/util/option-check.js';
 import { optionCheck } from '../base/util/option-check.js';
 import { AuthenticateRequest } from '../base/wire/index.js';
 import { shareClass } from './across-packages.js';
-import { AuthService } from './auth.js';
-import type { CallOptions } from './caller.js';
-import { Caller } from './caller.js';
-import { ClusterService } from './cluster.js';
+import type { CallOptions } from './calls/caller.js';
+import { Caller } from './calls/caller.js';
+import { publishReconnect } from './calls/diagnostics.js';
 import { ClientCore } from './core/client-core.js';
 import type { Balance } from './core/endpoints.js';
 import type { ClientEnv } from './core/env.js';
 import type { Credentials } from './core/login.js';
 import type { Dialer } from './core/transport.js';
-import { publishReconnect } from './diagnostics.js';
-import { checked } from './encode.js';
-import { checkEndpoints, endpointText } from './endpoint.js';
-import { GrpcDialer, REQUEST_BYTES_MAX } from './grpc-transport.js';
-import { MaintenanceService } from './maintenance.js';
+import { checked } from './messages/encode.js';
+import { readValues, rulesFor } from './messages/option-values.js';
+import type { Header } from './messages/results.js';
 import { Namespace } from './namespace.js';
-import { nodeEnv } from './node-env.js';
-import { readValues, rulesFor } from './option-values.js';
-import type { Header } from './results.js';
-import type { PemSource, TlsOptions } from './tls.js';
+import { AuthService } from './services/auth.js';
+import { ClusterService } from './services/cluster.js';
+import { MaintenanceService } from './services/maintenance.js';
+import { checkEndpoints, endpointText } from './transport/endpoint.js';
+import { GrpcDialer, REQUEST_BYTES_MAX } from './transport/grpc-transport.js';
+import { nodeEnv } from './transport/node-env.js';
+import type { PemSource, TlsOptions } from './transport/tls.js';
 
 /** Options of a KeelClient. */
 export interface KeelClientOptions {

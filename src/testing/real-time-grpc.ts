@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { runInThisContext } from 'node:vm';
 import * as timers from '../base/util/real-timers.js';
-import type { Grpc } from '../client/grpc-channel.js';
+import type { Grpc } from '../client/transport/grpc-channel.js';
 
 /**
  * Loads a second copy of the installed grpc-js, with real timers in the scope of its files. The usual copy calls the global

@@ -1,6 +1,6 @@
-import { REQUEST_BYTES_MAX } from '../../src/client/grpc-transport.js';
 import type { Connection, Dialer, Status } from '../../src/client/index.js';
 import { GrpcCode, GrpcDialer } from '../../src/client/index.js';
+import { REQUEST_BYTES_MAX } from '../../src/client/transport/grpc-transport.js';
 
 const BROKEN: Status = { code: GrpcCode.UNAVAILABLE, message: 'the line broke', sent: true };
 

@@ -36,7 +36,7 @@ describe('the direction of imports', () => {
     ['cli/keel.ts', '../store/rpc/kv.js', 'cli sees only '],
     ['sim/cluster.ts', '../base/env/real-env.js', 'base/env is for '],
     ['sim/cluster.ts', '../ui/api/kv.js', 'ui is for itself'],
-    ['client/watch.ts', '../store/server/api.js', 'client does not see store'],
+    ['client/namespace.ts', '../store/server/api.js', 'client does not see store'],
     ['cluster/status.ts', '../store/server/api.js', 'cluster sees only '],
     ['testing/cluster.ts', '../index.js', 'testing sees only '],
     ['ui/views/app.tsx', '../../base/util/hex.js', 'ui does not see base'],

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { createSecureContext } from 'node:tls';
 import { parseArgs } from 'node:util';
 import { parseDurationMs } from '../../base/go/duration.js';
-import { parseEndpoint } from '../../client/endpoint.js';
 import type { TlsOptions } from '../../client/index.js';
+import { parseEndpoint } from '../../client/transport/endpoint.js';
 
 export const USAGE = `Usage:
 

@@ -1,9 +1,9 @@
-import type { BasicClient } from '../basic-client.js';
-import { toKey } from '../bytes.js';
 import { GrpcCode } from '../core/status.js';
 import { isTimeout, KeelError } from '../errors.js';
-import { grant, RenewedLease } from '../renewed-lease.js';
-import { following, pause, unless } from '../waits.js';
+import { toKey } from '../messages/bytes.js';
+import { grant, RenewedLease } from '../recipe-parts/renewed-lease.js';
+import { following, pause, unless } from '../recipe-parts/waits.js';
+import type { BasicClient } from '../services/basic-client.js';
 import type { LockTarget } from './lock-target.js';
 import type { Place } from './queue-place.js';
 

@@ -1,8 +1,8 @@
-import type { Bytes } from '../bytes.js';
-import { allOf } from '../guard.js';
-import { Compare, Op } from '../ops.js';
-import type { RenewedLease } from '../renewed-lease.js';
-import type { Header } from '../results.js';
+import type { Bytes } from '../messages/bytes.js';
+import { allOf } from '../messages/guard.js';
+import { Compare, Op } from '../messages/ops.js';
+import type { Header } from '../messages/results.js';
+import type { RenewedLease } from '../recipe-parts/renewed-lease.js';
 import { isEmpty, keysOf, Place } from './queue-place.js';
 
 /**

@@ -1,7 +1,7 @@
-import type { BasicClient } from '../basic-client.js';
-import type { CallOptions } from '../caller.js';
-import type { KeyValue } from '../results.js';
-import { nextChange, persist } from '../waits.js';
+import type { CallOptions } from '../calls/caller.js';
+import type { KeyValue } from '../messages/results.js';
+import { nextChange, persist } from '../recipe-parts/waits.js';
+import type { BasicClient } from '../services/basic-client.js';
 import { FIRST } from './queue-place.js';
 
 /** Reads the oldest key of a queue, which is the leader's. */

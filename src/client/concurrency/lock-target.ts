@@ -1,10 +1,11 @@
 /** What a call of withLock, withLeadership or withSemaphore waits for. Each function throws ERR_INVALID_ARGUMENT. */
-import type { Bytes } from '../bytes.js';
-import { fromKey, quoted, toKey } from '../bytes.js';
-import { wrongType } from '../encode.js';
+
 import { KeelError } from '../errors.js';
-import { COUNT } from '../option-values.js';
-import type { RenewedLease } from '../renewed-lease.js';
+import type { Bytes } from '../messages/bytes.js';
+import { fromKey, quoted, toKey } from '../messages/bytes.js';
+import { wrongType } from '../messages/encode.js';
+import { COUNT } from '../messages/option-values.js';
+import type { RenewedLease } from '../recipe-parts/renewed-lease.js';
 import { JointPlace } from './joint-place.js';
 import { Place, queuePrefix } from './queue-place.js';
 import { SemaphorePlace } from './semaphore-place.js';

@@ -1,15 +1,15 @@
-import type { Bytes } from '../bytes.js';
-import { fromKey, toBuffer, toKey } from '../bytes.js';
 import { KeelError } from '../errors.js';
-import { allOf } from '../guard.js';
-import { KvService } from '../kv.js';
-import type { TxnSpec } from '../ops.js';
-import { Compare, Op } from '../ops.js';
-import { markAbsolute } from '../prefixed.js';
-import type { RenewedLease } from '../renewed-lease.js';
-import { sessionExpired } from '../renewed-lease.js';
-import type { Header, KeyValue, OpResult, TxnResult } from '../results.js';
-import { following, hasCode, isTransient, nextChange, persist } from '../waits.js';
+import type { Bytes } from '../messages/bytes.js';
+import { fromKey, toBuffer, toKey } from '../messages/bytes.js';
+import { allOf } from '../messages/guard.js';
+import type { TxnSpec } from '../messages/ops.js';
+import { Compare, Op } from '../messages/ops.js';
+import { markAbsolute } from '../messages/prefixed.js';
+import type { Header, KeyValue, OpResult, TxnResult } from '../messages/results.js';
+import type { RenewedLease } from '../recipe-parts/renewed-lease.js';
+import { sessionExpired } from '../recipe-parts/renewed-lease.js';
+import { following, hasCode, isTransient, nextChange, persist } from '../recipe-parts/waits.js';
+import { KvService } from '../services/kv.js';
 
 /** Reads the oldest key of a queue. */
 export const FIRST = { prefix: true, sortTarget: 'create', sortOrder: 'ascend', limit: 1 } as const;

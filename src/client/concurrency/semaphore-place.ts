@@ -1,13 +1,13 @@
-import type { Bytes } from '../bytes.js';
-import { fromKey, quoted } from '../bytes.js';
 import { GrpcCode } from '../core/status.js';
 import { KeelError } from '../errors.js';
-import { Compare, Op } from '../ops.js';
-import { markAbsolute } from '../prefixed.js';
-import type { RenewedLease } from '../renewed-lease.js';
-import { sessionExpired } from '../renewed-lease.js';
-import type { Header, KeyValue } from '../results.js';
-import { nextChange, persist } from '../waits.js';
+import type { Bytes } from '../messages/bytes.js';
+import { fromKey, quoted } from '../messages/bytes.js';
+import { Compare, Op } from '../messages/ops.js';
+import { markAbsolute } from '../messages/prefixed.js';
+import type { Header, KeyValue } from '../messages/results.js';
+import type { RenewedLease } from '../recipe-parts/renewed-lease.js';
+import { sessionExpired } from '../recipe-parts/renewed-lease.js';
+import { nextChange, persist } from '../recipe-parts/waits.js';
 import { FIRST, isEmpty, keysOf, Place } from './queue-place.js';
 
 const VALUE = /^semaphore of (\d+)$/;

@@ -1,12 +1,12 @@
 /** The key of a job holds the claim of its newest tick, as JSON. A caller claims a tick by replacing the claim that it has read. */
 import { RealDate } from '../../base/util/real-timers.js';
-import type { BasicClient } from '../basic-client.js';
-import { fromKey, quoted } from '../bytes.js';
 import { KeelError } from '../errors.js';
-import { guardFailed } from '../guard.js';
-import { Compare, Op } from '../ops.js';
-import type { KeyValue } from '../results.js';
-import { persist } from '../waits.js';
+import { fromKey, quoted } from '../messages/bytes.js';
+import { guardFailed } from '../messages/guard.js';
+import { Compare, Op } from '../messages/ops.js';
+import type { KeyValue } from '../messages/results.js';
+import { persist } from '../recipe-parts/waits.js';
+import type { BasicClient } from '../services/basic-client.js';
 import { keysOf } from './queue-place.js';
 
 /** Clocks may differ by this much before a skipped tick causes a warning. */

@@ -1,11 +1,11 @@
-import type { BasicClient } from '../basic-client.js';
-import { wrongType } from '../encode.js';
 import type { KeelError } from '../errors.js';
-import type { Compare } from '../ops.js';
-import { optionsOf } from '../option-names.js';
-import type { RenewedLease } from '../renewed-lease.js';
-import { sessionExpired } from '../renewed-lease.js';
-import { following, hasCode } from '../waits.js';
+import { wrongType } from '../messages/encode.js';
+import type { Compare } from '../messages/ops.js';
+import { optionsOf } from '../messages/option-names.js';
+import type { RenewedLease } from '../recipe-parts/renewed-lease.js';
+import { sessionExpired } from '../recipe-parts/renewed-lease.js';
+import { following, hasCode } from '../recipe-parts/waits.js';
+import type { BasicClient } from '../services/basic-client.js';
 import { acquire } from './acquire.js';
 import type { LockTarget } from './lock-target.js';
 import type { Place } from './queue-place.js';

@@ -12,7 +12,7 @@ const WITH_LOCK = 'client/concurrency/with-lock.js';
 const ACQUIRE = 'client/concurrency/acquire.js';
 const PLACE = 'client/concurrency/queue-place.js';
 const REDIALER = 'client/core/redialer.js';
-const LIVE_MAP = 'client/live-map.js';
+const LIVE_MAP = 'client/values/live-map.js';
 const NAMESPACE = 'client/namespace.js';
 
 /** Edits that put a user's natural attempt in the place of a call. */
@@ -103,7 +103,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     aim: { programs: ['lock'], faults: ['cut'] },
     edits: [
       {
-        file: 'client/renewed-lease.js',
+        file: 'client/recipe-parts/renewed-lease.js',
         from: 'sessionExpired(reason).calledAt(origin)',
         to: 'sessionExpired(reason)',
       },
@@ -169,14 +169,14 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     breaks: 'integers of more than 21 digits are rounded',
     promises: ['V3'],
     aim: { programs: ['update'], faults: ['reset'] },
-    edits: [{ file: 'client/formats.js', from: '{16,}', to: '{16,21}' }],
+    edits: [{ file: 'client/values/formats.js', from: '{16,}', to: '{16,21}' }],
   },
   {
     name: 'client-update-drops-fields',
     breaks: 'update drops the fields that its schema does not know',
     promises: ['T3'],
     aim: { programs: ['update'], faults: ['reset'] },
-    edits: [{ file: 'client/concurrency/stm.js', from: 'this.#format.keepHidden === undefined', to: 'true' }],
+    edits: [{ file: 'client/values/stm.js', from: 'this.#format.keepHidden === undefined', to: 'true' }],
   },
   {
     name: 'client-computed-value-drops-fields',
@@ -185,11 +185,11 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     aim: { programs: ['update'], faults: ['reset'] },
     edits: [
       {
-        file: 'client/unknown-fields.js',
+        file: 'client/values/unknown-fields.js',
         from: 'await search(groups);',
         to: 'return [];',
       },
-      { file: 'client/unknown-fields.js', from: 'of TRIALS', to: 'of []' },
+      { file: 'client/values/unknown-fields.js', from: 'of TRIALS', to: 'of []' },
     ],
   },
   {
@@ -218,7 +218,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     breaks: 'close() cancels the release of a lock, so that the next holder waits for the whole TTL',
     promises: ['C12'],
     aim: { programs: ['patient'], faults: ['shutdown'] },
-    edits: [{ file: 'client/shutdown.js', from: 'if (this.#tasks === 0)', to: '' }],
+    edits: [{ file: 'client/calls/shutdown.js', from: 'if (this.#tasks === 0)', to: '' }],
   },
   {
     name: 'client-close-releases-running-lock',
@@ -266,7 +266,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
           const guard = () => Compare.version(name, '<', 0);
           return await work({ signal: this.caller.closed, guard }).finally(() => slot.close());`,
       },
-      { file: NAMESPACE, from: 'import { scan }', to: "import { Compare } from './ops.js'; import { scan }" },
+      { file: NAMESPACE, from: 'import { scan }', to: "import { Compare } from './messages/ops.js'; import { scan }" },
     ],
   },
   {

@@ -1,5 +1,5 @@
 import type { Rng } from '../../../base/util/rng.js';
-import { bytePrefixEnd } from '../../../client/bytes.js';
+import { bytePrefixEnd } from '../../../client/messages/bytes.js';
 import type { SizeRange } from '../options.js';
 import type { Write } from './ledger.js';
 

@@ -1,7 +1,7 @@
 import { quote } from '../../../base/go/quote.js';
 import { parseInteger } from '../../../base/go/strconv.js';
 import * as wire from '../../../base/wire/index.js';
-import { bytePrefixEnd } from '../../../client/bytes.js';
+import { bytePrefixEnd } from '../../../client/messages/bytes.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { orFail } from '../context.js';

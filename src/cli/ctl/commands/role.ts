@@ -1,6 +1,6 @@
 import { quote, quoteLatin1 } from '../../../base/go/quote.js';
 import * as wire from '../../../base/wire/index.js';
-import { bytePrefixEnd } from '../../../client/bytes.js';
+import { bytePrefixEnd } from '../../../client/messages/bytes.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { orFail } from '../context.js';

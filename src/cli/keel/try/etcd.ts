@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers';
-import { parseEndpoint } from '../../../client/endpoint.js';
 import type { KeelClient, StatusResult, TlsOptions } from '../../../client/index.js';
+import { parseEndpoint } from '../../../client/transport/endpoint.js';
 import type { Context } from '../../ctl/context.js';
 import { requestMember } from '../../member-request.js';
 

@@ -1,6 +1,6 @@
-import { bytePrefixEnd } from '../../../../client/bytes.js';
 import type { KeelClient, TxnSpec } from '../../../../client/index.js';
 import { Op } from '../../../../client/index.js';
+import { bytePrefixEnd } from '../../../../client/messages/bytes.js';
 import type { Context } from '../../context.js';
 import { connect, errorText } from '../../context.js';
 import { badArgs, Exit, Fail } from '../../fail.js';

@@ -1,0 +1,132 @@
+import type { Input, Rpc } from '../../base/wire/index.js';
+import type { ClientCore } from '../core/client-core.js';
+import type { Repeat, Status } from '../core/status.js';
+import { GrpcCode } from '../core/status.js';
+import { KeelError } from '../errors.js';
+import { encode } from '../messages/encode.js';
+import { CALL_ALIASES, CALL_NAMES, optionsOf } from '../messages/option-names.js';
+import { readValues, rulesFor } from '../messages/option-values.js';
+import { endpointText } from '../transport/endpoint.js';
+import { observeCall } from './diagnostics.js';
+import { Shutdown } from './shutdown.js';
+import { Turns } from './turns.js';
+
+/** Settings of one call. */
+export interface CallOptions {
+  /** Timeout of the whole call with its retries; 0 is none. Default: the client's requestTimeoutMs. */
+  readonly timeoutMs?: number;
+  /** Cancels the call with ERR_CANCELED. A write that was sent may still be applied. */
+  readonly signal?: AbortSignal;
+  /** A member that knows no leader refuses at once instead of waiting for one. */
+  readonly requireLeader?: boolean;
+}
+
+const readOptions = optionsOf<CallOptions>('a call', CALL_NAMES, CALL_ALIASES);
+
+const CALL_RULES = rulesFor(CALL_NAMES);
+
+interface Decoder<T> {
+  decode(buf: Buffer): T;
+}
+
+/** Turns the core's callbacks into promises, for all services. */
+export class Caller {
+  readonly core: ClientCore;
+  readonly timeoutMs: number;
+  /** @internal prefix of the namespace, as the wire's latin1 string */
+  readonly prefix: string;
+  /** @internal turns at locks, of the client and all its namespaces */
+  readonly turns: Turns;
+  /** @internal whether errors get the stack of their call, which costs every call microseconds */
+  keepsStacks: boolean;
+  /** @internal of the client and all its namespaces */
+  readonly shutdown: Shutdown;
+  #isForCleanup = false;
+
+  constructor(core: ClientCore, timeoutMs: number, parent?: Caller, prefix = '') {
+    this.core = core;
+    this.timeoutMs = timeoutMs;
+    this.prefix = prefix;
+    this.keepsStacks = parent?.keepsStacks ?? true;
+    this.turns = parent?.turns ?? new Turns();
+    this.shutdown = parent?.shutdown ?? new Shutdown(core);
+  }
+
+  /** @internal fires when the client is closed */
+  get closed(): AbortSignal {
+    return this.shutdown.signal;
+  }
+
+  /** @internal returns the caller of a namespace */
+  within(prefix: string): Caller {
+    return new Caller(this.core, this.timeoutMs, this, this.prefix + prefix);
+  }
+
+  /** @internal makes calls that release something, or that a release depends on. A closing client waits for them, and does not cancel them. */
+  cleanUp<T>(calls: (caller: Caller) => Promise<T>): Promise<T> {
+    const caller = this.within('');
+    caller.#isForCleanup = true;
+    return this.shutdown.awaits(() => calls(caller));
+  }
+
+  /** Calls an rpc by its entry in the service tables. @throws KeelError, also for a field of the wrong type */
+  ask<Req, Res>(
+    rpc: Rpc<Req, Res>,
+    request: Input<Req>,
+    repeat: Repeat,
+    options: CallOptions = {},
+    endpoint?: string | URL,
+  ): Promise<Res> {
+    options = readOptions(options);
+    return this.call(rpc.path, encode(rpc.request, request), rpc.response, repeat, options, endpoint);
+  }
+
+  /**
+   * Sends one encoded request, with retries, and decodes the reply.
+   * @param endpoint the only endpoint to ask
+   * @throws KeelError (as a rejection)
+   */
+  call<T>(
+    path: string,
+    request: Buffer,
+    decoder: Decoder<T>,
+    repeat: Repeat,
+    options: CallOptions = {},
+    endpoint?: string | URL,
+  ): Promise<T> {
+    const origin = this.keepsStacks ? new Error() : undefined;
+    return new Promise((resolve, reject) => {
+      const { signal, timeoutMs = this.timeoutMs, requireLeader = false } = readValues(options, CALL_RULES);
+      if (signal?.aborted) return reject(KeelError.canceled(signal.reason));
+      const url = endpoint === undefined || endpoint === null ? undefined : endpointText(endpoint);
+      const observed = observeCall(path);
+      const isCleanup = this.#isForCleanup;
+      const settings = { repeat, timeoutMs, requireLeader, endpoint: url, isCleanup, onRetry: observed?.retried };
+      const fail = (error: KeelError) => {
+        observed?.ended(error);
+        reject(error);
+      };
+      const onAbort = () => call.cancel();
+      const call = this.core.unary(path, request, settings, (status, reply) => {
+        signal?.removeEventListener('abort', onAbort);
+        if (status.code !== GrpcCode.OK || reply === null) {
+          return fail(
+            KeelError.fromStatus(status, isAbort(status, signal) ? signal?.reason : undefined).calledAt(origin),
+          );
+        }
+        try {
+          resolve(decoder.decode(reply));
+          observed?.ended();
+        } catch (cause) {
+          const detail = { grpcCode: GrpcCode.INTERNAL, cause, mayHaveHappened: true };
+          fail(new KeelError('ERR_INTERNAL', `undecodable reply to ${path}`, detail));
+        }
+      });
+      signal?.addEventListener('abort', onAbort, { once: true });
+    });
+  }
+}
+
+function isAbort(status: Status, signal: AbortSignal | undefined): boolean {
+  return status.code === GrpcCode.CANCELLED && signal?.aborted === true;
+}

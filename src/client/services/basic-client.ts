@@ -1,0 +1,53 @@
+import type { Caller, CallOptions } from '../calls/caller.js';
+import type { Bytes } from '../messages/bytes.js';
+import type { GuardOptions } from '../messages/guard.js';
+import type { DeleteOptions, GetOptions, TxnSpec } from '../messages/ops.js';
+import type { DeleteResult, PutResult, RangeResult, TxnResult } from '../messages/results.js';
+import type { WriteOptions } from './kv.js';
+import { KvService } from './kv.js';
+import { LeaseService } from './lease.js';
+import type { WatchOptions } from './watch.js';
+import { readWatchOptions, Watch } from './watch.js';
+
+/** etcd's own calls for keys, watches and leases, of which locks, STM and live maps are made. */
+export class BasicClient {
+  /** The calls for keys, and `compact`. */
+  readonly kv: KvService;
+  /** Grants, renews and revokes leases. */
+  readonly lease: LeaseService;
+  /** Calls any method by its path and codec, with the client's retries. Its keys get no prefix. */
+  readonly caller: Caller;
+
+  /** @internal use KeelClient */
+  constructor(caller: Caller) {
+    this.caller = caller;
+    this.kv = new KvService(caller);
+    this.lease = new LeaseService(caller);
+  }
+
+  /** Writes a key. */
+  put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<PutResult> {
+    return this.kv.put(key, value, options);
+  }
+
+  /** Reads a key or a range. */
+  get(key: Bytes, options?: GetOptions & CallOptions): Promise<RangeResult> {
+    return this.kv.get(key, options);
+  }
+
+  /** Deletes a key or a range. */
+  delete(key: Bytes, options?: DeleteOptions & GuardOptions & CallOptions): Promise<DeleteResult> {
+    return this.kv.delete(key, options);
+  }
+
+  /** Compares, then runs one of two lists of operations, all in one revision. */
+  txn(txn: TxnSpec, options?: CallOptions & { readonly idempotent?: boolean }): Promise<TxnResult> {
+    return this.kv.txn(txn, options);
+  }
+
+  /** Watches keys from a revision on. Survives the loss of members. */
+  watch(key: Bytes, options: WatchOptions = {}): Watch {
+    options = readWatchOptions(options);
+    return new Watch(this.caller.core.watches(options.requireLeader ?? true), key, options, this.caller.prefix);
+  }
+}

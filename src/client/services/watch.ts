@@ -1,0 +1,314 @@
+import { AsyncResource } from 'node:async_hooks';
+import { EventEmitter } from 'node:events';
+import { setImmediate } from '../../base/util/real-timers.js';
+import { FilterType, WatchCreateRequest } from '../../base/wire/index.js';
+import { tell, tellStopped } from '../calls/listeners.js';
+import type { WatchMux } from '../core/watch-mux.js';
+import type { WatchBatch as CoreBatch, Watcher } from '../core/watcher.js';
+import { KeelError } from '../errors.js';
+import type { Bytes, KeyRange } from '../messages/bytes.js';
+import { resolveRange } from '../messages/bytes.js';
+import { checked } from '../messages/encode.js';
+import { optionsOf, RANGE_ALIASES, RANGE_NAMES } from '../messages/option-names.js';
+import { prefixed } from '../messages/prefixed.js';
+import type { Header, WatchEvent } from '../messages/results.js';
+import { toEvent, toHeader } from '../messages/results.js';
+
+/** Options of `watch`: which keys to watch, and from which revision. */
+export interface WatchOptions extends KeyRange {
+  /** First revision to watch; 0 (default): from now on. */
+  readonly startRevision?: number;
+  /** Include the previous value in events. */
+  readonly prevKv?: boolean;
+  /** Receive batches without events from time to time, which tell the revision that an idle watch has reached. */
+  readonly progressNotify?: boolean;
+  /** Leave out puts, or deletions. */
+  readonly filters?: readonly ('noput' | 'nodelete')[];
+  /** Let the server split large revisions into several messages, which are joined here. Default true. */
+  readonly fragment?: boolean;
+  /** Change the member if it loses its leader. Default true. */
+  readonly requireLeader?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+/** Complete revisions, in order. */
+export interface WatchBatch {
+  readonly header: Header;
+  /** Empty for a progress notification: every event up to header.revision has been delivered. */
+  readonly events: WatchEvent[];
+}
+
+/** Events that a Watch emits, with the arguments of their listeners. */
+export interface WatchEvents {
+  /** The watch was created, for the first time. @param revision of the store then */
+  created: [revision: number];
+  batch: [batch: WatchBatch];
+  /** Each event of each batch. */
+  event: [event: WatchEvent];
+  /** The member was lost; the watch resumes on another one from `nextRevision`, without a gap. */
+  interrupted: [nextRevision: number];
+  /** The watch failed; ERR_COMPACTED if events that it needs were compacted. Unheard, it becomes a process warning. */
+  error: [error: KeelError];
+  /** Emitted last, also after an error or `cancel`. */
+  end: [];
+}
+
+export const readWatchOptions = optionsOf<WatchOptions>(
+  'watch',
+  {
+    ...RANGE_NAMES,
+    startRevision: true,
+    prevKv: true,
+    progressNotify: true,
+    filters: true,
+    fragment: true,
+    requireLeader: true,
+    signal: true,
+  },
+  {
+    ...RANGE_ALIASES,
+    rev: 'startRevision',
+    revision: 'startRevision',
+    withRev: 'startRevision',
+    fromRevision: 'startRevision',
+    withPrevKv: 'prevKv',
+    withPreviousKv: 'prevKv',
+    noPut: "filters: ['noput']",
+    noDelete: "filters: ['nodelete']",
+    abortSignal: 'signal',
+  },
+);
+
+const FILTERS = { noput: FilterType.NOPUT, nodelete: FilterType.NODELETE };
+
+/** Limits of the queue. Beyond them the watch is cancelled on the server until the queue is consumed. */
+const QUEUED_EVENTS_MAX = 10_000;
+const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
+
+/**
+ * A watch that survives the loss of its member. Consume it with `for await (const batch of watch)` or with listeners
+ * on `batch` or `event`, not both. Events are queued up to a limit; a slow consumer catches up from the store.
+ */
+export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<WatchBatch> {
+  readonly #mux: WatchMux;
+  readonly #watcher: Watcher;
+  readonly #signal: AbortSignal | undefined;
+  readonly #onAbort = () => this.cancel();
+  /** Listeners run in the async context of the call that made this watch, not in that of the stream, which all share. */
+  readonly #context = new AsyncResource('KeelWatch');
+  #queue: CoreBatch[] = [];
+  #queuedEvents = 0;
+  #queuedBytes = 0;
+  /** Wakes the waiting iterator. */
+  #wake: (() => void) | null = null;
+  #iterated = false;
+  #error: KeelError | null = null;
+  #over = false;
+  #isClosed = false;
+  /** Whether a consumer has got the error, or need not. */
+  #isReported = false;
+  /** Length of the namespace's prefix. */
+  readonly #cut: number;
+
+  /** @internal use KeelClient.watch */
+  constructor(mux: WatchMux, key: Bytes, options: WatchOptions, prefix = '') {
+    super();
+    options = readWatchOptions(options);
+    this.#cut = prefix.length;
+    this.#mux = mux;
+    this.#signal = options.signal;
+    const own = resolveRange(key, options);
+    // A watch takes the empty key for the smallest one.
+    const range = prefix === '' ? own : prefixed(prefix, { ...own, key: own.key || '\0' });
+    const spec = {
+      key: range.key,
+      rangeEnd: range.rangeEnd,
+      startRevision: options.startRevision ?? 0,
+      prevKv: options.prevKv ?? false,
+      progressNotify: options.progressNotify ?? false,
+      fragment: options.fragment ?? true,
+      filters: (options.filters ?? []).map((filter) => FILTERS[filter]),
+    };
+    checked(WatchCreateRequest, spec);
+    const origin = new Error();
+    this.#watcher = mux.watch(spec, {
+      created: (revision) => this.#emit('created', revision),
+      batch: (batch) => this.#arrived(batch),
+      interrupted: (nextRevision) => this.#emit('interrupted', nextRevision),
+      ended: (end) => this.#ended(KeelError.fromWatchEnd(end).calledAt(origin)),
+    });
+    (this as EventEmitter).on('newListener', (name: string | symbol) => {
+      if (name === 'batch' || name === 'event') setImmediate(() => this.#flow());
+    });
+    if (options.signal?.aborted) setImmediate(this.#onAbort);
+    else options.signal?.addEventListener('abort', this.#onAbort, { once: true });
+  }
+
+  /** Revision to resume from after an interruption; 0 for a watch "from now on" that is not created yet. */
+  get nextRevision(): number {
+    return this.#watcher.nextRevision;
+  }
+
+  /** Resolves with the store's revision when the watch is created; rejects if it ends before. */
+  created(): Promise<number> {
+    if (this.#watcher.announced) return Promise.resolve(this.#watcher.createdRevision);
+    if (this.#over) {
+      this.#isReported = true;
+      return Promise.reject(this.#error ?? KeelError.canceled(undefined));
+    }
+    return new Promise((resolve, reject) => {
+      const onCreated = (revision: number) => {
+        this.off('end', onEnd);
+        resolve(revision);
+      };
+      const onEnd = () => {
+        this.off('created', onCreated);
+        this.#isReported = true;
+        reject(this.#error ?? KeelError.canceled(this.#signal?.reason));
+      };
+      this.once('created', onCreated);
+      this.once('end', onEnd);
+    });
+  }
+
+  /** Asks for a progress notification, for all watches of the client. The server may ignore it. */
+  requestProgress(): void {
+    this.#mux.requestProgress();
+  }
+
+  /** Ends the watch. An iterator first returns the queued batches. */
+  cancel(): void {
+    if (this.#over) return;
+    this.#mux.cancel(this.#watcher);
+    this.#end();
+  }
+
+  /** Ends the watch, and drops the batches that are still queued. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#queue = [];
+    this.cancel();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.cancel();
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<WatchBatch, void, undefined> {
+    this.#iterated = true;
+    try {
+      for (;;) {
+        const batch = this.#take();
+        if (batch !== undefined) {
+          yield batch;
+          continue;
+        }
+        if (this.#error !== null) throw this.#error;
+        if (this.#over) return;
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+      }
+    } finally {
+      this.cancel();
+    }
+  }
+
+  get #listened(): boolean {
+    return this.listenerCount('batch') > 0 || this.listenerCount('event') > 0;
+  }
+
+  #arrived(batch: CoreBatch): void {
+    if (this.#queue.length === 0 && !this.#iterated && this.#listened) {
+      this.#tell(toBatch(batch, this.#cut));
+      return;
+    }
+    this.#queue.push(batch);
+    this.#queuedEvents += batch.events.length;
+    this.#queuedBytes += sizeOf(batch);
+    if (this.#queuedEvents > QUEUED_EVENTS_MAX || this.#queuedBytes > QUEUED_BYTES_MAX) this.#mux.park(this.#watcher);
+    this.#wakeUp();
+  }
+
+  #take(): WatchBatch | undefined {
+    const batch = this.#queue.shift();
+    if (batch === undefined) return undefined;
+    this.#queuedEvents -= batch.events.length;
+    this.#queuedBytes -= sizeOf(batch);
+    if (this.#queue.length === 0 && !this.#over) this.#mux.unpark(this.#watcher);
+    return toBatch(batch, this.#cut);
+  }
+
+  /** Hands the queued batches to a new listener, and an error that came before it. */
+  #flow(): void {
+    if (this.#iterated || !this.#listened) return;
+    for (let batch = this.#take(); batch !== undefined; batch = this.#take()) this.#tell(batch);
+    this.#report();
+    this.#warn();
+  }
+
+  #tell(batch: WatchBatch): void {
+    this.#emit('batch', batch);
+    if (this.listenerCount('event') === 0) return;
+    for (const event of batch.events) if (!this.#isClosed) this.#emit('event', event);
+  }
+
+  #emit<K extends keyof WatchEvents>(name: K, ...args: WatchEvents[K]): void {
+    this.#context.runInAsyncScope(() => tell<WatchEvents, K>(this, name, ...args));
+  }
+
+  #ended(error: KeelError): void {
+    if (!this.#over) this.#flow();
+    if (this.#over) return;
+    this.#error = error;
+    this.#report();
+    this.#end();
+    this.#warn();
+  }
+
+  /** Whether the caller has got the error as an event, or gets it from its loop. */
+  get #hasToldCaller(): boolean {
+    return this.#isReported || this.#iterated;
+  }
+
+  #report(): void {
+    if (this.#error === null || this.#hasToldCaller || this.listenerCount('error') === 0) return;
+    this.#isReported = true;
+    this.#emit('error', this.#error);
+  }
+
+  #warn(): void {
+    const error = this.#error;
+    if (error === null || error.code === 'ERR_CANCELED' || this.#hasToldCaller || !this.#listened) return;
+    this.#isReported = true;
+    this.#context.runInAsyncScope(() => tellStopped<WatchEvents>(this, 'a watch', 'WARN_WATCH_FAILED', error));
+  }
+
+  #end(): void {
+    if (this.#over) return;
+    this.#over = true;
+    this.#signal?.removeEventListener('abort', this.#onAbort);
+    this.#wakeUp();
+    this.#emit('end');
+  }
+
+  #wakeUp(): void {
+    const wake = this.#wake;
+    this.#wake = null;
+    wake?.();
+  }
+}
+
+function sizeOf(batch: CoreBatch): number {
+  let bytes = 0;
+  for (const event of batch.events) {
+    bytes += (event.kv?.key.length ?? 0) + (event.kv?.value.length ?? 0) + (event.prevKv?.value.length ?? 0);
+  }
+  return bytes;
+}
+
+function toBatch(batch: CoreBatch, cut: number): WatchBatch {
+  const { clusterId, memberId, revision, raftTerm } = batch;
+  const header = toHeader({ clusterId, memberId, revision, raftTerm });
+  return { header, events: batch.events.map((event) => toEvent(event, cut)) };
+}

@@ -1,0 +1,248 @@
+import type { CallOptions } from '../calls/caller.js';
+import { KeelError } from '../errors.js';
+import type { Bytes } from '../messages/bytes.js';
+import { fromKey, quoted, toKey } from '../messages/bytes.js';
+import { wrongType } from '../messages/encode.js';
+import type { GuardOptions } from '../messages/guard.js';
+import { checkGuard, GUARD_ALIASES, guardFailed } from '../messages/guard.js';
+import type { PutOptions } from '../messages/ops.js';
+import { Compare, Op } from '../messages/ops.js';
+import { CALL_ALIASES, CALL_NAMES, callPart, optionsOf } from '../messages/option-names.js';
+import type { KeyValue } from '../messages/results.js';
+import { hasCode, isTransient, pause } from '../recipe-parts/waits.js';
+import type { BasicClient } from '../services/basic-client.js';
+import type { Format } from './formats.js';
+
+const ISOLATIONS = ['serializable-snapshot', 'serializable', 'repeatable-reads', 'read-committed'] as const;
+
+/** Isolation levels of etcd's STM, the strictest first. */
+export type Isolation = (typeof ISOLATIONS)[number];
+
+/** Options of update. `timeoutMs` holds for each call to the cluster; `signal` also ends the repetitions. */
+export interface UpdateOptions extends CallOptions, GuardOptions {}
+
+/** Options of stm. */
+export interface StmOptions extends UpdateOptions {
+  /** Default `serializable-snapshot`. */
+  readonly isolation?: Isolation;
+}
+
+/** Reads and writes of one attempt of `stm`. Writes are held back until its function returns. */
+export interface Transaction<Out, In = Out> {
+  /** Reads a value, or what this transaction has written; undefined for a missing key. */
+  get(key: Bytes): Promise<Out | undefined>;
+  /** Writes a value at the commit. As with any put, the key loses its lease, unless you set `ignoreLease` or `lease`. */
+  put(key: Bytes, value: In, options?: Pick<PutOptions, 'lease' | 'ignoreLease'>): void;
+  /** Deletes a key at the commit. */
+  delete(key: Bytes): void;
+}
+
+const readStmOptions = optionsOf<StmOptions>(
+  'stm',
+  { ...CALL_NAMES, guard: true, isolation: true },
+  { ...CALL_ALIASES, ...GUARD_ALIASES, isolationLevel: 'isolation', level: 'isolation' },
+);
+const readUpdateOptions = optionsOf<UpdateOptions>(
+  'update',
+  { ...CALL_NAMES, guard: true },
+  { ...CALL_ALIASES, ...GUARD_ALIASES },
+);
+
+/** Longest random pause after a conflict. Without pauses, n contenders need n² attempts. */
+const BACKOFF_MS_MAX = 1000;
+
+export async function stm<Out, In, R>(
+  client: BasicClient,
+  format: Format<Out, In>,
+  work: (tx: Attempt<Out, In>) => R | Promise<R>,
+  options: StmOptions = {},
+): Promise<R> {
+  options = readStmOptions(options);
+  const { isolation = 'serializable-snapshot', guard } = options;
+  const call = callPart(options);
+  checkGuard(guard);
+  if (!ISOLATIONS.includes(isolation)) throw wrongType('isolation', `one of ${ISOLATIONS.join(', ')}`, isolation);
+  for (let conflicts = 0; ; conflicts++) {
+    const attempt = new Attempt(client, format, isolation, call);
+    try {
+      const result = await work(attempt);
+      if (await attempt.commit(guard)) {
+        if (attempt.madePermanent !== null) warnOfLostLease(client, attempt.madePermanent);
+        return result;
+      }
+    } catch (err) {
+      if (!attempt.isCompacted) throw err;
+    }
+    const limitMs = Math.min(BACKOFF_MS_MAX, 2 ** conflicts);
+    if (conflicts > 0) await pause(client.caller, client.caller.core.env.rng.below(limitMs), call.signal);
+  }
+}
+
+/** The clients that have warned of a lost lease. */
+const warned = new WeakSet<object>();
+
+/** Keeping the lease instead would delete keys that programs make permanent in this way, as they can with Go's STM. */
+function warnOfLostLease({ caller }: BasicClient, key: Buffer): void {
+  if (warned.has(caller.core)) return;
+  warned.add(caller.core);
+  process.emitWarning(
+    `stm: the key ${quoted(key)} had a ttl or a lease, and will now never expire. ` +
+      'Give tx.put the option { ignoreLease: true } to keep the lease, or { lease: 0n } to remove it without this warning',
+    { code: 'WARN_LEASE_REMOVED' },
+  );
+}
+
+export async function update<Out, In>(
+  client: BasicClient,
+  format: Format<Out, In>,
+  key: Bytes,
+  change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
+  options?: UpdateOptions,
+): Promise<Out | undefined> {
+  options = readUpdateOptions(options);
+  const work = async (tx: Attempt<Out, In>) => {
+    const value = await change(await tx.get(key));
+    if (value !== undefined) tx.put(key, value, { lease: (await tx.read(key))?.lease ?? 0n });
+    return await tx.get(key);
+  };
+  return await stm(client, format, work, { ...options, isolation: 'serializable' });
+}
+
+interface Write {
+  readonly op: Op;
+  /** Null for a deletion. */
+  readonly value: Buffer | null;
+  /** The options of a put that changes the stored value. Missing where nothing of that value is to be kept. */
+  readonly options?: PutOptions;
+}
+
+/** A run of an STM function, by the rules of etcd's client/v3/concurrency/stm.go. */
+class Attempt<Out, In> implements Transaction<Out, In> {
+  /** Whether the revision of its reads was compacted under it. */
+  isCompacted = false;
+  /** A key that the function has read with a lease, and written without a word about that lease. */
+  madePermanent: Buffer | null = null;
+  readonly #client: BasicClient;
+  readonly #format: Format<Out, In>;
+  readonly #isolation: Isolation;
+  readonly #call: CallOptions;
+  readonly #reads = new Map<string, Promise<KeyValue | undefined>>();
+  readonly #writes = new Map<string, Write>();
+  /** Revision of the first read, at which the serializable levels read all keys. */
+  #snapshot: Promise<number> | null = null;
+  #isOver = false;
+
+  constructor(client: BasicClient, format: Format<Out, In>, isolation: Isolation, call: CallOptions) {
+    this.#client = client;
+    this.#format = format;
+    this.#isolation = isolation;
+    this.#call = call;
+  }
+
+  async get(key: Bytes): Promise<Out | undefined> {
+    const written = this.#writes.get(toKey(key));
+    const bytes = written === undefined ? (await this.read(key))?.value : written.value;
+    return bytes ? await this.#format.decode(key, bytes) : undefined;
+  }
+
+  put(key: Bytes, value: In, options: PutOptions = {}): void {
+    const bytes = this.#format.encode(key, value);
+    const write = { op: Op.put(key, bytes, options), value: bytes };
+    const earlier = this.#writes.get(toKey(key));
+    // After a deletion the value is a new one.
+    if (earlier !== undefined && earlier.options === undefined) return this.#write(key, write);
+    this.#write(key, { ...write, options: { ...options } });
+  }
+
+  delete(key: Bytes): void {
+    this.#write(key, { op: Op.delete(key), value: null });
+  }
+
+  /** Reads a key from the store, once. */
+  read(key: Bytes): Promise<KeyValue | undefined> {
+    const name = toKey(key);
+    const kv = this.#reads.get(name) ?? this.#fetch(fromKey(name));
+    this.#reads.set(name, kv);
+    return kv;
+  }
+
+  /** @returns false after a conflict. @throws KeelError ERR_GUARD_FAILED */
+  async commit(guard: GuardOptions['guard']): Promise<boolean> {
+    this.#isOver = true;
+    const seen = new Map<string, number>();
+    for (const [name, kv] of this.#reads) seen.set(name, (await kv)?.modRevision ?? 0);
+    const [anyRead] = seen.keys();
+    const success: Op[] = [];
+    for (const [name, write] of this.#writes) success.push(await this.#checked(name, write));
+    if (success.length === 0) {
+      if (this.#isolation !== 'repeatable-reads' || anyRead === undefined) return true;
+      // Without an operation, a member would compare with its own state, which may lag.
+      success.push(Op.get(fromKey(anyRead), { countOnly: true }));
+    }
+    if (this.#isolation === 'read-committed') seen.clear();
+    const compare = [...seen].map(([name, revision]) => Compare.modRevision(fromKey(name), '=', revision));
+    if (this.#isolation === 'serializable-snapshot' && this.#snapshot !== null) {
+      const after = (await this.#snapshot) + 1;
+      for (const name of this.#writes.keys()) {
+        if (!seen.has(name)) compare.push(Compare.modRevision(fromKey(name), '<', after));
+      }
+    }
+    // The guard has an outer transaction of its own, so that its failure does not look like a conflict.
+    const isGuarded = guard !== undefined && this.#writes.size > 0;
+    const txn = isGuarded ? { compare: [guard].flat(), success: [Op.txn({ compare, success })] } : { compare, success };
+    const send = async ({ idempotent }: { idempotent: boolean }): Promise<boolean> => {
+      const { succeeded, responses } = await this.#client.txn(txn, { ...this.#call, idempotent });
+      if (!isGuarded) return succeeded;
+      if (responses[0]?.type !== 'txn') throw guardFailed();
+      return responses[0].succeeded;
+    };
+    try {
+      return await send({ idempotent: false });
+    } catch (err) {
+      // A transaction that changes a key whose revision it compares can succeed only once. If it succeeds now, the first
+      // did not. If it fails, nobody can tell whether the first or another writer was the cause.
+      const isOnce = [...this.#writes.keys()].some((name) => (seen.get(name) ?? 0) > 0);
+      if (!isOnce || !isTransient(err) || !err.mayHaveHappened) throw err;
+      if (await send({ idempotent: true }).catch(() => false)) return true;
+      throw err;
+    }
+  }
+
+  /** Refuses a value that its readers would refuse, and keeps what the function could not see of a value that it read. */
+  async #checked(name: string, { op, value, options }: Write): Promise<Op> {
+    if (value === null) return op;
+    const key = fromKey(name);
+    await this.#format.decode(key, value);
+    if (options === undefined || !this.#reads.has(name)) return op;
+    const stored = await this.#reads.get(name);
+    // etcd refuses `ignoreLease` for a key that is new.
+    if (stored === undefined) return Op.put(key, value, { ...options, ignoreLease: false });
+    if (stored.lease !== 0n && options.lease === undefined && !options.ignoreLease) this.madePermanent = key;
+    if (this.#format.keepHidden === undefined) return op;
+    return Op.put(key, await this.#format.keepHidden(key, stored.value, value), options);
+  }
+
+  #write(key: Bytes, write: Write): void {
+    if (this.#isOver) {
+      throw new KeelError('ERR_INVALID_ARGUMENT', 'stm: a write after its function has returned; is an await missing?');
+    }
+    this.#writes.set(toKey(key), write);
+  }
+
+  async #fetch(key: Buffer): Promise<KeyValue | undefined> {
+    const isFirst = this.#snapshot === null;
+    const revision = isFirst || !this.#isolation.startsWith('serializable') ? 0 : await this.#snapshot;
+    const found = this.#client.get(key, { ...this.#call, revision: revision ?? 0 });
+    if (isFirst) {
+      this.#snapshot = found.then(({ header }) => header.revision);
+      // The snapshot's failure is reported by the first read.
+      this.#snapshot.catch(() => {});
+    }
+    try {
+      return (await found).kvs[0];
+    } catch (err) {
+      this.isCompacted ||= hasCode(err, 'ERR_COMPACTED');
+      throw err;
+    }
+  }
+}

@@ -1,0 +1,109 @@
+import type { CallOptions } from '../calls/caller.js';
+import type { Bytes } from '../messages/bytes.js';
+import type { GuardOptions } from '../messages/guard.js';
+import { GUARD_ALIASES } from '../messages/guard.js';
+import { CALL_ALIASES, CALL_NAMES, optionsOf, signalOnly } from '../messages/option-names.js';
+import type { PutResult } from '../messages/results.js';
+import type { BasicClient } from '../services/basic-client.js';
+import type { WriteOptions } from '../services/kv.js';
+import type { Format } from './formats.js';
+import { roundTrip } from './formats.js';
+import { LiveMap } from './live-map.js';
+import type { RegisterOptions } from './registration.js';
+import { Registration } from './registration.js';
+import type { ScanOptions } from './scan.js';
+import { scan } from './scan.js';
+import type { StmOptions, Transaction, UpdateOptions } from './stm.js';
+import { stm, update } from './stm.js';
+
+/** Options of Values.get. */
+export interface ValueOptions extends CallOptions {
+  /** Read as of this revision; 0 is now. */
+  readonly revision?: number;
+  /** Read one member's state, which may lag, without a quorum. */
+  readonly serializable?: boolean;
+}
+
+const readGetOptions = optionsOf<ValueOptions>(
+  'get',
+  { ...CALL_NAMES, revision: true, serializable: true },
+  { ...CALL_ALIASES, rev: 'revision', prefix: 'entries(prefix)', rangeEnd: 'entries(key, { rangeEnd })' },
+);
+const readDeleteOptions = optionsOf<GuardOptions & CallOptions>(
+  'delete',
+  { ...CALL_NAMES, guard: true },
+  {
+    ...CALL_ALIASES,
+    ...GUARD_ALIASES,
+    prefix: 'client.delete(key, { prefix: true })',
+    fromKey: 'client.delete(key, { fromKey: true })',
+    rangeEnd: 'client.delete(key, { rangeEnd })',
+  },
+);
+const readLiveOptions = signalOnly('live');
+
+/**
+ * The keys of a client or namespace, with values as text or JSON. Values are read as `Out` and written as `In`; one that
+ * does not fit fails with ERR_INVALID_VALUE.
+ */
+export class Values<Out, In = Out> {
+  readonly #client: BasicClient;
+  readonly #format: Format<Out, In>;
+
+  /** @internal use Namespace.text or Namespace.json */
+  constructor(client: BasicClient, format: Format<Out, In>) {
+    this.#client = client;
+    this.#format = format;
+  }
+
+  /** Reads a value; undefined for a missing key. */
+  async get(key: Bytes, options?: ValueOptions): Promise<Out | undefined> {
+    options = readGetOptions(options);
+    const [kv] = (await this.#client.get(key, options)).kvs;
+    return kv === undefined ? undefined : await this.#format.decode(key, kv.value);
+  }
+
+  /** Checks a value and writes it. */
+  async put(key: Bytes, value: In, options?: WriteOptions): Promise<PutResult> {
+    const [bytes] = await roundTrip(this.#format, key, value);
+    return await this.#client.put(key, bytes, options);
+  }
+
+  /** Deletes a key. @returns whether it was there */
+  async delete(key: Bytes, options?: GuardOptions & CallOptions): Promise<boolean> {
+    options = readDeleteOptions(options);
+    return (await this.#client.delete(key, options)).deleted > 0;
+  }
+
+  /** As Namespace.update, with decoded values. */
+  update(
+    key: Bytes,
+    change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
+    options?: UpdateOptions,
+  ): Promise<Out | undefined> {
+    return update(this.#client, this.#format, key, change, options);
+  }
+
+  /** As Namespace.stm, with decoded values. */
+  stm<R>(work: (tx: Transaction<Out, In>) => R | Promise<R>, options?: StmOptions): Promise<R> {
+    return stm(this.#client, this.#format, work, options);
+  }
+
+  /** Yields the keys with a prefix and their values, read in pages at one revision. */
+  async *entries(prefix: Bytes = '', options?: Omit<ScanOptions, 'keysOnly'>): AsyncGenerator<[string, Out]> {
+    for await (const { key, value } of scan(this.#client, prefix, options)) {
+      yield [`${key}`, await this.#format.decode(key, value)];
+    }
+  }
+
+  /** Reads the keys with a prefix into a map that follows them until it is closed, or until the signal. */
+  async live(prefix: Bytes = '', options: { readonly signal?: AbortSignal } = {}): Promise<LiveMap<Out>> {
+    options = readLiveOptions(options);
+    return await LiveMap.open<Out>(this.#client, this.#format, prefix, options.signal);
+  }
+
+  /** As Namespace.register, with a value that is checked and encoded. */
+  register(key: Bytes, value: In, options?: RegisterOptions): Promise<Registration<In>> {
+    return Registration.open(this.#client, this.#format, key, value, options);
+  }
+}
