@@ -37,6 +37,19 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
   'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],
   'kube/api': ['cel', '*'],
+  client: [
+    'index',
+    'sessions',
+    'keel-client',
+    'namespace',
+    'concurrency values',
+    'recipe-parts',
+    'services',
+    'calls',
+    'messages transport',
+    'errors',
+    'across-packages core',
+  ],
   base: ['h2 wire', 'env', 'dns leveldb memory pki', 'go', 'util'],
 };
 
