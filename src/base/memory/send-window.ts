@@ -66,7 +66,15 @@ export class SendWindow implements SendQueue, Holding {
     const used = this.#monitor.windows.inFlightBytes;
     const earned = Math.min(this.#earned, (capacity - used) / 8);
     const open = capacity / 4 - (used - this.pendingBytes);
-    return Math.floor(Math.max(this.#floor, open, earned)) - this.pendingBytes;
+    const room = Math.floor(Math.max(this.#floor, open, earned)) - this.pendingBytes;
+    // Only a probe closes the window. A room of one byte would stay open until then, and cause thousands of writes of one byte.
+    return room > 0 ? Math.max(room, this.#bytesUntilProbe) : room;
+  }
+
+  get #bytesUntilProbe(): number {
+    // The unprobed end of a response counts as in flight at the next probe, however much later that is. So it must stay small.
+    const unprobedMax = Math.floor(Math.min(Math.max(this.#floor, this.pendingBytes / 8), FLOOR_MAX));
+    return this.#probed + unprobedMax - this.writtenBytes;
   }
 
   get #earned(): number {
@@ -82,9 +90,8 @@ export class SendWindow implements SendQueue, Holding {
   wrote(bytes: number): boolean {
     if (this.#isClosed || this.#monitor.limits.inFlightBytesMax === Number.POSITIVE_INFINITY) return false;
     this.writtenBytes += bytes;
+    if (this.#bytesUntilProbe > 0) return false;
     const unprobed = this.writtenBytes - this.#probed;
-    // The unprobed end of a response counts as in flight at the next probe, however much later that is. So it must stay small.
-    if (unprobed < Math.floor(Math.min(Math.max(this.#floor, this.pendingBytes / 8), FLOOR_MAX))) return false;
     this.#probed = this.writtenBytes;
     this.#monitor.windows.inFlightBytes += unprobed;
     this.#monitor.track(this.#reader);

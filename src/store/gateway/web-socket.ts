@@ -15,6 +15,12 @@ const NORMAL = 1000;
 const TRY_AGAIN_LATER = 1013;
 /** Bytes before the payload of a client's ping or pong. */
 const CONTROL_HEAD_BYTES = 6;
+/**
+ * Clients limit the fragments of a message: ws accepts 16,384. So each fragment but the last has a minimum size, which grows with the
+ * message. A message of 4 GiB then has fewer than 14,000 fragments.
+ */
+const FRAGMENT_BYTES_MIN = 8 << 10;
+const FRAGMENT_SHARE_MIN = 1 / 2048;
 
 interface Options {
   /**
@@ -38,7 +44,11 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
   /** Messages that the listener has not asked for yet; null is the end of the body. */
   readonly #unread: (Buffer | null)[] = [];
   #wanted = false;
-  #isMidLine = false;
+  /** Bytes of the current message so far, including those of `#fragment`. */
+  #messageBytes = 0;
+  /** The pieces of a fragment that is still too small to send. */
+  readonly #fragment: Buffer[] = [];
+  #fragmentBytes = 0;
   #ended = false;
 
   /** @param head bytes that followed the request */
@@ -48,7 +58,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     this.#socket = incoming.socket;
     this.#options = options;
     this.#queue = options.queueFor({
-      write: (bytes) => this.#sendFragment(bytes),
+      write: (bytes) => this.#sendPiece(bytes),
       onDrain: () => this.#guarded(() => this.#listener?.onDrain()),
     });
     if (head.length > 0) this.#socket.unshift(head);
@@ -141,15 +151,24 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     this.#socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n`);
   }
 
-  /** @param bytes a line, or a part of a line, which becomes a fragment of a message */
+  /** @param bytes a line, or a part of a line */
   write(bytes: string | Buffer): boolean {
     return this.#ended || this.#queue.write(bytes);
   }
 
-  #sendFragment(buffer: Buffer): boolean {
+  #sendPiece(buffer: Buffer): boolean {
     const fin = buffer.at(-1) === NEWLINE[0];
-    this.#isMidLine = !fin;
-    this.#ws?.send(fin ? buffer.subarray(0, -1) : buffer, { binary: false, fin });
+    const piece = fin ? buffer.subarray(0, -1) : buffer;
+    this.#messageBytes = fin ? 0 : this.#messageBytes + piece.length;
+    this.#fragmentBytes += piece.length;
+    if (fin || this.#fragmentBytes >= Math.max(FRAGMENT_BYTES_MIN, FRAGMENT_SHARE_MIN * this.#messageBytes)) {
+      const earlier = this.#fragment.splice(0);
+      this.#fragmentBytes = 0;
+      this.#ws?.send(earlier.length === 0 ? piece : Buffer.concat([...earlier, piece]), { binary: false, fin });
+    } else {
+      // Copy the piece: a subarray would keep its whole chunk in memory while the client stalls.
+      this.#fragment.push(Buffer.from(piece));
+    }
     return !this.#socket.writableNeedDrain;
   }
 
@@ -161,7 +180,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     const text = last.toString().replace(/\n$/, '');
     if (text !== '') this.#queue.write(`${text}\n`);
     this.#queue.end(() => {
-      if (this.#isMidLine) ws.send('');
+      if (this.#messageBytes > 0) this.#sendPiece(NEWLINE);
       // Close only once the socket is flushed: the close has a timeout, which must not run while the response crosses a slow link.
       socket.write('', () => {
         ws.resume();
