@@ -12,7 +12,11 @@ export function proxyFor(target: URL, env: Variables, warn: (text: string) => vo
   const isSecure = target.protocol === 'https:';
   const host = withoutBrackets(target.hostname).replace(/\.$/, '');
   const port = target.port || (isSecure ? '443' : '80');
-  const exceptions = (env[spelling('no_proxy')] ?? '').toLowerCase().split(/[,\s]+/);
+  // Go prefers NO_PROXY and curl prefers no_proxy, so both lists count.
+  const exceptions = [env.no_proxy, env.NO_PROXY]
+    .join()
+    .toLowerCase()
+    .split(/[,\s]+/);
   if (exceptions.some((entry) => covers(entry, host, port))) return null;
   for (const name of [isSecure ? 'https_proxy' : 'http_proxy', 'all_proxy'].map(spelling)) {
     const proxy = env[name]?.trim();

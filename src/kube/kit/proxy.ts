@@ -45,6 +45,8 @@ export class TunnelAgent extends Agent {
     const target = `${isIPv6(host) ? `[${host}]` : host}:${options.port}`;
     const link = dial(proxy).setNoDelay(true);
     const tunnel = new Duplex({
+      // The TLS socket inherits this. On Node 20, a half-open socket would stay in the pool after the other side has closed it.
+      allowHalfOpen: false,
       read: () => void link.resume(),
       write: (chunk, _encoding, done) => void link.write(chunk, done),
     });

@@ -44,3 +44,8 @@ test.each([
   expect(proxyFor(new URL('https://s3.test'), env, (text) => named.push(text.split(' ')[0]))).toBe(proxy);
   expect(named).toEqual(ignored);
 });
+
+test.each(['lower.test', 'upper.test'])('with both no_proxy and NO_PROXY, %s is reached directly', (host) => {
+  const env = { HTTPS_PROXY: PROXY, no_proxy: 'lower.test', NO_PROXY: 'upper.test' };
+  expect(proxyFor(new URL(`https://${host}`), env, expect.unreachable)).toBeNull();
+});

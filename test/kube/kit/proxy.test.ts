@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
 import { connect } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream';
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { ApiClientOptions } from '../../../src/kube/kit/index.js';
@@ -29,20 +30,24 @@ async function listen(server: Server): Promise<number> {
 
 /** Starts a server that echoes, and a proxy that leads only to that server. @param status null for a proxy that stays silent */
 async function behindProxy(status: string | null, options: Partial<ApiClientOptions> = {}) {
-  const port = await listen(
-    createSecureServer({ cert: readFileSync(cert), key: readFileSync(key) }, (asked, answer) => asked.pipe(answer)),
+  const server = createSecureServer({ cert: readFileSync(cert), key: readFileSync(key) }, (asked, answer) =>
+    asked.pipe(answer),
   );
+  server.keepAliveTimeout = 0;
+  const port = await listen(server);
+  const links: Duplex[] = [];
   const seen = { tunnels: [] as string[], open: 0 };
   const proxy = createServer().on('connect', ({ url, headers }, socket) => {
     seen.tunnels.push(`${url} ${headers['proxy-authorization']}`);
     seen.open++;
+    links.push(socket);
     if (status !== null) socket.write(`HTTP/1.1 ${status}\r\n\r\n`);
     pipeline(socket, connect(port, '127.0.0.1'), socket, () => seen.open--);
   });
   const proxyUrl = `http://ann:p%40ss@127.0.0.1:${await listen(proxy)}`;
   const client = new HttpApiClient({ server: `https://127.0.0.1:${port}`, ca, proxyUrl, ...options });
   onTestFinished(() => client.close());
-  return { client, seen, port };
+  return { client, seen, port, server, links };
 }
 
 test('calls share at most maxSockets tunnels, which end with the client', async () => {
@@ -54,6 +59,18 @@ test('calls share at most maxSockets tunnels, which end with the client', async 
   expect(seen.tunnels).toEqual(Array(2).fill(`127.0.0.1:${port} Basic ${btoa('ann:p@ss')}`));
   client.close();
   await until(() => seen.open === 0);
+});
+
+test.each(['server', 'proxy'])('a write takes a new tunnel after the %s has closed the idle one', async (closer) => {
+  const { client, seen, server, links } = await behindProxy('200 OK');
+  await client.call('POST', '/', {});
+  if (closer === 'server') server.closeIdleConnections();
+  else links[0]!.destroy();
+  await until(() => links[0]!.writableFinished || links[0]!.closed);
+  // A call of another client takes several turns of the event loop, in which the first client reads the end of its tunnel.
+  await (await behindProxy('200 OK')).client.call('POST', '/', {});
+  expect(await client.call('POST', '/', { second: true })).toEqual({ second: true });
+  expect(seen.tunnels).toHaveLength(2);
 });
 
 test.each([
