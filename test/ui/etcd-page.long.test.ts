@@ -10,29 +10,42 @@ import { needs } from '../support/tiers.js';
 
 const WAIT = { timeout: 30_000 };
 
-test('keel ui shows the keys and members of a real etcd', needs('chromium', 'etcd'), async () => {
-  await withCluster({ kind: 'etcd' }, async (cluster) => {
-    const leader = await cluster.leader();
-    const ui = spawn(process.execPath, [KEEL_PROGRAM, 'ui', `http://${cluster.member(leader).endpoint}`]);
-    const browser = await Browser.start();
-    try {
-      let url = '';
-      for await (const line of createInterface({ input: ui.stdout })) {
-        url = /open (.*)/.exec(line)?.[1] ?? '';
-        break;
+test(
+  'keel ui shows the keys and members of a real etcd, and puts a deleted key back',
+  needs('chromium', 'etcd'),
+  async () => {
+    await withCluster({ kind: 'etcd' }, async (cluster) => {
+      const leader = await cluster.leader();
+      const ui = spawn(process.execPath, [KEEL_PROGRAM, 'ui', `http://${cluster.member(leader).endpoint}`]);
+      const browser = await Browser.start();
+      try {
+        let url = '';
+        for await (const line of createInterface({ input: ui.stdout })) {
+          url = /open (.*)/.exec(line)?.[1] ?? '';
+          break;
+        }
+        const page = await browser.open(url);
+        await page.getByText(`${leader} leads, all 3 members are well`).waitFor(WAIT);
+        const ctl = (...args: string[]) => runKeelctl({ args: ['--endpoints', cluster.endpoints.join(','), ...args] });
+        await ctl('put', '/seen', 'from far');
+        await page.getByRole('button', { name: '/seen from far' }).waitFor(WAIT);
+        await ctl('del', '/seen');
+        await ctl('compaction', '2');
+        await page.getByRole('button', { name: 'Deletions' }).click();
+        await page.getByText('The history before revision 2 was compacted.').waitFor(WAIT);
+        for (const name of ['deleted /seen', 'rev 2 from far', 'Put back this version', /^Put back$/]) {
+          await page.getByRole('button', { name }).click(WAIT);
+        }
+        await expect.poll(async () => (await ctl('get', '/seen')).out).toBe('/seen\nfrom far\n');
+        await page.getByRole('button', { name: 'Top' }).click();
+        await page.getByText('This view needs Keel').waitFor(WAIT);
+        await cluster.kill9(leader);
+        await page.getByText(new RegExp(`^m\\d leads, ${leader} not answering$`)).waitFor(WAIT);
+        expect(browser.errors).toEqual([]);
+      } finally {
+        ui.kill();
+        await browser.close();
       }
-      const page = await browser.open(url);
-      await page.getByText(`${leader} leads, all 3 members are well`).waitFor(WAIT);
-      await runKeelctl({ args: ['--endpoints', cluster.endpoints.join(','), 'put', '/seen', 'from far'] });
-      await page.getByRole('button', { name: '/seen from far' }).waitFor(WAIT);
-      await page.getByRole('button', { name: 'Top' }).click();
-      await page.getByText('This view needs Keel').waitFor(WAIT);
-      await cluster.kill9(leader);
-      await page.getByText(new RegExp(`^m\\d leads, ${leader} not answering$`)).waitFor(WAIT);
-      expect(browser.errors).toEqual([]);
-    } finally {
-      ui.kill();
-      await browser.close();
-    }
-  });
-});
+    });
+  },
+);

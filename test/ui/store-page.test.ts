@@ -31,6 +31,12 @@ describe("the store's page", needs('chromium'), () => {
     await page.close();
   });
 
+  test('sorts the members by name', async () => {
+    const page = await world.open();
+    await expect.poll(() => page.getByRole('rowheader').allTextContents()).toEqual([...world.cluster.names].sort());
+    await page.close();
+  });
+
   test('shows the age of the newest write in the backup', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'keel-page-backup-'));
     onTestFinished(() => rmSync(dir, { recursive: true, force: true }));

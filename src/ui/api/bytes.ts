@@ -33,8 +33,16 @@ export function toText(bytes: Bytes): string | null {
 /** Text for one line: control characters, and bytes that are no UTF-8, as `\x00`. */
 export function shown(bytes: Bytes): string {
   const text = toText(bytes);
-  const asHex = (char: string): string => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
-  return text === null ? bytes.replace(/[^ -~]/g, asHex) : text.replace(CONTROL, asHex);
+  return text === null ? bytes.replace(/[^ -~]/g, asHex) : escaped(text);
+}
+
+/** Writes the control characters of a text as `\x00`. */
+export function escaped(text: string): string {
+  return text.replace(CONTROL, asHex);
+}
+
+function asHex(char: string): string {
+  return `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
 }
 
 /** Beginning of a value for one line. */

@@ -44,6 +44,16 @@ export async function listKeys(from: Bytes, end: Bytes, limit: number): Promise<
   return { keys: kvs.map((kv) => fromBase64(kv.key)), more };
 }
 
+/** One key or a range of keys, as a request names them. */
+export interface KeyRange {
+  readonly key: string;
+  readonly range_end?: string;
+}
+
+export function rangeOf(prefix: Bytes): KeyRange {
+  return { key: toBase64(prefix || '\0'), range_end: toBase64(prefixEnd(prefix)) };
+}
+
 export interface Count {
   readonly keys: number;
   /** Revision of the store at that time. */
@@ -51,14 +61,14 @@ export interface Count {
 }
 
 export async function countKeys(prefix: Bytes): Promise<Count> {
-  const request = { key: toBase64(prefix || '\0'), range_end: toBase64(prefixEnd(prefix)), count_only: true };
+  const request = { ...rangeOf(prefix), count_only: true };
   const { count = 0, header } = await read<RangeAnswer>('kv/range', request);
   return { keys: Number(count), revision: Number(header.revision ?? 0) };
 }
 
 /** Keys below a prefix that were written last, newest first. The store reads all of them for it. */
 export async function newestKeys(prefix: Bytes, limit: number): Promise<readonly Entry[]> {
-  const range = { key: toBase64(prefix || '\0'), range_end: toBase64(prefixEnd(prefix)) };
+  const range = rangeOf(prefix);
   const answer = await read<RangeAnswer>('kv/range', { ...range, limit, sort_target: 'MOD', sort_order: 'DESCEND' });
   return (answer.kvs ?? []).map(entryOf);
 }

@@ -1,8 +1,8 @@
 import type { Bytes } from './bytes.js';
-import { prefixEnd, toBase64 } from './bytes.js';
+import { toBase64 } from './bytes.js';
 import { ApiError, callMember, currentMember, openStream } from './call.js';
 import type { Entry } from './kv.js';
-import { countKeys, entryOf } from './kv.js';
+import { countKeys, entryOf, rangeOf } from './kv.js';
 import type { Event, WatchAnswer } from './messages.js';
 
 export interface Change {
@@ -73,7 +73,7 @@ export class Watch {
 
   /** @returns why it ended */
   async #follow(stream: AbortController): Promise<string> {
-    const range = { key: toBase64(this.prefix || '\0'), range_end: toBase64(prefixEnd(this.prefix)) };
+    const range = rangeOf(this.prefix);
     const origin = currentMember();
     const response = await openStream(
       'watch',
@@ -120,26 +120,35 @@ export class Watch {
   }
 }
 
-function pause(): Promise<void> {
+export function pause(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, RETRY_MS));
 }
 
-async function* linesOf(response: Response): AsyncGenerator<WatchAnswer> {
+/** Reads the responses of a watch, and closes its connection when the caller stops reading. */
+export async function* linesOf(response: Response): AsyncGenerator<WatchAnswer> {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   if (reader === undefined) return;
   const parts: string[] = [];
-  for (;;) {
-    const { done, value } = await reader.read();
-    if (done) return;
-    const lines = value.split('\n');
-    for (const line of lines.slice(0, -1)) {
-      parts.push(line);
-      const text = parts.splice(0).join('');
-      if (text === '') continue;
-      const { result, error } = JSON.parse(text) as { result?: WatchAnswer; error?: { code: number; message: string } };
-      if (error !== undefined) throw new ApiError(error.code, error.message);
-      if (result !== undefined) yield result;
+  try {
+    for (;;) {
+      const { done, value } = await reader.read();
+      if (done) return;
+      const lines = value.split('\n');
+      for (const line of lines.slice(0, -1)) {
+        parts.push(line);
+        const text = parts.splice(0).join('');
+        if (text === '') continue;
+        const { result, error } = JSON.parse(text) as {
+          result?: WatchAnswer;
+          error?: { code: number; message: string };
+        };
+        if (error !== undefined) throw new ApiError(error.code, error.message);
+        if (result !== undefined) yield result;
+      }
+      parts.push(lines.at(-1) ?? '');
     }
-    parts.push(lines.at(-1) ?? '');
+  } finally {
+    // A stream that has failed is closed already.
+    reader.cancel().catch(() => {});
   }
 }

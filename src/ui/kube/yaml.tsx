@@ -1,9 +1,9 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { diff } from '../api/diff.js';
 import { useUnsaved } from '../state/unsaved.js';
+import { DiffLines } from '../views/diff-lines.js';
 import { call, KubeError } from './call.js';
-import type { DiffLine } from './diff.js';
-import { diff } from './diff.js';
 
 interface Props {
   readonly path: string;
@@ -17,7 +17,7 @@ const TYPE = 'application/yaml';
 export function Yaml({ path, yaml, canWrite }: Props): JSX.Element {
   /** Text as it was when the edit began, and now. */
   const [edit, setEdit] = useState<{ readonly before: string; readonly text: string } | null>(null);
-  const [changes, setChanges] = useState<readonly DiffLine[] | null>(null);
+  const [changes, setChanges] = useState<readonly string[] | null>(null);
   const [error, setError] = useState('');
   useUnsaved(edit !== null && edit.text !== edit.before);
   const end = (): void => {
@@ -93,17 +93,9 @@ export function Yaml({ path, yaml, canWrite }: Props): JSX.Element {
   );
 }
 
-function Changes({ lines }: { readonly lines: readonly DiffLine[] }): JSX.Element {
+function Changes({ lines }: { readonly lines: readonly string[] }): JSX.Element {
   if (lines.length === 0) return <p class="faint">Nothing would change.</p>;
-  return (
-    <pre class="diff">
-      {lines.map(({ sign, text }, i) => (
-        <span key={`${i} ${text}`} class={sign === '+' ? 'added' : sign === '-' ? 'removed' : ''}>
-          {`${sign} ${text}\n`}
-        </span>
-      ))}
-    </pre>
-  );
+  return <DiffLines lines={lines} />;
 }
 
 /** Leaves out lines that the server changes with every write. */

@@ -35,6 +35,8 @@ const older = signal<readonly ChangeRow[]>([]);
 export const state = signal<'connecting' | 'live' | 'waiting'>('connecting');
 export const error = signal('');
 export const isPaused = signal(false);
+/** Whether the list shows the deletions of the whole history instead of the last changes. */
+export const showsDeletions = signal(false);
 /** Newest change of the selected key. */
 export const changeOfKey = signal<Change | null>(null);
 

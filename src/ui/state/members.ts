@@ -70,7 +70,8 @@ async function poll(): Promise<void> {
       home = { id: header.member_id ?? '', origin };
     }
     useMembers(list.filter(({ ID }) => ID !== home.id).flatMap(({ clientURLs }) => clientURLs?.slice(0, 1) ?? []));
-    members.value = await Promise.all(list.map(rowOf));
+    const rows = await Promise.all(list.map(rowOf));
+    members.value = rows.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
     membersError.value = '';
   } catch (err) {
     if (needsLogin.value) return;

@@ -2,9 +2,11 @@ import type { JSX } from 'preact';
 import { shown } from '../api/bytes.js';
 import { BACK } from '../api/watch.js';
 import type { ChangeRow } from '../state/changes.js';
-import { error, isPaused, pause, shownChanges, state } from '../state/changes.js';
+import { error, isPaused, pause, shownChanges, showsDeletions, state } from '../state/changes.js';
 import { openKey, selection } from '../state/place.js';
-import { clock, grouped } from './number-formats.js';
+import { DeletionList } from './deletion-list.js';
+import { clock } from './number-formats.js';
+import { Revision } from './revision.js';
 import { Window } from './window.js';
 
 const ROW_HEIGHT = 26;
@@ -15,14 +17,36 @@ export function ChangeList(): JSX.Element {
   const { bytes } = selection.value;
   const isLive = state.value === 'live';
   const isDenied = !isLive && /denied/.test(error.value);
-  const digits = grouped(changes[0]?.revision ?? 0).length;
+  const newest = changes[0]?.revision ?? 0;
+  const below = bytes !== '' && (
+    <>
+      {' '}
+      below <code>{shown(bytes)}</code>
+    </>
+  );
+  if (showsDeletions.value) {
+    return (
+      <section class="changes" aria-label="Deletions">
+        <div class="bar">
+          <h2>Deletions{below}</h2>
+          <button type="button" onClick={toggleDeletions}>
+            Last changes
+          </button>
+        </div>
+        <DeletionList prefix={bytes} />
+      </section>
+    );
+  }
   return (
     <section class="changes" aria-label="Changes">
       <div class="bar">
-        <h2>{bytes === '' ? 'Last changes' : <>Last changes below {<code>{shown(bytes)}</code>}</>}</h2>
+        <h2>Last changes{below}</h2>
         <span class="state">{isPaused.value ? 'paused' : isLive ? 'live' : isDenied ? '' : error.value}</span>
         <button type="button" aria-pressed={isPaused.value} onClick={() => pause(!isPaused.value)}>
           {isPaused.value ? 'Go on' : 'Pause'}
+        </button>
+        <button type="button" onClick={toggleDeletions}>
+          Deletions
         </button>
       </div>
       {changes.length === 0 ? (
@@ -36,27 +60,29 @@ export function ChangeList(): JSX.Element {
           aria-label="Changes, newest first"
           items={changes}
           rowHeight={ROW_HEIGHT}
-          row={(row) => <Row key={`${row.revision} ${row.key}`} row={row} digits={digits} />}
+          row={(row) => <Row key={`${row.revision} ${row.key}`} row={row} newest={newest} />}
         />
       )}
     </section>
   );
 }
 
-function Row({ row, digits }: { readonly row: ChangeRow; readonly digits: number }): JSX.Element {
+function toggleDeletions(): void {
+  showsDeletions.value = !showsDeletions.value;
+}
+
+function Row({ row, newest }: { readonly row: ChangeRow; readonly newest: number }): JSX.Element {
   const { type, isNew, key, preview, revision, at } = row;
   const kind = type === 'delete' ? 'deleted' : isNew ? 'new' : 'changed';
   return (
     <button type="button" class={`row change ${kind}`} onClick={() => openKey(key)}>
-      <span class="revision" style={{ width: `${digits}ch` }}>
-        {grouped(revision)}
-      </span>
+      <Revision of={revision} newest={newest} />
       <span class="kind">{kind}</span>
       <span class="name" title={shown(key)}>
         {shown(key)}
       </span>
       <span class="value">{preview}</span>
-      {at !== 0 && <span class="time">{clock(at)}</span>}
+      {at !== 0 && <span class="time">at {clock(at)}</span>}
     </button>
   );
 }

@@ -1,78 +1,83 @@
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { preview } from '../api/bytes.js';
+import { useState } from 'preact/hooks';
+import type { Bytes } from '../api/bytes.js';
+import { preview, toBase64 } from '../api/bytes.js';
 import type { Entry } from '../api/kv.js';
-import { getKey } from '../api/kv.js';
+import { useDeletions } from '../state/deletions.js';
+import { useVersions } from '../state/versions.js';
+import { Comparison } from './comparison.js';
+import { SearchNote } from './deletion-list.js';
 import { grouped } from './number-formats.js';
+import { Revision } from './revision.js';
 
 interface Props {
-  readonly newest: Entry;
+  readonly name: Bytes;
+  /** Null if the key does not exist now. */
+  readonly newest: Entry | null;
   /** Revision whose value is on the screen. */
-  readonly shown: Entry;
+  readonly shown: Entry | null;
   readonly onPick: (entry: Entry) => void;
 }
 
 /** Revisions loaded at a time. */
 const STEP = 10;
 
-/** Earlier values of a key, back to its creation or to the last compaction. */
-export function History({ newest, shown, onPick }: Props): JSX.Element {
-  const [entries, setEntries] = useState<readonly Entry[]>([newest]);
-  const [end, setEnd] = useState('');
-  const goBack = async (from: readonly Entry[], isWanted: () => boolean): Promise<void> => {
-    setEnd('Loading');
-    for (let found = from, i = 0; i < STEP; i++) {
-      const last = found.at(-1) as Entry;
-      const before = last.version === 1 ? null : await getKey(last.key, last.modRevision - 1).catch(errorText);
-      if (!isWanted()) return;
-      if (before === null || typeof before === 'string') return setEnd(before ?? 'The key was created here.');
-      found = [...found, before];
-      setEntries(found);
-    }
-    setEnd('');
-  };
-  useEffect(() => {
-    let wanted = true;
-    // A change of the key adds to what is known.
-    const known = entries[0]?.modRevision === newest.modRevision ? entries : [newest];
-    setEntries(known);
-    void goBack(known, () => wanted);
-    return () => {
-      wanted = false;
-    };
-  }, [newest.modRevision]);
-  const digits = grouped(newest.modRevision).length;
+/** Earlier values and deletions of a key, back to the last compaction. */
+export function History({ name, newest, shown, onPick }: Props): JSX.Element {
+  const [rows, setRows] = useState(STEP);
+  const [isAsked, setAsked] = useState(false);
+  // A search makes the store read its whole history, so for a key that exists it waits until the user asks.
+  const isSearching = isAsked || newest === null;
+  const search = useDeletions({ key: toBase64(name) }, isSearching);
+  // The last row is compared with one further version.
+  const { versions, end } = useVersions(name, newest, search.found.value, rows + 1);
+  const oldest = grouped(versions.at(-1)?.revision ?? 0);
   return (
     <div class="history">
+      {shown && <Comparison key={shown.modRevision} shown={shown} versions={versions} />}
       <h3>History</h3>
       <ol>
-        {entries.map((entry) => (
-          <li key={entry.modRevision}>
+        {versions.slice(0, rows).map(({ revision, entry }) => (
+          <li key={revision}>
             <button
               type="button"
               class="row"
-              aria-current={entry.modRevision === shown.modRevision ? 'true' : undefined}
-              onClick={() => onPick(entry.modRevision === newest.modRevision ? newest : entry)}
+              disabled={entry === null}
+              aria-current={revision === shown?.modRevision ? 'true' : undefined}
+              onClick={() => entry && onPick(entry)}
             >
-              <span class="revision" style={{ width: `${digits}ch` }}>
-                {grouped(entry.modRevision)}
-              </span>
-              <span class="value">{entry.value === '' ? '(empty)' : preview(entry.value, 160)}</span>
+              <Revision of={revision} newest={versions[0]?.revision ?? 0} />
+              {entry === null ? (
+                <span class="removed">deleted</span>
+              ) : (
+                <span class="value">{preview(entry.value, 160) || '(empty)'}</span>
+              )}
             </button>
           </li>
         ))}
       </ol>
-      {end === '' ? (
-        <button type="button" onClick={() => void goBack(entries, () => true)}>
+      {end === 'loading' && <p class="note">Loading</p>}
+      {end === 'limit' && (
+        <button type="button" onClick={() => setRows(rows + STEP)}>
           Older values
         </button>
-      ) : (
-        <p class="note">{end}</p>
+      )}
+      {end === 'start' && isSearching && (
+        <SearchNote search={search}>No earlier version has been found so far.</SearchNote>
+      )}
+      {end === 'start' && !isSearching && (
+        <p class="note">
+          The key was created here.{' '}
+          <button type="button" onClick={() => setAsked(true)}>
+            Look further back
+          </button>
+        </p>
+      )}
+      {end instanceof Error && (
+        <p class="note">
+          {/compacted/.test(end.message) ? `The values before revision ${oldest} were compacted.` : end.message}
+        </p>
       )}
     </div>
   );
-}
-
-function errorText({ message }: Error): string {
-  return /compacted/.test(message) ? 'Older values were compacted.' : message;
 }

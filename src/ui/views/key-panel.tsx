@@ -11,6 +11,7 @@ import { Editor } from './editor.js';
 import { History } from './history.js';
 import { LeaseTime } from './lease-time.js';
 import { grouped, size } from './number-formats.js';
+import { PutBackQuestion } from './put-back-question.js';
 import { Value } from './value.js';
 
 /** A key: its value, its revisions, and what can be done with it. */
@@ -22,12 +23,15 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
   const [inEditor, setInEditor] = useState<Entry | null>(null);
   const isEditing = inEditor !== null;
   const [isDeleting, setDeleting] = useState(false);
+  const [isPuttingBack, setPuttingBack] = useState(false);
   const [error, setError] = useState('');
 
   const load = (): void => {
+    const lastChange = changeOfKey.peek();
     getKey(name)
       .then((entry) => {
-        setNewest(entry);
+        // A change that the watch has brought meanwhile may be newer than this response.
+        if (changeOfKey.peek() === lastChange) setNewest(entry);
         setError('');
       })
       .catch((err: Error) => setError(err.message));
@@ -45,6 +49,11 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
         <h2>
           <code>{shown(name)}</code>
         </h2>
+        {older && !isEditing && (
+          <button type="button" onClick={() => setPuttingBack(true)}>
+            Put back this version
+          </button>
+        )}
         {newest && !isEditing && (
           <>
             <button type="button" onClick={() => setInEditor(older ?? newest)}>
@@ -92,10 +101,26 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
           ) : (
             <Value key={entry.modRevision} value={entry.value} />
           )}
-          {!isEditing && newest && (
-            <History newest={newest} shown={entry} onPick={(one) => setOlder(one === newest ? null : one)} />
-          )}
         </>
+      )}
+      {!isEditing && newest !== undefined && (
+        <History
+          name={name}
+          newest={newest}
+          shown={older ?? newest}
+          onPick={(one) => setOlder(one.modRevision === newest?.modRevision ? null : one)}
+        />
+      )}
+      {isPuttingBack && older && (
+        <PutBackQuestion
+          older={older}
+          newest={newest ?? null}
+          onEnd={(isWritten) => {
+            setPuttingBack(false);
+            if (isWritten) setOlder(null);
+            load();
+          }}
+        />
       )}
       {isDeleting && newest && (
         <DeleteQuestion
@@ -120,7 +145,7 @@ function Facts({ entry }: { entry: Entry }): JSX.Element {
       </div>
       <div>
         <dt>Created</dt>
-        <dd>{grouped(entry.createRevision)}</dd>
+        <dd>at revision {grouped(entry.createRevision)}</dd>
       </div>
       <div>
         <dt>Version</dt>

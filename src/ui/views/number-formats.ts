@@ -19,10 +19,11 @@ export function clock(ms: number | Date): string {
   return new Date(ms).toLocaleTimeString('en-GB');
 }
 
-/** `1:05:09`, or seconds alone. */
+/** Gives the two largest units, as in `1 h 5 min`. */
 export function duration(seconds: number): string {
-  if (seconds < 60) return `${seconds} s`;
-  const parts = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60, seconds % 60];
-  const text = parts.map((part) => String(part).padStart(2, '0')).join(':');
-  return text.replace(/^00?:?0?/, '');
+  const minutes = Math.floor(seconds / 60);
+  const hours = Math.floor(minutes / 60);
+  if (hours >= 24) return `${grouped(Math.floor(hours / 24))} d ${hours % 24} h`;
+  if (hours > 0) return `${hours} h ${minutes % 60} min`;
+  return minutes > 0 ? `${minutes} min ${seconds % 60} s` : `${seconds} s`;
 }

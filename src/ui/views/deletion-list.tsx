@@ -1,0 +1,66 @@
+import type { JSX } from 'preact';
+import type { Bytes } from '../api/bytes.js';
+import { shown } from '../api/bytes.js';
+import { rangeOf } from '../api/kv.js';
+import type { DeletionSearch } from '../state/deletions.js';
+import { DELETIONS_MAX, useDeletions } from '../state/deletions.js';
+import { openKey } from '../state/place.js';
+import { grouped } from './number-formats.js';
+import { Revision } from './revision.js';
+import { Window } from './window.js';
+
+const ROW_HEIGHT = 26;
+
+/** Lists the deletions below a prefix, as far back as the store's history goes. */
+export function DeletionList({ prefix }: { readonly prefix: Bytes }): JSX.Element {
+  const search = useDeletions(rangeOf(prefix));
+  const deletions = search.found.value.toReversed();
+  return (
+    <>
+      <SearchNote search={search}>
+        {deletions.length === 0 ? 'No deletion has been found so far.' : 'Open a key to see its versions.'}
+      </SearchNote>
+      {deletions.length === DELETIONS_MAX && (
+        <p class="note">
+          These are the last {grouped(DELETIONS_MAX)} deletions. Search for a longer prefix to see others.
+        </p>
+      )}
+      <Window
+        role="group"
+        aria-label="Deletions, newest first"
+        items={deletions}
+        rowHeight={ROW_HEIGHT}
+        row={({ key, revision }) => (
+          <button key={`${revision} ${key}`} type="button" class="row change deleted" onClick={() => openKey(key)}>
+            <Revision of={revision} newest={deletions[0]?.revision ?? 0} />
+            <span class="kind">deleted</span>
+            <span title={shown(key)}>{shown(key)}</span>
+          </button>
+        )}
+      />
+    </>
+  );
+}
+
+/** Shows a sentence about the result of a search and how far back the search goes, or else why it has failed. */
+export function SearchNote({
+  search,
+  children,
+}: {
+  readonly search: DeletionSearch;
+  readonly children: string;
+}): JSX.Element {
+  const [error, compactRevision] = [search.error.value, search.compactRevision.value];
+  if (error !== '') {
+    return (
+      <p class="note" role="alert">
+        {/denied/.test(error) ? 'Deletions appear here when you search for a prefix that you may read.' : error}
+      </p>
+    );
+  }
+  return (
+    <p class="note">
+      {children} {compactRevision > 0 && `The history before revision ${grouped(compactRevision)} was compacted.`}
+    </p>
+  );
+}
