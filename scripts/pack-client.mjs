@@ -20,6 +20,8 @@ try {
 
 const keel = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const entry = keel.exports['./client'];
+/** A copy for loaders that cannot require() an ES module, such as Jest's. Those that can take `module-sync`, and so load one copy. */
+const COMMONJS = './dist/client/index.cjs';
 const manifest = {
   name: NAME,
   version: keel.version,
@@ -28,9 +30,12 @@ const manifest = {
   license: keel.license,
   type: keel.type,
   engines: keel.engines,
-  main: entry.default,
+  main: COMMONJS,
   types: entry.types.default,
-  exports: { '.': entry, './package.json': './package.json' },
+  exports: {
+    '.': { types: entry.types, 'module-sync': entry.default, require: COMMONJS, default: entry.default },
+    './package.json': './package.json',
+  },
   dependencies: { '@grpc/grpc-js': keel.dependencies['@grpc/grpc-js'] },
 };
 const file = `${NAME.replace('@', '').replace('/', '-')}-${keel.version}.tgz`;
@@ -42,6 +47,15 @@ process.once('exit', () => rmSync(staging, { recursive: true, force: true }));
 // The compiler follows the imports of the entry point, so it writes exactly the files that the client needs.
 if (!(await compile('tsconfig.client.json', join(staging, 'dist')))) fail('the build of the client failed');
 finishDeclarations(join(staging, 'dist'), ['client']);
+// In a new clone, rolldown is not installed before this point.
+const { build } = await import('rolldown');
+await build({
+  cwd: staging,
+  input: entry.default,
+  platform: 'node',
+  external: Object.keys(manifest.dependencies),
+  output: { file: COMMONJS, format: 'cjs', strict: true, keepNames: true },
+});
 writeFileSync(join(staging, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
 copyFileSync(join(root, 'LICENSE'), join(staging, 'LICENSE'));
 const readme = readFileSync(join(root, 'scripts', 'pack-client-readme.md'), 'utf8');

@@ -49,6 +49,8 @@ const TOOLS = {
   bun: { version: '1.5.0', install: runtimeFromNpm('bun') },
   deno: { version: '2.9.6', install: runtimeFromNpm('deno') },
   schedulers: { version: 'node-cron@4.6.2 croner@11.2.0 @nestjs/schedule@12.0.4', install: installLibraries },
+  'croner-oldest': { version: 'croner@10.0.0', install: installLibraries },
+  jest: { version: 'jest@30.5.2', install: installLibraries },
   'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
   'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
   'keel-0.3.0': { version: 'f71b1847', install: buildRelease },

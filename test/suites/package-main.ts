@@ -7,14 +7,15 @@ import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Program } from '../support/binaries.js';
 import { findProgram, missingProgram, REPO_ROOT } from '../support/binaries.js';
-import { checkAlone, checkBesideKeel } from '../support/client-package/checks.js';
+import { checkAlone, checkBesideKeel, checkUnderJest } from '../support/client-package/checks.js';
 import type { Runtime } from '../support/client-package/page.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--bun] [--deno] [--git] [--tutorial]
+const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--bun] [--deno] [--jest] [--git] [--tutorial]
 
   --nodes A,B   run on these releases of Node, from \`npm run tools\`; default: the Node that runs this
   --bun, --deno run the small package of the client on these too, from \`npm run tools\`
+  --jest        run the small package under Jest too, from \`npm run tools\`
   --git         install the last commit by its git URL, and not the file that \`npm pack\` makes
   --tutorial    run docs/tutorial.md too, on the first of these Nodes; it needs bash and kubectl
 `;
@@ -22,6 +23,7 @@ const flags = suiteArgs(USAGE, {
   nodes: { type: 'string' },
   bun: { type: 'boolean' },
   deno: { type: 'boolean' },
+  jest: { type: 'boolean' },
   git: { type: 'boolean' },
   tutorial: { type: 'boolean' },
 });
@@ -70,6 +72,7 @@ const clientProject = newProject({ type: 'module' });
 const smallPackage = npm(REPO_ROOT, 'run', '--silent', 'pack:client', '--', clientProject).trim();
 install(clientProject, smallPackage);
 await checkAlone(clientProject, runtimes);
+if (flags.jest) await checkUnderJest(clientProject, pathOf('jest'), nodes);
 
 const project = newProject({});
 // The scripts would build, which is done.

@@ -52,6 +52,8 @@ const PROGRAMS = {
   bun: { tool: 'bun' },
   deno: { tool: 'deno' },
   schedulers: { tool: 'schedulers', names: [] },
+  'croner-oldest': { tool: 'croner-oldest', names: [] },
+  jest: { tool: 'jest', names: [] },
   benchmark: { tool: 'benchmark', names: [] },
   kubectl: { tool: 'kubernetes', variable: 'KEEL_TEST_KUBECTL_BIN' },
   'kube-apiserver': { tool: 'kubernetes', variable: 'KUBE_APISERVER' },

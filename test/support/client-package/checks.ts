@@ -1,7 +1,7 @@
 /** The checks of `npm run test:package` for the small package. Each throws if it fails. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { appendFileSync, cpSync, lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../binaries.js';
 import { Authority } from '../certificates.js';
@@ -74,4 +74,18 @@ export async function checkBesideKeel(project: string): Promise<void> {
   await compileIn(project, 'both.mts');
   await runIn(project, [process.execPath], 'both.mjs');
   console.log(`${nameIn(project)} and keel accept each other's errors, clients and guards`);
+}
+
+/** @param modules the node_modules that has Jest */
+export async function checkUnderJest(project: string, modules: string, nodes: readonly string[]): Promise<void> {
+  const service = join(project, 'service');
+  mkdirSync(service);
+  writeFileSync(join(service, 'package.json'), '{}');
+  copyProgram(project, 'jest.cjs', join('service', 'service.test.js'));
+  const jest = [join(modules, 'jest', 'bin', 'jest.js'), '--testTimeout=100000', '--cacheDirectory=../jest-cache'];
+  await withCluster({ kind: 'keel', size: 1 }, async ({ endpoints }) => {
+    writeFileSync(join(service, 'endpoints.json'), JSON.stringify(endpoints));
+    for (const node of nodes) await runIn(service, [node], ...jest);
+  });
+  console.log(`${nameIn(project)} works under Jest without settings`);
 }
