@@ -108,7 +108,8 @@ restore:
 
 # periodic keeps the history of a time, and revision keeps a number of revisions. A retention of 0 keeps all history.
 autoCompactionMode: periodic
-autoCompactionRetention: 1h
+# adaptive keeps an hour, or less if the history would fill the quota. It implies defrag.enabled.
+autoCompactionRetention: adaptive
 defrag:
   # Sets --auto-defrag, which needs no schedule.
   enabled: false

@@ -2,6 +2,7 @@ import { parseDurationMs } from '../../base/go/duration.js';
 import { parseInitialCluster } from '../../base/go/initial-cluster.js';
 import type { MemberConfig, StartOptions } from '../../index.js';
 import { ConfigError, memberDefaults, validateConfig } from '../../index.js';
+import { FALLBACK_RETENTION } from './fallback-retention.js';
 import { byEitherName, featureGates, mustUseOneName } from './feature-gates.js';
 import type { Flag, Parsed } from './flag-set.js';
 import { FlagError } from './flag-set.js';
@@ -11,6 +12,8 @@ import type { LogConfig } from './logging.js';
 import { logConfig, rotationOf } from './logging.js';
 import { currentFlags, serverFlags } from './server-flags.js';
 import { tlsOptions } from './tls-config.js';
+
+const HOUR_MS = 3_600_000;
 
 export interface ServerConfig {
   readonly member: MemberConfig;
@@ -59,6 +62,7 @@ function memberConfig(parsed: Parsed, get: <T>(name: string) => T): Partial<Memb
     dataDir: get<string>('data-dir') || defaults.dataDir,
     initialCluster: initialCluster(get('initial-cluster'), name, get('initial-advertise-peer-urls')),
     ...autoCompaction(get('auto-compaction-mode'), get('auto-compaction-retention')),
+    ...(isAdaptive(parsed) && { autoCompactionRetention: HOUR_MS, compactNearQuota: true }),
     // etcd treats 0 as the default.
     snapshotCount: get<number>('snapshot-count') || defaults.snapshotCount,
     snapshotCatchUpEntries: get<number>('snapshot-catchup-entries') || defaults.snapshotCatchUpEntries,
@@ -174,13 +178,22 @@ function initialCluster(text: string, name: string, advertise: readonly string[]
   }
 }
 
+/** Whether --adaptive-compaction is set, and no retention or mode of the user's replaces it. */
+function isAdaptive({ values, given }: Parsed): boolean {
+  const hasOwnRetention =
+    given.has('auto-compaction-retention') && values.get('auto-compaction-retention') !== FALLBACK_RETENTION;
+  return (
+    values.get('adaptive-compaction') === true && values.get('auto-compaction-mode') === 'periodic' && !hasOwnRetention
+  );
+}
+
 function autoCompaction(
   mode: string,
   retention: string,
 ): Pick<MemberConfig, 'autoCompactionMode' | 'autoCompactionRetention'> {
   if (mode !== 'periodic' && mode !== 'revision') throw new FlagError(`unknown auto-compaction-mode "${mode}"`);
   if (/^\d*$/.test(retention)) {
-    const unit = mode === 'revision' ? 1 : 3_600_000;
+    const unit = mode === 'revision' ? 1 : HOUR_MS;
     return { autoCompactionMode: mode, autoCompactionRetention: Number(retention) * unit };
   }
   const ms = parseDurationMs(retention);

@@ -111,6 +111,9 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   const log = logger.with({ caller: 'cli/keel/server.ts' });
   outliveReaders();
   logSettings(log, parsed);
+  if (parsed.values.get('adaptive-compaction') && !config.member.compactNearQuota) {
+    log.info('--adaptive-compaction is replaced by your --auto-compaction-retention or --auto-compaction-mode');
+  }
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
   // A start may wait for other members for long, and PID 1 of a container ignores a signal that has no handler.
   if (process.pid === 1) for (const signal of STOP_SIGNALS) process.on(signal, endBySignal);

@@ -65,6 +65,7 @@ const ALIASES = {
   'corrupt-check-time': 'config.corruptCheckMs',
   'compact-hash-check-time': 'config.compactHashCheckMs',
   'compaction-sleep-interval': 'config.compactionSleepMs',
+  'adaptive-compaction': 'config.compactNearQuota with config.autoCompactionRetention',
   'backup-retention': 'config.backupRetentionMs',
   'warning-apply-duration': 'config.warningApplyMs',
   'feature-gates': 'config.initialCorruptCheck, config.compactHashCheck or config.leaseCheckpoint',

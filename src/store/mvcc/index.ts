@@ -1,6 +1,7 @@
 export { type CheckRefusal, checkDeleteRange, checkPut, checkRange } from './check-range.js';
 export { checkTxn, isTxnReadonly, isTxnSerializable } from './check-txn.js';
 export { FINISHED_COMPACT } from './compactor.js';
+export type { HistorySizes } from './history-sizes.js';
 export type { CheckpointWalk } from './keys/checkpoint.js';
 export type { Preload } from './load.js';
 export { hashRows, type OfflineRows } from './offline.js';

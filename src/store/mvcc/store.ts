@@ -19,6 +19,8 @@ import { refuseRevision } from './check-range.js';
 import { Compactor } from './compactor.js';
 import { deleteKeys, deleteRange } from './deletion.js';
 import { HASH_OF_NOTHING, HashKvJob, hashRevision } from './hash-kv.js';
+import type { HistorySizes } from './history-sizes.js';
+import { measureHistory } from './history-sizes.js';
 import { CheckpointWalk } from './keys/checkpoint.js';
 import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
@@ -81,6 +83,8 @@ export class MvccStore {
   #compactor: Compactor;
   #attachments: Attachments;
   readonly #hashes = new Set<HashKvJob>();
+  /** The pending call of `measureHistory`. Its walk begins again after a compaction or a snapshot. */
+  #measuring: { walk: Slices<HistorySizes> | null; readonly cb: (sizes: HistorySizes) => void } | null = null;
   /** Number of running checkpoint walks: 0 or 1. */
   #walks = 0;
   #newRows: number;
@@ -424,14 +428,34 @@ export class MvccStore {
     this.#stepping = true;
     let more = this.watch.step();
     more = this.#reads.step() || more;
+    if (this.#measuring !== null && this.#compactor.pending) this.#measuring.walk = null;
     if (this.#mayCompact && !this.#resting && this.#compactor.step(this.#detachBelow)) {
       if (this.#options.compactionPause === null) more = true;
       else this.#rest(this.#options.compactionPause);
     }
+    more = this.#stepMeasuring() || more;
     this.#stepping = false;
     // A wake-up during this step becomes its return value: the owner calls again.
     this.#woken ||= more;
     return this.#woken;
+  }
+
+  /** Measures what compactions would free, as soon as no compaction is running. Only one call may be pending. */
+  measureHistory(cb: (sizes: HistorySizes) => void): void {
+    assert(this.#measuring === null, 'mvcc: the history is already being measured');
+    this.#measuring = { walk: null, cb };
+    this.#wake();
+  }
+
+  #stepMeasuring(): boolean {
+    const measuring = this.#measuring;
+    if (measuring === null || this.#compactor.pending) return false;
+    measuring.walk ??= measureHistory(this.#space);
+    const { done, value } = measuring.walk.next();
+    if (done !== true) return true;
+    this.#measuring = null;
+    measuring.cb(value);
+    return false;
   }
 
   /** Called now and then, to end waiting reads whose callers have left. */
@@ -510,6 +534,7 @@ export class MvccStore {
     this.watch.suspend();
     this.#reads.retire(this.#space);
     this.#hashes.clear();
+    if (this.#measuring !== null) this.#measuring.walk = null;
   }
 
   /** Begins the index of a snapshot that will be installed in this store's backend. */

@@ -41,6 +41,8 @@ export interface MemberConfig {
   readonly autoCompactionMode: 'periodic' | 'revision';
   /** Periodic: ms; revision: a count. 0: off. */
   readonly autoCompactionRetention: number;
+  /** Compacts before the retention has passed if the history is about to fill the quota. Implies `autoDefrag`; default false */
+  readonly compactNearQuota?: boolean;
   /** Revisions a compaction slice visits, and the pause between slices. */
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
@@ -249,6 +251,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     maxTxnOps: 128,
     autoCompactionMode: 'periodic',
     autoCompactionRetention: 0,
+    compactNearQuota: false,
     compactionBatchLimit: 1000,
     compactionSleepMs: 10,
     initialCorruptCheck: false,

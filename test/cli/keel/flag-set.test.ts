@@ -247,3 +247,15 @@ test('the warning about an unknown variable shows no password', () => {
   expect(notes).toHaveLength(3);
   expect(JSON.stringify(notes)).not.toContain('hunter2');
 });
+
+test.each<[string[], Record<string, string>, boolean, number]>([
+  [[], {}, true, 1],
+  [[], { ETCD_AUTO_COMPACTION_RETENTION: '0h60m' }, true, 1],
+  [[], { ETCD_AUTO_COMPACTION_RETENTION: '1h' }, false, 1],
+  [[], { ETCD_AUTO_COMPACTION_RETENTION: '0h60m', KEEL_AUTO_COMPACTION_RETENTION: '2h' }, false, 2],
+  [['--auto-compaction-retention=0'], {}, false, 0],
+  [['--auto-compaction-mode=revision'], {}, false, 0],
+])('beside %j and %j, --adaptive-compaction is %s, and %i hours are kept', (args, env, compactNearQuota, hours) => {
+  const { member } = serverConfig(parseFlags(serverFlags, ['--adaptive-compaction', ...args], env, ['ETCD', 'KEEL']));
+  expect(member).toMatchObject({ compactNearQuota, autoCompactionRetention: hours * 3_600_000 });
+});

@@ -4,6 +4,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { FALLBACK_RETENTION } from '../../../src/cli/keel/fallback-retention.js';
 import { REPO_ROOT } from '../../support/binaries.js';
 import { needsSystem } from '../../support/systems.js';
 import { needs } from '../../support/tiers.js';
@@ -52,7 +53,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     const plain = readFileSync(join(REPO_ROOT, 'deploy/kubernetes/plain/keel.yaml'), 'utf8').split('---\n');
     const specOf = (kind: string) => plain.map((text) => parse(text)).find((one) => one.kind === kind).spec;
     const [expected] = specOf('StatefulSet').template.spec.containers;
-    const { container, env, find } = await render({});
+    const { container, find } = await render({});
     for (const field of [
       'startupProbe',
       'livenessProbe',
@@ -62,10 +63,6 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
       'securityContext',
     ])
       expect(container[field]).toMatchObject(expected[field]);
-    expect(expected.env).toContainEqual({
-      name: 'ETCD_AUTO_COMPACTION_RETENTION',
-      value: env.ETCD_AUTO_COMPACTION_RETENTION,
-    });
     expect(find('PodDisruptionBudget').spec.maxUnavailable).toBe(specOf('PodDisruptionBudget').maxUnavailable);
   });
 
@@ -180,6 +177,19 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     expect(tunables(container)).toEqual([]);
     const changed = await render({ ...values, autoCompactionRetention: 0 });
     expect(tunables(changed.container)).toEqual([{ name: 'ETCD_AUTO_COMPACTION_RETENTION', value: '0' }]);
+  });
+
+  test('compacts adaptively, with a fallback for the image of 0.6.0, unless the user has set a retention', async () => {
+    expect((await render({})).env).toMatchObject({
+      ETCD_ADAPTIVE_COMPACTION: 'true',
+      ETCD_AUTO_COMPACTION_RETENTION: FALLBACK_RETENTION,
+    });
+    for (const values of [
+      { autoCompactionRetention: '1h' },
+      { autoCompactionRetention: '' },
+      { extraEnvVars: [{ name: 'KEEL_AUTO_COMPACTION_RETENTION', value: '' }] },
+    ])
+      expect((await render(values)).env).not.toHaveProperty('ETCD_ADAPTIVE_COMPACTION');
   });
 
   test('renders without a section that is null, or names that section', { timeout: 300_000 }, async () => {

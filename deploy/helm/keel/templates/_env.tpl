@@ -15,7 +15,13 @@ ETCD_ADVERTISE_CLIENT_URLS: {{ $clientUrl }},{{ include "keel.serviceUrl" . }}
 ETCD_INITIAL_ADVERTISE_PEER_URLS: {{ include "keel.memberUrl" (list . "$(MY_POD_NAME)" "peer") }}
 ETCD_LOG_LEVEL: {{ .Values.logLevel }}
 ETCD_AUTO_COMPACTION_MODE: {{ .Values.autoCompactionMode }}
+{{- if eq (toString .Values.autoCompactionRetention) "adaptive" }}
+{{- /* The image of 0.6.0 obeys only the retention. In later images, any retention but this spelling replaces the adaptive one. */}}
+ETCD_ADAPTIVE_COMPACTION: "true"
+ETCD_AUTO_COMPACTION_RETENTION: 0h60m
+{{- else }}
 ETCD_AUTO_COMPACTION_RETENTION: {{ get .Values "autoCompactionRetention" | include "keel.text" | quote }}
+{{- end }}
 ETCD_AUTO_DEFRAG: {{ .Values.defrag.enabled }}
 
 {{- with include "keel.password" . | fromYaml }}
@@ -78,7 +84,8 @@ ETCD_IMPORT_ETCD_DATA: "true"
 ETCD_INITIAL_CLUSTER_TOKEN: etcd-cluster-k8s
 ETCD_LOG_LEVEL: info
 ETCD_AUTO_COMPACTION_MODE: periodic
-ETCD_AUTO_COMPACTION_RETENTION: 1h
+ETCD_ADAPTIVE_COMPACTION: "true"
+ETCD_AUTO_COMPACTION_RETENTION: 0h60m
 ETCD_BACKUP_RETENTION: 7d
 {{- if not (or .Values.auth.token.type .Values.auth.token.privateKey.existingSecret) }}
 ETCD_AUTH_TOKEN: jwt,priv-key=/etc/keel/jwt/jwt-token.pem,sign-method=RS256,ttl=10m
@@ -89,6 +96,8 @@ ETCD_AUTH_TOKEN: jwt,priv-key=/etc/keel/jwt/jwt-token.pem,sign-method=RS256,ttl=
 {{- define "keel.variables" -}}
 {{- $settings := include "keel.memberEnv" . | fromYaml -}}
 {{- range include "keel.extraEnv" . | fromYamlArray }}{{ $_ := unset $settings (regexReplaceAll "^KEEL_" .name "ETCD_") }}{{ end -}}
+{{- /* An empty retention in extraEnvVars keeps all history, but a member cannot tell it from an absent one. */ -}}
+{{- if not (hasKey $settings "ETCD_AUTO_COMPACTION_RETENTION") }}{{ $_ := unset $settings "ETCD_ADAPTIVE_COMPACTION" }}{{ end -}}
 {{- $defaults := dict -}}
 {{- range $name, $default := include "keel.defaultEnv" . | fromYaml -}}
   {{- if eq (get $settings $name | toString) $default -}}

@@ -157,6 +157,12 @@ export const OWN = group('Keel', [
     'File with the secret key of an encrypted backup. It is read only during a restore.',
   ],
   [
+    'adaptive-compaction',
+    'bool',
+    'false',
+    'Keep an hour of history, but compact earlier if it would fill the quota. Implies --auto-defrag. Your own --auto-compaction-retention replaces it.',
+  ],
+  [
     'auto-defrag',
     'bool',
     { config: 'autoDefrag' },

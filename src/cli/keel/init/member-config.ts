@@ -2,8 +2,10 @@
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
+import { FALLBACK_RETENTION } from '../fallback-retention.js';
 import type { Cluster, Member } from './cluster.js';
 import { bracketed, CLIENT_PORT, clientUrl, METRICS_PORT, PEER_PORT, peerUrl } from './cluster.js';
+import type { Folder } from './folder.js';
 import { isLoopback } from './names.js';
 
 /** In quotes, a name such as `no` or `1e3` stays text. */
@@ -24,7 +26,19 @@ export function metricsHost(host: string): string {
   return isLoopback(host) ? bracketed(host) : '127.0.0.1';
 }
 
-export function memberConfig(cluster: Cluster, member: Member): string {
+/** A new member of a cluster that an earlier release wrote compacts as the other members do. */
+function compactionSettings(folder: Folder, { members, removed }: Cluster): string {
+  const configs = [...members, ...removed].map(({ name }) => folder.configOf(name)).filter(Boolean);
+  if (configs.length > 0 && !configs.some((config) => textIn(config, 'adaptive-compaction'))) {
+    return '# Old revisions are kept for this long.\nauto-compaction-retention: 1h';
+  }
+  return `# Old revisions are kept for an hour, or for less if they would fill the quota.
+adaptive-compaction: true
+# ${FALLBACK_RETENTION} is the fallback for Keel 0.6.0. Any other value, even 1h, replaces adaptive-compaction with that fixed retention.
+auto-compaction-retention: ${FALLBACK_RETENTION}`;
+}
+
+export function memberConfig(folder: Folder, cluster: Cluster, member: Member): string {
   const { name, host } = member;
   return `# The member ${name}. "keel server --help" lists all settings. After a change, run "systemctl restart keel".
 name: ${quoted(name)}
@@ -52,11 +66,10 @@ peer-transport-security:
   trusted-ca-file: /etc/keel/peer-ca.crt
   client-cert-auth: true
 
-# Old revisions are kept for this long. The memory budget is the MemoryMax of keel.service.
-auto-compaction-retention: 1h
+${compactionSettings(folder, cluster)}
 # A new member becomes a voter when it has caught up.
 auto-promote: true
-# The database may grow to 2GiB, unless you raise this on all members.
+# The database may grow to 2GiB, unless you raise this on all members. The memory budget is the MemoryMax of keel.service.
 #quota-backend-bytes: 8GiB
 ${commonSettings(cluster)
   .map(({ comment, lines }) => `\n# ${comment}\n${lines.join('\n')}\n`)

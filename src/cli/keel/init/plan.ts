@@ -122,7 +122,7 @@ function knowing(cluster: Cluster, files: readonly string[]): Cluster {
 
 function planConfig(folder: Folder, cluster: Cluster, member: Member): void {
   const path = `${memberFolder(member.name)}/keel.yaml`;
-  const config = folder.read(path) ?? memberConfig(cluster, member);
+  const config = folder.read(path) ?? memberConfig(folder, cluster, member);
   folder.put(path, withCurrentKey(withCurrentHost(withMembersFile(config), member), cluster.backup));
 }
 

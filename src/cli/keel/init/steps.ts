@@ -124,7 +124,7 @@ function editsOfOthers(folder: Folder, cluster: Cluster, member: Member): string
   const others = cluster.members.filter((other) => other !== member);
   const edited = others.flatMap((other) => {
     const config = folder.configOf(other.name);
-    return differingKeys(config, memberConfig(cluster, other)).filter((key) => isWorthCopying(key, config));
+    return differingKeys(config, memberConfig(folder, cluster, other)).filter((key) => isWorthCopying(key, config));
   });
   const keys = [...new Set(edited)].map((key) => JSON.stringify(key));
   if (keys.length === 0) return [];

@@ -43,13 +43,14 @@ export class BackgroundJobs {
   constructor(parts: BackgroundJobsParts) {
     this.#parts = parts;
     const { config, raft, mvcc, backend, hub, memberId, env, alarms, log, reads } = parts;
+    const autoDefrag = Boolean(config.autoDefrag || config.compactNearQuota);
     this.quota = new Quota(
       quotaBytes(config),
       {
         memberId,
-        clearsAlarm: config.autoDefrag === true,
+        clearsAlarm: autoDefrag,
         get size() {
-          return config.autoDefrag ? backend.sizeInUse : backend.size;
+          return autoDefrag ? backend.sizeInUse : backend.size;
         },
         proposeAlarm: (request, done) => {
           log.warn('message exceeded backend quota; raising alarm', {
@@ -63,7 +64,7 @@ export class BackgroundJobs {
     );
     this.#quotaWarning = new QuotaWarning(this.quota, backend, log);
     const proposeAlarm = this.#alarm.bind(this);
-    this.#autoDefrag = config.autoDefrag ? new AutoDefrag({ ...parts, quota: this.quota, proposeAlarm }) : null;
+    this.#autoDefrag = autoDefrag ? new AutoDefrag({ ...parts, quota: this.quota, proposeAlarm }) : null;
     this.corruption = new CorruptionCheck(
       {
         raft,
@@ -115,8 +116,9 @@ export class BackgroundJobs {
         get revision() {
           return mvcc.currentRev;
         },
-        compactTo: (revision) => this.#compactTo(revision),
+        compactTo: (revision, done) => this.#compactTo(revision, done),
       },
+      config.compactNearQuota ? { quota: this.quota, mvcc, log } : undefined,
     );
   }
 
@@ -129,12 +131,19 @@ export class BackgroundJobs {
     this.divergence.tick(now);
   }
 
-  #compactTo(revision: number): void {
-    const { log, proposer } = this.#parts;
+  #compactTo(revision: number, done = (): void => {}): void {
+    const { log, proposer, mvcc } = this.#parts;
+    if (revision <= mvcc.compactRev) return done();
     log.info('starting auto compaction', { revision });
     proposer.propose(InternalKind.COMPACTION, CompactionRequest.encode({ revision, physical: false }), {
-      ok: () => log.info('completed auto compaction', { revision }),
-      fail: (err) => log.warn('failed auto compaction', { revision, error: err.message }),
+      ok: () => {
+        log.info('completed auto compaction', { revision });
+        done();
+      },
+      fail: (err) => {
+        log.warn('failed auto compaction', { revision, error: err.message });
+        done();
+      },
     });
   }
 

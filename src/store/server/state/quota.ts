@@ -29,7 +29,7 @@ function branchCost(ops: readonly RequestOp[]): number {
 }
 
 /** Fraction of the quota below which --auto-defrag clears the alarm. With less room, the next writes would raise the alarm again. */
-const ROOM_BELOW = 0.95;
+export const ROOM_BELOW = 0.95;
 
 export interface QuotaView {
   readonly memberId: bigint;

@@ -334,7 +334,7 @@ describe('a later run', () => {
     "moves a member to %s, and keeps its keys and the operator's edits",
     async (host, inUrl, listened, inCertificate) => {
       await run(...THREE);
-      edit(join(dir, 'member-a/keel.yaml'), 'retention: 1h', 'retention: 2h');
+      edit(join(dir, 'member-a/keel.yaml'), 'retention: 0h60m', 'retention: 2h');
       const before = files();
       await run(`a=${host}`);
       expect(await configOf('a')).toMatchObject({
@@ -589,4 +589,20 @@ describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
       }
     },
   );
+});
+
+test('a new cluster compacts adaptively, and a cluster with the fixed hour of 0.6.0 keeps it, also on a new member', async () => {
+  await run(...THREE);
+  for (const name of ['a', 'b', 'c']) {
+    expect((await configOf(name)).member.compactNearQuota).toBe(true);
+    edit(join(dir, `member-${name}/keel.yaml`), 'adaptive-compaction: true', '');
+    edit(join(dir, `member-${name}/keel.yaml`), 'retention: 0h60m', 'retention: 1h');
+  }
+  await run('d=10.0.0.44');
+  for (const name of ['a', 'd']) {
+    expect((await configOf(name)).member).toMatchObject({
+      compactNearQuota: false,
+      autoCompactionRetention: 3_600_000,
+    });
+  }
 });

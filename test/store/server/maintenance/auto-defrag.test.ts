@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest';
-import { CompactionRequest, PutRequest } from '../../../../src/base/wire/index.js';
+import { describe, expect, test } from 'vitest';
+import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../../../../src/base/wire/index.js';
 import type { SimNode } from '../../../../src/sim/node.js';
+import type { MemberConfig } from '../../../../src/store/server/index.js';
 import { putCost } from '../../../../src/store/server/index.js';
 import { NO_DEADLINE, Serving } from '../requests/members-support.js';
 
@@ -9,8 +10,8 @@ const QUOTA = 200_000;
 class Filling extends Serving {
   #keys = 0;
 
-  constructor() {
-    super({ config: { autoDefrag: true, quotaBackendBytes: QUOTA } });
+  constructor(config: Partial<MemberConfig> = { autoDefrag: true }) {
+    super({ config: { ...config, quotaBackendBytes: QUOTA } });
   }
 
   put(at: SimNode, key = 'k', bytes = 2000): string {
@@ -32,6 +33,25 @@ class Filling extends Serving {
     const body = CompactionRequest.encode(request);
     expect(this.call(this.lead, (member, done) => member.compact(request, body, NO_DEADLINE, done))).toBe('ok');
     this.run(5000);
+  }
+
+  /** Writes twice the quota to five keys, and expects every write to succeed. */
+  rewrite(): void {
+    for (let i = 0; i < 200; i++) {
+      expect(this.put(this.lead, `busy${i % 5}`)).toBe('ok');
+      this.run(100);
+    }
+  }
+
+  restartWith(node: SimNode, config: Partial<MemberConfig>): void {
+    node.crash('process');
+    node.configure(config);
+    node.start();
+    this.run(7000);
+  }
+
+  get store() {
+    return this.lead.member!.inside.mvcc;
   }
 
   get alarmed(): bigint[] {
@@ -98,4 +118,55 @@ test.each(['down', 'removed'])('the leader clears the alarm of a member that is 
   if (fate === 'removed') cluster.call(cluster.lead, (member, done) => member.memberRemove(id, NO_DEADLINE, done));
   cluster.run(fate === 'removed' ? 3000 : 30_000);
   expect(cluster.put(cluster.lead)).toBe('ok');
+});
+
+describe('with compaction near the quota', () => {
+  const ADAPTIVE = { compactNearQuota: true, autoCompactionRetention: 3_600_000 };
+
+  test.each([0, 40, 70])('no write fails beside %i%% of other data, also under a new leader', (percent) => {
+    const cluster = new Filling(ADAPTIVE);
+    for (let i = 0; i < percent; i++) cluster.put(cluster.lead, `live${i}`);
+    cluster.rewrite();
+    cluster.restartWith(cluster.lead, {});
+    cluster.rewrite();
+    expect(cluster.alarmChanges).toBe(0);
+    expect(cluster.store.compactRev).toBeLessThan(cluster.store.currentRev);
+  });
+
+  test('a member that starts with a full history clears the alarm, and logs how much history is left', () => {
+    const cluster = new Filling();
+    for (let i = 0; i < 300; i++) cluster.put(cluster.lead, 'small', 1);
+    cluster.fill(cluster.lead);
+    cluster.restartWith(cluster.follower, ADAPTIVE);
+    expect(cluster.alarmed).toEqual([]);
+    const { currentRev, compactRev } = cluster.store;
+    const sizeBefore = cluster.lead.member!.status().dbSize;
+    cluster.compact();
+    const leftBytes = sizeBefore - cluster.lead.member!.status().dbSize;
+    expect(leftBytes).toBeGreaterThan(QUOTA / 4);
+    expect(cluster.lines.filter(({ msg }) => msg.includes('compacting early'))).toMatchObject([
+      { fields: { 'history-left-revisions': currentRev - compactRev, 'history-left-bytes': leftBytes } },
+    ]);
+  });
+
+  test('a follower with a smaller quota than its leader raises no alarm', () => {
+    const cluster = new Filling(ADAPTIVE);
+    cluster.restartWith(cluster.follower, { quotaBackendBytes: QUOTA / 2 });
+    cluster.rewrite();
+    expect(cluster.alarmChanges).toBe(0);
+  });
+
+  test('the history stays while live data fills the quota, and writes resume after a deletion', () => {
+    const cluster = new Filling(ADAPTIVE);
+    for (let i = 0; i < 3; i++) cluster.put(cluster.lead);
+    cluster.fill(cluster.lead, false);
+    cluster.run(20_000);
+    expect(cluster.store.compactRev).toBe(-1);
+    const request = DeleteRangeRequest.make({ key: 'k1', rangeEnd: 'k3' });
+    cluster.call(cluster.lead, (member, done) =>
+      member.deleteRange(request, DeleteRangeRequest.encode(request), NO_DEADLINE, done),
+    );
+    cluster.run(10_000);
+    expect(cluster.put(cluster.lead)).toBe('ok');
+  });
 });
