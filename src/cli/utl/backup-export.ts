@@ -7,10 +7,10 @@ import { openClientSnapshot } from '../../store/embed/offline.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
+import { targetOf, withState } from '../ctl/offline/backup-state.js';
+import { done } from '../ctl/offline/env.js';
+import { withBackup } from '../ctl/offline/open-backup.js';
 import { Progress } from '../ctl/progress.js';
-import { withBackup } from './backup.js';
-import { targetOf, withState } from './backup-state.js';
-import { done } from './env.js';
 import { writeSnapshotFile } from './save.js';
 
 /** Runs `backup export`. The state is built in a folder beside the file. */

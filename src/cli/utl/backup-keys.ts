@@ -14,9 +14,9 @@ import { errorText } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { applyEnv } from '../ctl/globals.js';
 import type { Io } from '../ctl/io.js';
+import { targetOf, withState } from '../ctl/offline/backup-state.js';
+import { withBackup } from '../ctl/offline/open-backup.js';
 import { shownName } from '../ctl/printers/columns.js';
-import { withBackup } from './backup.js';
-import { targetOf, withState } from './backup-state.js';
 import { CLUSTER_FLAGS } from './flags.js';
 
 /** What happens to a key, with the words for it in the summary. */

@@ -1,84 +1,14 @@
-import { readFileSync } from 'node:fs';
-import { findBadIdentity } from '../../base/env/backup/real-packer.js';
-import type { RealEnv } from '../../base/env/real-env.js';
-import { backupUrlError } from '../../base/util/backup-url.js';
 import { isoTime } from '../../base/util/iso-time.js';
-import { identitiesIn } from '../../base/util/packer.js';
-import type { Archive, Catalog, Range, Task } from '../../store/embed/offline.js';
-import { rangeText, readCatalogs, runTask, verifyHistory } from '../../store/embed/offline.js';
+import type { Catalog, Range } from '../../store/embed/offline.js';
+import { verifyHistory } from '../../store/embed/offline.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
-import type { Io } from '../ctl/io.js';
+import { finish, listText, withBackup } from '../ctl/offline/open-backup.js';
 import { Json } from '../ctl/printers/json.js';
 import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';
 import { Progress } from '../ctl/progress.js';
-import { done, withEnv } from './env.js';
-import { reason } from './file.js';
-
-export function finish<T>(task: Task<T>): Promise<T> {
-  return done<T>((cb) => runTask(task, cb));
-}
-
-/** An open backup, with the histories that the command is to work on. */
-export interface OpenBackup {
-  readonly env: RealEnv;
-  readonly url: string;
-  readonly archive: Archive;
-  readonly catalogs: readonly Catalog[];
-}
-
-/**
- * Gives `work` the histories at a URL, or the one that --history names.
- * @throws Fail if there is none
- */
-export async function withBackup(
-  { flags, io }: Context,
-  url: string,
-  work: (backup: OpenBackup) => Promise<void>,
-): Promise<void> {
-  const flaw = backupUrlError(url);
-  if (flaw !== null) throw badArgs(`the URL of a backup ${flaw}`);
-  const chosen = flags.changed('history') ? flags.string('history') : '';
-  const keyFiles = new Set(flags.changed('identity') ? flags.strings('identity') : []);
-  const identities = await Promise.all([...keyFiles].map((path) => readIdentities(path, io)));
-  let warnedAt = Number.NEGATIVE_INFINITY;
-  const onWait = (why: string): void => {
-    if (performance.now() - warnedAt < 30_000) return;
-    warnedAt = performance.now();
-    io.err(`Warning: ${why}; trying again\n`);
-  };
-  await withEnv(async (env) => {
-    const store = env.openObjects(url, { onWait, onWarning: (text) => io.err(`Warning: ${text}\n`) });
-    try {
-      const catalogs = await finish(readCatalogs(store, chosen));
-      if (catalogs.length === 0) {
-        const all = await finish(readCatalogs(store));
-        if (all.length === 0) throw new Fail(Exit.ERROR, `${url} has no backup; give the --backup-url of the members`);
-        throw new Fail(Exit.ERROR, `${url} has no history ${chosen}. It has:\n${listText(all)}`.trimEnd());
-      }
-      await work({ env, url, catalogs, archive: { store, packer: env.packer, identities: identities.flat() } });
-    } finally {
-      store.close();
-    }
-  });
-}
-
-/** Reads a file of age-keygen, or standard input for `-`. Its lines are never quoted in an error. */
-async function readIdentities(path: string, io: Io): Promise<string[]> {
-  let text: string;
-  try {
-    text = String(path === '-' ? await io.readAll() : readFileSync(path));
-  } catch (err) {
-    throw badArgs(`--identity must name a file with a secret key, and that file cannot be read: ${reason(err)}`);
-  }
-  const keys = identitiesIn(text);
-  if (keys.length > 0 && (await findBadIdentity(keys)) < 0) return keys;
-  throw badArgs(
-    `--identity ${path} must have secret keys in the age format, which begin with AGE-SECRET-KEY-, and nothing else`,
-  );
-}
 
 /** Runs `backup list`, which reads names alone. */
 export async function runList(context: Context, args: string[]): Promise<void> {
@@ -104,24 +34,6 @@ function warnOfUnencrypted(io: Context['io'], catalog: Catalog): void {
     `Warning: ${unencryptedFiles} of the ${filesOf(catalog)} files of history ${history} are unencrypted; ` +
       `the newest of them has revision ${newest.revision}, of ${isoTime(newest.time)}\n`,
   );
-}
-
-function summaryText({ snapshots, logFiles, bytes, unencryptedFiles }: Catalog): string {
-  const unencrypted = unencryptedFiles > 0 ? `, unencrypted files: ${unencryptedFiles}` : '';
-  return `snapshots: ${snapshots.length}, log files: ${logFiles}, ${formatBytes(bytes)}${unencrypted}`;
-}
-
-export function listText(catalogs: readonly Catalog[]): string {
-  const lines = catalogs.flatMap((catalog) => [
-    `history ${catalog.history} (${summaryText(catalog)})`,
-    ...catalog.ranges.flatMap(({ from, to }, i, ranges) => {
-      const before = ranges[i - 1]?.to;
-      const gap =
-        before && `  gap after revision ${before.revision}, from ${isoTime(before.time)} to ${isoTime(from.time)}`;
-      return [...(gap ? [gap] : []), `  ${rangeText({ from, to })}`];
-    }),
-  ]);
-  return lines.map((line) => `${line}\n`).join('');
 }
 
 function rangeFields({ from, to }: Range) {

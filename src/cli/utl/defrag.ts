@@ -5,7 +5,7 @@ import type { Context } from '../ctl/context.js';
 import { Exit, Fail } from '../ctl/fail.js';
 import { FlagError } from '../ctl/flags.js';
 import { formatBytes } from '../ctl/format-bytes.js';
-import { done, withEnv } from './env.js';
+import { done, withEnv } from '../ctl/offline/env.js';
 import { log } from './log.js';
 import { withStore } from './stopped-store.js';
 

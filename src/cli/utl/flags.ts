@@ -1,6 +1,7 @@
 import { memberDefaults } from '../../store/embed/start-options.js';
 import { flag } from '../ctl/flags.js';
 import { GLOBAL_FLAGS } from '../ctl/globals.js';
+import { HISTORY, IDENTITY } from '../ctl/offline/flags.js';
 
 const { name: NAME, advertisePeerUrls, initialClusterToken } = memberDefaults();
 const PEER_URL = advertisePeerUrls.join();
@@ -9,21 +10,6 @@ export const SAVE_FLAGS = [
   flag('data-dir', 'string', '', 'Required. The data folder of a stopped keel member'),
   flag('skip-damaged', 'bool', 'false', 'Save all that is intact in a damaged store, and list the keys that are lost'),
 ];
-
-const HISTORY = flag(
-  'history',
-  'string',
-  '',
-  'Name of a history, as `backup list` shows it, if the backup has several',
-);
-
-const IDENTITY = flag(
-  'identity',
-  'strings',
-  '',
-  'File with the secret key of an encrypted backup, as age-keygen writes it; - for standard input',
-  'i',
-);
 
 export const VERIFY_FLAGS = [HISTORY, IDENTITY];
 

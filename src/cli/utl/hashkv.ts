@@ -6,11 +6,11 @@ import { BboltReader, FileRows } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
 import { Exit, Fail } from '../ctl/fail.js';
 import { FlagError } from '../ctl/flags.js';
+import { done, withEnv } from '../ctl/offline/env.js';
+import { withDatabaseFile } from '../ctl/offline/file.js';
 import { jsonObject } from '../ctl/printers/json.js';
 import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';
-import { done, withEnv } from './env.js';
-import { withDatabaseFile } from './file.js';
 import { withReadOnlyStore } from './read-store.js';
 import { isFolder } from './stopped-store.js';
 

@@ -3,7 +3,7 @@ import { Bucket } from '../../store/storage/backend/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { FlagError } from '../ctl/flags.js';
-import { withEnv } from './env.js';
+import { withEnv } from '../ctl/offline/env.js';
 import { log } from './log.js';
 import { withReadOnlyStore } from './read-store.js';
 

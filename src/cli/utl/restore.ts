@@ -11,10 +11,10 @@ import { BboltError, BboltReader } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
+import { done, withEnv } from '../ctl/offline/env.js';
+import type { DatabaseFile } from '../ctl/offline/file.js';
+import { HashedFile, withDatabaseFile } from '../ctl/offline/file.js';
 import { Progress } from '../ctl/progress.js';
-import { done, withEnv } from './env.js';
-import type { DatabaseFile } from './file.js';
-import { HashedFile, withDatabaseFile } from './file.js';
 import { log } from './log.js';
 
 /** Runs `snapshot restore`. Reads and verifies the whole file before it writes any row. */

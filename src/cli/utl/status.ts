@@ -4,10 +4,10 @@ import { BboltReader, fileStatus } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
+import { withDatabaseFile } from '../ctl/offline/file.js';
 import { jsonObject } from '../ctl/printers/json.js';
 import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';
-import { withDatabaseFile } from './file.js';
 
 /** Runs `snapshot status` on a snapshot or the database file of a stopped etcd member. */
 export async function runStatus(context: Context, args: string[]): Promise<void> {

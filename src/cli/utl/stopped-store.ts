@@ -8,7 +8,7 @@ import type { StoredBackend } from '../../store/storage/backend/index.js';
 import { BackendError, openBackend } from '../../store/storage/backend/index.js';
 import type { Context } from '../ctl/context.js';
 import { Exit, Fail } from '../ctl/fail.js';
-import { done } from './env.js';
+import { done } from '../ctl/offline/env.js';
 
 export function isFolder(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { DatabaseFile, HashedFile } from '../../../src/cli/utl/file.js';
+import { DatabaseFile, HashedFile } from '../../../src/cli/ctl/offline/file.js';
 import { check } from '../../support/fc.js';
 
 test("a snapshot's hash is that of its content, whichever of its parts were read before", () => {

@@ -1,8 +1,8 @@
 import { hex } from '../../../../base/util/hex.js';
 import type { Catalog } from '../../../../store/embed/offline.js';
 import { listHistories, verifyNewest } from '../../../../store/embed/offline.js';
-import { finish } from '../../../utl/backup.js';
-import { withEnv } from '../../../utl/env.js';
+import { withEnv } from '../../../ctl/offline/env.js';
+import { finish } from '../../../ctl/offline/open-backup.js';
 import { BACKUP_KEY_FILE, publicKey, secretKeys } from '../backup-key.js';
 import type { Backup, Cluster } from '../cluster.js';
 import type { Folder } from '../folder.js';

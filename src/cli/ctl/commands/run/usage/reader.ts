@@ -5,8 +5,8 @@ import type { Status } from '../../../../../client/core/status.js';
 import type { KeelClient } from '../../../../../client/index.js';
 import { KeelError } from '../../../../../client/index.js';
 import { Exit, Fail } from '../../../fail.js';
-import type { KeyRange } from './ranges.js';
-import { ZERO } from './ranges.js';
+import type { KeyRange } from '../../../keys/ranges.js';
+import { ZERO } from '../../../keys/ranges.js';
 
 /** Size that a page of keys should have. etcd counts all remaining keys for each page, so small pages are slow. */
 const PAGE_BYTES = 4 << 20;

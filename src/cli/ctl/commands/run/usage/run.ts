@@ -2,11 +2,11 @@ import { EventType } from '../../../../../base/wire/index.js';
 import type { Context } from '../../../context.js';
 import { connect, orFail } from '../../../context.js';
 import { badArgs, Exit, Fail } from '../../../fail.js';
+import type { KeyRange } from '../../../keys/ranges.js';
+import { overlap, rangeOfPrefix, readableParts } from '../../../keys/ranges.js';
 import { Progress } from '../../../progress.js';
 import { keyOf } from '../../kv.js';
 import { USAGE_OUTPUT } from './output.js';
-import type { KeyRange } from './ranges.js';
-import { overlap, rangeOfPrefix, readableParts } from './ranges.js';
 import { hasCode, UsageReader } from './reader.js';
 import { groupName, Ranking, Stretch } from './tally.js';
 

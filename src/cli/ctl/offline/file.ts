@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { Sha256 } from '../../base/util/sha.js';
-import type { RandomRead } from '../../store/storage/bbolt/index.js';
-import { BboltError, hasTrailer, TRAILER_BYTES } from '../../store/storage/bbolt/index.js';
+import { Sha256 } from '../../../base/util/sha.js';
+import type { RandomRead } from '../../../store/storage/bbolt/index.js';
+import { BboltError, hasTrailer, TRAILER_BYTES } from '../../../store/storage/bbolt/index.js';
 
 const CHUNK_BYTES = 256 << 10;
 /** Bytes that the hash reads by itself to keep up with a reader that has skipped some pages. */

@@ -1,17 +1,17 @@
 /** Rebuilds a state of a backup in a temporary folder, for `backup export` and `backup restore-keys`. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parseZonedTime } from '../../base/util/iso-time.js';
-import type { Catalog, HistoryMark, Target } from '../../store/embed/offline.js';
-import { Replica, rebuild } from '../../store/embed/offline.js';
-import type { Context } from '../ctl/context.js';
-import { badArgs, Exit, Fail } from '../ctl/fail.js';
-import { formatBytes } from '../ctl/format-bytes.js';
-import type { Io } from '../ctl/io.js';
-import { Progress } from '../ctl/progress.js';
-import type { OpenBackup } from './backup.js';
-import { finish, listText } from './backup.js';
+import { parseZonedTime } from '../../../base/util/iso-time.js';
+import type { Catalog, HistoryMark, Target } from '../../../store/embed/offline.js';
+import { Replica, rebuild } from '../../../store/embed/offline.js';
+import type { Context } from '../context.js';
+import { badArgs, Exit, Fail } from '../fail.js';
+import { formatBytes } from '../format-bytes.js';
+import type { Io } from '../io.js';
+import { Progress } from '../progress.js';
 import { reason } from './file.js';
+import type { OpenBackup } from './open-backup.js';
+import { finish, listText } from './open-backup.js';
 
 export function targetOf({ flags }: Context): Target {
   if (flags.changed('revision') && flags.changed('time')) throw badArgs('give --revision or --time, not both');

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { bytePrefixEnd } from '../../../../../client/messages/bytes.js';
-import type { Context } from '../../../context.js';
+import { bytePrefixEnd } from '../../../client/messages/bytes.js';
+import type { Context } from '../context.js';
 
 /** Keys from `start` up to, but without, `end`; null is no end. */
 export interface KeyRange {
