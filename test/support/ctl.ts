@@ -11,6 +11,8 @@ import { COMPILE_CACHE } from './compile-cache.js';
 export interface CtlRun {
   args: readonly string[];
   stdin?: string | Buffer;
+  /** Runs when keelctl, in this process, asks for its first line of input. */
+  onPrompt?: () => Promise<unknown>;
   env?: Record<string, string>;
   /** Whether stderr of keelctl counts as a terminal. */
   isTerminal?: boolean;
@@ -55,6 +57,7 @@ export async function runKeelctl(run: CtlRun): Promise<CtlResult> {
     ...(screen && { screen: () => screen }),
     readAll: async () => stdin,
     async *lines() {
+      await run.onPrompt?.();
       yield* stdin.toString('utf8').match(/[^\n]*\n|[^\n]+/g) ?? [];
     },
     env: { PATH: process.env.PATH, ...run.env },
@@ -140,5 +143,5 @@ export function runProgram(program: string, run: CtlRun, untilMs = 40_000): Prom
 
 /** Removes the lines of a help text or of suggestions that name a command which only keelctl has. */
 export function withoutOwnCommands(text: string): string {
-  return text.replace(/^( {2}|\t)(backup|limit|top|usage)( {2,}.*)?\n/gm, '');
+  return text.replace(/^( {2}|\t)(backup|diff|history|limit|top|undo|usage)( {2,}.*)?\n/gm, '');
 }

@@ -15,14 +15,25 @@ export class Progress {
   }
 
   show(label: string, done: number, total: number, format: (amount: number) => string = String): void {
+    this.#draw(label, () => {
+      const part = total > 0 ? Math.min(1, done / total) : 1;
+      const bar = '='.repeat(Math.floor(part * BAR_WIDTH)).padEnd(BAR_WIDTH);
+      return `[${bar}] ${Math.floor(part * 100)}% ${format(done)} / ${format(total)}`;
+    });
+  }
+
+  /** Shows work whose total is not known. */
+  count(label: string, done: number): void {
+    this.#draw(label, () => String(done));
+  }
+
+  #draw(label: string, figures: () => string): void {
     if (!this.#io.isTerminal) return;
     const now = performance.now();
     if (label === this.#label && now - this.#shownAt < REFRESH_MS) return;
     this.#label = label;
     this.#shownAt = now;
-    const part = total > 0 ? Math.min(1, done / total) : 1;
-    const bar = '='.repeat(Math.floor(part * BAR_WIDTH)).padEnd(BAR_WIDTH);
-    const line = `${label} [${bar}] ${Math.floor(part * 100)}% ${format(done)} / ${format(total)}`.padEnd(this.#width);
+    const line = `${label} ${figures()}`.padEnd(this.#width);
     this.#width = line.length;
     this.#io.err(`\r${line}`);
   }

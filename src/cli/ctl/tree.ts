@@ -5,6 +5,7 @@ import { BACKUP } from './commands/backup.js';
 import { completionOf } from './commands/completion.js';
 import { DOWNGRADE } from './commands/downgrade.js';
 import { DEFRAG, ENDPOINT } from './commands/endpoint.js';
+import { DIFF, HISTORY, UNDO } from './commands/history.js';
 import { COMPACTION, DEL, GET, PUT } from './commands/kv.js';
 import { CHECK, ELECT, LIMIT, LOCK, MAKE_MIRROR, TOP, USAGE } from './commands/lazy.js';
 import { LEASE } from './commands/lease.js';
@@ -37,7 +38,7 @@ const OPTIONS: Command = {
 };
 
 const GROUPS = {
-  'Key-value commands': [GET, PUT, DEL, TXN, COMPACTION, WATCH, LEASE],
+  'Key-value commands': [GET, PUT, DEL, TXN, COMPACTION, WATCH, LEASE, HISTORY, DIFF, UNDO],
   'Cluster maintenance commands': [
     ALARM,
     BACKUP,

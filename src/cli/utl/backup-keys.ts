@@ -1,20 +1,21 @@
 /** `keelutl backup restore-keys`: writes keys of an earlier state to a running cluster. */
+
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isoTime } from '../../base/util/iso-time.js';
-import { KeyValue, makeRangeRequest } from '../../base/wire/index.js';
+import type { KeyValue } from '../../base/wire/index.js';
 import type { KeelClient } from '../../client/index.js';
-import { Compare, KeelError, Op } from '../../client/index.js';
-import { bytePrefixEnd } from '../../client/messages/bytes.js';
-import type { Replica } from '../../store/embed/offline.js';
+import { KeelError, Op } from '../../client/index.js';
 import { keyOf } from '../ctl/commands/kv.js';
 import type { Context } from '../ctl/context.js';
 import { errorText } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { applyEnv } from '../ctl/globals.js';
 import type { Io } from '../ctl/io.js';
-import { targetOf, withState } from '../ctl/offline/backup-state.js';
+import { writeIfUnchanged } from '../ctl/keys/guard.js';
+import { rangeOfPrefix } from '../ctl/keys/ranges.js';
+import { keysOf, targetOf, withState } from '../ctl/offline/backup-state.js';
 import { withBackup } from '../ctl/offline/open-backup.js';
 import { shownName } from '../ctl/printers/columns.js';
 import { CLUSTER_FLAGS } from './flags.js';
@@ -36,7 +37,6 @@ interface Choices {
 }
 
 const KEYS_AT_ONCE = 16;
-const PAGE_KEYS = 10_000;
 const REST = 'the keys that were printed are written, and running the command again is safe';
 
 export async function runRestoreKeys(context: Context, args: string[]): Promise<void> {
@@ -67,7 +67,7 @@ export async function runRestoreKeys(context: Context, args: string[]): Promise<
     const job = { io, target, folder: join(scratchFolder(io), 'keelutl-'), interrupted: REST };
     await withBackup(context, args[0]!, (backup) =>
       withState(backup, job, async (replica, { revision, time }) => {
-        const counts = await restoreAll(context, keysOf(replica, prefix), choices);
+        const counts = await restoreAll(context, keysOf(replica, rangeOfPrefix(prefix)), choices);
         const state = `revision ${revision} (${isoTime(time)})`;
         if (counts.size === 0) throw new Fail(Exit.ERROR, `${state} has no key with the prefix ${shownName(prefix)}`);
         const summary = Object.entries(OUTCOMES).flatMap(([outcome, words]) =>
@@ -92,22 +92,6 @@ function scratchFolder(io: Io): string {
     return process.cwd();
   }
   return tmpdir();
-}
-
-/** Holds one page of names and one value at a time. */
-function* keysOf({ mvcc }: Replica, prefix: string): Generator<KeyValue> {
-  const read = (request: object): KeyValue[] => {
-    const result = mvcc.range({ ...makeRangeRequest(), ...request });
-    if (typeof result === 'string') throw new Error(`the keys of the backup cannot be read: ${result}`);
-    return result.kvs.map((row) => KeyValue.decode(Buffer.from(row)));
-  };
-  const rangeEnd = prefix === '' ? '\0' : bytePrefixEnd(prefix);
-  for (let from = prefix || '\0'; ; ) {
-    const page = read({ key: from, rangeEnd, limit: PAGE_KEYS, keysOnly: true });
-    for (const { key } of page) yield* read({ key });
-    if (page.length < PAGE_KEYS) return;
-    from = `${(page.at(-1) as KeyValue).key}\0`;
-  }
 }
 
 /** Prints a line for each key that is not as in the backup already. */
@@ -146,9 +130,8 @@ async function restoreKey(client: KeelClient, old: KeyValue, choices: Choices): 
   // A key that exists keeps its lease. The end of the old lease would otherwise delete it.
   const put = Op.put(key, old.value, current === undefined ? { lease } : { ignoreLease: true });
   try {
-    const unchanged = Compare.modRevision(key, '=', current?.modRevision ?? 0);
-    const { succeeded } = await client.txn({ compare: [unchanged], success: [put] });
-    return succeeded ? outcome : await restoreKey(client, old, choices);
+    const revision = await writeIfUnchanged(client, [{ key, modRevision: current?.modRevision ?? 0, op: put }]);
+    return revision === null ? await restoreKey(client, old, choices) : outcome;
   } catch (err) {
     if (err instanceof KeelError && err.code === 'ERR_LEASE_NOT_FOUND') return 'lease-ended';
     throw err;

@@ -13,7 +13,7 @@ import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
 import { done, withEnv } from '../ctl/offline/env.js';
 import type { DatabaseFile } from '../ctl/offline/file.js';
-import { HashedFile, withDatabaseFile } from '../ctl/offline/file.js';
+import { HashedFile, mustMatch, withDatabaseFile } from '../ctl/offline/file.js';
 import { Progress } from '../ctl/progress.js';
 import { log } from './log.js';
 
@@ -158,11 +158,4 @@ async function restoreIfHashMatches(
     verify();
     throw err;
   }
-}
-
-/** @throws BboltError with etcdutl's text */
-function mustMatch(file: HashedFile, progress: Progress): void {
-  const { stored, actual } = file.checksums((bytes) => progress.show('Verifying', bytes, file.size, formatBytes));
-  if (stored.equals(actual)) return;
-  throw new BboltError('ERR_CORRUPT', `expected sha256 [${[...stored].join(' ')}], got [${[...actual].join(' ')}]`);
 }

@@ -10,7 +10,7 @@ import { flag } from '../flags.js';
 
 type Run = (context: Context, args: string[]) => Promise<void>;
 
-function lazy(load: () => Promise<Run>): Run {
+export function lazy(load: () => Promise<Run>): Run {
   return async (context, args) => (await load())(context, args);
 }
 

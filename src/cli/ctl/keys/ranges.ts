@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { bytePrefixEnd } from '../../../client/messages/bytes.js';
 import type { Context } from '../context.js';
+import { hasCode } from './retry.js';
 
 /** Keys from `start` up to, but without, `end`; null is no end. */
 export interface KeyRange {
@@ -16,6 +17,18 @@ export function rangeOfPrefix(prefix: string): KeyRange {
   return rangeOf(prefix, bytePrefixEnd(prefix));
 }
 
+export function rangeOfKey(key: string): KeyRange {
+  return rangeOf(key, '');
+}
+
+export function onWire({ start, end }: KeyRange): { key: string; rangeEnd: string } {
+  return { key: start, rangeEnd: end ?? ZERO };
+}
+
+export function contains({ start, end }: KeyRange, key: string): boolean {
+  return start <= key && (end === null || key < end);
+}
+
 function rangeOf(key: string, rangeEnd: string): KeyRange {
   return { start: key || ZERO, end: rangeEnd === ZERO ? null : rangeEnd || key + ZERO };
 }
@@ -27,8 +40,21 @@ export function overlap(a: KeyRange, b: KeyRange): KeyRange | null {
   return end === null || start < end ? { start, end } : null;
 }
 
+/** Finds the parts of a range that the user may read, and counts their keys. */
+export async function findReadable(context: Context, range: KeyRange, count: (part: KeyRange) => Promise<number>) {
+  try {
+    return { parts: [range], keys: await count(range), isPartial: false };
+  } catch (err) {
+    const parts = hasCode(err, 'ERR_PERMISSION_DENIED') ? await readableParts(context, range) : [];
+    if (parts.length === 0) throw err;
+    let keys = 0;
+    for (const part of parts) keys += await count(part);
+    return { parts, keys, isPartial: true };
+  }
+}
+
 /** Returns the parts of a range that the user's roles may read, in order and without overlaps. Users may look up their own roles. */
-export async function readableParts(context: Context, range: KeyRange): Promise<KeyRange[]> {
+async function readableParts(context: Context, range: KeyRange): Promise<KeyRange[]> {
   const { auth } = context.client;
   const user = userName(context);
   const granted: KeyRange[] = [];

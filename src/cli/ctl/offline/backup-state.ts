@@ -1,17 +1,23 @@
-/** Rebuilds a state of a backup in a temporary folder, for `backup export` and `backup restore-keys`. */
+/** Rebuilds a state of a backup in a temporary folder, and reads its keys. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseZonedTime } from '../../../base/util/iso-time.js';
+import { KeyValue, makeRangeRequest } from '../../../base/wire/index.js';
 import type { Catalog, HistoryMark, Target } from '../../../store/embed/offline.js';
 import { Replica, rebuild } from '../../../store/embed/offline.js';
 import type { Context } from '../context.js';
 import { badArgs, Exit, Fail } from '../fail.js';
 import { formatBytes } from '../format-bytes.js';
 import type { Io } from '../io.js';
+import type { KeyRange } from '../keys/ranges.js';
+import { onWire } from '../keys/ranges.js';
 import { Progress } from '../progress.js';
 import { reason } from './file.js';
 import type { OpenBackup } from './open-backup.js';
 import { finish, listText } from './open-backup.js';
+
+const PAGE_KEYS = 10_000;
 
 export function targetOf({ flags }: Context): Target {
   if (flags.changed('revision') && flags.changed('time')) throw badArgs('give --revision or --time, not both');
@@ -21,7 +27,7 @@ export function targetOf({ flags }: Context): Target {
   return { revision: flags.int('revision') };
 }
 
-function parseTime(text: string): number {
+export function parseTime(text: string): number {
   const time = parseZonedTime(text);
   if (typeof time === 'string') throw badArgs(`--time ${time}`);
   return time;
@@ -93,4 +99,20 @@ function eventsOf(io: Io, progress: Progress): Parameters<typeof rebuild>[4] {
       io.err(`Warning: ${message}\n`);
     },
   };
+}
+
+/** Holds one page of names and one value at a time. */
+export function* keysOf({ mvcc }: Replica, range: KeyRange, revision = 0): Generator<KeyValue> {
+  const read = (request: object): KeyValue[] => {
+    const result = mvcc.range({ ...makeRangeRequest(), revision, ...request });
+    if (typeof result === 'string') throw new Error(`the keys of the backup cannot be read: ${result}`);
+    return result.kvs.map((row) => KeyValue.decode(Buffer.from(row)));
+  };
+  const { rangeEnd } = onWire(range);
+  for (let from = range.start; ; ) {
+    const page = read({ key: from, rangeEnd, limit: PAGE_KEYS, keysOnly: true });
+    for (const { key } of page) yield* read({ key });
+    if (page.length < PAGE_KEYS) return;
+    from = `${(page.at(-1) as KeyValue).key}\0`;
+  }
 }

@@ -2,6 +2,8 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { Sha256 } from '../../../base/util/sha.js';
 import type { RandomRead } from '../../../store/storage/bbolt/index.js';
 import { BboltError, hasTrailer, TRAILER_BYTES } from '../../../store/storage/bbolt/index.js';
+import { formatBytes } from '../format-bytes.js';
+import type { Progress } from '../progress.js';
 
 const CHUNK_BYTES = 256 << 10;
 /** Bytes that the hash reads by itself to keep up with a reader that has skipped some pages. */
@@ -121,4 +123,11 @@ const REASONS: Readonly<Record<string, string>> = {
 export function reason(err: unknown): string {
   const { code, message } = err as NodeJS.ErrnoException;
   return REASONS[code ?? ''] ?? message;
+}
+
+/** @throws BboltError with etcdutl's text */
+export function mustMatch(file: HashedFile, progress: Progress): void {
+  const { stored, actual } = file.checksums((bytes) => progress.show('Verifying', bytes, file.size, formatBytes));
+  if (stored.equals(actual)) return;
+  throw new BboltError('ERR_CORRUPT', `expected sha256 [${[...stored].join(' ')}], got [${[...actual].join(' ')}]`);
 }

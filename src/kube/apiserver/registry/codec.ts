@@ -59,7 +59,7 @@ export function decodeStored(value: Buffer, revision: number, setDefaults?: SetD
 }
 
 /** A kube-apiserver stores built-in kinds as protobuf, unless it is told otherwise. */
-function fromProtobuf(value: Buffer): unknown {
+export function fromProtobuf(value: Buffer): unknown {
   const object = decodeProtobuf(value);
   const { group, version } = parseApiVersion(String(object.apiVersion));
   const schema = schemaOfKind(group, version, String(object.kind));

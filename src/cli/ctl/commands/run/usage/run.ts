@@ -3,11 +3,11 @@ import type { Context } from '../../../context.js';
 import { connect, orFail } from '../../../context.js';
 import { badArgs, Exit, Fail } from '../../../fail.js';
 import type { KeyRange } from '../../../keys/ranges.js';
-import { overlap, rangeOfPrefix, readableParts } from '../../../keys/ranges.js';
+import { findReadable, overlap, rangeOfPrefix } from '../../../keys/ranges.js';
 import { Progress } from '../../../progress.js';
 import { keyOf } from '../../kv.js';
 import { USAGE_OUTPUT } from './output.js';
-import { hasCode, UsageReader } from './reader.js';
+import { UsageReader } from './reader.js';
 import { groupName, Ranking, Stretch } from './tally.js';
 
 const LIMIT_MAX = 10_000;
@@ -38,7 +38,9 @@ export async function runUsage(context: Context, args: string[]): Promise<void> 
   const reader = new UsageReader(client, context.timeoutMs);
   const progress = new Progress(io);
   try {
-    const { parts, keys, isPartial } = await orFail(findParts(context, reader, rangeOfPrefix(prefix)));
+    const { parts, keys, isPartial } = await orFail(
+      findReadable(context, rangeOfPrefix(prefix), (part) => reader.count(part)),
+    );
     if (isPartial) io.err('Only the keys that this user may read are counted.\n');
     const show = (done: number): void => progress.show('reading keys and their history', done, keys);
     const ranking = await orFail(measure(reader, { prefix, depth, limit, parts }, show));
@@ -47,18 +49,6 @@ export async function runUsage(context: Context, args: string[]): Promise<void> 
   } finally {
     progress.clear();
     await client.close();
-  }
-}
-
-async function findParts(context: Context, reader: UsageReader, range: KeyRange) {
-  try {
-    return { parts: [range], keys: await reader.count(range), isPartial: false };
-  } catch (err) {
-    const parts = hasCode(err, 'ERR_PERMISSION_DENIED') ? await readableParts(context, range) : [];
-    if (parts.length === 0) throw err;
-    let keys = 0;
-    for (const part of parts) keys += await reader.count(part);
-    return { parts, keys, isPartial: true };
   }
 }
 

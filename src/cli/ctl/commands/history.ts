@@ -1,0 +1,72 @@
+/** Flags and help of the commands that show and take back changes. */
+import type { Command } from '../command.js';
+import { flag } from '../flags.js';
+import { HISTORY as BACKUP_HISTORY, IDENTITY } from '../offline/flags.js';
+import { lazy } from './lazy.js';
+
+const PREFIX = flag('prefix', 'bool', 'false', 'Take all keys that begin with the key');
+const VERBOSE = flag('verbose', 'bool', 'false', 'List every key, however many there are', 'v');
+const SOURCE_FLAGS = [
+  flag('snapshot', 'string', '', 'Read the old state from this snapshot file of etcd or Keel'),
+  flag('backup', 'string', '', 'Read the old state from the continuous backup at this URL'),
+  flag('time', 'string', '', 'With --backup, the time of the old state, such as 2026-12-26T17:00:00Z'),
+  BACKUP_HISTORY,
+  IDENTITY,
+];
+
+export const HISTORY: Command = {
+  name: 'history',
+  use: 'history [options] <key>',
+  short: 'Lists the revisions that changed a key or a prefix, newest first',
+  long: 'The history reaches back to the last compaction. It has neither times nor users.',
+  isOwn: true,
+  flags: [
+    PREFIX,
+    flag('limit', 'uint', '1000', 'Number of revisions to list; 0 lists all', 'n'),
+    flag('rev', 'int', '0', 'List only this revision, with every key'),
+    VERBOSE,
+  ],
+  run: lazy(async () => (await import('./run/history/history.js')).runHistory),
+};
+
+export const DIFF: Command = {
+  name: 'diff',
+  use: 'diff [options] <key> --from <revision> [--to <revision>]',
+  short: 'Shows how the values of a key or a prefix differ between two revisions',
+  long: "Prints a unified diff. JSON is indented, and Kubernetes' protobuf is decoded. Other binary values show their size.",
+  isOwn: true,
+  flags: [
+    PREFIX,
+    flag('from', 'int', '0', "Revision of the old state; with --snapshot, the default is the file's newest"),
+    flag('to', 'int', '0', 'Revision of the new state in the cluster; the default is the newest'),
+    ...SOURCE_FLAGS,
+  ],
+  run: lazy(async () => (await import('./run/history/diff.js')).runDiff),
+};
+
+export const UNDO: Command = {
+  name: 'undo',
+  use: 'undo [options] (<revision> | <key> --to <revision> | --continue | --abort)',
+  short: 'Takes back a revision, or puts a key or a prefix back to an earlier state',
+  long: `Prints its plan, and asks before it writes. Keys with leases are left alone.
+A key that has changed after the plan, or after the revision that is taken back, is a conflict: it is left alone, and the exit status is 1.`,
+  isOwn: true,
+  flags: [
+    PREFIX,
+    flag(
+      'to',
+      'int',
+      '0',
+      "Put the keys back to their state at this revision; with --snapshot, the default is the file's newest",
+    ),
+    flag('delete-newer', 'bool', 'false', 'Also delete the keys that the old state does not have'),
+    ...SOURCE_FLAGS,
+    flag('yes', 'bool', 'false', 'Do not ask for a confirmation', 'y'),
+    flag('dry-run', 'bool', 'false', 'Print the plan, and write nothing'),
+    flag('max-txn-ops', 'uint', '128', 'Maximum number of keys in one transaction'),
+    flag('continue', 'bool', 'false', 'Finish an interrupted undo, with the guards of its plan'),
+    flag('abort', 'bool', 'false', 'Drop the plan of an interrupted undo; the keys that it has written stay'),
+    VERBOSE,
+  ],
+  run: lazy(async () => (await import('./run/history/undo/run.js')).runUndo),
+};

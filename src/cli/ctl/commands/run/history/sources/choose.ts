@@ -1,0 +1,40 @@
+/** Chooses where the old state comes from. The readers of files are loaded only when a flag asks for them. */
+import type { Context } from '../../../../context.js';
+import { badArgs } from '../../../../fail.js';
+import type { Flags } from '../../../../flags.js';
+import type { Live } from './live.js';
+import type { Source } from './state.js';
+import { withWorkFolder } from './work-folder.js';
+
+/**
+ * Checks that the flags name exactly one old state.
+ * @param spelling how the command takes the revision, such as `--from REV`
+ */
+export function checkSourceFlags(flags: Flags, revision: number | null, spelling: string): void {
+  if (flags.changed('snapshot') && flags.changed('backup')) throw badArgs('give --snapshot or --backup, not both');
+  for (const name of ['time', 'history', 'identity']) {
+    if (flags.changed(name) && !flags.changed('backup')) throw badArgs(`--${name} needs --backup URL`);
+  }
+  if (revision !== null && flags.changed('time')) throw badArgs(`give ${spelling} or --time, not both`);
+  if (revision === null && !flags.changed('snapshot') && !flags.changed('time')) {
+    const other = flags.changed('backup') ? '--time T' : '--snapshot FILE';
+    throw badArgs(`give the old state as ${spelling} or ${other}; the command history lists the revisions`);
+  }
+}
+
+/** @param revision the newest one that `work` reads, or null if the source decides it */
+export function withSource(
+  context: Context,
+  live: Live,
+  revision: number | null,
+  work: (source: Source) => Promise<void>,
+): Promise<void> {
+  const { flags, io } = context;
+  const { parts } = live;
+  if (!flags.changed('snapshot') && !flags.changed('backup')) return work(live);
+  return withWorkFolder(io, async (dir) =>
+    flags.changed('snapshot')
+      ? (await import('./snapshot.js')).withSnapshot({ io, path: flags.string('snapshot'), parts, dir }, work)
+      : (await import('./backup.js')).withRebuiltBackup(context, { revision, parts, dir }, work),
+  );
+}

@@ -1,0 +1,198 @@
+/** `keelctl undo`: makes a plan, has it confirmed, and carries it out. */
+import { dirname, join } from 'node:path';
+import type { Context } from '../../../../context.js';
+import { errorText } from '../../../../context.js';
+import { Exit, Fail } from '../../../../fail.js';
+import { rangeOfPrefix } from '../../../../keys/ranges.js';
+import { readLine } from '../../../../password.js';
+import { Progress } from '../../../../progress.js';
+import { wantsJson } from '../arguments.js';
+import { keyCount } from '../output.js';
+import { withSource } from '../sources/choose.js';
+import type { Live } from '../sources/live.js';
+import { compacted, withLive } from '../sources/live.js';
+import type { Source } from '../sources/state.js';
+import { exitOnInterrupt, withWorkFolder } from '../sources/work-folder.js';
+import type { PlanFolders } from './plan.js';
+import { Plan, WAY_OUT } from './plan.js';
+import type { Planned } from './planner.js';
+import { markDeleted, restoreState, revertRevision } from './planner.js';
+import { failureText, printPlan, printResult } from './report.js';
+import type { NewRequest, Request } from './request.js';
+import { requestOf } from './request.js';
+import { PlanWriter } from './writer.js';
+
+/** etcd's default of --max-request-bytes, less the header that it adds to a request. */
+const TXN_BYTES_MAX = 1.5 * 1024 * 1024 - 1024;
+/** Interval of the lines of progress where stderr is no terminal. */
+const PROGRESS_LINE_MS = 2000;
+
+export async function runUndo(context: Context, args: string[]): Promise<void> {
+  const request = requestOf(context.flags, args);
+  const range = request.form === 'state' ? request.selection.range : rangeOfPrefix('');
+  await withLive(context, range, (live) =>
+    withWorkFolder(context.io, (dir) => new Undo(context, live, dir).run(request)),
+  );
+}
+
+class Undo {
+  readonly #context: Context;
+  readonly #live: Live;
+  readonly #folders: PlanFolders;
+  readonly #progress: Progress;
+  #plan: Plan | null = null;
+  #progressLineAt = Number.NEGATIVE_INFINITY;
+
+  constructor(context: Context, live: Live, work: string) {
+    this.#context = context;
+    this.#live = live;
+    this.#folders = { work, kept: join(dirname(work), `undo-${live.clusterId.toString(16)}`) };
+    this.#progress = new Progress(context.io);
+  }
+
+  async run(request: Request): Promise<void> {
+    exitOnInterrupt(this.#context.io, () => `interrupted\n${this.#standing()}`);
+    try {
+      if (request.form === 'continue' || request.form === 'abort') {
+        this.#plan = await Plan.open(this.#folders);
+      } else {
+        if (!this.#context.flags.bool('dry-run')) Plan.mustHaveNoUnfinished(this.#folders);
+        await withSource(this.#context, this.#live, request.revision, (source) => this.#makePlan(request, source));
+      }
+      const plan = this.#plan as Plan;
+      await (request.form === 'abort' ? this.#abort(plan) : this.#carryOut(plan));
+    } finally {
+      this.#progress.clear();
+      await this.#plan?.close();
+    }
+  }
+
+  async #makePlan(request: NewRequest, source: Source): Promise<void> {
+    const live = this.#live;
+    if (request.form === 'state') {
+      const { label, hint } = request.selection;
+      const old = await source.at(request.revision ?? source.revision);
+      const steps = restoreState(live, old, { deletesNewer: this.#context.flags.bool('delete-newer') });
+      await this.#savePlan(
+        `put ${label} back to ${old.label}`,
+        steps,
+        `neither ${old.label} nor the newest revision has ${label}${hint}`,
+      );
+      return;
+    }
+    const { revision } = request;
+    const ifEmpty = `revision ${revision} changed no key that this user may read`;
+    const plan = await this.#savePlan(
+      `take back revision ${revision}`,
+      revertRevision(live, source, revision),
+      ifEmpty,
+    );
+    const onCompacted = (upTo: number): void => {
+      if (source === live) throw compacted(`revision ${revision}`);
+      this.#warnOfGap(upTo);
+    };
+    await markDeleted(live, plan, { from: revision + 1, to: live.revision, onCompacted });
+  }
+
+  async #savePlan(title: string, steps: AsyncIterable<Planned>, ifEmpty: string): Promise<Plan> {
+    const { parts, isPartial, revision } = this.#live;
+    const { endpoints } = this.#context;
+    this.#plan = await Plan.create(this.#folders, { title, endpoints, parts, isPartial, revision });
+    let count = 0;
+    for await (const [step, value] of steps) {
+      await this.#plan.add(step, value);
+      if (++count % 1000 === 0) this.#progress.count('Reading keys', count);
+    }
+    this.#progress.clear();
+    if (count === 0) throw new Fail(Exit.ERROR, ifEmpty);
+    await this.#plan.save();
+    return this.#plan;
+  }
+
+  async #carryOut(plan: Plan): Promise<void> {
+    const context = this.#context;
+    const { flags, io } = context;
+    const limits = { ops: flags.int('max-txn-ops'), bytes: flags.int('max-request-bytes') || TXN_BYTES_MAX };
+    const writer = new PlanWriter(this.#live, plan, limits, {
+      onProgress: () => this.#showProgress(plan),
+      onSplit: (reason) =>
+        io.err(`Warning: ${errorText(reason)}; so the plan takes several transactions, and is not atomic\n`),
+    });
+    await printPlan(context, plan, { isAtomic: await writer.isAtomic() });
+    const isDryRun = flags.bool('dry-run');
+    if (!isDryRun && plan.writes > 0) await this.#write(plan, writer);
+    await printResult(context, plan);
+    if (!isDryRun) await plan.discard();
+    if (failureText(plan) !== '') throw new Fail(Exit.ERROR, failureText(plan));
+  }
+
+  async #write(plan: Plan, writer: PlanWriter): Promise<void> {
+    const { subject, journal } = plan;
+    try {
+      await this.#confirm();
+      const newest = await this.#live.newestRevision();
+      if (newest < Math.max(subject.revision, journal.lastRevision)) {
+        throw new Error(
+          `the cluster is at revision ${newest}, which is older than the plan; it is another cluster, or was restored`,
+        );
+      }
+      await markDeleted(this.#live, plan, {
+        from: subject.revision + 1,
+        to: newest,
+        onCompacted: (upTo) => this.#warnOfGap(upTo),
+      });
+      await writer.run();
+      this.#progress.clear();
+    } catch (err) {
+      // A plan is worth keeping exactly if a part of it is written, or may be.
+      if (journal.written > 0 || journal.sentKey !== null) await plan.keep();
+      else await plan.discard();
+      throw new Fail(Exit.ERROR, `${errorText(err)}\n${this.#standing()}`);
+    }
+  }
+
+  async #confirm(): Promise<void> {
+    const { flags, io } = this.#context;
+    if (flags.bool('yes')) return;
+    io.err('Write these changes? [y/N] ');
+    const answer = await readLine(io);
+    if (io.hidden === undefined) io.err('\n');
+    if (!/^y(es)?$/i.test(answer.trim())) throw new Error('the plan was not confirmed; answer y, or give --yes');
+  }
+
+  async #abort(plan: Plan): Promise<void> {
+    const { flags, io } = this.#context;
+    const { title, revision } = plan.subject;
+    if (wantsJson(flags)) await printResult(this.#context, plan);
+    else
+      io.out(
+        `Dropped the plan to ${title}. What it has written stays. The state before it is that of revision ${revision}.\n`,
+      );
+    await plan.discard();
+  }
+
+  #showProgress({ isKept, journal, writes }: Plan): void {
+    const { io } = this.#context;
+    if (!isKept) return;
+    this.#progress.show('Writing keys', journal.written, writes);
+    if (io.isTerminal || performance.now() - this.#progressLineAt < PROGRESS_LINE_MS) return;
+    this.#progressLineAt = performance.now();
+    io.err(`Writing keys: ${journal.written} of ${writes}\n`);
+  }
+
+  #warnOfGap(compactRevision: number): void {
+    const gap = `the history up to revision ${compactRevision} has been compacted`;
+    this.#context.io.err(
+      `Warning: ${gap}, so a key that was created and deleted again until then counts as unchanged\n`,
+    );
+  }
+
+  /** Tells the user where a command that ends early has left the cluster. */
+  #standing(): string {
+    const { written = 0, sentKey = null } = this.#plan?.journal ?? {};
+    if (this.#plan?.isKept) return `The undo has written at least ${keyCount(written)}; ${WAY_OUT}.`;
+    return written === 0 && sentKey === null
+      ? 'Nothing was written.'
+      : 'The plan was written whole or not at all; the command history shows which.';
+  }
+}

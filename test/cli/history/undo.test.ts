@@ -1,0 +1,166 @@
+// @module-tag extended
+/** The refusals, limits, sources and failures of `keelctl undo`. */
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { afterAll, describe, expect, test } from 'vitest';
+import { Op } from '../../../src/client/index.js';
+import { describeStores } from '../../support/stores.js';
+import { until } from '../../support/until.js';
+import { Store } from './support/store.js';
+
+const failure = (text: string, code = 1) => ({ code, err: expect.stringContaining(text) });
+
+describeStores('undo', (kind) => {
+  const store = new Store({ kind, flags: ['--max-txn-ops=100', '--max-request-bytes=500000'] });
+
+  test('writes nothing for unclear arguments, in a dry run, or without a confirmation', async () => {
+    await store.put('/safe/a', 'old');
+    const revision = await store.put('/safe/a', 'new');
+    for (const args of [
+      ' --prefix --to 1 --delete-newer',
+      ' --to 2',
+      '/safe/a',
+      '/safe/a --to 0',
+      '0',
+      `${revision} --prefix`,
+      '2 3',
+    ]) {
+      expect((await store.ctl(`undo ${args} --yes`)).code, args).toBe(128);
+    }
+    expect(await store.ctl('undo /safe/ --to 2 --yes')).toMatchObject(failure('--prefix takes the keys below it'));
+    expect(await store.ctl('undo 999999 --yes')).toMatchObject(failure('future revision'));
+    for (const stdin of ['', 'n\n'])
+      expect(await store.ctl(`undo ${revision}`, { stdin })).toMatchObject(failure('not confirmed'));
+    expect((await store.ctl(`undo ${revision} --yes --dry-run`)).out).toContain('overwrite /safe/a');
+    expect((await store.client.get('/safe/a')).header.revision).toBe(revision);
+    expect(readdirSync(join(store.cluster.dir, 'keelctl'))).toEqual([]);
+  });
+
+  test('does not bring back a key that was created and deleted again, before or after the plan', async () => {
+    for (const name of 'abc') await store.put(`/gone/${name}`, 'old');
+    const revision = await store.deletePrefix('/gone/');
+    const comeAndGo = (key: string) => store.put(key, '').then(() => store.client.delete(key));
+    await comeAndGo('/gone/a');
+    const result = await store.ctl(`undo ${revision}`, { stdin: 'y\n', onPrompt: () => comeAndGo('/gone/b') });
+    expect(result).toMatchObject(failure('2 keys left alone because of a conflict'));
+    expect(await store.values('/gone/')).toEqual({ '/gone/c': 'old' });
+  });
+
+  test('takes back a transaction that deletes a key and puts it again', async () => {
+    await store.put('~twice', 'old');
+    const { header } = await store.client.txn({
+      success: [Op.delete('~', { fromKey: true }), Op.put('~twice', 'new')],
+    });
+    expect(await store.json(`undo ${header.revision} --yes`)).toMatchObject({ code: 0, written: 1 });
+    expect(await store.values('~')).toEqual({ '~twice': 'old' });
+  });
+
+  test('splits a plan that the server refuses, and names a value that leaves no room for its guard', async () => {
+    await store.fill('/split/', 120);
+    for (const name of 'ab') await store.put(`/split/${name}`, randomBytes(300_000));
+    const wanted = await store.values('/split/');
+    await store.put(`/split/${'k'.repeat(1000)}`, Buffer.alloc(498_500));
+    const result = await store.json(`undo ${await store.deletePrefix('/split/')} --yes`);
+    expect(result).toMatchObject({ ...failure('is not atomic'), written: 122, counts: { oversized: 1 } });
+    expect(await store.values('/split/')).toEqual(wanted);
+  });
+
+  test('reads a history that is larger than a message may be', async () => {
+    const first = await store.put('/large/small', '');
+    for (let i = 0; i < 8; i++) await store.put('/large/a', randomBytes(400_000));
+    expect((await store.json('history /large/ --prefix --max-recv-bytes 2500000')).revisions).toHaveLength(9);
+    expect(await store.json(`undo ${first} --yes --max-recv-bytes 2500000`)).toMatchObject({ code: 0, written: 1 });
+  });
+
+  test('writes all keys or none, whenever a compaction comes', async () => {
+    for (const delayMs of [0, 50, 150, 300]) {
+      await store.fill('/race/', 2000);
+      const revision = await store.deletePrefix('/race/');
+      const args = delayMs % 100 === 0 ? revision : `/race/ --prefix --to ${revision - 1}`;
+      const compaction = new Promise((resolve) => setTimeout(resolve, delayMs)).then(() =>
+        store.client.compact(revision),
+      );
+      const [{ code, err }] = await Promise.all([store.ctl(`undo ${args} --yes`), compaction]);
+      if (code !== 0) expect(err).toContain('has been compacted');
+      expect(await store.count('/race/')).toBe(code === 0 ? 2000 : 0);
+    }
+  });
+
+  test('writes each key once if the member is killed midway', async () => {
+    await store.fill('/restart/', 300);
+    const undoing = store.json(`undo ${await store.deletePrefix('/restart/')} --yes --max-txn-ops 2`);
+    await until(async () => (await store.count('/restart/')) > 0);
+    await store.cluster.kill9('m1');
+    await store.cluster.restart('m1');
+    expect(await undoing).toMatchObject({ code: 0, written: 300, transactions: 150 });
+  });
+
+  test('takes compacted keys from a snapshot, and refuses a damaged one', async () => {
+    const revision = await store.put('/file/a', 'a value to damage');
+    const path = await store.snapshot();
+    await store.deletePrefix('/file/');
+    await store.compact();
+    expect(await store.ctl(`undo /file/a --to ${revision} --yes`)).toMatchObject(failure('--snapshot FILE'));
+    expect(await store.ctl(`undo /file/a --to ${revision + 1} --snapshot ${path} --yes`)).toMatchObject(
+      failure('has the revisions'),
+    );
+    writeFileSync(`${path}.bad`, readFileSync(path, 'latin1').replaceAll('to damage', 'is broken'), 'latin1');
+    expect(await store.ctl(`undo /file/a --snapshot ${path}.bad --yes`)).toMatchObject(failure('expected sha256'));
+    expect((await store.ctl(`undo /file/a --snapshot ${path} --yes`)).code).toBe(0);
+    expect(await store.values('/file/')).toEqual({ '/file/a': 'a value to damage' });
+  });
+
+  // This is the last test, since it turns authentication on.
+  test('shows and takes back only the keys that the user may read', async () => {
+    for (const key of ['/team/mine/a', '/team/theirs/a']) await store.put(key, 'old');
+    const revision = await store.deletePrefix('/team/');
+    for (const name of ['root', 'ann']) {
+      for (const line of [`user add ${name}:pw`, `role add ${name}`, `user grant-role ${name} ${name}`])
+        await store.ctl(line);
+    }
+    await store.ctl('role grant-permission ann readwrite /team/mine/ --prefix');
+    await store.ctl('auth enable');
+    const key = btoa('/team/mine/a');
+    expect(await store.json('history / --prefix -n 1 --user ann:pw')).toMatchObject({
+      partial: true,
+      revisions: [{ deleted: [key] }],
+    });
+    expect(await store.json(`diff /team/mine/ --prefix --from ${revision - 1} --user ann:pw`)).toMatchObject({
+      partial: false,
+      changes: [{ key }],
+    });
+    expect(await store.json(`undo ${revision} --yes --user ann:pw`)).toMatchObject({
+      code: 0,
+      partial: true,
+      written: 1,
+      keys: [{ key }],
+    });
+    expect(await store.ctl('history /team/theirs/a --user ann:pw')).toMatchObject(failure('permission denied'));
+  });
+});
+
+describe('with a continuous backup', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-undo-'));
+  const url = pathToFileURL(dir).href;
+  afterAll(() => rmSync(dir, { recursive: true, force: true }));
+  const store = new Store({ kind: 'keel', flags: [`--backup-url=${url}`] });
+
+  test('diff and both forms of undo read a compacted state from it', async () => {
+    const backUp = () => until(async () => (await store.ctl('backup now')).code === 0);
+    await backUp();
+    for (const name of 'ab') await store.put(`/app/${name}`, 'old');
+    const revision = await store.deletePrefix('/app/');
+    await store.put('/app/b', 'later');
+    await store.compact();
+    await backUp();
+    const diff = () => store.ctl(`diff /app/b --from ${revision} --backup ${url}`);
+    await until(async () => (await diff()).out.includes('+later'));
+    expect(await store.json(`undo ${revision} --backup ${url} --yes`)).toMatchObject({ code: 1, written: 1 });
+    expect(await store.values('/app/')).toEqual({ '/app/a': 'old', '/app/b': 'later' });
+    expect((await store.ctl(`undo /app/b --to ${revision - 1} --backup ${url} --yes`)).code).toBe(0);
+    expect(await store.values('/app/')).toEqual({ '/app/a': 'old', '/app/b': 'old' });
+  });
+});
