@@ -26,6 +26,7 @@ export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ['docs/store/troubleshooting.md', []],
   ['docs/store/runbook.md', []],
   ['docs/store/backup.md', []],
+  ['docs/store/undo.md', []],
   ['docs/store/versions.md', ['keel-0.1.0', 'keel-0.2.0', 'keel-0.3.0', 'keel-0.4.0', 'keel-0.5.0', 'keel-0.6.0']],
 ]);
 
