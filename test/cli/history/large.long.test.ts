@@ -9,7 +9,8 @@ const PRINT_PEAK =
 const TIMEOUT_MS = 1_800_000;
 
 describeStores('undo of a large delete', (kind) => {
-  const store = new Store({ kind, flags: [`--quota-backend-bytes=${8 * 2 ** 30}`] });
+  // The server's timeout for a request grows with the election timeout, and must outlast the delete of a million keys.
+  const store = new Store({ kind, electionMs: 30_000, flags: [`--quota-backend-bytes=${8 * 2 ** 30}`] });
 
   /** @returns the peak of keelctl's resident memory in MiB */
   async function deleteAndUndo(count: number): Promise<number> {
