@@ -42,6 +42,7 @@ export type {
   WatchEvent,
 } from './messages/results.js';
 export { Namespace } from './namespace.js';
+export type { ScanOptions } from './recipe-parts/scan.js';
 export { AuthService, type Permission, type PermissionKind } from './services/auth.js';
 export { ClusterService, type Member, type MembersResult } from './services/cluster.js';
 export { KvService, type WriteOptions } from './services/kv.js';
@@ -68,6 +69,5 @@ export type { PemSource, TlsOptions } from './transport/tls.js';
 export type { StandardSchema } from './values/formats.js';
 export { LiveMap, type LiveMapEvents } from './values/live-map.js';
 export { type RegisterOptions, Registration, type RegistrationEvents } from './values/registration.js';
-export type { ScanOptions } from './values/scan.js';
 export type { Isolation, StmOptions, Transaction, UpdateOptions } from './values/stm.js';
 export { type ValueOptions, Values } from './values/values.js';

@@ -7,11 +7,11 @@ import type { KeelError } from '../errors.js';
 import { timedOut } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import type { KeyValue } from '../messages/results.js';
+import { pages } from '../recipe-parts/scan.js';
 import { following, hasCode, isTransient, persist, SAME_STORE_MS } from '../recipe-parts/waits.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { Watch } from '../services/watch.js';
 import type { Format } from './formats.js';
-import { pages } from './scan.js';
 
 /** Events of a LiveMap. */
 export interface LiveMapEvents<T> {

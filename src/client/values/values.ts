@@ -4,6 +4,8 @@ import type { GuardOptions } from '../messages/guard.js';
 import { GUARD_ALIASES } from '../messages/guard.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf, signalOnly } from '../messages/option-names.js';
 import type { PutResult } from '../messages/results.js';
+import type { ScanOptions } from '../recipe-parts/scan.js';
+import { scan } from '../recipe-parts/scan.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { WriteOptions } from '../services/kv.js';
 import type { Format } from './formats.js';
@@ -11,8 +13,6 @@ import { roundTrip } from './formats.js';
 import { LiveMap } from './live-map.js';
 import type { RegisterOptions } from './registration.js';
 import { Registration } from './registration.js';
-import type { ScanOptions } from './scan.js';
-import { scan } from './scan.js';
 import type { StmOptions, Transaction, UpdateOptions } from './stm.js';
 import { stm, update } from './stm.js';
 
