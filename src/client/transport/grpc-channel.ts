@@ -6,6 +6,7 @@ import type { Names } from '../../base/dns/name-lookup.js';
 import { connectTls } from '../../base/pki/x509/connect.js';
 import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '../../base/util/real-timers.js';
 import { TIMEOUT_MS_MAX } from '../../base/util/timeout.js';
+import { batchStreamWrites } from './batched-writes.js';
 import type { TlsSettings } from './tls.js';
 
 export type Grpc = typeof import('@grpc/grpc-js');
@@ -70,6 +71,7 @@ export class Channel {
       ...clientOptions(options),
       [LOOKUP_OPTION]: lookup,
     });
+    batchStreamWrites(this.client);
   }
 
   /** Grows while anything arrives. */
