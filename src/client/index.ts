@@ -29,6 +29,7 @@ export {
   Op,
   type PutOptions,
   Txn,
+  type TxnInput,
   type TxnSpec,
 } from './messages/ops.js';
 export type {

@@ -18,7 +18,7 @@ import { KeelError } from '../errors.js';
 import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange, toBuffer, toKey } from './bytes.js';
 import { checked, wrongType } from './encode.js';
-import { comparisonsOf, conditionAliases } from './guard.js';
+import { checkGuard, comparisonsOf, conditionAliases } from './guard.js';
 import { GUARD_ALIAS, optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 import { CLEAR_RANGE } from './option-values.js';
 
@@ -112,7 +112,7 @@ const readDeleteOptions = optionsOf<DeleteOptions>(
   CLEAR_RANGE,
 );
 const readRangeOptions = optionsOf<KeyRange>('Compare', RANGE_NAMES, RANGE_ALIASES);
-const checkTxn = optionsOf<TxnSpec>(
+const checkTxn = optionsOf<TxnInput>(
   'txn',
   { compare: true, success: true, failure: true },
   {
@@ -141,6 +141,11 @@ export interface TxnSpec {
   readonly failure?: readonly Op[];
 }
 
+/** A transaction as `txn` takes it. A condition may also be a list of conditions, as the option `guard` may. */
+export interface TxnInput extends Omit<TxnSpec, 'compare'> {
+  readonly compare?: readonly (Compare | readonly Compare[])[];
+}
+
 /** Makes the operations of a transaction. */
 export const Op = Object.freeze({
   get(key: Bytes, options: GetOptions = {}): Op {
@@ -156,7 +161,7 @@ export const Op = Object.freeze({
     return freezeOp(OpKind.DELETE_RANGE, deleteRequest(key, options));
   },
   /** Nested transaction. */
-  txn(txn: TxnSpec): Op {
+  txn(txn: TxnInput): Op {
     return freezeOp(OpKind.TXN, txnRequest(txn));
   },
 });
@@ -208,7 +213,7 @@ export const Compare = Object.freeze({
  */
 export interface Txn extends Required<TxnSpec> {
   /** Adds conditions, which must all hold. */
-  if(...compare: Compare[]): Txn;
+  if(...compare: (Compare | readonly Compare[])[]): Txn;
   /** Adds operations that run if all conditions hold. */
   do(...success: Op[]): Txn;
   /** Adds operations that run if a condition does not hold. */
@@ -220,7 +225,8 @@ function makeTxn(compare: readonly Compare[], success: readonly Op[], failure: r
     compare: Object.freeze(compare),
     success: Object.freeze(success),
     failure: Object.freeze(failure),
-    if: (...more: Compare[]) => makeTxn([...compare, ...more], success, failure),
+    if: (...more: (Compare | readonly Compare[])[]) =>
+      makeTxn([...compare, ...more.flatMap(conditionsOf)], success, failure),
     do: (...more: Op[]) => makeTxn(compare, [...success, ...more], failure),
     else: (...more: Op[]) => makeTxn(compare, success, [...failure, ...more]),
   });
@@ -294,15 +300,21 @@ export function deleteRequest(key: Bytes, options: DeleteOptions): wire.DeleteRa
 }
 
 /** @throws KeelError */
-export function txnRequest(txn: TxnSpec): TxnRequest {
+export function txnRequest(txn: TxnInput): TxnRequest {
   if (typeof txn !== 'object' || txn === null || Array.isArray(txn))
     throw wrongType('a transaction', '{ compare, success, failure }', txn);
   if (typeof (txn as Txn).if !== 'function') checkTxn(txn);
   const request = makeTxnRequest();
-  request.compare = parts('compare', 'Compare', txn.compare).flatMap(comparisonsOf);
+  const conditions = Array.isArray(txn.compare) ? txn.compare.flatMap(conditionsOf) : txn.compare;
+  request.compare = parts('compare', 'Compare', conditions as Compare[] | undefined).flatMap(comparisonsOf);
   request.success = parts('success', 'Op', txn.success);
   request.failure = parts('failure', 'Op', txn.failure);
   return request;
+}
+
+function conditionsOf(guard: Compare | readonly Compare[]): Compare[] {
+  if (Array.isArray(guard)) checkGuard(guard);
+  return [guard].flat();
 }
 
 function parts<T>(name: string, maker: 'Compare' | 'Op', given: readonly T[] = []): T[] {

@@ -1,7 +1,7 @@
 import type { Caller, CallOptions } from '../calls/caller.js';
 import type { Bytes } from '../messages/bytes.js';
 import type { GuardOptions } from '../messages/guard.js';
-import type { DeleteOptions, GetOptions, TxnSpec } from '../messages/ops.js';
+import type { DeleteOptions, GetOptions, TxnInput } from '../messages/ops.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult } from '../messages/results.js';
 import type { WriteOptions } from './kv.js';
 import { KvService } from './kv.js';
@@ -41,7 +41,7 @@ export class BasicClient {
   }
 
   /** Compares, then runs one of two lists of operations, all in one revision. */
-  txn(txn: TxnSpec, options?: CallOptions & { readonly idempotent?: boolean }): Promise<TxnResult> {
+  txn(txn: TxnInput, options?: CallOptions & { readonly idempotent?: boolean }): Promise<TxnResult> {
     return this.kv.txn(txn, options);
   }
 

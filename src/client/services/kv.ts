@@ -5,7 +5,7 @@ import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import type { GuardOptions } from '../messages/guard.js';
 import { checkGuard, GUARD_ALIASES, guardFailed } from '../messages/guard.js';
-import type { DeleteOptions, GetOptions, PutOptions, TxnSpec } from '../messages/ops.js';
+import type { DeleteOptions, GetOptions, PutOptions, TxnInput } from '../messages/ops.js';
 import {
   DELETE_ALIASES,
   DELETE_NAMES,
@@ -173,7 +173,7 @@ export class KvService {
    * Runs a transaction atomically. `succeeded` tells whether all its conditions held.
    * @param options.idempotent running it twice has the same effect as once, so it is retried like a read
    */
-  async txn(txn: TxnSpec, options: CallOptions & { readonly idempotent?: boolean } = {}): Promise<TxnResult> {
+  async txn(txn: TxnInput, options: CallOptions & { readonly idempotent?: boolean } = {}): Promise<TxnResult> {
     options = readTxnOptions(options);
     const { prefix } = this.#caller;
     const request = prefixedTxn(prefix, txnRequest(txn));
