@@ -103,8 +103,8 @@ export class Namespace extends BasicClient {
   }
 
   /** Returns a coordinator for node-cron's distributed mode. It claims ticks as `once` does, in the key `prefix` + the task's name. */
-  cronCoordinator(prefix: Bytes = 'cron/'): CronCoordinator {
-    return cronCoordinator(this.namespace(prefix));
+  cronCoordinator(prefix: Bytes = 'cron/', options?: Pick<OnceOptions, 'timeoutMs'>): CronCoordinator {
+    return cronCoordinator(this.namespace(prefix), options);
   }
 
   /** As withLock, for an election: others can read `value`, such as the leader's address. */

@@ -6,7 +6,8 @@ import { drawOptions } from '../../src/sim/draw-options.js';
 import { drawFaults } from '../../src/sim/faults/draw.js';
 import { FaultInjector } from '../../src/sim/faults/injector.js';
 import { CLIENT_MUTANTS } from '../../src/sim/mutants/client.js';
-import { extended } from '../support/tiers.js';
+import { releasedClient } from '../client/releases/released-client.js';
+import { extended, needs } from '../support/tiers.js';
 import type { Scenario } from './support/helpers/property.js';
 import { describeHelperFinding, PROGRAM_NAMES, runScenario, searchHelpers } from './support/helpers/property.js';
 
@@ -73,6 +74,20 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
     expect(violation).toBeNull();
     expect(Object.keys(counts).length).toBeGreaterThan(2);
   });
+
+  test.each([
+    ['L15', 'collide'],
+    ['J7', 'nightly'],
+  ] as const)(
+    'keep the promise %s, which the client of 0.6.0 breaks',
+    needs('keel-0.6.0'),
+    async (promise, program) => {
+      const steps = [{ kind: 'no-quorum', at: 12_000, forMs: 25_000, who: 0 }] as const;
+      const scenario = { seed: 1, login: 'none', programs: [program], steps } as const;
+      expect((await runScenario(scenario)).violation).toBeNull();
+      expect((await runScenario(scenario, await releasedClient())).violation?.promise).toBe(promise);
+    },
+  );
 
   test('keep their promises under the faults that fast-check draws', extended, async () => {
     const { passed, finding } = await searchHelpers({ seed: 1, mutants: [], mayGoOn: ({ runs }) => runs < 15 });

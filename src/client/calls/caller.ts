@@ -7,6 +7,7 @@ import { encode } from '../messages/encode.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf } from '../messages/option-names.js';
 import { readValues, rulesFor } from '../messages/option-values.js';
 import { endpointText } from '../transport/endpoint.js';
+import { addAbortListener, removeAbortListener } from './abort-listeners.js';
 import { observeCall } from './diagnostics.js';
 import { Shutdown } from './shutdown.js';
 import { Turns } from './turns.js';
@@ -37,6 +38,8 @@ export class Caller {
   readonly prefix: string;
   /** @internal turns at locks, of the client and all its namespaces */
   readonly turns: Turns;
+  /** @internal the same for the runs of jobs with `rerunAfterCrash` */
+  readonly jobTurns: Turns;
   /** @internal whether errors get the stack of their call, which costs every call microseconds */
   keepsStacks: boolean;
   /** @internal of the client and all its namespaces */
@@ -49,6 +52,7 @@ export class Caller {
     this.prefix = prefix;
     this.keepsStacks = parent?.keepsStacks ?? true;
     this.turns = parent?.turns ?? new Turns();
+    this.jobTurns = parent?.jobTurns ?? new Turns();
     this.shutdown = parent?.shutdown ?? new Shutdown(core);
   }
 
@@ -108,7 +112,7 @@ export class Caller {
       };
       const onAbort = () => call.cancel();
       const call = this.core.unary(path, request, settings, (status, reply) => {
-        signal?.removeEventListener('abort', onAbort);
+        removeAbortListener(signal, onAbort);
         if (status.code !== GrpcCode.OK || reply === null) {
           return fail(
             KeelError.fromStatus(status, isAbort(status, signal) ? signal?.reason : undefined).calledAt(origin),
@@ -122,7 +126,7 @@ export class Caller {
           fail(new KeelError('ERR_INTERNAL', `undecodable reply to ${path}`, detail));
         }
       });
-      signal?.addEventListener('abort', onAbort, { once: true });
+      addAbortListener(signal, onAbort);
     });
   }
 }

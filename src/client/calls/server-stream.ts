@@ -2,6 +2,7 @@ import type { Status } from '../core/status.js';
 import { CANCELED, deadlineExceeded, GrpcCode } from '../core/status.js';
 import { KeelError } from '../errors.js';
 import { endpointText } from '../transport/endpoint.js';
+import { addAbortListener, removeAbortListener } from './abort-listeners.js';
 import type { Caller } from './caller.js';
 import { observeCall } from './diagnostics.js';
 
@@ -44,7 +45,7 @@ export async function* serverStream(
       wake();
     },
   });
-  signal?.addEventListener('abort', wakeUp, { once: true });
+  addAbortListener(signal, wakeUp);
   try {
     for (;;) {
       if (signal?.aborted) throw KeelError.canceled(signal.reason);
@@ -73,7 +74,7 @@ export async function* serverStream(
     throw err;
   } finally {
     observed?.ended(failure);
-    signal?.removeEventListener('abort', wakeUp);
+    removeAbortListener(signal, wakeUp);
     stream.abort(CANCELED);
   }
 }

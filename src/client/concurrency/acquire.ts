@@ -2,7 +2,7 @@ import { GrpcCode } from '../core/status.js';
 import { isTimeout, KeelError } from '../errors.js';
 import { toKey } from '../messages/bytes.js';
 import { grant, RenewedLease } from '../recipe-parts/renewed-lease.js';
-import { following, pause, unless } from '../recipe-parts/waits.js';
+import { following, pause, persist, unless } from '../recipe-parts/waits.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { LockTarget } from './lock-target.js';
 import type { Place } from './queue-place.js';
@@ -40,7 +40,10 @@ export async function acquire(client: BasicClient, request: LockRequest): Promis
   const passTurns = () => {
     for (const queue of ownTurns.splice(0)) caller.turns.pass(queue);
   };
-  const opened = grant(client, ttl, wait.signal).then((lease) => new RenewedLease(client, lease, ttl, origin));
+  const ask = () => grant(client, ttl, wait.signal);
+  // A call with a limit of its own waits that long for the store too.
+  const granted = timer === null ? ask() : persist(caller, wait.signal, ask);
+  const opened = granted.then((lease) => new RenewedLease(client, lease, ttl, origin));
   let place: Place | null = null;
   try {
     const [session] = await Promise.all([opened, ...turns]);

@@ -2,7 +2,7 @@ import type { CallOptions } from '../calls/caller.js';
 import type { KeyValue } from '../messages/results.js';
 import { nextChange, persist } from '../recipe-parts/waits.js';
 import type { BasicClient } from '../services/basic-client.js';
-import { FIRST } from './queue-place.js';
+import { FIRST } from './queue-keys.js';
 
 /** Reads the oldest key of a queue, which is the leader's. */
 export async function leaderOf(client: BasicClient, prefix: Buffer, options?: CallOptions) {

@@ -6,7 +6,9 @@ import { fromKey, quoted, toKey } from '../messages/bytes.js';
 import { wrongType } from '../messages/encode.js';
 import { COUNT } from '../messages/option-values.js';
 import type { RenewedLease } from '../recipe-parts/renewed-lease.js';
+import { JobPlace } from './job-place.js';
 import { JointPlace } from './joint-place.js';
+import { JOB_VALUE } from './queue-keys.js';
 import { Place, queuePrefix } from './queue-place.js';
 import { SemaphorePlace } from './semaphore-place.js';
 
@@ -15,7 +17,7 @@ export interface LockTarget {
   readonly subject: string;
   /** The prefixes of its queues. */
   readonly prefixes: readonly Buffer[];
-  /** The value that a leader publishes. */
+  /** The value of its key, such as the one that a leader publishes. */
   readonly value?: Bytes;
   place(session: RenewedLease): Place;
 }
@@ -24,6 +26,12 @@ export function oneLock(name: Bytes, value: Bytes = ''): LockTarget {
   const prefix = queuePrefix(name);
   const place = (session: RenewedLease) => new Place(session, prefix);
   return { subject: `the lock ${quoted(name)}`, prefixes: [prefix], value, place };
+}
+
+export function jobLock(name: Bytes): LockTarget {
+  const prefix = queuePrefix(name);
+  const place = (session: RenewedLease) => new JobPlace(session, prefix);
+  return { subject: `the job ${quoted(name)}`, prefixes: [prefix], value: JOB_VALUE, place };
 }
 
 export function locks(given: Bytes | readonly Bytes[]): LockTarget {

@@ -5,23 +5,23 @@ import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import { fromKey, quoted, toKey } from '../messages/bytes.js';
 import { wrongType } from '../messages/encode.js';
-import { GUARD_ALIAS, optionsOf, TIMEOUT_AS_SIGNAL } from '../messages/option-names.js';
+import { GUARD_ALIAS, optionsOf } from '../messages/option-names.js';
 import { following } from '../recipe-parts/waits.js';
 import type { BasicClient } from '../services/basic-client.js';
-import { oneLock } from './lock-target.js';
+import { RerunCall } from './rerun.js';
 import { TickClaim } from './tick-claim.js';
-import type { HeldLock } from './with-lock.js';
-import { withLock } from './with-lock.js';
 
 /** Options of once. */
 export interface OnceOptions {
   /**
-   * Lets another replica run the tick again if this one dies before the function has ended. The calls of the job then take
+   * Runs the tick again if this replica dies, or an outage aborts the function. The calls of the job then take
    * turns under a lock, and a tick may run more than once. Default false.
    */
   readonly rerunAfterCrash?: boolean;
   /** With `rerunAfterCrash`: seconds until another replica takes over from one that has died. Default 15. */
   readonly ttl?: number;
+  /** How long to wait for a store that cannot be reached at the time of the call; 0 is no limit. Default: the client's requestTimeoutMs. */
+  readonly timeoutMs?: number;
   /** Ends the call with ERR_CANCELED; once the function runs, its own signal fires. */
   readonly signal?: AbortSignal;
 }
@@ -40,16 +40,19 @@ export interface CronCoordinator {
 
 const readOptions = optionsOf<OnceOptions>(
   'once',
-  { rerunAfterCrash: true, ttl: true, signal: true },
+  { rerunAfterCrash: true, ttl: true, timeoutMs: true, signal: true },
   {
     ...GUARD_ALIAS,
-    ...TIMEOUT_AS_SIGNAL,
+    abortSignal: 'signal',
+    timeout: 'timeoutMs',
     retry: 'rerunAfterCrash',
     rerun: 'rerunAfterCrash',
     atLeastOnce: 'rerunAfterCrash',
     ttlMs: 'ttl (in seconds)',
   },
 );
+
+const readCronOptions = optionsOf<Pick<OnceOptions, 'timeoutMs'>>('cronCoordinator', { timeoutMs: true });
 
 export async function once(
   client: BasicClient,
@@ -62,18 +65,21 @@ export async function once(
   const tick = types.isDate(when) ? when.getTime() : when;
   if (!Number.isSafeInteger(tick)) throw wrongType('a tick', 'a valid Date or a whole number', tick);
   if (typeof work !== 'function') throw wrongType('the work of a tick', 'a function', work);
-  const { rerunAfterCrash, ...lockOptions } = readOptions(options);
-  if (rerunAfterCrash) {
-    return await withLock(client, oneLock(key), (lock) => runAsHolder(client, key, tick, work, lock), lockOptions);
-  }
-
+  const { rerunAfterCrash, timeoutMs = client.caller.timeoutMs, ...lockOptions } = readOptions(options);
   const stop = following(lockOptions.signal, client.caller.closed);
   /** The function's signal, which must not fire at a normal end, as `stop` does. */
   const told = following();
   const tell = () => told.abort(stop.signal.reason);
   stop.signal.addEventListener('abort', tell);
   try {
-    if (!(await claimInTurn(client, key, tick, stop.signal))) return false;
+    const { signal } = stop;
+    if (rerunAfterCrash) {
+      // Only a call that has reached the store outlasts outages. Otherwise calls would pile up without a limit.
+      await inTurn(client, key, timeoutMs, signal, (leftMs) => client.get(key, { timeoutMs: leftMs, signal }));
+      return await new RerunCall(client, key, tick, work).perform(lockOptions);
+    }
+    const claim = (leftMs: number) => new TickClaim(client, key, tick, signal).take(leftMs);
+    if (!(await inTurn(client, key, timeoutMs, signal, claim))) return false;
     await work({ signal: told.signal });
     return true;
   } finally {
@@ -83,8 +89,14 @@ export async function once(
 }
 
 /** Ticks pile up during an election. A client claims them one by one, since a tick that is overtaken is skipped. */
-async function claimInTurn(client: BasicClient, key: Buffer, tick: number, signal: AbortSignal): Promise<boolean> {
-  const { turns, prefix, timeoutMs, core } = client.caller;
+async function inTurn<T>(
+  client: BasicClient,
+  key: Buffer,
+  timeoutMs: number,
+  signal: AbortSignal,
+  ask: (leftMs: number) => Promise<T>,
+): Promise<T> {
+  const { turns, prefix, core } = client.caller;
   const { clock, timers } = core.env;
   const job = prefix + toKey(key);
   const deadline = clock.now() + timeoutMs;
@@ -102,33 +114,14 @@ async function claimInTurn(client: BasicClient, key: Buffer, tick: number, signa
   }
   try {
     const leftMs = timeoutMs && Math.max(1, deadline - clock.now());
-    return await new TickClaim(client, key, tick, signal).take(leftMs);
+    return await ask(leftMs);
   } finally {
     turns.pass(job);
   }
 }
 
-/** The other replicas wait in the queue of the lock. If this one dies, the next holder finds the tick unfinished. */
-async function runAsHolder(
-  client: BasicClient,
-  key: Buffer,
-  tick: number,
-  work: (run: TickRun) => unknown,
-  { signal, guard }: HeldLock,
-): Promise<boolean> {
-  const claim = new TickClaim(client, key, tick, signal, guard());
-  // The loss of the lock limits the wait for the store.
-  if (!(await claim.take(0))) return false;
-  try {
-    await work({ signal });
-    return true;
-  } finally {
-    // A function that was told to stop may not have done its work.
-    if (!signal.aborted) await claim.finish();
-  }
-}
-
-export function cronCoordinator(client: BasicClient): CronCoordinator {
+export function cronCoordinator(client: BasicClient, options?: Pick<OnceOptions, 'timeoutMs'>): CronCoordinator {
+  const { timeoutMs = client.caller.timeoutMs } = readCronOptions(options);
   return {
     async shouldRun(key) {
       const [, name, time] = /^(.+):(\d{4}-\d\d-\d\dT[\d:.]{8,12}Z)$/s.exec(key) ?? [];
@@ -136,7 +129,7 @@ export function cronCoordinator(client: BasicClient): CronCoordinator {
         const message = `cronCoordinator: the key ${JSON.stringify(key)} is not a name, a colon and a time in ISO format`;
         throw new KeelError('ERR_INVALID_ARGUMENT', message);
       }
-      return await once(client, name, new RealDate(time), () => {});
+      return await once(client, name, new RealDate(time), () => {}, { timeoutMs });
     },
   };
 }

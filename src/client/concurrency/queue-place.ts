@@ -10,9 +10,9 @@ import type { RenewedLease } from '../recipe-parts/renewed-lease.js';
 import { sessionExpired } from '../recipe-parts/renewed-lease.js';
 import { following, hasCode, isTransient, nextChange, persist } from '../recipe-parts/waits.js';
 import { KvService } from '../services/kv.js';
-
-/** Reads the oldest key of a queue. */
-export const FIRST = { prefix: true, sortTarget: 'create', sortOrder: 'ascend', limit: 1 } as const;
+import { warnOfCollisions } from './collisions.js';
+import type { QueueKind } from './queue-keys.js';
+import { FIRST, queueKey } from './queue-keys.js';
 
 export function queuePrefix(name: Bytes): Buffer {
   return fromKey(`${toKey(name)}/`);
@@ -33,6 +33,13 @@ export interface TakeOptions {
   readonly onQueued?: () => void;
 }
 
+/** A place's key and the key just ahead of it, at one revision. */
+export interface Position {
+  readonly header: Header;
+  readonly own: KeyValue | undefined;
+  readonly older: KeyValue | undefined;
+}
+
 /** Keys that are being swept, of each session. */
 const swept = new WeakMap<RenewedLease, Set<string>>();
 
@@ -42,6 +49,7 @@ const swept = new WeakMap<RenewedLease, Set<string>>();
  * they first take turns within the program.
  */
 export class Place {
+  readonly kind: QueueKind = 'lock';
   readonly key: Buffer;
   /** Creation revision of the key, which orders the queue; 0 until it is known. */
   revision = 0;
@@ -58,7 +66,7 @@ export class Place {
   constructor(session: RenewedLease, prefix: Buffer) {
     this.session = session;
     this.prefix = prefix;
-    this.key = Buffer.concat([prefix, Buffer.from(session.lease.toString(16))]);
+    this.key = queueKey(prefix, session.lease);
     this.absolute = session.client.caller.prefix + toKey(this.key);
   }
 
@@ -216,13 +224,27 @@ export class Place {
   }
 
   /** Waits until the key, which is in the queue, holds the lock. */
-  async waitForOlder(signal: AbortSignal): Promise<Header> {
-    const { client } = this.session;
-    const newest = { ...FIRST, sortOrder: 'descend', maxCreateRevision: this.revision - 1, keysOnly: true } as const;
-    const reads = { success: [Op.get(this.key, { keysOnly: true }), Op.get(this.prefix, newest)] };
+  waitForOlder(signal: AbortSignal): Promise<Header> {
+    return warnOfCollisions(this.session.client, this, this.advance(signal));
+  }
+
+  /** Reads the keys that hold the lock. */
+  async holders(signal: AbortSignal): Promise<KeyValue[]> {
+    return (await this.session.client.get(this.prefix, { ...FIRST, signal })).kvs;
+  }
+
+  protected async position(signal: AbortSignal, keysOnly = true): Promise<Position> {
+    const newest = { ...FIRST, sortOrder: 'descend', maxCreateRevision: this.revision - 1, keysOnly } as const;
+    const reads = { success: [Op.get(this.key, { keysOnly }), Op.get(this.prefix, newest)] };
+    const { header, responses } = await this.session.client.txn(reads, { signal });
+    const [own, older] = responses.map(firstKeyOf);
+    return { header, own, older };
+  }
+
+  /** Follows the keys ahead until none is in the way. */
+  protected async advance(signal: AbortSignal): Promise<Header> {
     for (;;) {
-      const { header, responses } = await persist(client.caller, signal, () => client.txn(reads, { signal }));
-      const [own, older] = responses.map(firstKeyOf);
+      const { header, own, older } = await persist(this.session.client.caller, signal, () => this.position(signal));
       if (own?.createRevision !== this.revision) {
         // The key went with its lease, or a restore has brought back an earlier one, for which this task would wait for ever.
         this.revision = own?.createRevision ?? this.revision;

@@ -24,6 +24,8 @@ interface StoredClaim {
 
 /** One call's claim of a tick. */
 export class TickClaim {
+  /** Whether `take` has found a newer tick. */
+  isOvertaken = false;
   readonly #client: BasicClient;
   readonly #key: Buffer;
   readonly #claim: StoredClaim;
@@ -55,14 +57,17 @@ export class TickClaim {
       if (this.#guards.length > 0 && stored?.modRevision === seen?.modRevision) throw guardFailed();
       seen = stored;
     }
-    this.#warnIfSilenced(this.#parse(seen));
+    const newest = this.#parse(seen);
+    this.isOvertaken = newest.tick > this.#claim.tick;
+    if (this.isOvertaken) this.#warnIfSilenced(newest);
     return false;
   }
 
-  /** Records that the run has ended. */
-  async finish(): Promise<void> {
+  /** Records that the run has ended. @returns false if the lock was lost, or the claim was replaced */
+  async finish(): Promise<boolean> {
     const finished = JSON.stringify({ ...this.#claim, unfinished: undefined });
-    await this.#putIf(Compare.value(this.#key, '=', this.#value), finished);
+    const stored = await this.#putIf(Compare.value(this.#key, '=', this.#value), finished);
+    return stored?.value.toString() === finished;
   }
 
   #mayReplace({ tick, unfinished }: StoredClaim): boolean {
@@ -133,7 +138,7 @@ export class TickClaim {
     const now = this.#client.caller.core.env.clock.wall();
     const isRecent = Math.abs(newest.claimedAt - now) <= SKEW_MS_MAX;
     const isInFuture = newest.tick - Math.max(now, tick) > SKEW_MS_MAX;
-    if (newest.tick === tick || (isRecent && !isInFuture)) return;
+    if (isRecent && !isInFuture) return;
     const key = quoted(Buffer.concat([fromKey(this.#client.caller.prefix), this.#key]));
     const [theirs, ours] = [newest.claimedAt, now].map((ms) => new RealDate(ms).toJSON());
     process.emitWarning(

@@ -1,13 +1,15 @@
 import { setMaxListeners } from 'node:events';
+import { addAbortListener, removeAbortListener } from '../calls/abort-listeners.js';
 import type { Caller } from '../calls/caller.js';
 import { GrpcCode } from '../core/status.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
+import type { KeyValue } from '../messages/results.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { WatchOptions } from '../services/watch.js';
 
 /** Pause between two attempts of `persist`, each of which has already tried all members. */
-const RETRY_MS = 250;
+export const RETRY_MS = 250;
 /** A watch that is created this soon after a read, and not behind it, is taken to follow the store that was read. */
 export const SAME_STORE_MS = 5000;
 /** Pause before a read is repeated for a watch that may follow another store. Most often its member only lags. */
@@ -21,8 +23,8 @@ export function following(...signals: (AbortSignal | undefined)[]): AbortControl
     if (signal === undefined || controller.signal.aborted) continue;
     const follow = () => controller.abort(signal.reason);
     if (signal.aborted) follow();
-    signal.addEventListener('abort', follow);
-    onAbort(controller.signal, () => signal.removeEventListener('abort', follow));
+    addAbortListener(signal, follow);
+    onAbort(controller.signal, () => removeAbortListener(signal, follow));
   }
   return controller;
 }
@@ -85,10 +87,16 @@ export async function persist<T>(caller: Caller, signal: AbortSignal | undefined
 /**
  * Waits until the keys may have changed since they were read at a revision. That is at an event, and whenever one may be
  * hidden: after a compaction, and after the loss of a member, since the next one may have been restored from a backup.
- * @param events how many events to wait for
+ * @param isAwaited sees each event's key, and says whether the wait is over
  * @returns false if the signal came first
  */
-export async function nextChange(client: BasicClient, key: Bytes, revision: number, options: WatchOptions, events = 1) {
+export async function nextChange(
+  client: BasicClient,
+  key: Bytes,
+  revision: number,
+  options: WatchOptions,
+  isAwaited: (kv: KeyValue) => boolean = () => true,
+) {
   const { clock, timers } = client.caller.core.env;
   const began = clock.now();
   const watch = client.watch(key, { ...options, startRevision: revision + 1 });
@@ -99,11 +107,7 @@ export async function nextChange(client: BasicClient, key: Bytes, revision: numb
     watch.once('end', () => timers.clear(timer));
   });
   try {
-    let seen = 0;
-    for await (const batch of watch) {
-      seen += batch.events.length;
-      if (seen >= events) return true;
-    }
+    for await (const { events } of watch) if (events.some(({ kv }) => isAwaited(kv))) return true;
   } catch (err) {
     if (!hasCode(err, 'ERR_COMPACTED')) throw err;
   }

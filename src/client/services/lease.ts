@@ -1,6 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
 import * as wire from '../../base/wire/index.js';
+import { addAbortListener, removeAbortListener } from '../calls/abort-listeners.js';
 import type { Caller, CallOptions } from '../calls/caller.js';
 import { tell } from '../calls/listeners.js';
 import type { LeaseKeeper, LeaseLoss, LeaseSink } from '../core/lease-keeper.js';
@@ -154,6 +155,7 @@ export class KeepAlive extends EventEmitter<KeepAliveEvents> {
   readonly lost: Promise<KeelError>;
   readonly #keeper: LeaseKeeper;
   readonly #sink: LeaseSink;
+  readonly #forgetSignal: () => void;
   #over = false;
 
   /** @internal use LeaseService.keepAlive */
@@ -169,6 +171,7 @@ export class KeepAlive extends EventEmitter<KeepAliveEvents> {
     const context = new AsyncResource('KeelKeepAlive');
     const lose = (error: KeelError) => {
       this.#over = true;
+      this.#forgetSignal();
       settle(error);
       context.runInAsyncScope(() => tell<KeepAliveEvents, 'lost'>(this, 'lost', error));
     };
@@ -187,14 +190,16 @@ export class KeepAlive extends EventEmitter<KeepAliveEvents> {
       // The signal may have fired before the caller could add its listeners.
       if (error !== null) queueMicrotask(() => lose(error));
     };
+    this.#forgetSignal = () => removeAbortListener(signal, onAbort);
     if (signal?.aborted) onAbort();
-    else signal?.addEventListener('abort', onAbort, { once: true });
+    else addAbortListener(signal, onAbort);
   }
 
   /** Ends the renewals. The lease expires after at most its TTL. */
   stop(): void {
     if (this.#over) return;
     this.#over = true;
+    this.#forgetSignal();
     this.#keeper.drop(this.id, this.#sink);
   }
 

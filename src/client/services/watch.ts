@@ -2,6 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
 import { setImmediate } from '../../base/util/real-timers.js';
 import { FilterType, WatchCreateRequest } from '../../base/wire/index.js';
+import { addAbortListener, removeAbortListener } from '../calls/abort-listeners.js';
 import { tell, tellStopped } from '../calls/listeners.js';
 import type { WatchMux } from '../core/watch-mux.js';
 import type { WatchBatch as CoreBatch, Watcher } from '../core/watcher.js';
@@ -141,7 +142,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
       if (name === 'batch' || name === 'event') setImmediate(() => this.#flow());
     });
     if (options.signal?.aborted) setImmediate(this.#onAbort);
-    else options.signal?.addEventListener('abort', this.#onAbort, { once: true });
+    else addAbortListener(options.signal, this.#onAbort);
   }
 
   /** Revision to resume from after an interruption; 0 for a watch "from now on" that is not created yet. */
@@ -287,7 +288,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   #end(): void {
     if (this.#over) return;
     this.#over = true;
-    this.#signal?.removeEventListener('abort', this.#onAbort);
+    removeAbortListener(this.#signal, this.#onAbort);
     this.#wakeUp();
     this.#emit('end');
   }

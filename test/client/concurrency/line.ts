@@ -55,6 +55,8 @@ export function delayed(): Fault & { deliver(): Promise<unknown> } {
 export class Line implements Dialer {
   /** The last transaction that was sent. */
   lastTxn: TxnRequest | undefined;
+  /** The size of all messages that streams have received. */
+  streamedBytes = 0;
   readonly #real: Dialer;
   readonly #next = new Map<string, Fault[]>();
   readonly #always = new Map<string, Fault>();
@@ -116,7 +118,13 @@ export class Line implements Dialer {
         return { cancel: () => (isCanceled = true) };
       },
       stream: (path, options, handlers) => {
-        const stream = real.stream(path, options, handlers);
+        const stream = real.stream(path, options, {
+          message: (reply) => {
+            this.streamedBytes += reply.length;
+            handlers.message(reply);
+          },
+          end: (why) => handlers.end(why),
+        });
         const cancel = () => {
           this.#breakers.delete(breakIfCut);
           stream.cancel();

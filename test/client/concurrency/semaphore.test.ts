@@ -97,3 +97,35 @@ test.each([{}, { waitMs: 0 }])(
     for (const count of [0, -1, 1.5, Number.NaN]) expect(await codeOf(use(count))).toBe('ERR_INVALID_ARGUMENT');
   }),
 );
+
+test(
+  "a waiter's traffic does not grow with the queue, also if each waiter has a client of its own (N4)",
+  simulated(async (world) => {
+    const bytesForEach = async (length: number) => {
+      const programs = Array.from({ length }, () => world.program());
+      const queued = world.sleep(1000);
+      await Promise.all(programs.map(({ client }) => client.withSemaphore('s', 3, () => queued, { ttl: 600 })));
+      return programs.reduce((sum, { line }) => sum + line.takeReplies().length + line.streamedBytes, 0) / length;
+    };
+    expect(await bytesForEach(120)).toBeLessThan(1.5 * (await bytesForEach(30)));
+  }),
+);
+
+test(
+  'a long queue passes through one slot while a slow holder and a waiter that is cut off keep the others (N1)',
+  simulated(async (world) => {
+    const holders = [1, 2, 3].map(() => enter(world.other, 3));
+    const pass = () => Array.from({ length: 10 }, () => world.other.withSemaphore('s', 3, () => {}));
+    const calls = pass();
+    await world.sleep(1000);
+    const { client, line } = world.program();
+    line.cut('Watch');
+    enter(client, 3);
+    await world.sleep();
+    calls.push(...pass());
+    await world.sleep(1000);
+    for (const holder of holders.slice(1)) holder.release();
+    await Promise.all(calls);
+    expect(await keysOf(world.other)).toHaveLength(2);
+  }),
+);

@@ -60,6 +60,7 @@ export const rerun: Program = async (run) => {
   const { stage } = run;
   const completed = new Set<number>();
   const confirmed = new Set<number>();
+  const working = new Set<Actor>();
   let newest = 0;
   return schedule(run, 5000, async (actor, tick) => {
     newest = Math.max(newest, tick);
@@ -67,7 +68,10 @@ export const rerun: Program = async (run) => {
       // A process that was paused with the response to its claim begins before it notices that it has lost the lock.
       const isExcused = stage.restores > 0 || actor.stalledSince(calledAt);
       run.check('J5', !confirmed.has(tick) || isExcused, () => `the finished tick ${tick} ran again`);
+      run.check('J7', !working.has(actor), () => `two runs overlap in ${actor.name}`);
+      working.add(actor);
       await actor.sleep(1000);
+      working.delete(actor);
       if (!signal.aborted) completed.add(tick);
     };
     const calledAt = stage.now();

@@ -8,13 +8,14 @@ import type { HelperFault, Step } from './faults.js';
 import { describeStep, HELPER_FAULTS } from './faults.js';
 import * as jobPrograms from './job-programs.js';
 import * as lockPrograms from './lock-programs.js';
+import * as progressPrograms from './progress-programs.js';
 import { Run } from './run.js';
 import type { Login } from './sim-stage.js';
 import { SimStage } from './sim-stage.js';
 import type { Api } from './stage.js';
 import { Violation } from './stage.js';
 
-export const PROGRAMS = { ...lockPrograms, ...jobPrograms, ...dataPrograms };
+export const PROGRAMS = { ...lockPrograms, ...jobPrograms, ...dataPrograms, ...progressPrograms };
 type ProgramName = keyof typeof PROGRAMS;
 export const PROGRAM_NAMES = (Object.keys(PROGRAMS) as ProgramName[]).sort();
 

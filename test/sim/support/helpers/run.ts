@@ -25,6 +25,8 @@ export class Run {
   readonly counts: Record<string, number> = {};
   /** The last error of each kind of task. */
   readonly errors: Record<string, unknown> = {};
+  /** The warnings of all processes about names that collide. */
+  readonly collisions: string[] = [];
   violation: Violation | null = null;
   readonly #rng: Rng;
   readonly #clients: KeelClient[] = [];
@@ -54,6 +56,12 @@ export class Run {
 
   /** Runs the programs while the faults last, and then their checks. */
   async perform(programs: readonly Program[], faults: () => Promise<void>): Promise<void> {
+    const { emitWarning } = process;
+    // A listener could not keep Node from printing them.
+    process.emitWarning = ((text: string, options?: NodeJS.EmitWarningOptions) => {
+      if (options?.code === 'WARN_NAME_COLLISION') this.collisions.push(text);
+      else emitWarning(text, options);
+    }) as typeof emitWarning;
     try {
       await this.insist(() => this.admin.get('ready'));
       if (this.hasUser) await this.#enableAuth();
@@ -68,6 +76,7 @@ export class Run {
     } finally {
       this.#isLoaded = false;
       this.#isOver = true;
+      process.emitWarning = emitWarning;
       await Promise.all(this.#clients.map((client) => client.close()));
     }
   }
