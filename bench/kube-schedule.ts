@@ -1,4 +1,4 @@
-import { scheduleLoad } from '../test/support/schedule-load.js';
+import { scheduleLoad } from '../test/kube/support/schedule-load.js';
 import { amountOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import type { Round } from './stage.js';

@@ -169,6 +169,7 @@ async function ensureProgramsBuilt({ folder, out, config }) {
   await ensureBuilt();
   const shared = [
     'test/support',
+    'test/kube/support',
     'test/sim/support',
     'test/fuzz',
     'test/base/h2',

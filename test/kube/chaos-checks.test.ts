@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { KubeObject } from '../../src/kube/api/object.js';
-import { doubled } from '../support/kube-chaos/doubled.js';
-import type { Fault } from '../support/kube-chaos/faults.js';
-import { leadershipsOf, overlappingLeaders } from '../support/kube-chaos/leaders.js';
-import type { State } from '../support/kube-chaos/state.js';
-import { unsettled } from '../support/kube-chaos/unsettled.js';
+import { doubled } from './support/chaos/doubled.js';
+import type { Fault } from './support/chaos/faults.js';
+import { leadershipsOf, overlappingLeaders } from './support/chaos/leaders.js';
+import type { State } from './support/chaos/state.js';
+import { unsettled } from './support/chaos/unsettled.js';
 
 /** What the chaos of a control plane looks for is found. */
 describe("the chaos suite's checks", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { missing } from '../support/binaries.js';
-import { runKubeChaos } from '../support/kube-chaos/kube-chaos.js';
 import { defaultSeed } from '../support/slow.js';
+import { runKubeChaos } from './support/chaos/kube-chaos.js';
 
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED chaos of a control plane: ${reason}`);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findProgram } from '../support/binaries.js';
-import { runConformance } from '../support/conformance/run.js';
+import { runConformance } from './support/conformance/run.js';
 
 const program = process.env.KEEL_TEST_E2E_BIN;
 const isReady = program !== undefined && findProgram('kubectl') !== undefined;

@@ -4,9 +4,9 @@ import { parseArgs } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
 import type { JSONSchemaProps, ValidationRule } from '../../src/kube/api/api-types.js';
 import { SCHEMA, SELF, tableOf } from '../kube/api/cel/sample.js';
-import { estimatesOf, resultsOf, schemaAnswers } from '../support/cel/answers.js';
-import { runSpecification } from '../support/cel/specification.js';
-import { Server } from '../support/kube-differential/servers.js';
+import { estimatesOf, resultsOf, schemaAnswers } from '../kube/support/cel/answers.js';
+import { runSpecification } from '../kube/support/cel/specification.js';
+import { Server } from '../kube/support/differential/servers.js';
 import { rerunOnLoopback } from './loopback-only.js';
 
 const USAGE = `usage: npm run test:cel -- [OPTIONS] [FILE...]

@@ -4,9 +4,9 @@ import { mkdtempSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { buildPrograms, RELEASE } from '../kube/support/conformance/programs.js';
+import { runConformance } from '../kube/support/conformance/run.js';
 import { findProgram, missing } from '../support/binaries.js';
-import { buildPrograms, RELEASE } from '../support/conformance/programs.js';
-import { runConformance } from '../support/conformance/run.js';
 
 const GROUPS = ['api-machinery', 'apps|auth|cli|instrumentation|architecture|scheduling', 'node|storage', 'network'];
 const CACHE = join(homedir(), '.cache', 'keel', 'conformance', RELEASE);

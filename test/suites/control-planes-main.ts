@@ -1,13 +1,13 @@
 /** `npm run test:control-planes`: the same scenarios run on Keel's controllers and scheduler, and on Kubernetes' own. */
 import { parseArgs } from 'node:util';
 import { Rng } from '../../src/base/util/rng.js';
+import { NODES } from '../kube/support/control-planes/nodes.js';
+import { drawnPods } from '../kube/support/control-planes/scheduling.js';
+import { Stage } from '../kube/support/control-planes/stage.js';
+import { VOLUMES } from '../kube/support/control-planes/volumes.js';
+import { WORKLOADS } from '../kube/support/control-planes/workloads.js';
+import { Server } from '../kube/support/differential/servers.js';
 import { missingProgram } from '../support/binaries.js';
-import { NODES } from '../support/control-planes/nodes.js';
-import { drawnPods } from '../support/control-planes/scheduling.js';
-import { Stage } from '../support/control-planes/stage.js';
-import { VOLUMES } from '../support/control-planes/volumes.js';
-import { WORKLOADS } from '../support/control-planes/workloads.js';
-import { Server } from '../support/kube-differential/servers.js';
 import { rerunOnLoopback } from './loopback-only.js';
 
 const USAGE = `usage: npm run test:control-planes -- [OPTIONS] [SCENARIO...]

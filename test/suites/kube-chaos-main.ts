@@ -1,7 +1,8 @@
 /** `npm run test:kube-chaos`: a control plane of several processes that fail by chance, see docs/internals/process-suites.md. */
+
+import type { KubeChaosReport } from '../kube/support/chaos/kube-chaos.js';
+import { runKubeChaos } from '../kube/support/chaos/kube-chaos.js';
 import { missing } from '../support/binaries.js';
-import type { KubeChaosReport } from '../support/kube-chaos/kube-chaos.js';
-import { runKubeChaos } from '../support/kube-chaos/kube-chaos.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run test:kube-chaos -- [--minutes N] [--seed S] [--dir FOLDER]

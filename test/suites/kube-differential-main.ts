@@ -1,12 +1,12 @@
 /** `npm run test:kube-differential`: the same requests go to `keel kube` and to a real kube-apiserver. */
 
 import { parseArgs } from 'node:util';
-import { compareWorkloads } from '../support/kube-differential/at-rest.js';
-import { compareChains } from '../support/kube-differential/chains.js';
-import type { Report } from '../support/kube-differential/run.js';
-import { runKubeDifferential } from '../support/kube-differential/run.js';
-import { compareSequences } from '../support/kube-differential/sequences/run.js';
-import { subjectsOf } from '../support/kube-differential/subjects.js';
+import { compareWorkloads } from '../kube/support/differential/at-rest.js';
+import { compareChains } from '../kube/support/differential/chains.js';
+import type { Report } from '../kube/support/differential/run.js';
+import { runKubeDifferential } from '../kube/support/differential/run.js';
+import { compareSequences } from '../kube/support/differential/sequences/run.js';
+import { subjectsOf } from '../kube/support/differential/subjects.js';
 import { rerunOnLoopback } from './loopback-only.js';
 import { positive } from './suite-args.js';
 

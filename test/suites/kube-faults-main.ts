@@ -1,8 +1,8 @@
 /** `npm run test:kube-faults`: informers, queues and elections of keel/kube under drawn faults, on a real server. */
 import { randomInt } from 'node:crypto';
-import type { Outcome } from '../support/kube-faults/batch.js';
-import { playBatch } from '../support/kube-faults/batch.js';
-import { RestartableServer } from '../support/kube-faults/server.js';
+import type { Outcome } from '../kube/support/faults/batch.js';
+import { playBatch } from '../kube/support/faults/batch.js';
+import { RestartableServer } from '../kube/support/faults/server.js';
 import { rerunOnLoopback } from './loopback-only.js';
 import { positive, suiteArgs } from './suite-args.js';
 

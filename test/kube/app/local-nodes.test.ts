@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/log.js';
 import { LocalAgents, startLocalNodes } from '../../../src/kube/app/nodes.js';
 import { fromKubeconfig, NODES, PODS, SERVICES } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
+import { KubeWorld } from '../support/kube-world.js';
 
 let world: KubeWorld;
 let nodes: { stop(): Promise<void> };

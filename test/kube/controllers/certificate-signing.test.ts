@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import { signRequest } from '../../../src/base/pki/signing-request.js';
 import { fromKubeconfig, HttpApiClient, PODS, SIGNING_REQUESTS } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
 import { base64Of, certificateRequest, REQUEST_KEY } from '../support/certificate-request.js';
+import { KubeWorld } from '../support/kube-world.js';
 
 let world: KubeWorld;
 beforeAll(async () => {

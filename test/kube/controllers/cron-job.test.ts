@@ -4,10 +4,10 @@ import { parseSchedule } from '../../../src/kube/api/cron/schedule.js';
 import { wallText } from '../../../src/kube/api/cron/wall-clock.js';
 import { startCronJobs } from '../../../src/kube/controllers/cron-job/index.js';
 import { CRON_JOBS, EVENTS, JOBS } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { SkipClock } from '../../support/skip-clock.js';
 import { extended } from '../../support/tiers.js';
+import { KubeWorld } from '../support/kube-world.js';
 import { kubectlBinary } from '../support/kubectl.js';
+import { SkipClock } from '../support/skip-clock.js';
 
 const at = (text: string) => Date.parse(text);
 

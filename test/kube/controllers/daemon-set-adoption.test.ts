@@ -3,7 +3,7 @@ import { nullLogger } from '../../../src/base/util/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startDaemonSets } from '../../../src/kube/controllers/daemon-set/index.js';
 import { controllerContext } from '../../../src/kube/kit/index.js';
-import { ToldApi } from '../../support/told-api.js';
+import { ToldApi } from '../support/told-api.js';
 
 const labels = { app: 'd' };
 const SET: KubeObject = {

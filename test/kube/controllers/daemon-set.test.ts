@@ -5,8 +5,8 @@ import { eligibility, nodeOf } from '../../../src/kube/controllers/daemon-set/el
 import { startDaemonSets } from '../../../src/kube/controllers/daemon-set/index.js';
 import { rolling } from '../../../src/kube/controllers/daemon-set/plan.js';
 import { CONTROLLER_REVISIONS, DAEMON_SETS, EVENTS, NODES, PODS } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { TestKubelet } from '../../support/test-kubelet.js';
+import { KubeWorld } from '../support/kube-world.js';
+import { TestKubelet } from '../support/test-kubelet.js';
 
 const node = (name: string, labels: Record<string, string> = {}, taints: object[] = []) =>
   ({

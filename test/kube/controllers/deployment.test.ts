@@ -11,8 +11,8 @@ import { fnv32a, podTemplateHash, safeEncode, sameTemplate } from '../../../src/
 import { startReplicaSets } from '../../../src/kube/controllers/replica-set/index.js';
 import type { ApiClient, ControllerContext, ResourceClient } from '../../../src/kube/kit/index.js';
 import { DEPLOYMENTS, EVENTS, PODS, REPLICA_SETS } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { TestKubelet } from '../../support/test-kubelet.js';
+import { KubeWorld } from '../support/kube-world.js';
+import { TestKubelet } from '../support/test-kubelet.js';
 
 const REVISION = 'deployment.kubernetes.io/revision';
 

@@ -4,7 +4,7 @@ import type { Pod } from '../../../src/kube/api/api-types.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import { budgetNumbers, startDisruption } from '../../../src/kube/controllers/disruption.js';
 import { DEPLOYMENTS, DISRUPTION_BUDGETS, EVENTS, PODS, REPLICA_SETS } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
+import { KubeWorld } from '../support/kube-world.js';
 
 function pods(ready: number, unready = 0): Pod[] {
   return Array.from({ length: ready + unready }, (_, i) => ({

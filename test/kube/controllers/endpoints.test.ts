@@ -7,8 +7,8 @@ import { planSlices } from '../../../src/kube/controllers/endpoint-slices/slice-
 import { startEndpoints } from '../../../src/kube/controllers/endpoints/index.js';
 import { subsetsOf, truncate } from '../../../src/kube/controllers/endpoints/subsets.js';
 import { ENDPOINT_SLICES, ENDPOINTS, PODS, SERVICES } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
 import { extended } from '../../support/tiers.js';
+import { KubeWorld } from '../support/kube-world.js';
 import { kubectlBinary, rows } from '../support/kubectl.js';
 
 function pod(

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { startEphemeralVolumes } from '../../../src/kube/controllers/ephemeral-volumes.js';
 import { PERSISTENT_VOLUME_CLAIMS, PODS } from '../../../src/kube/kit/index.js';
-import { HandWorld } from '../../support/hand-world.js';
+import { HandWorld } from '../support/hand-world.js';
 
 const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 const template = { metadata: { labels: { kind: 'scratch' } }, spec };

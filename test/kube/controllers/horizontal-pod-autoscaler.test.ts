@@ -16,9 +16,9 @@ import {
 } from '../../../src/kube/controllers/horizontal-pod-autoscaler/replicas.js';
 import type { Gvr } from '../../../src/kube/kit/index.js';
 import { AUTOSCALERS, DEPLOYMENTS, EVENTS, HttpApiClient, PODS } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { SkipClock } from '../../support/skip-clock.js';
+import { KubeWorld } from '../support/kube-world.js';
 import { kubectlBinary } from '../support/kubectl.js';
+import { SkipClock } from '../support/skip-clock.js';
 
 const NOW = Date.parse('2026-01-01T12:00:00Z');
 const ago = (seconds: number): string => new Date(NOW - seconds * 1000).toISOString();

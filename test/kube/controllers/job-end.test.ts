@@ -3,8 +3,8 @@ import { nullLogger } from '../../../src/base/util/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startJobs } from '../../../src/kube/controllers/job/index.js';
 import { controllerContext } from '../../../src/kube/kit/index.js';
-import { SkipClock } from '../../support/skip-clock.js';
-import { ToldApi } from '../../support/told-api.js';
+import { SkipClock } from '../support/skip-clock.js';
+import { ToldApi } from '../support/told-api.js';
 
 const labels = { job: 'j' };
 const JOB: KubeObject = {

@@ -11,10 +11,10 @@ import { TRACKING, tally } from '../../../src/kube/controllers/job/tally.js';
 import { expiryOf, startTtlAfterFinished } from '../../../src/kube/controllers/ttl-after-finished.js';
 import { EVENTS, JOBS, PODS } from '../../../src/kube/kit/index.js';
 import { check } from '../../support/fc.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { SkipClock } from '../../support/skip-clock.js';
 import { extended } from '../../support/tiers.js';
+import { KubeWorld } from '../support/kube-world.js';
 import { kubectlBinary, rows } from '../support/kubectl.js';
+import { SkipClock } from '../support/skip-clock.js';
 
 const TEMPLATE = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'x' }] } };
 

@@ -4,8 +4,8 @@ import { namespaceConditions } from '../../../src/kube/api/namespace-conditions.
 import { startNamespaces } from '../../../src/kube/controllers/namespace.js';
 import { discoverResources } from '../../../src/kube/kit/discovery.js';
 import { CONFIG_MAPS, controllerContext, NAMESPACES, PODS } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
 import { extended } from '../../support/tiers.js';
+import { KubeWorld } from '../support/kube-world.js';
 import { kubectlBinary } from '../support/kubectl.js';
 
 let world: KubeWorld;

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import type { StartController } from '../../../src/kube/kit/index.js';
 import { CONFIG_MAPS } from '../../../src/kube/kit/index.js';
 import { REPO_ROOT } from '../../support/binaries.js';
-import { KubeWorld } from '../../support/kube-world.js';
+import { KubeWorld } from '../support/kube-world.js';
 
 const CONTROLLERS = join(REPO_ROOT, 'dist', 'kube', 'controllers');
 

@@ -7,9 +7,9 @@ import { nodeLifecycle } from '../../../src/kube/controllers/node-lifecycle/inde
 import { isEvicting, tolerationSecondsOf, wantedTaints } from '../../../src/kube/controllers/node-lifecycle/taints.js';
 import { startPodGc } from '../../../src/kube/controllers/pod-gc.js';
 import { LEASES, NODES, PODS } from '../../../src/kube/kit/index.js';
-import { HandWorld } from '../../support/hand-world.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { SkipClock } from '../../support/skip-clock.js';
+import { HandWorld } from '../support/hand-world.js';
+import { KubeWorld } from '../support/kube-world.js';
+import { SkipClock } from '../support/skip-clock.js';
 
 function node(conditions: Record<string, string>, spec: object = {}): Node {
   const list = Object.entries(conditions).map(([type, status]) => ({ type, status }));

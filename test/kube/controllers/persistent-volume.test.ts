@@ -12,8 +12,8 @@ import {
   STORAGE_CLASSES,
 } from '../../../src/kube/kit/index.js';
 import { bestMatch, mismatchReason } from '../../../src/kube/kit/volume-match.js';
-import { HandWorld } from '../../support/hand-world.js';
-import { KubeWorld } from '../../support/kube-world.js';
+import { HandWorld } from '../support/hand-world.js';
+import { KubeWorld } from '../support/kube-world.js';
 
 function volume(
   name: string,

@@ -6,9 +6,9 @@ import { deletionOrder } from '../../../src/kube/controllers/replica-set/deletio
 import { startReplicaSets, startReplicationControllers } from '../../../src/kube/controllers/replica-set/index.js';
 import type { Gvr } from '../../../src/kube/kit/index.js';
 import { EVENTS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, RESOURCE_QUOTAS } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { SkipClock } from '../../support/skip-clock.js';
-import { TestKubelet } from '../../support/test-kubelet.js';
+import { KubeWorld } from '../support/kube-world.js';
+import { SkipClock } from '../support/skip-clock.js';
+import { TestKubelet } from '../support/test-kubelet.js';
 
 describe('ReplicaSet deletion order', () => {
   const NOW = Date.parse('2026-01-01T12:00:00Z');

@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { startResourceQuotas } from '../../../src/kube/controllers/resource-quota.js';
 import type { ControllerContext } from '../../../src/kube/kit/index.js';
 import { PODS, RESOURCE_QUOTAS } from '../../../src/kube/kit/index.js';
-import { HandWorld } from '../../support/hand-world.js';
+import { HandWorld } from '../support/hand-world.js';
 
 const WRITE = 'update resourcequotas default/q';
 let world: HandWorld;

@@ -15,8 +15,8 @@ import {
   PODS,
   STATEFUL_SETS,
 } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { TestKubelet } from '../../support/test-kubelet.js';
+import { KubeWorld } from '../support/kube-world.js';
+import { TestKubelet } from '../support/test-kubelet.js';
 
 const NOW = Date.parse('2026-01-01T00:00:00Z');
 

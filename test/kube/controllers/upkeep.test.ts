@@ -15,7 +15,7 @@ import {
   SECRETS,
   SERVICE_ACCOUNTS,
 } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
+import { KubeWorld } from '../support/kube-world.js';
 import { planeStores } from '../support/plane.js';
 
 const BINDINGS: Gvr = { group: 'rbac.authorization.k8s.io', version: 'v1', plural: 'rolebindings' };

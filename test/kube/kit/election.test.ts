@@ -5,7 +5,7 @@ import { nullLogger } from '../../../src/base/util/log.js';
 import type { ApiClient, KubeObject, LeaderElectionOptions } from '../../../src/kube/kit/index.js';
 import { ApiStatusError, LeaderElection, sleep } from '../../../src/kube/kit/index.js';
 import { checkAsync } from '../../support/fc.js';
-import { HandClock } from '../../support/hand-clock.js';
+import { HandClock } from '../support/hand-clock.js';
 
 interface ReplicaOptions extends Partial<LeaderElectionOptions> {
   /** Time that the work needs to end after a stop. */

@@ -2,9 +2,9 @@
 /** Fixed seeds of `npm run test:kube-faults`, which together have every kind of fault. */
 import { expect, onTestFinished, test } from 'vitest';
 import { missing } from '../../support/binaries.js';
-import { playBatch } from '../../support/kube-faults/batch.js';
-import { RestartableServer } from '../../support/kube-faults/server.js';
 import { skipFor } from '../../support/tiers.js';
+import { playBatch } from '../support/faults/batch.js';
+import { RestartableServer } from '../support/faults/server.js';
 
 const SEEDS = [1, 2, 3, 9];
 

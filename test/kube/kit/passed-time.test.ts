@@ -6,7 +6,7 @@ import type { ApiClient } from '../../../src/kube/kit/index.js';
 import { LeaderElection, LOST } from '../../../src/kube/kit/index.js';
 import { sleep } from '../../../src/kube/util/clock.js';
 import { KeyQueue } from '../../../src/kube/util/work-queue.js';
-import { HandClock } from '../../support/hand-clock.js';
+import { HandClock } from '../support/hand-clock.js';
 
 const HOUR = 3_600_000;
 

@@ -4,7 +4,7 @@ import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ApiClient, Gvr } from '../../../src/kube/kit/index.js';
 import { LEASES, REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import { NodeHeartbeat } from '../../../src/kube/node/node-heartbeat.js';
-import { HandWorld } from '../../support/hand-world.js';
+import { HandWorld } from '../support/hand-world.js';
 
 const FACTS = {
   name: 'n',

@@ -5,7 +5,7 @@ import type { Exit, Runtime, StartRequest } from '../../../src/kube/node/index.j
 import { PodIps } from '../../../src/kube/node/index.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
 import { PodWorker } from '../../../src/kube/node/pod-worker.js';
-import { HandClock } from '../../support/hand-clock.js';
+import { HandClock } from '../support/hand-clock.js';
 import { podOf } from './pod-of.js';
 
 /** A pod whose containers run until the test ends them, under a clock that it moves. */

@@ -3,7 +3,7 @@ import type { Runtime } from '../../../src/kube/node/index.js';
 import { PodIps, RuntimeError } from '../../../src/kube/node/index.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
 import { PodWorker } from '../../../src/kube/node/pod-worker.js';
-import { HandClock } from '../../support/hand-clock.js';
+import { HandClock } from '../support/hand-clock.js';
 import { podOf } from './pod-of.js';
 
 /** A pod whose volumes are never there, if the test does not say otherwise, under a clock that it moves. */

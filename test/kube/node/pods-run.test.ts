@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nodeIpam } from '../../../src/kube/controllers/node-ipam.js';
 import { EVENTS, LEASES, NODES, PODS } from '../../../src/kube/kit/index.js';
 import { startScheduler } from '../../../src/kube/scheduler/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { simNodes } from '../../support/sim-nodes.js';
-import { SkipClock } from '../../support/skip-clock.js';
+import { KubeWorld } from '../support/kube-world.js';
+import { simNodes } from '../support/sim-nodes.js';
+import { SkipClock } from '../support/skip-clock.js';
 import { readyNodes } from './ready-nodes.js';
 
 describe('pods on simulated nodes', () => {

@@ -4,7 +4,7 @@ import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import { rulesOf } from '../../../src/kube/node/sim/rules.js';
 import { SimContainer } from '../../../src/kube/node/sim/sim-container.js';
 import { runSimulated } from '../../../src/kube/node/sim/sim-session.js';
-import { HandClock } from '../../support/hand-clock.js';
+import { HandClock } from '../support/hand-clock.js';
 import { podOf } from './pod-of.js';
 
 test.each([

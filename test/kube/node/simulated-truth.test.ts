@@ -16,7 +16,7 @@ import {
   SERVICE_ACCOUNTS,
   VOLUME_ATTRIBUTES_CLASSES,
 } from '../../../src/kube/kit/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
+import { KubeWorld } from '../support/kube-world.js';
 
 let world: KubeWorld;
 let atStart: (KubeObject | undefined)[];

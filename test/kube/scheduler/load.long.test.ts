@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestMember } from '../../store/rpc/support/member.js';
-import { scheduleLoad } from '../../support/schedule-load.js';
+import { scheduleLoad } from '../support/schedule-load.js';
 
 let member: Awaited<ReturnType<typeof startTestMember>>;
 beforeAll(async () => {

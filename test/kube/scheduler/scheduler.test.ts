@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nodeIpam } from '../../../src/kube/controllers/node-ipam.js';
 import { EVENTS, NODES, PODS } from '../../../src/kube/kit/index.js';
 import { startScheduler } from '../../../src/kube/scheduler/index.js';
-import { KubeWorld } from '../../support/kube-world.js';
-import { simNodes } from '../../support/sim-nodes.js';
 import { readyNodes } from '../node/ready-nodes.js';
+import { KubeWorld } from '../support/kube-world.js';
+import { simNodes } from '../support/sim-nodes.js';
 
 describe('the scheduler over the real API', () => {
   let world: KubeWorld;

@@ -1,4 +1,4 @@
-import { KubeWorld } from '../../support/kube-world.js';
+import { KubeWorld } from './kube-world.js';
 import type { Kubectl } from './kubectl.js';
 import { rows } from './kubectl.js';
 

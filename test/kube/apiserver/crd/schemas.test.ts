@@ -6,8 +6,8 @@ import type { Loose } from '../../../../src/kube/api/object.js';
 import { conform, TypeMismatchError } from '../../../../src/kube/api/schema/conform.js';
 import { customKinds, definitionKind } from '../../../../src/kube/apiserver/crd/index.js';
 import type { Kind } from '../../../../src/kube/apiserver/kinds/kind.js';
-import { schemaAnswers } from '../../../support/cel/answers.js';
 import { tableOf } from '../../api/cel/sample.js';
+import { schemaAnswers } from '../../support/cel/answers.js';
 
 /** Takes an object through the steps of a creation that belong to its kind. */
 async function created(kind: Kind, sent: Loose): Promise<{ code: number; body: Loose }> {

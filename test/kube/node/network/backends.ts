@@ -6,7 +6,7 @@ import type { Server, Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { ENDPOINT_SLICES, SERVICES } from '../../../../src/kube/kit/index.js';
-import type { KubeWorld } from '../../../support/kube-world.js';
+import type { KubeWorld } from '../../support/kube-world.js';
 
 /** One that says who it is and who called, `127.244.9.2 < 127.0.0.1`, and then what it is sent. */
 export class EchoServer {

@@ -14,7 +14,7 @@ import { startLoadBalancers } from '../../../../src/kube/node/network/index.js';
 import { serveHostPorts } from '../../../../src/kube/node/network/proxy/host-ports.js';
 import { TcpRelay } from '../../../../src/kube/node/network/proxy/tcp-relay.js';
 import { takeAddresses } from '../../../support/fixed-addresses.js';
-import { KubeWorld } from '../../../support/kube-world.js';
+import { KubeWorld } from '../../support/kube-world.js';
 import { call, EchoServer, expose, get, HttpBackend, publish } from './backends.js';
 
 const POD_PORT = 7000;

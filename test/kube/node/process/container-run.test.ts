@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ContainerRun } from '../../../../src/kube/node/process/container-run.js';
 import { isAlive, pidsWithEnv } from '../../../../src/kube/node/process/processes.js';
 import { execIn, outcomeOf } from '../../../../src/kube/node/process/session.js';
-import { withFewDescriptors } from '../../../support/few-descriptors.js';
+import { withFewDescriptors } from '../../support/few-descriptors.js';
 
 /** Valid as keys of ConfigMaps, but not as variables of a shell. */
 const FOREIGN = { 'data-1': "it's", 'data.2': 'two\nlines', '-3': '' };

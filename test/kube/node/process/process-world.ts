@@ -5,7 +5,7 @@ import { PODS } from '../../../../src/kube/kit/index.js';
 import type { Kubelet, ProcessNodeOptions } from '../../../../src/kube/node/index.js';
 import { startProcessNode } from '../../../../src/kube/node/index.js';
 import { startScheduler } from '../../../../src/kube/scheduler/index.js';
-import { KubeWorld } from '../../../support/kube-world.js';
+import { KubeWorld } from '../../support/kube-world.js';
 import { readyNodes } from '../ready-nodes.js';
 
 /** A control plane, and this machine as its node. */

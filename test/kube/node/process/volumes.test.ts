@@ -31,7 +31,7 @@ import { reachedAt } from '../../../../src/kube/node/low-ports.js';
 import { environmentOf } from '../../../../src/kube/node/process/environment.js';
 import { offerFolders } from '../../../../src/kube/node/process/volumes/claimed-folders.js';
 import { PodVolumes } from '../../../../src/kube/node/process/volumes/pod-volumes.js';
-import { KubeWorld } from '../../../support/kube-world.js';
+import { KubeWorld } from '../../support/kube-world.js';
 
 const namespace = 'default';
 const isRoot = process.getuid?.() === 0;
