@@ -32,7 +32,7 @@ export const publishedTable = (rounds: readonly RoundReport[]): string => rows(s
 /** These figures come from another command, so they are kept by hand. */
 const DRAWN_COSTS = `## Costs on drawn workloads
 
-\`npm run test:workloads\` [draws large workloads](process-suites.md#drawn-workloads-beside-etcd), and reports each step for which Keel
+\`npm run suite -- workloads\` [draws large workloads](process-suites.md#drawn-workloads-beside-etcd), and reports each step for which Keel
 needs more than twice etcd's CPU time plus 200 ms. These kinds of cost are known. \`--seed N --runs 1\` replays one.
 
 | work | budget | Keel | etcd | to etcd | seed | likely reason |

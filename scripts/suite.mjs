@@ -1,12 +1,44 @@
-/** `npm run test:kill`, `npm run soak`: builds what is missing, then runs test/suites/<name>-main.ts with the arguments. */
+/** `npm run suite` lists the suites. `npm run suite -- NAME ARGS` builds what is missing, and runs test/suites/NAME-main.ts. */
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ensureInstalled, ensureSuitesBuilt, root } from './ensure.mjs';
 
-const [name, ...args] = process.argv.slice(2);
-await ensureInstalled();
-await ensureSuitesBuilt();
+const FOLDER = join(root, 'test', 'suites');
+const SUFFIX = '-main.ts';
 
-const main = join(root, 'dist-suites', 'test', 'suites', `${name}-main.js`);
-process.argv = [process.argv[0], main, ...args];
-await import(pathToFileURL(main).href);
+const names = readdirSync(FOLDER)
+  .filter((file) => file.endsWith(SUFFIX))
+  .map((file) => file.slice(0, -SUFFIX.length))
+  .sort();
+
+/** Returns the first line of the comment that opens a suite's file, without the command in front and a link behind. */
+function summaryOf(name) {
+  const source = readFileSync(join(FOLDER, name + SUFFIX), 'utf8');
+  const line = /^\/\*\*[\s*]*(.*?)(?: \*\/)?$/m.exec(source)?.[1] ?? '';
+  return line.replace(/^`npm run .*?`: /, '').replace(/, see \S+$/, '.');
+}
+
+function list() {
+  console.log('usage: npm run suite -- NAME [ARGS]\n');
+  const width = Math.max(...names.map(({ length }) => length));
+  for (const name of names) console.log(`  ${name.padEnd(width)}  ${summaryOf(name)}`);
+}
+
+async function run(name, args) {
+  await ensureInstalled();
+  await ensureSuitesBuilt();
+  const main = join(root, 'dist-suites', 'test', 'suites', `${name}-main.js`);
+  process.argv = [process.argv[0], main, ...args];
+  await import(pathToFileURL(main).href);
+}
+
+const [name = '--help', ...args] = process.argv.slice(2);
+if (name === '--help' || name === '-h') {
+  list();
+} else if (names.includes(name)) {
+  await run(name, args);
+} else {
+  console.error(`There is no suite "${name}". The suites are: ${names.join(', ')}.`);
+  process.exitCode = 2;
+}

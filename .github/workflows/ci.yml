@@ -65,11 +65,11 @@ jobs:
           - sim -- --seeds 2000
           - sim:mutants
           - test:faults -- --seconds 1800
-          - test:kube-faults -- --runs 1000
-          - test:memory-mixes
+          - suite -- kube-faults --runs 1000
+          - suite -- memory-mixes
           - mutate -- src/store/raft src/store/storage/wal src/store/storage/backend src/store/mvcc --sample 200
           - mutate -- src/store/server src/client/concurrency --sample 100
-          - test:fuzz -- --minutes 2
+          - suite -- fuzz --minutes 2
           - test:package -- --git
     runs-on: ubuntu-24.04
     timeout-minutes: 240
@@ -102,4 +102,4 @@ jobs:
       - uses: actions/checkout@v5
       - run: apt-get update && apt-get install --yes --no-install-recommends mmdebstrap user-mode-linux qemu-user buildah iproute2 gcc libc6-dev
       # buildah needs a folder that is not on the container's own overlay file system.
-      - run: XDG_CACHE_HOME="$RUNNER_TEMP" npm run test:guest
+      - run: XDG_CACHE_HOME="$RUNNER_TEMP" npm run suite -- guest

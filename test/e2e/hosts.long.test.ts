@@ -6,7 +6,7 @@ import { REPO_ROOT } from '../support/binaries.js';
 const reason = hostsMissing();
 if (reason) console.warn(`SKIPPED test hosts: ${reason}`);
 
-// A part of `npm run test:hosts`, without etcd and so without a verdict on speed.
+// A part of `npm run suite -- hosts`, without etcd and so without a verdict on speed.
 test.skipIf(reason).each(['leader-vanishes-in-snapshot', 'leader-disk', 'thin-snapshot', 'long-line', 'silent-names'])(
   'on test hosts, writes continue, members catch up and no write or lease is lost: %s',
   (fault) => {

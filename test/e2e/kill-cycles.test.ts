@@ -7,7 +7,7 @@ import { defaultSeed } from '../support/slow.js';
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED cycles of kill -9: ${reason}`);
 
-// The short run of `npm run test:kill`.
+// The short run of `npm run suite -- kill`.
 describe('cycles of kill -9', () => {
   it.skipIf(reason)(
     'lose no write in 4 cycles, half of them with the lossy disk, with proxies between the members',

@@ -6,7 +6,7 @@ import { corruptionChecks, runMove } from '../support/mixed/move.js';
 import { defaultSeed } from '../support/slow.js';
 import { needs } from '../support/tiers.js';
 
-// The short run of `npm run test:mixed`.
+// The short run of `npm run suite -- mixed`.
 describe('clusters of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 180_000 }, () => {
   test('two etcd members are replaced by Keel under load and back, with TLS and auth', async () => {
     const steps = await runMove({

@@ -5,7 +5,7 @@ import { runSoak } from '../support/soak/soak.js';
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED soak: ${reason}`);
 
-// The short run of `npm run soak`.
+// The short run of `npm run suite -- soak`.
 describe('the soak test', () => {
   it.skipIf(reason)(
     'keeps memory, descriptors and lag bounded and hashes equal for a minute of mixed load',

@@ -18,7 +18,7 @@ function programIn(folder: string): string {
 export function installJazzer(folder: string): void {
   if (!existsSync(programIn(folder))) {
     const npm = process.env.npm_execpath;
-    if (npm === undefined) throw new Error('--guided installs a package: start it with `npm run test:fuzz`');
+    if (npm === undefined) throw new Error('--guided installs a package: start it with `npm run suite -- fuzz`');
     const args = [
       npm,
       'install',

@@ -18,7 +18,7 @@ for (const target of TARGETS.filter(({ loopbackOnly = false }) => loopbackOnly =
     try {
       const { inputs, accepted, findings } = await fuzz(target, SEED, (t) => t.inputs < (target.quickInputs ?? 200));
       const problems = findings.map((finding) => finding.problem);
-      expect(problems, `npm run test:fuzz -- --only ${target.name} --seed ${SEED}`).toEqual([]);
+      expect(problems, `npm run suite -- fuzz --only ${target.name} --seed ${SEED}`).toEqual([]);
       expect(accepted).toBeGreaterThan(0);
       expect(accepted).toBeLessThan(inputs);
     } finally {

@@ -5,7 +5,7 @@ import type fc from 'fast-check';
  * coverage-guided fuzzer, and a finding is one file.
  */
 export interface FuzzTarget {
-  /** The name on the command line: `npm run test:fuzz -- --only hpack`. */
+  /** The name on the command line: `npm run suite -- fuzz --only hpack`. */
   readonly name: string;
   /** Inputs from a generator that knows the structure: valid ones, ones at the limits, deep and long ones. */
   readonly inputs: fc.Arbitrary<Buffer>;

@@ -49,7 +49,7 @@ function startJetcd(endpoint: string, user: string) {
 }
 
 test('jetcd opens all its watches under a limit, gives back what it holds when it is cut off, and goes on afterwards', {
-  ...skipFor(!hasJetcd && 'npm run test:clients installs jetcd'),
+  ...skipFor(!hasJetcd && 'npm run suite -- clients installs jetcd'),
   timeout: TIMEOUT_MS,
 }, async () => {
   const { endpoint, ctl } = await startMember('--user=root:root');

@@ -1,5 +1,5 @@
 // @module-tag extended
-/** The short run of `npm run test:clients`, with the clients that it has installed, and the npm package etcd3. */
+/** The short run of `npm run suite -- clients`, with the clients that it has installed, and the npm package etcd3. */
 import { expect, test } from 'vitest';
 import { cacheFolder, isAtHand, PROGRAMS } from '../suites/clients/programs.js';
 import { failuresOf, runClients } from '../suites/clients/run.js';
@@ -10,7 +10,7 @@ import { reportIfMissing } from '../support/binaries.js';
 const cache = cacheFolder();
 const atHand = PROGRAMS.filter((program) => isAtHand(program, cache));
 const others = PROGRAMS.filter((program) => !atHand.includes(program)).map(({ name, library }) => `${name} ${library}`);
-if (others.length > 0) console.warn(`SKIPPED clients that npm run test:clients installs: ${others.join(', ')}`);
+if (others.length > 0) console.warn(`SKIPPED clients that npm run suite -- clients installs: ${others.join(', ')}`);
 
 test.skipIf(reportIfMissing('programs with real clients', 'keel'))(
   `no call fails at full speed over TCP and TLS with ${atHand.map(({ library }) => library).join(', ')}`,
@@ -24,7 +24,7 @@ test.skipIf(reportIfMissing('programs with real clients', 'keel'))(
   120_000,
 );
 
-test('test:clients tolerates failed calls only while a killed member is down', () => {
+test('the clients suite tolerates failed calls only while a killed member is down', () => {
   const tally = new Tally({ from: 10_000, until: 20_000 });
   for (const line of [
     'read 8000 1.5 ',

@@ -4,7 +4,7 @@ import { runDifferential } from '../support/differential/run.js';
 import { defaultSeed, TESTS_ALL } from '../support/slow.js';
 import { needs } from '../support/tiers.js';
 
-/** A few thousand steps each time; `npm run test:differential -- --ops 100000` is the long run. */
+/** A few thousand steps each time; `npm run suite -- differential --ops 100000` is the long run. */
 const OPERATIONS = Number(process.env.KEEL_DIFF_OPS ?? 3000);
 const SEED = Number(process.env.KEEL_FC_SEED ?? defaultSeed());
 

@@ -88,6 +88,6 @@ describe('Keel serves what etcd serves', {
   // Keel 0.4.0 loses an event in workload 24, and cancels watchers in 85 and 147. Workload 1013 has three members.
   test.each([24, 85, 147, 1013])('in the workload of seed %i', { timeout: 600_000 }, async (seed) => {
     const { findings } = await compare(workloadOf(seed), { ...servers, withCosts: false });
-    expect(findings.filter(isOutcome), `npm run test:workloads -- --seed ${seed} --runs 1`).toEqual([]);
+    expect(findings.filter(isOutcome), `npm run suite -- workloads --seed ${seed} --runs 1`).toEqual([]);
   });
 });

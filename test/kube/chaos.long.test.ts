@@ -6,7 +6,7 @@ import { runKubeChaos } from './support/chaos/kube-chaos.js';
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED chaos of a control plane: ${reason}`);
 
-// The short run of `npm run test:kube-chaos`.
+// The short run of `npm run suite -- kube-chaos`.
 describe('a control plane under faults', () => {
   it.skipIf(reason)(
     'two servers with a node each recover from kills and stops on one member',

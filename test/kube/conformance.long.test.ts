@@ -10,7 +10,7 @@ const isReady = program !== undefined && findProgram('kubectl') !== undefined;
 if (!isReady)
   console.warn('SKIPPED conformance tests: set KEEL_TEST_E2E_BIN to their program, and put kubectl on PATH');
 
-/** Quick ones of each area; `npm run test:conformance` runs all. */
+/** Quick ones of each area; `npm run suite -- conformance` runs all. */
 const CHOICE = [
   'server version should find',
   'FieldValidation should detect',

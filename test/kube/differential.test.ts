@@ -7,7 +7,7 @@ import { noNamespace } from '../support/loopback-only.js';
 import { TESTS_ALL } from '../support/slow.js';
 import { needs, skipFor } from '../support/tiers.js';
 
-/** Kinds whose differences are all on the list. `npm run test:kube-differential` tries the others too. */
+/** Kinds whose differences are all on the list. `npm run suite -- kube-differential` tries the others too. */
 const USUAL_KINDS = [
   'ConfigMap|Secret|ServiceAccount|Namespace|Node|LimitRange|ResourceQuota|Event|Lease',
   'Service|Endpoints|EndpointSlice|Ingress|IngressClass|NetworkPolicy',

@@ -1,4 +1,4 @@
-/** `npm run test:cel`: rules and schemas of definitions go to `keel kube` and to a real kube-apiserver. */
+/** `npm run suite -- cel`: rules and schemas of definitions go to `keel kube` and to a real kube-apiserver. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
@@ -9,7 +9,7 @@ import { runSpecification } from '../kube/support/cel/specification.js';
 import { Server } from '../kube/support/differential/servers.js';
 import { rerunOnLoopback } from './loopback-only.js';
 
-const USAGE = `usage: npm run test:cel -- [OPTIONS] [FILE...]
+const USAGE = `usage: npm run suite -- cel [OPTIONS] [FILE...]
 
 Compares the results and the estimated costs of the expressions in test/kube/api/cel/*.txt, and the answers to
 test/kube/apiserver/crd/schemas.txt. With files, compares the estimate of every rule in their CustomResourceDefinitions.
@@ -116,7 +116,7 @@ async function main(): Promise<number> {
 }
 
 process.exitCode = await main().catch((err: Error) => {
-  console.error(`test:cel: ${err.message}`);
+  console.error(`suite cel: ${err.message}`);
   return 2;
 });
 // The servers end with this process.

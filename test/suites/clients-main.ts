@@ -1,4 +1,4 @@
-/** `npm run test:clients`: programs with other people's client libraries, no call of which may fail. */
+/** `npm run suite -- clients`: programs with other people's client libraries, no call of which may fail. */
 import type { StoreKind } from '../support/binaries.js';
 import { missing } from '../support/binaries.js';
 import { runInformer } from './clients/informers.js';
@@ -10,7 +10,7 @@ import { table } from './clients/table.js';
 import { suiteArgs } from './suite-args.js';
 
 const NAMES = [...PROGRAMS, ...INFORMERS].map((p) => p.name);
-const USAGE = `usage: npm run test:clients -- [--clients A,B] [--full S] [--steady S] [--kill S] [--rate N] [--etcd PATH] [--cache FOLDER]
+const USAGE = `usage: npm run suite -- clients [--clients A,B] [--full S] [--steady S] [--kill S] [--rate N] [--etcd PATH] [--cache FOLDER]
 
   --clients A,B   of ${NAMES.join(', ')}; default: all
   --full S        seconds at full speed, default 60; 0 leaves the stage out
@@ -38,7 +38,7 @@ async function main(): Promise<number> {
   try {
     values = parse();
   } catch (error) {
-    process.stderr.write(`test:clients: ${(error as Error).message}\n${USAGE}`);
+    process.stderr.write(`suite clients: ${(error as Error).message}\n${USAGE}`);
     return 2;
   }
   const names = values.clients.split(',');
@@ -53,7 +53,7 @@ async function main(): Promise<number> {
   const stores: StoreKind[] = values.etcd === undefined ? ['keel'] : ['etcd', 'keel'];
   const lack = stores.map(missing).find((reason) => reason !== undefined);
   if (lack !== undefined) {
-    process.stderr.write(`test:clients: ${lack}\n`);
+    process.stderr.write(`suite clients: ${lack}\n`);
     return 1;
   }
 

@@ -1,4 +1,4 @@
-/** `npm run test:conformance`: Kubernetes' own conformance tests on `keel kube`, see docs/internals/process-suites.md. */
+/** `npm run suite -- conformance`: Kubernetes' own conformance tests on `keel kube`, see docs/internals/process-suites.md. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { findProgram, missing } from '../support/binaries.js';
 const GROUPS = ['api-machinery', 'apps|auth|cli|instrumentation|architecture|scheduling', 'node|storage', 'network'];
 const CACHE = join(homedir(), '.cache', 'keel', 'conformance', RELEASE);
 
-const USAGE = `usage: npm run test:conformance -- [--skip PATTERN] [--unmarked] [--programs FOLDER] [--dir FOLDER] [TESTS...]
+const USAGE = `usage: npm run suite -- conformance [--skip PATTERN] [--unmarked] [--programs FOLDER] [--dir FOLDER] [TESTS...]
 
   TESTS               pattern for the names of tests; each runs on a cluster of its own.
                       Default: ${GROUPS.map((group) => `'sig-(${group})'`).join(' ')}
@@ -59,7 +59,7 @@ function runInOwnNetwork(): number | undefined {
 async function main(): Promise<number> {
   const say = (text: string): void => void process.stdout.write(`${text}\n`);
   const fail = (text: string, status: number): number => {
-    process.stderr.write(`test:conformance: ${text}\n`);
+    process.stderr.write(`suite conformance: ${text}\n`);
     return status;
   };
   let args: ReturnType<typeof parse>;

@@ -1,4 +1,4 @@
-/** `npm run test:control-planes`: the same scenarios run on Keel's controllers and scheduler, and on Kubernetes' own. */
+/** `npm run suite -- control-planes`: the same scenarios run on Keel's controllers and scheduler, and on Kubernetes' own. */
 import { parseArgs } from 'node:util';
 import { Rng } from '../../src/base/util/rng.js';
 import { NODES } from '../kube/support/control-planes/nodes.js';
@@ -10,7 +10,7 @@ import { Server } from '../kube/support/differential/servers.js';
 import { missingProgram } from '../support/binaries.js';
 import { rerunOnLoopback } from './loopback-only.js';
 
-const USAGE = `usage: npm run test:control-planes -- [OPTIONS] [SCENARIO...]
+const USAGE = `usage: npm run suite -- control-planes [OPTIONS] [SCENARIO...]
 
   --seed N      draws the pods of the scenario "scheduling"; default 1
   --pods N      their number; default 30
@@ -71,7 +71,7 @@ async function main(): Promise<number> {
 }
 
 process.exitCode = await main().catch((err: Error) => {
-  console.error(`test:control-planes: ${err.message}`);
+  console.error(`suite control-planes: ${err.message}`);
   return 2;
 });
 // The servers end with this process.

@@ -1,9 +1,9 @@
-/** `npm run test:differential`: random histories done to Keel and to a real etcd; every answer must be the same. */
+/** `npm run suite -- differential`: random histories done to Keel and to a real etcd; every answer must be the same. */
 import { missing, missingProgram } from '../support/binaries.js';
 import { runDifferential } from '../support/differential/run.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:differential -- [--ops N] [--seed S] [--path P]
+const USAGE = `usage: npm run suite -- differential [--ops N] [--seed S] [--path P]
 
   --ops N     requests to send, default 100000
   --seed S    default: from the clock
@@ -26,7 +26,7 @@ async function main(): Promise<number> {
   try {
     values = parse();
   } catch (err) {
-    process.stderr.write(`test:differential: ${(err as Error).message}\n${USAGE}`);
+    process.stderr.write(`suite differential: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
   const [operations, seed] = [Number(values.ops), Number(values.seed)];
@@ -36,7 +36,7 @@ async function main(): Promise<number> {
   }
   const reason = missingProgram('etcd-3.7') ?? missing('keel');
   if (reason) {
-    process.stderr.write(`test:differential: ${reason}\n`);
+    process.stderr.write(`suite differential: ${reason}\n`);
     return 1;
   }
   const began = performance.now();

@@ -1,4 +1,4 @@
-/** `npm run test:etcd`: etcd's own end-to-end and robustness tests on `keel server`, see docs/internals/process-suites.md. */
+/** `npm run suite -- etcd`: etcd's own end-to-end and robustness tests on `keel server`, see docs/internals/process-suites.md. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { suiteArgs } from './suite-args.js';
 
 const CACHE = join(homedir(), '.cache', 'keel', 'etcd-tests');
 
-const USAGE = `usage: npm run test:etcd -- [options]
+const USAGE = `usage: npm run suite -- etcd [options]
 
 Runs the tests of etcd ${RELEASE} on Keel. Needs Linux, Go, and \`npm run tools -- etcd-3.7\`.
 
@@ -121,6 +121,6 @@ function main(): boolean {
 try {
   process.exitCode = main() ? 0 : 1;
 } catch (error) {
-  process.stderr.write(`test:etcd: ${(error as Error).message}\n`);
+  process.stderr.write(`suite etcd: ${(error as Error).message}\n`);
   process.exitCode = 2;
 }

@@ -1,4 +1,4 @@
-/** `npm run test:floods`: one client floods a member, and one `keelctl limit` must give another client its latency back. */
+/** `npm run suite -- floods`: one client floods a member, and one `keelctl limit` must give another client its latency back. */
 import { execFile, fork } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,7 +13,7 @@ import { PacedClient } from '../support/memory/paced-client.js';
 import { TXN_OPS_MAX, transactionsOf } from '../support/workloads/fill.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:floods -- [--only FLOOD] [--members N] [--seconds N]
+const USAGE = `usage: npm run suite -- floods [--only FLOOD] [--members N] [--seconds N]
 
   --only FLOOD   one of ${Object.keys(FLOODS).join(', ')}
   --members N    default 3

@@ -1,4 +1,4 @@
-/** `npm run test:fuzz`: runs each parser on generated and mutated inputs, see test/README.md. */
+/** `npm run suite -- fuzz`: runs each parser on generated and mutated inputs, see test/README.md. */
 import { createHash } from 'node:crypto';
 import { accessSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -9,7 +9,7 @@ import { TARGETS, targetNamed } from '../fuzz/targets.js';
 import { noNamespace } from '../support/loopback-only.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:fuzz -- [--minutes M] [--only A,B] [--jobs N] [--seed S] [--guided | --replay FILE]
+const USAGE = `usage: npm run suite -- fuzz [--minutes M] [--only A,B] [--jobs N] [--seed S] [--guided | --replay FILE]
 
   --minutes M    time for each target, default 1
   --only A,B     default: all targets
@@ -71,7 +71,7 @@ async function runTarget(target: FuzzTarget, { seconds, seed, guided, replay }: 
     const file = join(FOLDER, `${name}.${createHash('sha256').update(input).digest('hex').slice(0, 12)}`);
     writeFileSync(file, input);
     console.log(`\nFINDING in ${name}, ${input.length} bytes: ${problem.slice(0, 5000)}`);
-    console.log(`replay: npm run test:fuzz -- --replay ${file}\n`);
+    console.log(`replay: npm run suite -- fuzz --replay ${file}\n`);
   }
   return findings.length;
 }
@@ -81,14 +81,14 @@ async function main(): Promise<number> {
   try {
     options = parse();
   } catch (err) {
-    process.stderr.write(`test:fuzz: ${(err as Error).message}\n${USAGE}`);
+    process.stderr.write(`suite fuzz: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
   mkdirSync(FOLDER, { recursive: true });
   try {
     if (options.guided) installJazzer(FOLDER);
   } catch (err) {
-    process.stderr.write(`test:fuzz: ${(err as Error).message}\n`);
+    process.stderr.write(`suite fuzz: ${(err as Error).message}\n`);
     return 2;
   }
   console.log(`seed ${options.seed}`);

@@ -1,4 +1,4 @@
-/** `npm run test:guest`: Keel on a real kernel, with its memory limits, power cuts, systemd and Docker. */
+/** `npm run suite -- guest`: Keel on a real kernel, with its memory limits, power cuts, systemd and Docker. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -15,7 +15,7 @@ import { memoryMixes } from './guest/memory/part.js';
 import { systemDisk } from './guest/system.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:guest -- [--only PART,...] [--seed N] [--dir DIR] [options of a part]
+const USAGE = `usage: npm run suite -- guest [--only PART,...] [--seed N] [--dir DIR] [options of a part]
 
 Boots a Debian without a network, as an ordinary process. Its system is built once, in ${CACHE}.
 
@@ -112,7 +112,7 @@ try {
   const missing = guestMissing();
   if (missing !== undefined) throw new Error(missing);
 } catch (err) {
-  process.stderr.write(`test:guest: ${(err as Error).message}\n--help lists the options.\n`);
+  process.stderr.write(`suite guest: ${(err as Error).message}\n--help lists the options.\n`);
   process.exit(2);
 }
 process.exit(await main(chosen));

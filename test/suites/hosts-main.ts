@@ -1,4 +1,4 @@
-/** `npm run test:hosts`: faults of hosts, lines, disks and names, for Keel and a real etcd, in one table. */
+/** `npm run suite -- hosts`: faults of hosts, lines, disks and names, for Keel and a real etcd, in one table. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, loadavg, tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ import { judge, table } from './hosts/table.js';
 import { compileTools, hostsMissing, runTrial } from './hosts/trial.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:hosts -- [--etcd PATH] [--only FAULT,...] [--repeat N] [--keel FOLDER] [--size MB] [--dir FOLDER] [--keep]
+const USAGE = `usage: npm run suite -- hosts [--etcd PATH] [--only FAULT,...] [--repeat N] [--keel FOLDER] [--size MB] [--dir FOLDER] [--keep]
 
   --etcd PATH      a real etcd (3.6 or newer) that suffers the same; without it Keel runs alone
   --only LIST      default: all but join
@@ -53,13 +53,13 @@ async function main(): Promise<number> {
   try {
     options = readOptions();
   } catch (err) {
-    process.stderr.write(`test:hosts: ${(err as Error).message}\n${USAGE}`);
+    process.stderr.write(`suite hosts: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
   const usesGo = options.names.some((name) => FAULTS[name]!.usesGo);
   const reason = hostsMissing() ?? (usesGo && missingProgram('go'));
   if (reason) {
-    process.stderr.write(`test:hosts: ${reason}\n`);
+    process.stderr.write(`suite hosts: ${reason}\n`);
     return 2;
   }
   const { etcd, names, repeat, size, keep } = options;

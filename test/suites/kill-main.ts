@@ -1,10 +1,10 @@
-/** `npm run test:kill`: cycles of kill -9 with real processes, see docs/internals/process-suites.md. */
+/** `npm run suite -- kill`: cycles of kill -9 with real processes, see docs/internals/process-suites.md. */
 import { missing } from '../support/binaries.js';
 import type { CyclesOptions, CyclesReport } from '../support/cycles/cycles.js';
 import { runCycles } from '../support/cycles/cycles.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:kill -- [--cycles N] [--lossy half|all|none] [--seed S] [--clients N] [--dir FOLDER]
+const USAGE = `usage: npm run suite -- kill [--cycles N] [--lossy half|all|none] [--seed S] [--clients N] [--dir FOLDER]
 
   --cycles N      default 100
   --lossy WHICH   in which cycles a member's unsynced log bytes die with it; half (default): in every other stretch
@@ -19,12 +19,12 @@ async function main(): Promise<number> {
   try {
     options = parse();
   } catch (err) {
-    process.stderr.write(`test:kill: ${(err as Error).message}\n${USAGE}`);
+    process.stderr.write(`suite kill: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
   const reason = missing('keel');
   if (reason) {
-    process.stderr.write(`test:kill: ${reason}\n`);
+    process.stderr.write(`suite kill: ${reason}\n`);
     return 1;
   }
   const began = performance.now();
@@ -41,7 +41,7 @@ async function main(): Promise<number> {
   process.stdout.write(`\ndata, logs and history: ${report.kept.join(' ')}\n`);
   const { cycles, lossy, seed, clients = 6, perEpoch = 10 } = options;
   process.stdout.write(
-    `reproduce: npm run test:kill -- --cycles ${cycles} --lossy ${lossy} --seed ${seed} --clients ${clients} --per-epoch ${perEpoch}\n`,
+    `reproduce: npm run suite -- kill --cycles ${cycles} --lossy ${lossy} --seed ${seed} --clients ${clients} --per-epoch ${perEpoch}\n`,
   );
   return 1;
 }

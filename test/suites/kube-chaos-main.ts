@@ -1,11 +1,11 @@
-/** `npm run test:kube-chaos`: a control plane of several processes that fail by chance, see docs/internals/process-suites.md. */
+/** `npm run suite -- kube-chaos`: a control plane of several processes that fail by chance, see docs/internals/process-suites.md. */
 
 import type { KubeChaosReport } from '../kube/support/chaos/kube-chaos.js';
 import { runKubeChaos } from '../kube/support/chaos/kube-chaos.js';
 import { missing } from '../support/binaries.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:kube-chaos -- [--minutes N] [--seed S] [--dir FOLDER]
+const USAGE = `usage: npm run suite -- kube-chaos [--minutes N] [--seed S] [--dir FOLDER]
 
   --minutes N     how long processes fail, default 10
   --seed S        default: from the clock
@@ -28,12 +28,12 @@ async function main(): Promise<number> {
     if (!(minutes > 0)) throw new Error(`--minutes ${values.minutes}`);
     if (!Number.isSafeInteger(seed) || seed < 0) throw new Error(`--seed ${values.seed}`);
   } catch (err) {
-    process.stderr.write(`test:kube-chaos: ${(err as Error).message}\n${USAGE}`);
+    process.stderr.write(`suite kube-chaos: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
   const reason = missing('keel');
   if (reason) {
-    process.stderr.write(`test:kube-chaos: ${reason}\n`);
+    process.stderr.write(`suite kube-chaos: ${reason}\n`);
     return 1;
   }
   const report = await runKubeChaos({
@@ -52,7 +52,7 @@ async function main(): Promise<number> {
   if (report.violations.length === 0) return 0;
   for (const violation of report.violations) process.stdout.write(`VIOLATION ${violation}\n`);
   process.stdout.write(
-    `\nlogs, data and state.json: ${report.kept}\nreproduce: npm run test:kube-chaos -- --minutes ${minutes} --seed ${seed}\n`,
+    `\nlogs, data and state.json: ${report.kept}\nreproduce: npm run suite -- kube-chaos --minutes ${minutes} --seed ${seed}\n`,
   );
   return 1;
 }

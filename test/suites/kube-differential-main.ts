@@ -1,4 +1,4 @@
-/** `npm run test:kube-differential`: the same requests go to `keel kube` and to a real kube-apiserver. */
+/** `npm run suite -- kube-differential`: the same requests go to `keel kube` and to a real kube-apiserver. */
 
 import { parseArgs } from 'node:util';
 import { compareWorkloads } from '../kube/support/differential/at-rest.js';
@@ -10,7 +10,7 @@ import { subjectsOf } from '../kube/support/differential/subjects.js';
 import { rerunOnLoopback } from './loopback-only.js';
 import { positive } from './suite-args.js';
 
-const USAGE = `usage: npm run test:kube-differential -- [OPTIONS] [FILE|FOLDER...]
+const USAGE = `usage: npm run suite -- kube-differential [OPTIONS] [FILE|FOLDER...]
 
 Without files, samples of every kind are tried, with each field of their types set, left out and spoiled in turn.
 With files, the manifests in them are tried, and the fields that they have.
@@ -90,7 +90,7 @@ function print(report: Report, tried: string, examples: number): number {
 }
 
 process.exitCode = await main().catch((err: Error) => {
-  console.error(`test:kube-differential: ${err.message}`);
+  console.error(`suite kube-differential: ${err.message}`);
   return 2;
 });
 // The servers end with this process.

@@ -1,4 +1,4 @@
-/** `npm run test:kube-faults`: informers, queues and elections of keel/kube under drawn faults, on a real server. */
+/** `npm run suite -- kube-faults`: informers, queues and elections of keel/kube under drawn faults, on a real server. */
 import { randomInt } from 'node:crypto';
 import type { Outcome } from '../kube/support/faults/batch.js';
 import { playBatch } from '../kube/support/faults/batch.js';
@@ -6,7 +6,7 @@ import { RestartableServer } from '../kube/support/faults/server.js';
 import { rerunOnLoopback } from './loopback-only.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:kube-faults -- [--server NAME] [--runs N] [--seed S] [--at-once N]
+const USAGE = `usage: npm run suite -- kube-faults [--server NAME] [--runs N] [--seed S] [--at-once N]
 
   --server NAME  keel (the default), or kube-apiserver, which needs Linux and \`npm run tools -- etcd-3.5 kubernetes\`
   --runs N       number of runs; default 20
@@ -36,7 +36,7 @@ async function main(): Promise<number> {
     outcomes.push(...(await playBatch(server, seeds.splice(0, atOnce))));
     const failed = outcomes.filter(({ failure }) => failure !== undefined);
     for (const { seed, failure } of failed) {
-      console.log(`\n${failure}\nreplay: npm run test:kube-faults -- --server ${kind} --seed ${seed} --runs 1`);
+      console.log(`\n${failure}\nreplay: npm run suite -- kube-faults --server ${kind} --seed ${seed} --runs 1`);
     }
     if (failed.length > 0) {
       console.log(`\nFAILED: ${failed.length} of ${outcomes.length} runs.`);
@@ -53,7 +53,7 @@ function totals(outcomes: readonly Outcome[]): string {
 }
 
 process.exitCode = await main().catch((err: Error) => {
-  console.error(`test:kube-faults: ${err.message}`);
+  console.error(`suite kube-faults: ${err.message}`);
   return 2;
 });
 // The servers end with this process.

@@ -1,4 +1,4 @@
-/** `npm run test:memory`: members that are told of a memory limit must stay below it under load. */
+/** `npm run suite -- memory`: members that are told of a memory limit must stay below it under load. */
 import { spawnSync } from 'node:child_process';
 import { parseByteSize } from '../../src/base/util/byte-size.js';
 import { KeelClient } from '../../src/client/index.js';
@@ -10,7 +10,7 @@ import type { LoadRun } from '../support/memory/loads.js';
 import { LOADS } from '../support/memory/loads.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:memory -- [--limit SIZE] [--minutes N] [--load NAME] [--rate PUTS] [--members N]
+const USAGE = `usage: npm run suite -- memory [--limit SIZE] [--minutes N] [--load NAME] [--rate PUTS] [--members N]
 
   --limit SIZE  the limit that the members are told of, default 256MiB; none is set
   --minutes N   default 5
@@ -125,7 +125,7 @@ let given: ReturnType<typeof settings>;
 try {
   given = settings();
 } catch (err) {
-  process.stderr.write(`test:memory: ${(err as Error).message}\n${USAGE}`);
+  process.stderr.write(`suite memory: ${(err as Error).message}\n${USAGE}`);
   process.exit(2);
 }
 if (process.env.KEEL_TEST_IN_NAMESPACE === undefined) {
@@ -133,6 +133,6 @@ if (process.env.KEEL_TEST_IN_NAMESPACE === undefined) {
   const env = { ...process.env, KEEL_TEST_IN_NAMESPACE: '1' };
   process.exitCode = spawnSync(command as string, args, { stdio: 'inherit', env }).status ?? 2;
 } else if (process.constrainedMemory() !== given.limit) {
-  process.stderr.write('test:memory: Node does not see the stand-ins for the files of the memory limit\n');
+  process.stderr.write('suite memory: Node does not see the stand-ins for the files of the memory limit\n');
   process.exitCode = 2;
 } else process.exitCode = await main(given);

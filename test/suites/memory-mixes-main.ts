@@ -1,4 +1,4 @@
-/** `npm run test:memory-mixes`: members must stay within their memory budget under drawn mixes of requests and slow readers. */
+/** `npm run suite -- memory-mixes`: members must stay within their memory budget under drawn mixes of requests and slow readers. */
 import fc from 'fast-check';
 import { parseByteSize } from '../../src/base/util/byte-size.js';
 import { Gauge } from '../support/memory/gauge.js';
@@ -7,7 +7,7 @@ import { anyMix } from '../support/memory/mix.js';
 import { runMix } from '../support/memory/mix-run.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:memory-mixes -- [--runs N] [--seed N] [--budget SIZE] [--pause-ms N] [--shrink] [--mix JSON]
+const USAGE = `usage: npm run suite -- memory-mixes [--runs N] [--seed N] [--budget SIZE] [--pause-ms N] [--shrink] [--mix JSON]
 
   --runs N       mixes to draw, default 200; each takes a few seconds
   --seed N       default: a new one
@@ -63,7 +63,7 @@ async function main({ budget, numRuns, seed, pauseMsMax, shrinks, given }: Retur
     total.pauseMs = Math.max(total.pauseMs, pauseMs);
     if (all.length === 0) return true;
     total.failed++;
-    say(`PROBLEM ${all.join('; ')}\n  npm run test:memory-mixes -- --budget ${budget} --mix '${JSON.stringify(mix)}'`);
+    say(`PROBLEM ${all.join('; ')}\n  npm run suite -- memory-mixes --budget ${budget} --mix '${JSON.stringify(mix)}'`);
     return false;
   };
   if (given !== null) await holds(given);
@@ -82,7 +82,7 @@ let chosen: ReturnType<typeof settings>;
 try {
   chosen = settings();
 } catch (err) {
-  process.stderr.write(`test:memory-mixes: ${(err as Error).message}\n${USAGE}`);
+  process.stderr.write(`suite memory-mixes: ${(err as Error).message}\n${USAGE}`);
   process.exit(2);
 }
 process.exit(await main(chosen));

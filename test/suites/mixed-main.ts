@@ -1,4 +1,4 @@
-/** `npm run test:mixed`: clusters of Keel and etcd with real processes, see docs/internals/process-suites.md. */
+/** `npm run suite -- mixed`: clusters of Keel and etcd with real processes, see docs/internals/process-suites.md. */
 import type { StoreKind } from '../support/binaries.js';
 import { etcdctlBinary, missing } from '../support/binaries.js';
 import { runCycles } from '../support/cycles/cycles.js';
@@ -6,7 +6,7 @@ import { runCatchUp } from '../support/mixed/away.js';
 import { corruptionChecks, runMove } from '../support/mixed/move.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:mixed -- [--only move|secure|kills|away] [--kinds K,K,K] [--minutes N] [--entries N] [--seed S]
+const USAGE = `usage: npm run suite -- mixed [--only move|secure|kills|away] [--kinds K,K,K] [--minutes N] [--entries N] [--seed S]
 
   --only PART   move: three etcds become other etcds, Keels and etcds again, under load
                 secure: the same over TLS, with users
@@ -46,7 +46,7 @@ async function main(): Promise<number> {
   });
   const reason = missing('keel') ?? missing('etcd') ?? (etcdctlBinary() ? undefined : 'no etcdctl on PATH');
   if (reason) {
-    process.stderr.write(`test:mixed: ${reason}\n`);
+    process.stderr.write(`suite mixed: ${reason}\n`);
     return 1;
   }
   const { only } = values;
@@ -66,7 +66,7 @@ async function main(): Promise<number> {
     },
   };
   if (only !== undefined && !(only in parts)) {
-    process.stderr.write(`test:mixed: --only ${only}\n${USAGE}`);
+    process.stderr.write(`suite mixed: --only ${only}\n${USAGE}`);
     return 2;
   }
   for (const [name, run] of Object.entries(parts)) if (only === undefined || only === name) await run();

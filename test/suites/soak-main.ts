@@ -1,10 +1,10 @@
-/** `npm run soak`: three members under churn for a while; memory, descriptors and disk must stay flat. */
+/** `npm run suite -- soak`: three members under churn for a while; memory, descriptors and disk must stay flat. */
 import { missing } from '../support/binaries.js';
 import type { SoakReport } from '../support/soak/soak.js';
 import { runSoak } from '../support/soak/soak.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run soak -- [--minutes N] [--interval SECONDS] [--rate OPS] [--dir FOLDER]
+const USAGE = `usage: npm run suite -- soak [--minutes N] [--interval SECONDS] [--rate OPS] [--dir FOLDER]
 
   --minutes N         default 10
   --interval SECONDS  between two samples, default 10, at most a sixth of the whole

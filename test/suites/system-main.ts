@@ -1,5 +1,5 @@
 /**
- * `npm run test:system`: uses Keel as a newcomer does, on the system that runs this program. It needs nothing but Node.
+ * `npm run suite -- system`: uses Keel as a newcomer does, on the system that runs this program. It needs nothing but Node.
  * KEEL_TEST_PROGRAM names the `dist/cli/keel.js` of an installed package, and `--tutorial` adds the tutorial's commands.
  * The folder's name has a space and letters outside of ASCII, as the names of users have.
  */

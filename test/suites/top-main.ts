@@ -1,4 +1,4 @@
-/** `npm run test:top`: holds the load that `keelctl top` shows against measured CPU time, for the actions of drawn workloads. */
+/** `npm run suite -- top`: holds the load that `keelctl top` shows against measured CPU time, for the actions of drawn workloads. */
 
 import { Keel } from '../../src/base/wire/index.js';
 import { threadsMicros } from '../../src/cli/bench/method/rest.js';
@@ -14,10 +14,10 @@ import type { Action } from '../support/workloads/workload.js';
 import { describeAction } from '../support/workloads/workload.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:top -- [--runs N] [--seed N] [--verbose]
+const USAGE = `usage: npm run suite -- top [--runs N] [--seed N] [--verbose]
 
   --runs N    workloads to draw, default 20; each takes about twenty seconds
-  --seed N    seed of the first workload, as in test:workloads. Default: a new one
+  --seed N    seed of the first workload, as in the workloads suite. Default: a new one
   --verbose   prints the CPU time and the load of every action
 
 Each action runs alone, from an address of its own. Of any two actions, one that costs five times the CPU time must have the higher

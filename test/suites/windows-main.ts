@@ -1,4 +1,4 @@
-/** `npm run test:windows`: runs system-main.ts with Windows' own node.exe under Wine. Both are kept in the user's cache. */
+/** `npm run suite -- windows`: runs system-main.ts with Windows' own node.exe under Wine. Both are kept in the user's cache. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -12,7 +12,7 @@ const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'kee
 const env = { ...process.env, WINEPREFIX: join(cache, 'prefix'), WINEDEBUG: '-all' };
 
 if (onPath('wine') === undefined) {
-  console.error('wine is not on PATH (Debian: apt install wine). On Windows itself run "npm run test:system"');
+  console.error('wine is not on PATH (Debian: apt install wine). On Windows itself run "npm run suite -- system"');
   process.exit(2);
 }
 mkdirSync(cache, { recursive: true });

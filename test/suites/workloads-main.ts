@@ -1,4 +1,4 @@
-/** `npm run test:workloads`: drawn workloads run on Keel and on etcd. Keel must serve what etcd serves, at a similar cost. */
+/** `npm run suite -- workloads`: drawn workloads run on Keel and on etcd. Keel must serve what etcd serves, at a similar cost. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Program } from '../support/binaries.js';
@@ -12,7 +12,7 @@ import type { Workload } from '../support/workloads/workload.js';
 import { describeAction } from '../support/workloads/workload.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:workloads -- [--runs N] [--seed N] [--beside SERVER] [--keel SERVER] [--no-costs] [--verbose]
+const USAGE = `usage: npm run suite -- workloads [--runs N] [--seed N] [--beside SERVER] [--keel SERVER] [--no-costs] [--verbose]
                                 [--print] [--file PATH]
 
   --runs N         workloads to draw, default 100; each takes about ten seconds
@@ -134,7 +134,7 @@ async function main({ workloads, options, servers, isVerbose, onlyPrints }: Retu
       say(`  ${labelOf(finding)} in step ${finding.step}: ${finding.text}`);
       sayStep(workload, finding.step);
     }
-    if (findings.length > 0) say(`  replay: npm run test:workloads -- ${replay} ${servers}`);
+    if (findings.length > 0) say(`  replay: npm run suite -- workloads ${replay} ${servers}`);
     all.push(...findings);
   }
   const outcomes = all.filter(isOutcome).length;
@@ -147,7 +147,7 @@ let chosen: ReturnType<typeof settings>;
 try {
   chosen = settings();
 } catch (err) {
-  process.stderr.write(`test:workloads: ${(err as Error).message}\n${USAGE}`);
+  process.stderr.write(`suite workloads: ${(err as Error).message}\n${USAGE}`);
   process.exit(2);
 }
 process.exitCode = await main(chosen);

@@ -4,7 +4,7 @@ import { readOutcomes } from '../suites/etcd/outcomes.js';
 const summary = (log: string): string[] =>
   readOutcomes(log).map(({ name, result, reason }) => `${name} ${result}${reason ? ', known' : ''}`);
 
-test('test:etcd counts subtests, and a parent only if it fails by itself', () => {
+test('the etcd suite counts subtests, and a parent only if it fails by itself', () => {
   const log = `=== RUN   TestA
 === RUN   TestA/one
 === RUN   TestA/two
@@ -19,11 +19,11 @@ test('test:etcd counts subtests, and a parent only if it fails by itself', () =>
   expect(summary(log)).toEqual(['TestA/one passed', 'TestA/two failed', 'TestB failed', 'TestB/one skipped']);
 });
 
-test('test:etcd takes a test that never ended as failed', () => {
+test('the etcd suite takes a test that never ended as failed', () => {
   expect(summary('=== RUN   TestA\n=== RUN   TestA/one\npanic: test timed out\n')).toEqual(['TestA/one failed']);
 });
 
-test('test:etcd excuses a known failure only if its output shows the known cause', () => {
+test('the etcd suite excuses a known failure only if its output shows the known cause', () => {
   const log = `=== RUN   TestAuthority/tcp
     (*e2eCluster).AssertAuthority
 === RUN   TestAuthority/unix

@@ -1,4 +1,4 @@
-/** `npm run test:guest`, with fewer mixes and crash states than the nightly run has. */
+/** `npm run suite -- guest`, with fewer mixes and crash states than the nightly run has. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -15,7 +15,7 @@ export interface HeldMemory {
  * Measures the memory that can be reached from `roots` through fields, private ones included, and through collections. It asks
  * no counter of the member. A view counts with the whole buffer that it keeps alive, and a shared buffer counts once.
  *
- * Strings and the variables of closures and generators are not seen. `npm run test:memory` measures real processes, and sees those too.
+ * Strings and the variables of closures and generators are not seen. `npm run suite -- memory` measures real processes, and sees those too.
  */
 export function heldMemory(roots: readonly object[]): HeldMemory {
   const seen = new Set<object>();

@@ -1,5 +1,5 @@
 // @module-tag extended
-/** What webhooks, policies and watches see of a whole server. `test:kube-differential -- --sequences` tries more. */
+/** What webhooks, policies and watches see of a whole server. `npm run suite -- kube-differential --sequences` tries more. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { encodeProtobuf } from '../../../src/kube/api/encoding/protobuf-writer.js';
 import { sourceTexts } from '../../../src/kube/api/json-value.js';

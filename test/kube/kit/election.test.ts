@@ -1,4 +1,4 @@
-/** Replicas on one Lease in simulated time. `npm run test:kube-faults` runs them against real servers. */
+/** Replicas on one Lease in simulated time. `npm run suite -- kube-faults` runs them against real servers. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/log.js';

@@ -1,5 +1,5 @@
 // @module-tag extended
-/** Fixed seeds of `npm run test:kube-faults`, which together have every kind of fault. */
+/** Fixed seeds of `npm run suite -- kube-faults`, which together have every kind of fault. */
 import { expect, onTestFinished, test } from 'vitest';
 import { missing } from '../../support/binaries.js';
 import { skipFor } from '../../support/tiers.js';

@@ -1,4 +1,4 @@
-/** An informer on a scripted server: answers that a real one gives too seldom for `npm run test:kube-faults`. */
+/** An informer on a scripted server: answers that a real one gives too seldom for `npm run suite -- kube-faults`. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { LogLine } from '../../../src/base/util/log.js';
 import { memoryLogger } from '../../../src/base/util/log.js';

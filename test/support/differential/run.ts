@@ -104,7 +104,7 @@ function describe(details: fc.RunDetails<[Operation[]]>, length: number, shortes
     shortest.message ?? `${first}\n(not with fresh servers: what an earlier history left plays a part)`,
     `a history that shows it, ${shortest.operations.length} of ${length} steps:`,
     ...shortest.operations.slice(-30).map((operation) => `  ${JSON.stringify(operation, abridged)}`),
-    `reproduce: npm run test:differential -- --seed ${seed} --path ${counterexamplePath}`,
+    `reproduce: npm run suite -- differential --seed ${seed} --path ${counterexamplePath}`,
   ].join('\n');
 }
 

@@ -32,7 +32,7 @@ async function expectTable(name: string, answer: (expression: string) => unknown
   expect((await Promise.all(seen)).join('\n')).toBe(text);
 }
 
-// `npm run test:cel` holds both tables against a real kube-apiserver.
+// `npm run suite -- cel` holds both tables against a real kube-apiserver.
 test('CEL expressions have the same results as in kube-apiserver 1.37', () => expectTable('expressions.txt', resultOf));
 
 test('CEL expressions have the same estimated costs as in kube-apiserver 1.37', () =>

@@ -26,7 +26,7 @@ async function created(kind: Kind, sent: Loose): Promise<{ code: number; body: L
   }
 }
 
-// `npm run test:cel -- --write` gets the answers from a real kube-apiserver.
+// `npm run suite -- cel --write` gets the answers from a real kube-apiserver.
 test('schemas and their objects get the answers of kube-apiserver 1.37', async () => {
   const { text, questions } = tableOf(new URL('schemas.txt', import.meta.url));
   let latest: Loose;

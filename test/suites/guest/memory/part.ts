@@ -45,7 +45,7 @@ export async function memoryMixes(guest: Guest, { seed, mixes }: { seed: number;
     if (problems.length === 0) continue;
     failed++;
     say(`PROBLEM ${problems.join('; ')}\n  ${JSON.stringify(mix)}`);
-    say(`  npm run test:guest -- --only memory --seed ${own} --mixes 1`);
+    say(`  npm run suite -- guest --only memory --seed ${own} --mixes 1`);
   }
   say(`memory: ${mixes - failed} of ${mixes} mixes have survived a limit of ${LIMIT_BYTES >> 20} MiB`);
   assert(failed === 0, `${failed} mixes have failed`);

@@ -2,7 +2,7 @@ import type { CostKind } from '../../../../base/util/cost-meter.js';
 
 /**
  * The CPU time that `keelctl top` assumes for each kind of operation, in nanoseconds. A clock could not measure it: calls share
- * their turns, and much of the work runs in other threads and on other members. Only the ratios matter. `npm run test:top`
+ * their turns, and much of the work runs in other threads and on other members. Only the ratios matter. `npm run suite -- top`
  * compares them with measured CPU time.
  */
 
