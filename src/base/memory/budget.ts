@@ -52,6 +52,11 @@ export class MemoryBudget {
     user.resize(this.pools, this.scale);
   }
 
+  /** Whether many responses wait for slow clients. */
+  get hasResponseBacklog(): boolean {
+    return this.clients.responseBytes > this.pools.responses / 4;
+  }
+
   get keysBytes(): number {
     return this.#user.keysBytes();
   }

@@ -5,7 +5,7 @@ import type { RealEnv } from '../../base/env/real-env.js';
 import type { LockMode } from '../../base/util/env.js';
 import { lockFile, storeFolder } from '../../store/embed/offline.js';
 import type { StoredBackend } from '../../store/storage/backend/index.js';
-import { BackendError, openBackend } from '../../store/storage/backend/index.js';
+import { BackendError, OFFLINE_RULES, openBackend } from '../../store/storage/backend/index.js';
 import type { Context } from '../ctl/context.js';
 import { Exit, Fail } from '../ctl/fail.js';
 import { done } from '../ctl/offline/env.js';
@@ -26,7 +26,7 @@ export async function withStore<T>(
 ): Promise<T> {
   const folder = storeFolderOf(dataDir);
   return whileStopped(env, context, dataDir, 'exclusive', async () => {
-    const backend = await done<StoredBackend>((cb) => openBackend(env, folder, {}, cb));
+    const backend = await done<StoredBackend>((cb) => openBackend(env, folder, OFFLINE_RULES, cb));
     try {
       return await work(backend);
     } finally {

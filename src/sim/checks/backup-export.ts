@@ -62,7 +62,7 @@ export function* exported(store: ObjectStore, env: Env, catalog: Catalog, target
     return result.kvs.map(kvOf) as Kv[];
   };
   const leases = yield* wait<LeaseRow[]>((done) => readLeases(backend, done));
-  const auth = new AuthStore(backend);
+  const auth = new AuthStore(backend, null);
   yield* loadAuth(backend, auth);
   const result = {
     mark: { ...mark, revision: mvcc.currentRev },

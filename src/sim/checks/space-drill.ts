@@ -1,6 +1,13 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { BackendCursor, BackendPin, StoredBackend, StoredRows } from '../../store/storage/backend/index.js';
-import { Bucket, checkedCounters, openBackend, readOnlyStore, withValues } from '../../store/storage/backend/index.js';
+import {
+  Bucket,
+  checkedCounters,
+  OFFLINE_RULES,
+  openBackend,
+  readOnlyStore,
+  withValues,
+} from '../../store/storage/backend/index.js';
 import { SimCluster } from '../cluster.js';
 import { diskDefaults } from '../disk-faults.js';
 import type { SimNode } from '../node.js';
@@ -231,7 +238,7 @@ class Drill {
     this.#node.crash('process');
     this.#node.disk.unlink(`${STORE}/${valueFiles(this.#node, STORE).at(-1)}`);
     const env = this.#node.startTool();
-    const err = this.#attempt((cb) => openBackend(env, DIR, {}, cb));
+    const err = this.#attempt((cb) => openBackend(env, DIR, OFFLINE_RULES, cb));
     this.#must(/is gone/.test(`${err}`) ? null : `a store that lacks a value file opens with ${err}`);
     let told = 0;
     const rows = [...withValues(env.disk, STORE, this.#storedRows, () => told++)(...ALL)];
@@ -307,7 +314,7 @@ class Drill {
     if (this.#node.up) this.#node.crash('process');
     const env = this.#node.startTool();
     const options = { paranoid: true, largeRowBytes: 100, valueFileBytes: this.#fileBytes, numbersMax: 16 };
-    this.#backend = this.#wait((cb) => openBackend(env, DIR, options, cb));
+    this.#backend = this.#wait((cb) => openBackend(env, DIR, { ...OFFLINE_RULES, ...options }, cb));
     this.#node.disk.fsyncDir('/');
   }
 

@@ -11,7 +11,7 @@ export const OWN_LOG_MUTANTS: readonly Mutant[] = [
     name: 'ahead-flushes-the-store',
     breaks: "the store's files get entries that the member's own log lacks",
     settings: STALLS,
-    edits: [{ file: 'store/server/member/assemble.js', from: 'index <= raft.stableIndex', to: 'true' }],
+    edits: [{ file: 'store/server/start/storage.js', from: 'this.#wal === null', to: 'true' }],
   },
   {
     name: 'ahead-changes-the-members',

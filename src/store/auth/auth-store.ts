@@ -24,12 +24,13 @@ const ROOT_PERMISSION: Permission = { permType: PermissionType.READWRITE, key: '
 export class AuthStore {
   readonly permissions: Permissions;
   readonly #tables: AuthTables;
-  /** Is notified of changes that invalidate tokens. Set by the member. */
-  tokens: TokenEvents | null = null;
+  /** Is notified of changes that invalidate tokens. Null where no tokens are given out. */
+  readonly #tokens: TokenEvents | null;
   /** Called after every change of users and roles, and after a load. */
   onChanged: (() => void) | null = null;
 
-  constructor(backend: Backend) {
+  constructor(backend: Backend, tokens: TokenEvents | null) {
+    this.#tokens = tokens;
     this.#tables = new AuthTables(backend);
     this.permissions = new Permissions(this.#tables);
   }
@@ -82,7 +83,7 @@ export class AuthStore {
   disable(): void {
     if (!this.enabled) return;
     this.#tables.setEnabled(false);
-    this.tokens?.authDisabled();
+    this.#tokens?.authDisabled();
     this.#changed();
   }
 
@@ -103,7 +104,7 @@ export class AuthStore {
     if (this.enabled && name === ROOT) return 'invalid-management';
     if (this.user(name) === undefined) return 'user-not-found';
     this.#tables.deleteUser(name);
-    this.tokens?.userInvalidated(name);
+    this.#tokens?.userInvalidated(name);
     this.#changed();
     return null;
   }
@@ -114,7 +115,7 @@ export class AuthStore {
     const password = user.options?.noPassword === true ? '' : decodeHash(hashedPassword);
     if (password === null) return 'no-password-user';
     this.#tables.putUser({ ...user, password });
-    this.tokens?.userInvalidated(name);
+    this.#tokens?.userInvalidated(name);
     this.#changed();
     return null;
   }

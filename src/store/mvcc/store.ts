@@ -73,8 +73,6 @@ export class MvccStore {
   onClose: (() => void) | null = null;
   /** Is charged for the work of the current apply. The owner sets it for an entry whose client waits at this member. */
   applyMeter: CostMeter | undefined;
-  /** Says whether many responses wait for slow clients. In that case only tiny responses are returned whole. */
-  isOverloaded = (): boolean => false;
   readonly #options: ResolvedOptions;
   readonly #leases: LeaseAttachments | null;
   readonly #txn: WriteTxn;
@@ -115,11 +113,7 @@ export class MvccStore {
     this.#attachments = loaded.attachments;
     this.#newRows = loaded.rows;
     this.#compactor = this.#newCompactor();
-    this.#reads = new ReadScheduler(
-      options,
-      () => this.#wake(),
-      () => this.isOverloaded(),
-    );
+    this.#reads = new ReadScheduler(options, () => this.#wake(), options.isOverloaded);
     this.#responseRows = new ResponseRows(this.#reads);
     this.watch = new WatchHub(this.#space, { ...options, wake: () => this.#wake() });
     this.#txn = new WriteTxn(leases, this.watch.recorded);
@@ -632,6 +626,7 @@ function resolve(options: MvccOptions): ResolvedOptions {
     sliceRows: options.sliceRows ?? 1000,
     txnSliceKeys: options.txnSliceKeys ?? 2000,
     compactionSliceRows: options.compactionSliceRows ?? 1000,
+    isOverloaded: options.isOverloaded ?? (() => false),
     compactionPause: options.compactionPause ?? null,
     watchFragmentBytes: options.watchFragmentBytes ?? (1536 + 512) * 1024,
     wake: options.wake ?? (() => {}),

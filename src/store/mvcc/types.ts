@@ -175,6 +175,8 @@ export interface MvccOptions {
   readonly txnSliceKeys?: number;
   /** Keys looked at, or rows deleted, in one step of a compaction. Default 1000. */
   readonly compactionSliceRows?: number;
+  /** Says whether many responses wait for slow clients. In that case only tiny responses are returned whole. */
+  readonly isOverloaded?: () => boolean;
   /** Calls back when the next step of a compaction may begin; null, the default: at once. */
   readonly compactionPause?: ((resume: () => void) => void) | null;
   /** Limit of a watch response for a watcher with `fragment`. Default 1.5 MiB + 512 KiB. */

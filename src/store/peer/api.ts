@@ -8,8 +8,7 @@ import type { RequestKind, RequestOf, ResponseOf } from './requests.js';
  * `Env.timers`, so it runs in the simulator too.
  */
 export interface PeerHub {
-  /** Set by the owner before listen() and setPeers(). */
-  handlers: PeerHandlers;
+  readonly handlers: PeerHandlers;
   /** Accepts connections at `address`, host:port; port 0 picks a free one. */
   listen(address: string, cb: (err: Error | null, address: string) => void): void;
   /** Sets the other members, with their given URLs. All others are refused, and the ids in `removed` are told of their removal. */

@@ -41,8 +41,7 @@ import { sendSnapshotStream } from './snapshot-stream.js';
 export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
   readonly dialEnv: DialEnv;
   readonly identity: PeerIdentity;
-  /** Set before `listen`. */
-  handlers!: PeerHandlers;
+  readonly #handlers: () => PeerHandlers;
   readonly #env: Env;
   readonly #log: Logger;
   readonly #times: LinkTimes;
@@ -62,7 +61,9 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
   /** Created lazily, for the first member that speaks etcd's protocol. */
   #codec: RaftCodec | null = null;
 
-  constructor(env: Env, identity: PeerIdentity, times: LinkTimes = linkTimes) {
+  /** @param handlers is a function, since the handlers need the hub. It is not called before `listen` or `setPeers` */
+  constructor(env: Env, identity: PeerIdentity, handlers: () => PeerHandlers, times: LinkTimes = linkTimes) {
+    this.#handlers = handlers;
     this.#env = env;
     this.identity = identity;
     this.#times = times;
@@ -74,6 +75,10 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {
     this.dialEnv = { timers: env.timers, net: this.#reverse };
     this.#log = env.log.with({ caller: 'store/peer/hub.ts', 'local-member-id': hex(identity.memberId) });
     this.#refused = new RefusedDialers(env, this.#log);
+  }
+
+  get handlers(): PeerHandlers {
+    return this.#handlers();
   }
 
   listen(address: string, cb: (err: Error | null, address: string) => void): void {

@@ -1,6 +1,6 @@
 import type { Entry } from './entry.js';
 import { RaftError } from './errors.js';
-import type { ConfState, HardState, NodeId, SnapshotMeta } from './types.js';
+import type { ConfState, HardState, NodeId, OlderLog, SnapshotMeta } from './types.js';
 import { NONE } from './types.js';
 
 /** The source of random numbers for raft, which draws one number for each election timeout. util's Rng implements it. */
@@ -59,6 +59,10 @@ export interface RaftConfig {
   readonly initial: InitialState;
   /** Returns the newest snapshot that can be sent now, or null. Its index must be at least the index of the last compact(). */
   readonly snapshotSource: () => SnapshotMeta | null;
+  /** Where a leader looks for compacted entries before it sends a snapshot. Default null. */
+  readonly olderLog?: OlderLog | null;
+  /** Returns what this member appends when it becomes the leader: after the empty entry, and before any proposal. Default: nothing. */
+  readonly firstEntries?: () => readonly Buffer[];
   /** Receives each decision as text. Null costs nothing. Default null. */
   readonly tracer?: ((text: string) => void) | null;
 }
@@ -78,6 +82,8 @@ export function validate(config: RaftConfig): ResolvedConfig {
     maxInflightBytes: config.maxInflightBytes ?? Math.max(64 * MIB, config.maxAppendBytes ?? 0),
     maxUncommittedBytes: config.maxUncommittedBytes ?? 256 * MIB,
     maxCommittedBytesPerReady: config.maxCommittedBytesPerReady ?? 16 * MIB,
+    olderLog: config.olderLog ?? null,
+    firstEntries: config.firstEntries ?? (() => []),
     tracer: config.tracer ?? null,
   };
   if (c.id === NONE) throw bad('id must not be 0');

@@ -6,7 +6,7 @@ import { Message, MessageKind } from './message.js';
 import { ReadRounds } from './reads.js';
 import { ProgressState } from './status.js';
 import { Tracker } from './tracker.js';
-import type { NodeId, OlderLog, ReadState } from './types.js';
+import type { NodeId, ReadState } from './types.js';
 import { NONE, Role } from './types.js';
 
 const EMPTY = Buffer.alloc(0);
@@ -22,8 +22,6 @@ export class Core {
   readonly log: RaftLog;
   readonly tracker: Tracker;
   readonly reads = new ReadRounds();
-  olderLog: OlderLog | null = null;
-  firstEntries: () => readonly Buffer[] = () => [];
 
   // Together with log.committed, these two fields are the hard state, which is persisted.
   term: number;
@@ -143,7 +141,7 @@ export class Core {
     this.pendingConfIndex = this.log.lastIndex;
     this.trace?.(`becomes leader in term ${this.term}`);
     // Append an empty entry: entries of earlier terms are committed only through an entry of this term (paper 5.4.2).
-    const datas = [EMPTY, ...this.firstEntries()];
+    const datas = [EMPTY, ...this.config.firstEntries()];
     this.appendOwn(datas.map((data, i) => new Entry(EntryType.NORMAL, this.term, this.log.lastIndex + 1 + i, data)));
   }
 

@@ -16,7 +16,7 @@ import { flushAppends, hasUnsent, sendTimeoutNow } from './replication.js';
 import type { RaftStatus } from './status.js';
 import { ProgressState } from './status.js';
 import { step } from './step.js';
-import type { ConfState, NodeId, OlderLog, ProposeResult, ReadIndexResult, TransferResult } from './types.js';
+import type { ConfState, NodeId, ProposeResult, ReadIndexResult, TransferResult } from './types.js';
 import { NONE, Role } from './types.js';
 
 /**
@@ -273,16 +273,6 @@ export class Raft {
   /** Lets committed entries be applied before our own disk has them, until `aheadBytes` reaches `bytesMax`. The initial limit is 0. */
   applyAhead(bytesMax: number): void {
     this.#core.log.aheadBytesMax = bytesMax;
-  }
-
-  /** Sets where a leader looks for compacted entries before it sends a snapshot. */
-  useOlderLog(log: OlderLog): void {
-    this.#core.olderLog = log;
-  }
-
-  /** Sets what this member appends when it becomes the leader: after the empty entry, and before any proposal. */
-  useFirstEntries(datas: () => readonly Buffer[]): void {
-    this.#core.firstEntries = datas;
   }
 
   /** Leader: looks again for entries to send. Call it when entries that had left memory have been read back from the WAL. */

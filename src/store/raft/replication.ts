@@ -91,7 +91,7 @@ function sendAppend(
 ): boolean {
   const prev = p.next - 1;
   const isOlder = p.next < r.log.firstIndex;
-  const prevTerm = isOlder ? (r.olderLog?.termAt(p.id, prev) ?? -1) : r.log.term(prev);
+  const prevTerm = isOlder ? (r.config.olderLog?.termAt(p.id, prev) ?? -1) : r.log.term(prev);
   if (prevTerm < 0) return maybeSendSnapshot(r, p);
   const entries = withEntries ? entriesFor(r, p) : NO_ENTRIES;
   if (isOlder && withEntries && entries.length === 0) return false;
@@ -117,7 +117,7 @@ function entriesFor(r: Core, p: Progress): readonly Entry[] {
   const { log, config } = r;
   if (p.next > log.lastIndex) return NO_ENTRIES;
   if (p.next >= log.firstIndex) return log.slice(p.next, config.maxAppendBytes);
-  return r.olderLog?.read(p.id, p.next, log.firstIndex - 1, config.maxAppendBytes) ?? NO_ENTRIES;
+  return r.config.olderLog?.read(p.id, p.next, log.firstIndex - 1, config.maxAppendBytes) ?? NO_ENTRIES;
 }
 
 function maybeSendSnapshot(r: Core, p: Progress): boolean {

@@ -74,8 +74,8 @@ export class PeerRig {
       dial: () => this.dialed[this.dialed.push(new FakeConn()) - 1],
     };
     this.env = { ...this.time.env(), net, log: nullLogger } as unknown as Env;
-    this.hub = new NetPeerHub(this.env, US);
-    this.hub.handlers = this.#handlers();
+    const handlers = this.#handlers();
+    this.hub = new NetPeerHub(this.env, US, () => handlers);
     this.hub.listen('', () => {});
     this.hub.setPeers([{ id: PEER.memberId, urls: PEER.peerUrls ?? [] }], []);
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { StoredBackend } from '../../../src/store/storage/backend/index.js';
-import { BUCKET_MAX, openBackend } from '../../../src/store/storage/backend/index.js';
+import { BUCKET_MAX, OFFLINE_RULES, openBackend } from '../../../src/store/storage/backend/index.js';
 import { EMPTY_BYTES, rowBytes } from '../../../src/store/storage/backend/row.js';
 import { ChunkType, ChunkWriter, encodeHeader, encodeTotals } from '../../../src/store/storage/snapshot/format.js';
 import type { SnapshotHeader } from '../../../src/store/storage/snapshot/index.js';
@@ -43,7 +43,7 @@ export const snapshot: FuzzTarget = {
   words: [SEPARATOR, ...JSON_WORDS],
   run(input) {
     const world = new SimWorld(1);
-    const open = () => world.wait<StoredBackend>((cb) => openBackend(world.env, DIR, {}, cb));
+    const open = () => world.wait<StoredBackend>((cb) => openBackend(world.env, DIR, OFFLINE_RULES, cb));
     const backend = open();
     const rows = new SnapshotImport(world.env, backend);
     const writer = new ChunkWriter();

@@ -28,7 +28,7 @@ function start() {
       time.set(HASH_MS, () => done(null, password === hash));
     },
   };
-  const auth = new AuthStore({ put() {}, del() {} } as never);
+  const auth = new AuthStore({ put() {}, del() {} } as never, null);
   for (const name of USERS) auth.userAdd(AuthUserAddRequest.make({ name, hashedPassword: btoa(name) }));
   auth.userGrantRole('root', 'root');
   auth.enable();

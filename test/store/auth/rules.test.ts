@@ -40,7 +40,7 @@ describe('key ranges', () => {
 
 /** Root with a password, one user with one role. */
 function makeStore(perms: Permission[] = []): AuthStore {
-  const store = new AuthStore(new MemoryBackend(queueMicrotask));
+  const store = new AuthStore(new MemoryBackend(queueMicrotask), null);
   for (const name of ['root', 'u']) store.userAdd(AuthUserAddRequest.make({ name, hashedPassword: HASH }));
   store.userGrantRole('root', 'root');
   store.roleAdd('r');
@@ -104,7 +104,7 @@ describe('the permission on the keys of a lease', () => {
 
 describe('the auth store', () => {
   it('can be enabled only with a root user, and raises its revision by one for each change', () => {
-    const store = new AuthStore(new MemoryBackend(queueMicrotask));
+    const store = new AuthStore(new MemoryBackend(queueMicrotask), null);
     expect([store.enabled, store.revision, store.enable()]).toEqual([false, 1, 'root-user-missing']);
     store.userAdd(AuthUserAddRequest.make({ name: 'root', hashedPassword: HASH }));
     expect(store.enable()).toBe('root-role-missing');
@@ -235,7 +235,7 @@ describe('LoginLimiter', () => {
 it('the deletion of a role writes its users in the same order, in whichever order they were added', () => {
   const writes = (names: string[]): string[] => {
     const backend = new MemoryBackend(queueMicrotask);
-    const store = new AuthStore(backend);
+    const store = new AuthStore(backend, null);
     store.roleAdd('reader');
     for (const name of names) {
       store.userAdd(AuthUserAddRequest.make({ name, hashedPassword: HASH }));

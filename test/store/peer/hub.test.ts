@@ -42,16 +42,19 @@ class Peer implements PeerHandlers {
       net: net.attach(name, life),
       log: memoryLogger(logs).with({ at: name }),
     } as unknown as Env;
-    this.hub = new NetPeerHub(env, {
-      clusterId,
-      memberId: id,
-      version: '3.6.14',
-      minClusterVersion: '3.0.0',
-      peerUrls: address(name, id).urls,
-      incarnation: String(++starts),
-      ...identity,
-    });
-    this.hub.handlers = this;
+    this.hub = new NetPeerHub(
+      env,
+      {
+        clusterId,
+        memberId: id,
+        version: '3.6.14',
+        minClusterVersion: '3.0.0',
+        peerUrls: address(name, id).urls,
+        incarnation: String(++starts),
+        ...identity,
+      },
+      () => this,
+    );
     this.hub.listen(`${name}:1`, (err) => expect(err).toBeNull());
   }
 

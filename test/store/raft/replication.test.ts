@@ -215,7 +215,7 @@ describe('a member that needs compacted entries', () => {
 
   describe('and that the older log serves', () => {
     /** An older log that gives one entry at a time, and records what it is asked for. */
-    function withOlderLog(d: Driver) {
+    function withOlderLog(options: DriverOptions = {}) {
       const older = { isAtHand: true, isKept: true, asked: [] as unknown[] };
       const log: OlderLog = {
         termAt: (id) => (id === 3n && older.isKept ? 1 : -1),
@@ -224,13 +224,11 @@ describe('a member that needs compacted entries', () => {
           return older.isAtHand ? entries([1], from) : [];
         },
       };
-      d.input((raft) => raft.useOlderLog(log));
-      return older;
+      return { d: lagging(snapshotAt(1, 4), { ...options, olderLog: log }), older };
     }
 
     it('gets the older entries and then those in memory, without a snapshot', () => {
-      const d = lagging(snapshotAt(1, 4), { maxAppendBytes: 500 });
-      const older = withOlderLog(d);
+      const { d, older } = withOlderLog({ maxAppendBytes: 500 });
       expect(unreachable(d)).toEqual(['1->3 MsgApp term=1 prev=1/1 commit=4 [1/2]']);
       expect(older.asked).toEqual([3n, 2, 3, 500]);
       expect(d.ack(3, 2)).toEqual([
@@ -240,8 +238,7 @@ describe('a member that needs compacted entries', () => {
     });
 
     it('gets nothing until the older entries are at hand', () => {
-      const d = lagging(snapshotAt(1, 4));
-      const older = withOlderLog(d);
+      const { d, older } = withOlderLog();
       older.isAtHand = false;
       expect(unreachable(d)).toEqual([]);
       older.isAtHand = true;
@@ -249,21 +246,19 @@ describe('a member that needs compacted entries', () => {
     });
 
     it('gets a repeated probe without entries', () => {
-      const d = lagging(snapshotAt(1, 4));
-      withOlderLog(d);
+      const { d } = withOlderLog();
       unreachable(d);
       expect(beat(d)).toEqual(['1->3 MsgApp term=1 prev=1/1 commit=4']);
     });
 
     it('gets a snapshot once the older log is no longer kept', () => {
-      const d = lagging(snapshotAt(1, 4));
-      withOlderLog(d).isKept = false;
+      const { d, older } = withOlderLog();
+      older.isKept = false;
       expect(unreachable(d)).toEqual(['1->3 MsgSnap term=1 snapshot=1/4 voters=1,2,3']);
     });
 
     it('stops the leader if the older log gives an entry the term 0', () => {
-      const d = lagging(null);
-      d.input((raft) => raft.useOlderLog({ termAt: () => 0, read: (_, from) => entries([1], from) }));
+      const d = lagging(null, { olderLog: { termAt: () => 0, read: (_, from) => entries([1], from) } });
       expect(() => unreachable(d)).toThrow('raft: an append behind 1 without its term');
     });
   });

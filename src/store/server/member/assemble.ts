@@ -2,7 +2,7 @@ import { MemoryBudget } from '../../../base/memory/index.js';
 import { Backup } from '../backup/backup.js';
 import { MissedRestore } from '../backup/missed-restore.js';
 import { requestTimeoutMs } from '../config.js';
-import { bestEffort, damageOf, noteDamage } from '../data-dir/damage.js';
+import { bestEffort } from '../data-dir/damage.js';
 import { setNote } from '../data-dir/markers.js';
 import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
@@ -49,6 +49,8 @@ import { Reconfiguration } from '../requests/reconfiguration.js';
 import { Applier } from '../state/applier.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
+import type { RaftStart, StoredParts } from './consensus.js';
+import { makeHub, makeRaft } from './consensus.js';
 import { EarlyCampaign } from './early-campaign.js';
 import { InitialAuth } from './initial-auth.js';
 import { Lifecycle } from './lifecycle.js';
@@ -58,11 +60,17 @@ import { Publisher } from './publisher.js';
 import { storeSizesOf } from './store-sizes.js';
 
 /**
- * Assembles a member from its opened parts. Each object is given the earlier objects that it needs. Nothing runs before
- * `Member.start`.
+ * Assembles a member from its opened parts. Each object is given the earlier objects that it needs, and functions that reach the later
+ * ones. Nothing runs before `Member.start`.
  */
-export function makeMember(opened: MemberParts): Member {
-  const { env, config, raft, backend, mvcc, auth, tokens } = opened;
+export function makeMember(stored: StoredParts, start: RaftStart): Member {
+  const hub = makeHub(stored, () => inbox);
+  const raft = makeRaft(stored, start, {
+    olderLog: { termAt: (id, index) => kept.termAt(id, index), read: (...range) => kept.read(...range) },
+    firstEntries: () => initialAuth.firstEntries(),
+  });
+  const opened: MemberParts = { ...stored, raft, hub };
+  const { env, config, mvcc, tokens } = opened;
   const { tuning, electionMs, heartbeatMs } = config;
   const timeoutMs = requestTimeoutMs(config);
   const log = env.log.with({ caller: 'store/server/member/member.ts' });
@@ -82,11 +90,9 @@ export function makeMember(opened: MemberParts): Member {
       mvcc.resize(storeSizesOf(config, pools), scale);
     },
   });
-  mvcc.isOverloaded = () => memory.clients.responseBytes > memory.pools.responses / 4;
   const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx), env.rng.below(0x7fff_ffff));
   const trimmed = new TrimmedLog(base, memory);
-  const kept = new KeptLog(base, trimmed);
-  raft.useOlderLog(kept);
+  const kept: KeptLog = new KeptLog(base, trimmed);
   const transfer = new SnapshotTransfer({ ...base, kept });
   const deadlines = new Deadlines(env.clock, timeoutMs);
   const gate = new AuthGate(opened, deadlines);
@@ -103,7 +109,6 @@ export function makeMember(opened: MemberParts): Member {
     gate.close();
     authCalls.close();
   };
-  auth.tokens = tokens;
   const authCalls = new AuthCalls({ ...base, gate, proposer, reads }, config.bcryptCost);
   const calls = new LeaderCalls(opened);
   const traffic = new ClusterTraffic(opened);
@@ -131,12 +136,10 @@ export function makeMember(opened: MemberParts): Member {
   const removal = new Removal(env.timers, log, raft, endAsRemoved, !!config.membersFile);
   const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal, agreement }, config.maxLearners);
   const versions = new VersionMonitor({ ...base, ids, proposer }, config);
-  const leadership = new Leadership({ ...base, leases, proposer, calls, reads: indexer });
 
   // Background jobs, and the start of service
   const jobs = new BackgroundJobs({ ...base, proposer, reads, refuseRequests });
-  const initialAuth = new InitialAuth({ ...base, ids });
-  raft.useFirstEntries(() => initialAuth.firstEntries());
+  const initialAuth: InitialAuth = new InitialAuth({ ...base, ids });
   const publisher = new Publisher({ ...base, proposer }, () => {
     jobs.corruption.initial((why) => {
       if (why !== null) env.fatal(new Error(why));
@@ -155,7 +158,34 @@ export function makeMember(opened: MemberParts): Member {
   const backup = config.backupUrl === '' ? null : new Backup({ ...opened, reads });
   const missedRestore = new MissedRestore({ ...opened, backup });
 
+  // Timed parts, in the order in which they are ticked
+  const disk = new DiskWatch({ ...base, memory });
+  const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
+  const withheld = new WithheldVote(opened, log);
+  const stalls = new Stalls({ ...base, publisher });
+  const requests = [proposer, reads, tokens, gate, initialAuth];
+  // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.
+  const stepDown = { tick: () => handOver(opened, successors.ranked()[0], electionMs, () => {}) };
+  const leading = config.trial ? [stepDown] : [leases, jobs, versions, placement];
+  const state = [
+    mvcc.watch,
+    mvcc,
+    ...leading,
+    withheld,
+    ...(config.autoPromote || config.autoRejoin ? [reconciler] : []),
+    finder,
+    stalls,
+    agreement,
+    kept,
+    memory,
+    disk,
+    ...(backup === null ? [] : [backup]),
+    missedRestore,
+  ];
+  const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
+
   // Pump
+  const leadership = new Leadership({ ...base, ticker, leases, proposer, calls, reads: indexer });
   const slowApplies = new SlowApplies(env.clock, env.log, config.warningApplyMs);
   const { quota, divergence } = jobs;
   const applier = new Applier(opened, {
@@ -183,45 +213,11 @@ export function makeMember(opened: MemberParts): Member {
   const answering = (): void => member.onAnswering?.();
   const answered = (): void => member.onAnswered?.();
   const hasLocalClients = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
-  mvcc.watch.onWatched = waker.wake;
   const pacing = { hasLocalClients, answering, answered, turnEnded, lazyGapMs: tuning.spareGapMs };
-  const disk = new DiskWatch({ ...base, memory });
   const pump = new Pump(
     { ...opened, ...pacing, disk, waker, proposals, reads: indexer, applier, leadership, transfer, installer },
     opened.commit,
   );
-  backend.onError = (err) => {
-    if (damageOf(err, config) !== null) noteDamage(env.disk, config.dataDir, 'store', err.message);
-    env.fatal(err);
-  };
-  backend.onDrain = waker.wake;
-  backend.beforeFlush = (index, proceed) =>
-    index <= raft.stableIndex ? proceed(null) : opened.wal.afterSaves(proceed);
-
-  // Timed parts, in the order in which they are ticked
-  const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
-  const withheld = new WithheldVote(opened, log);
-  const stalls = new Stalls({ ...base, publisher });
-  const requests = [proposer, reads, tokens, gate, initialAuth];
-  // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.
-  const stepDown = { tick: () => handOver(opened, successors.ranked()[0], electionMs, () => {}) };
-  const leading = config.trial ? [stepDown] : [leases, jobs, versions, placement];
-  const state = [
-    mvcc.watch,
-    mvcc,
-    ...leading,
-    withheld,
-    ...(config.autoPromote || config.autoRejoin ? [reconciler] : []),
-    finder,
-    stalls,
-    agreement,
-    kept,
-    memory,
-    disk,
-    ...(backup === null ? [] : [backup]),
-    missedRestore,
-  ];
-  const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers
   const questions = new PeerQuestions({
@@ -235,9 +231,8 @@ export function makeMember(opened: MemberParts): Member {
     traffic,
     placement,
   });
-  leadership.ticker = ticker;
-  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, questions, linkWatch: placement.watch };
-  opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: () => memory.pools.requests }, timeoutMs);
+  const receivers = { ...base, ticker, proposals, snapshots: transfer, removal, questions, linkWatch: placement.watch };
+  const inbox: PeerInbox = new PeerInbox({ ...receivers, backlogBytes: () => memory.pools.requests }, timeoutMs);
 
   const running = { waker, pump, compactor, ticker, publisher, peers, removal, refuseRequests };
   const lifecycle = new Lifecycle({

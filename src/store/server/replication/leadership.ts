@@ -8,6 +8,8 @@ export interface LeadershipParts {
   readonly raft: Raft;
   readonly clock: Clock;
   readonly log: Logger;
+  /** Told to tick every interval again after a change of leadership. */
+  readonly ticker: { hurry(): void };
   /** Notified when this member gains or loses leadership. */
   readonly leases: { leadershipGained(term: number): void; leadershipLost(): void };
   /** Notified when any member becomes the leader. */
@@ -18,8 +20,6 @@ export interface LeadershipParts {
 
 /** Tells the parts of a member who leads. */
 export class Leadership {
-  /** Told to tick every interval again after a change of leadership. Set later, since the ticker is created after this object. */
-  ticker: { hurry(): void } | null = null;
   readonly #parts: LeadershipParts;
   #leader = 0n;
   /** When `#leader` last changed; ms, monotonic. */
@@ -37,9 +37,9 @@ export class Leadership {
   }
 
   changed({ role, leader }: SoftState): void {
-    const { raft, clock, log, leases, proposer, reads, calls } = this.#parts;
+    const { raft, clock, log, ticker, leases, proposer, reads, calls } = this.#parts;
     const leads = role === Role.Leader;
-    this.ticker?.hurry();
+    ticker.hurry();
     if (this.#term !== 0 && (!leads || this.#term !== raft.term)) {
       this.#term = 0;
       leases.leadershipLost();

@@ -28,7 +28,9 @@ export interface PumpParts {
   readonly wal: Wal;
   readonly hub: PeerHub;
   /** Nothing is applied while the backend is full. */
-  readonly backend: { readonly full: boolean };
+  readonly backend: { readonly full: boolean; onDrain: (() => void) | null };
+  /** Entries that are applied lazily are due at once when a client begins to watch. */
+  readonly mvcc: { readonly watch: { onWatched: (() => void) | null } };
   readonly disk: { readonly logHangs: boolean };
   readonly waker: Waker;
   readonly lazyGapMs: number;
@@ -103,6 +105,8 @@ export class Pump {
     this.#pacer = new Pacer(parts.env, parts.raft, parts.waker.wake, () => this.#saveCommit(), parts.lazyGapMs);
     this.#commitWritten = commit;
     parts.waker.run = () => this.#run();
+    parts.backend.onDrain = parts.waker.wake;
+    parts.mvcc.watch.onWatched = parts.waker.wake;
   }
 
   /** Whether a snapshot is being installed. */

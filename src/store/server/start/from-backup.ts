@@ -1,4 +1,5 @@
 /** --restore-from: the two actions by which the founder of a cluster gets its store from a backup (DESIGN.md). */
+
 import { AssertionError } from '../../../base/util/assert.js';
 import type { Disk, Env } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
@@ -8,7 +9,7 @@ import { identitiesIn } from '../../../base/util/packer.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
-import { openBackend } from '../../storage/backend/index.js';
+import { OFFLINE_RULES, openBackend } from '../../storage/backend/index.js';
 import type { Archive, Catalog } from '../backup/index.js';
 import { Replica, rangeText, readCatalogs, rebuild } from '../backup/index.js';
 import type { FlagNames } from '../backup/layout/file-bytes.js';
@@ -134,7 +135,7 @@ export function* installDownload(
 ): Task<void> {
   const { disk } = env;
   const { memberId, clusterId } = cluster;
-  const backend = yield* wait<StoredBackend>((done) => openBackend(env, downloadedStore(dataDir), {}, done));
+  const backend = yield* wait<StoredBackend>((done) => openBackend(env, downloadedStore(dataDir), OFFLINE_RULES, done));
   try {
     for (const bucket of CLUSTER_BUCKETS) {
       for (const [key] of yield* rowsOf(backend, bucket)) backend.del(bucket, key);

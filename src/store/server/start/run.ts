@@ -89,8 +89,11 @@ class Start {
         if (action.kind !== 'ask' && action.kind !== 'download') this.#endSurvey();
         this.#damage = null;
         try {
-          if (action.kind === 'serve')
-            return yield* openParts(env, config, { ...this.#handOver(facts, action), tokens });
+          if (action.kind === 'serve') {
+            const member = yield* openParts(env, config, { ...this.#handOver(facts, action), tokens });
+            this.#storage.leaveToMember();
+            return member;
+          }
           yield* this.#act(action, facts);
         } catch (err) {
           // Only these actions read the data, so only their errors count as damage. Any other action would fail again at every turn.

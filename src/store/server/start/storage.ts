@@ -1,6 +1,6 @@
 import { poolsOf } from '../../../base/memory/index.js';
 import { assert } from '../../../base/util/assert.js';
-import type { Env } from '../../../base/util/env.js';
+import type { Env, IoCallback } from '../../../base/util/env.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
 import type { Entry, HardState, Metadata } from '../../../base/wire/index.js';
@@ -10,19 +10,23 @@ import { BackendError, openBackend } from '../../storage/backend/index.js';
 import type { WalOpened, WalOptions, WalPoint } from '../../storage/wal/index.js';
 import { segmentsAmong, Wal, WalError } from '../../storage/wal/index.js';
 import type { MemberConfig } from '../config.js';
+import { damageOf, noteDamage } from '../data-dir/damage.js';
 import { logFolder, markFile, storeFolder } from '../data-dir/paths.js';
 import { readClusterVersion } from '../state/cluster-version.js';
 import { membersAt, parseConfState } from '../state/conf-changes.js';
 import { loadMembers } from '../state/load.js';
 import type { Facts, StoreFacts } from './facts.js';
 
-/** The store and the log while a start has them open. */
+/** Opens the store and the log for a start, and holds the rules of durability between the two. */
 export class Storage {
   readonly #env: Env;
   readonly #config: MemberConfig;
   #backend: StoredBackend | null = null;
   #store: StoreFacts | null = null;
   #log: WalOpened<Wal> | null = null;
+  #wal: Wal | null = null;
+  /** Until a member runs on the store, the start repairs damage or refuses it. */
+  #hasMember = false;
 
   constructor(env: Env, config: MemberConfig) {
     this.#env = env;
@@ -56,7 +60,8 @@ export class Storage {
     const { flushIntervalMs: flushMs, largeRowBytes, valueFileBytes } = tuning;
     const { buffer } = poolsOf(this.#config);
     const sizes = { flushBytes: Math.min(tuning.flushBytes, Math.ceil(buffer / 2)), overlayBytesMax: 2 * buffer };
-    const options = { ...sizes, flushMs, largeRowBytes, valueFileBytes, replayFrom: this.#replayFrom() };
+    const rules = { beforeFlush: this.#beforeFlush, onError: this.#onError };
+    const options = { ...rules, ...sizes, flushMs, largeRowBytes, valueFileBytes, replayFrom: this.#replayFrom() };
     const backend = yield* wait<StoredBackend>((done) => openBackend(this.#env, storeFolder(dataDir), options, done));
     this.#backend = backend;
     const { owner, appliedIndex: applied } = backend;
@@ -68,6 +73,19 @@ export class Storage {
     const members = (yield* loadMembers(backend)).all();
     this.#store = { ...this.#store, members, version: readClusterVersion(backend).decided };
   }
+
+  /** A member applies committed entries before its own log has synced them, but the store's files must never be ahead of the log. */
+  readonly #beforeFlush = (proceed: IoCallback): void => {
+    // No entry is applied before the log is open.
+    if (this.#wal === null) proceed(null);
+    else this.#wal.afterSaves(proceed);
+  };
+
+  readonly #onError = (err: BackendError): void => {
+    if (!this.#hasMember) return;
+    if (damageOf(err, this.#config) !== null) noteDamage(this.#env.disk, this.#config.dataDir, 'store', err.message);
+    this.#env.fatal(err);
+  };
 
   /**
    * Lowest index of a flush that can be replayed from the log. The log must also reach back to the previous flush, which may be in
@@ -135,10 +153,18 @@ export class Storage {
     this.#backend = null;
     this.#store = null;
     this.#log = null;
+    this.#wal = null;
+  }
+
+  /** Ends the start. The rules keep this object alive, so it drops the entries that were read from the log. */
+  leaveToMember(): void {
+    this.#hasMember = true;
+    this.#log = null;
   }
 
   #take(log: WalOpened<Wal>): void {
     this.#log = log;
+    this.#wal = log.wal;
     this.backend.adopt({ memberId: log.metadata.nodeId, clusterId: log.metadata.clusterId });
   }
 

@@ -1,7 +1,9 @@
 /** Loads the replicated state from a store: at a start, after a snapshot was installed, and for the export of a backup. */
+
 import type { Clock, KvRow } from '../../../base/util/env.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
+import type { TokenProvider } from '../../auth/index.js';
 import { AuthStore } from '../../auth/index.js';
 import type { LeaseRow } from '../../lease/index.js';
 import { Lessor, readLeases } from '../../lease/index.js';
@@ -30,11 +32,16 @@ export interface ReplicatedState {
 export interface StateOptions {
   readonly leases: ConstructorParameters<typeof Lessor>[1];
   readonly keys: Omit<Parameters<typeof openMvcc>[1], 'leases'>;
+  readonly tokens: TokenProvider;
 }
 
 export function* openState(clock: Clock, backend: StoredBackend, options: StateOptions): Task<ReplicatedState> {
   const lessor = new Lessor(backend, options.leases);
-  const tables = { membership: new Membership(backend), alarms: new Alarms(backend), auth: new AuthStore(backend) };
+  const tables = {
+    membership: new Membership(backend),
+    alarms: new Alarms(backend),
+    auth: new AuthStore(backend, options.tokens),
+  };
   const clusterVersion = yield* loadTables(backend, tables);
   const mvcc = yield* wait<MvccStore>((done) => openMvcc(backend, { ...options.keys, leases: lessor }, done));
   const state = { backend, mvcc, lessor, ...tables, clusterVersion };

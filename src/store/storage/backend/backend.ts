@@ -36,8 +36,6 @@ export interface Backend {
 
   /** Called after each flush, when flushedIndex has its new value. */
   onFlushed: ((index: number, term: number) => void) | null;
-  /** Called when a flush fails or any read finds damage. The member must stop; nothing is retried. */
-  onError: ((err: BackendError) => void) | null;
   /** Called when `full` becomes false again. */
   onDrain: (() => void) | null;
 

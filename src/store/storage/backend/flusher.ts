@@ -36,7 +36,7 @@ export interface FlusherOwner {
   /** Whether an apply is open. Its rows must not be flushed before the apply is closed. */
   isApplying(): boolean;
   state(): AppliedState;
-  beforeFlush(index: number, proceed: IoCallback): void;
+  beforeFlush(proceed: IoCallback): void;
   onFlushed(index: number, term: number): void;
   /** Called after each flush: the overlay has become smaller. */
   onRoom(): void;
@@ -232,7 +232,7 @@ export class Flusher {
       setMeta(layer, 'consistent_index', be64(counters.index));
       setMeta(layer, 'term', be64(counters.term));
     }
-    this.#owner.beforeFlush(counters.index, (err) => {
+    this.#owner.beforeFlush((err) => {
       if (err !== null) return this.#timers.defer(() => this.#done(err, counters, confState));
       const batch = startFlush(this.#store);
       this.#fill.fill(batch, layer.lists(), () => this.#write(batch, counters, confState));

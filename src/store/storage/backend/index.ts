@@ -7,6 +7,7 @@ export { readKeelFile } from './keel-file.js';
 export { MemoryBackend } from './memory-backend.js';
 export { buildBackend, openBackend } from './open.js';
 export type { BackendOptions } from './options.js';
+export { OFFLINE_RULES } from './options.js';
 export { rowBytes } from './row.js';
 export { UNKNOWN_HASH } from './state-hash.js';
 export type { StoreBuilder } from './store-builder.js';

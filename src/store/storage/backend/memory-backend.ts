@@ -24,7 +24,6 @@ interface Row {
 /** Simple Backend for the tests of other folders: a map that each flush copies. Only flush() and close() flush. */
 export class MemoryBackend implements Backend {
   onFlushed: ((index: number, term: number) => void) | null = null;
-  onError: ((err: BackendError) => void) | null = null;
   onDrain: (() => void) | null = null;
 
   readonly full = false;

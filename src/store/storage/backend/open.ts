@@ -2,8 +2,8 @@ import type { Env, IoCallback } from '../../../base/util/env.js';
 import { BackendError } from './errors.js';
 import { checkOwner, readKeelFile, removeLeftovers, writeKeelFile } from './keel-file.js';
 import { loadStore, openStore } from './load.js';
-import type { BackendOptions } from './options.js';
-import { backendOptions } from './options.js';
+import type { BackendOptions, BackendRules } from './options.js';
+import { backendOptions, OFFLINE_RULES } from './options.js';
 import { StoreBuilder } from './store-builder.js';
 import { StoredBackend } from './stored-backend.js';
 
@@ -27,7 +27,7 @@ const FIRST_STORE = 'db-1';
 export function openBackend(
   env: Env,
   dir: string,
-  { replayFrom = Number.POSITIVE_INFINITY, ...partial }: OpenOptions,
+  { replayFrom = Number.POSITIVE_INFINITY, ...partial }: OpenOptions & BackendRules,
   cb: OpenCallback,
 ): void {
   const options = backendOptions(partial);
@@ -74,7 +74,7 @@ export function buildBackend(
   cb: (err: Error | null, backend: StoredBackend | null) => void,
   stateHash = 0,
 ): void {
-  const options = backendOptions();
+  const options = backendOptions(OFFLINE_RULES);
   openStore(env, `${dir}/${FIRST_STORE}`, { ...options, create: true }, (openError, store) => {
     if (openError !== null || store === null) return cb(BackendError.from(openError, `backend: ${dir}`), null);
     const fail = (err: Error): void => store.close(() => cb(err, null));

@@ -1,7 +1,20 @@
+import type { IoCallback } from '../../../base/util/env.js';
+import type { BackendError } from './errors.js';
 import type { Owner } from './keel-file.js';
 import type { ValueOptions } from './values/value-store.js';
 
-export interface BackendOptions extends ValueOptions {
+/** The rules of durability. They have no defaults, so that a member cannot run without them. */
+export interface BackendRules {
+  /** Calls `proceed` once the WAL has all applied entries. The flush writes nothing before that call. */
+  readonly beforeFlush: (proceed: IoCallback) => void;
+  /** Called when a flush fails or any read finds damage. The member must stop; nothing is retried. */
+  readonly onError: (err: BackendError) => void;
+}
+
+/** The rules for a store that no member serves. It has no WAL to wait for, and its errors reach the callers of its reads and flushes. */
+export const OFFLINE_RULES: BackendRules = { beforeFlush: (proceed) => proceed(null), onError: () => {} };
+
+export interface BackendOptions extends ValueOptions, BackendRules {
   /** A flush starts this many milliseconds after the first unflushed write. Default 100. */
   readonly flushMs: number;
   /** A flush starts before `flushMs` once this many unflushed bytes are in memory. Default 4 MiB. */
@@ -20,9 +33,11 @@ export interface BackendOptions extends ValueOptions {
   readonly paranoid: boolean;
 }
 
-export function backendOptions(options: Partial<BackendOptions> = {}): BackendOptions {
+export function backendOptions(options: Partial<BackendOptions> & BackendRules): BackendOptions {
   const flushBytes = options.flushBytes ?? 4 << 20;
   return {
+    beforeFlush: options.beforeFlush,
+    onError: options.onError,
     flushMs: options.flushMs ?? 100,
     flushBytes,
     overlayBytesMax: Math.max(options.overlayBytesMax ?? 32 << 20, 2 * flushBytes),

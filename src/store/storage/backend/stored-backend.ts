@@ -1,5 +1,5 @@
 import { assert, assertSafe } from '../../../base/util/assert.js';
-import type { Disk, Env, IoCallback, KvSnapshot, KvStore, Timers } from '../../../base/util/env.js';
+import type { Disk, Env, KvSnapshot, KvStore, Timers } from '../../../base/util/env.js';
 import type { Histogram } from '../../../base/util/histogram.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { Backend, BackendCursor, BackendPin, BackendView, ScanOptions } from './backend.js';
@@ -45,10 +45,7 @@ const REWRITTEN_BYTES_FREE = 1 << 20;
  */
 export class StoredBackend implements Backend {
   onFlushed: ((index: number, term: number) => void) | null = null;
-  onError: ((err: BackendError) => void) | null = null;
   onDrain: (() => void) | null = null;
-  /** Hook that calls `proceed` once the WAL has the entries up to the flush's index. The flush writes nothing before that call. */
-  beforeFlush = (_index: number, proceed: IoCallback): void => proceed(null);
   readonly #timers: Timers;
   readonly #disk: Disk;
   readonly #env: Env;
@@ -106,10 +103,10 @@ export class StoredBackend implements Backend {
     this.#flusher = new Flusher(env, loaded, this.#overlay, options, {
       isApplying: () => this.#openWrites > 0,
       state: () => this.#appliedState(),
-      beforeFlush: (index, proceed) => this.beforeFlush(index, proceed),
+      beforeFlush: options.beforeFlush,
       onFlushed: (index, term) => this.onFlushed?.(index, term),
       onRoom: () => this.#noteRoom(),
-      onError: (err) => this.onError?.(err),
+      onError: options.onError,
     });
   }
 
@@ -241,7 +238,7 @@ export class StoredBackend implements Backend {
     if (err.code !== 'ERR_CORRUPT' || this.#damaged || this.#closing !== null) return err;
     this.#damaged = true;
     this.#log.error('damaged data in the store', { error: err.message });
-    this.onError?.(err);
+    this.#options.onError(err);
     return err;
   };
 

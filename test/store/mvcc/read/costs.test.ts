@@ -264,8 +264,7 @@ describe('the many reads of one connection', () => {
 });
 
 test('only a tiny answer is given whole while the transport is overloaded', () => {
-  const subject = filled({ readSliceKeys: 1000, readChunkBytes: 1 << 19 });
-  subject.store.isOverloaded = () => true;
+  const subject = filled({ readSliceKeys: 1000, readChunkBytes: 1 << 19, isOverloaded: () => true });
   const readers = [1, 100].map((limit) => ask(subject, { limit }));
   subject.loop.run();
   expect(readers.map(({ large }) => large === null)).toEqual([true, false]);

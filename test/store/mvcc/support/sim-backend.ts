@@ -1,5 +1,6 @@
+import assert from 'node:assert';
 import type { Backend, StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { openBackend } from '../../../../src/store/storage/backend/index.js';
+import { OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { SimWorld } from '../../storage/support/sim-world.js';
 import type { World } from './harness.js';
 
@@ -23,10 +24,9 @@ export class SimBackendWorld implements World {
 
   open(): Backend {
     const options = { paranoid: true, sliceRows: 3, flushMs: 3, flushBytes: 3000, numbersMax: 4 };
-    const backend = this.#world.wait<StoredBackend>((cb) => openBackend(this.#world.env, '/m/keel', options, cb));
-    backend.onError = (err) => {
-      throw err;
-    };
+    const backend = this.#world.wait<StoredBackend>((cb) =>
+      openBackend(this.#world.env, '/m/keel', { ...OFFLINE_RULES, onError: assert.ifError, ...options }, cb),
+    );
     return backend;
   }
 

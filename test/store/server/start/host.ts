@@ -1,4 +1,5 @@
 /** One simulated machine for the parts of a start, with peers whose responses a test sets. */
+
 import type { Env } from '../../../../src/base/util/env.js';
 import { hex } from '../../../../src/base/util/hex.js';
 import type { LogFields, LogLine } from '../../../../src/base/util/log.js';
@@ -16,7 +17,7 @@ import { writeFile } from '../../../../src/store/server/data-dir/markers.js';
 import { confStateJson } from '../../../../src/store/server/state/conf-changes.js';
 import type { MemberRecord } from '../../../../src/store/server/state/member-record.js';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { Bucket, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import type { WalPoint } from '../../../../src/store/storage/wal/index.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
 import { flagsOf, OWN } from './members.js';
@@ -118,7 +119,7 @@ export class Host {
   }
 
   openStore(dir: string = STORE_DIR): StoredBackend {
-    return this.wait<StoredBackend>((cb) => openBackend(this.env, dir, {}, cb));
+    return this.wait<StoredBackend>((cb) => openBackend(this.env, dir, OFFLINE_RULES, cb));
   }
 
   /** Makes the store of member a. @param more puts further rows */

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { Bucket, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { done, realEnv, tempDir } from '../support/real-env.js';
 
 const keyOf = (row: number): Buffer => Buffer.from(String(row).padStart(6, '0'));
@@ -32,7 +32,7 @@ describe.each([
 
   beforeEach(async () => {
     temp = tempDir();
-    backend = await done((cb) => openBackend(realEnv(), temp.dir, {}, cb));
+    backend = await done((cb) => openBackend(realEnv(), temp.dir, OFFLINE_RULES, cb));
     for (const [row, value] of values.entries()) backend.put(Bucket.key, keyOf(row), value, -1);
     backend.setApplied(1, 1);
     await flush();

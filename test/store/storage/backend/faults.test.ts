@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { KvStore } from '../../../../src/base/util/env.js';
 import type { BackendError, BackendOptions, StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { Bucket, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { mutated } from '../../../support/mutants.js';
 import { SimWorld } from '../support/sim-world.js';
 
@@ -10,7 +10,7 @@ const b = (text: string): Buffer => Buffer.from(text);
 const ALL = [Buffer.alloc(1), Buffer.alloc(8, 255)] as const;
 
 function open(world: SimWorld, options: Partial<BackendOptions> = {}): StoredBackend {
-  return world.wait<StoredBackend>((cb) => openBackend(world.env, DIR, options, cb));
+  return world.wait<StoredBackend>((cb) => openBackend(world.env, DIR, { ...OFFLINE_RULES, ...options }, cb));
 }
 
 function put(backend: StoredBackend, text: string, bytes = 10): void {
@@ -38,9 +38,8 @@ describe('a damaged row', () => {
       flush(world, backend);
       world.crash();
       const key = world.stores.rot(`${DIR}/db-1`, Buffer.from([Bucket.key]))!.subarray(1);
-      backend = open(world);
       const told: string[] = [];
-      backend.onError = (err) => told.push(err.code);
+      backend = open(world, { onError: (err) => told.push(err.code) });
       expect(() => backend.get(Bucket.key, key)).toThrow(`row key/${key.toString('hex')} fails its checksum`);
       expect(told, 'the owner hears of it, once').toEqual(['ERR_CORRUPT']);
       expect(codeOf(() => backend.get(Bucket.key, key))).toBe('ERR_CORRUPT');
@@ -118,12 +117,11 @@ describe('a flush that fails', () => {
   for (const what of ['write', 'sync'] as const) {
     test(`at ${what} is reported to all waiting callers, and never retried`, () => {
       const world = new SimWorld(3);
-      let backend = open(world);
+      const errors: BackendError[] = [];
+      let backend = open(world, { onError: (err) => errors.push(err) });
       put(backend, 'before');
       flush(world, backend);
-      const errors: BackendError[] = [];
       const told: (string | null)[] = [];
-      backend.onError = (err) => errors.push(err);
       backend.onFlushed = () => told.push('flushed');
       world.stores.failNext(what, 'ENOSPC');
       put(backend, 'a');
@@ -309,7 +307,7 @@ test('a snapshot keeps its index, which a known bug overwrites with an older one
     [mutant.openBackend, 1],
   ] as const) {
     const world = new SimWorld(1);
-    const backend = world.wait<StoredBackend>((cb) => build(world.env, DIR, {}, cb));
+    const backend = world.wait<StoredBackend>((cb) => build(world.env, DIR, OFFLINE_RULES, cb));
     put(backend, 'a');
     const other = new SimWorld(2);
     const donor = open(other);

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { setFailpointListener } from '../../../../src/base/util/failpoints.js';
 import type { BackendOptions } from '../../../../src/store/storage/backend/index.js';
 import { Bucket } from '../../../../src/store/storage/backend/index.js';
-import { backendOptions } from '../../../../src/store/storage/backend/options.js';
+import { backendOptions, OFFLINE_RULES } from '../../../../src/store/storage/backend/options.js';
 import { ALL, apply, b, failure, Outcomes, Rig, STORE, stored, text } from './rig.js';
 
 function setUp(options: Partial<BackendOptions> = {}) {
@@ -25,8 +25,14 @@ const flushNumbers = (rig: Rig) =>
 
 test('the options have their documented defaults, and the overlay has room for two flushes', () => {
   const flushes = { flushMs: 100, flushBytes: 4 << 20, overlayBytesMax: 32 << 20, sliceRows: 1000, numbersMax: 4096 };
-  expect(backendOptions()).toEqual({ ...flushes, largeRowBytes: 2048, valueFileBytes: 64 << 20, paranoid: false });
-  expect(backendOptions({ flushBytes: 100, overlayBytesMax: 150 }).overlayBytesMax).toBe(200);
+  expect(backendOptions(OFFLINE_RULES)).toEqual({
+    ...OFFLINE_RULES,
+    ...flushes,
+    largeRowBytes: 2048,
+    valueFileBytes: 64 << 20,
+    paranoid: false,
+  });
+  expect(backendOptions({ ...OFFLINE_RULES, flushBytes: 100, overlayBytesMax: 150 }).overlayBytesMax).toBe(200);
 });
 
 describe('a flush', () => {
@@ -153,9 +159,8 @@ describe('a flush', () => {
     ['begins when the write-ahead log has its index', null, 1],
     ['never begins if the write-ahead log fails', new Error('EIO'), 0],
   ])('%s', (_, outcome, writes) => {
-    const { rig, backend } = setUp();
     const waiting: ((err: Error | null) => void)[] = [];
-    backend.beforeFlush = (_index, proceed) => void waiting.push(proceed);
+    const { rig, backend } = setUp({ beforeFlush: (proceed) => void waiting.push(proceed) });
     apply(backend, {});
     const failed: boolean[] = [];
     backend.flush((err) => failed.push(err !== null));
@@ -189,8 +194,7 @@ describe('a flush', () => {
 
 describe('a failed flush', () => {
   test('is logged, reported to the owner and then to all who wait, and is the last', () => {
-    const { rig, backend, told } = setUp();
-    backend.onError = told.of('owner');
+    const { rig, backend, told } = setUp({ onError: (err): void => told.of('owner')(err) });
     rig.fail('write', 0, 'ENOSPC');
     for (const name of ['first', 'second']) {
       apply(backend, { a: name });

@@ -2,12 +2,12 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'nod
 import { expect, test } from 'vitest';
 import type { Env } from '../../../../src/base/util/env.js';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { Bucket, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { done, realEnv, tempDir } from '../support/real-env.js';
 
 const b = (text: string): Buffer => Buffer.from(text);
 const open = (env: Env, dir: string): Promise<StoredBackend> =>
-  done((cb) => openBackend(env, dir, { flushMs: 1e6 }, cb));
+  done((cb) => openBackend(env, dir, { ...OFFLINE_RULES, flushMs: 1e6 }, cb));
 const flush = (backend: StoredBackend): Promise<void> => done((cb) => backend.flush(cb));
 
 test('damage anywhere in the log of a real LevelDB is detected, or leaves the state at an earlier index', async () => {
@@ -81,7 +81,7 @@ test('a backend folder that is in use is refused', async () => {
 test('prints how many rows per second LevelDB takes', async () => {
   const temp = tempDir();
   const env = realEnv();
-  const backend = await done<StoredBackend>((cb) => openBackend(env, `${temp.dir}/keel`, {}, cb));
+  const backend = await done<StoredBackend>((cb) => openBackend(env, `${temp.dir}/keel`, OFFLINE_RULES, cb));
   const N = 60_000;
   const value = Buffer.alloc(256, 1);
   let worst = 0;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../../../src/base/util/crc32c.js';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { openBackend, readKeelFile } from '../../../../src/store/storage/backend/index.js';
+import { OFFLINE_RULES, openBackend, readKeelFile } from '../../../../src/store/storage/backend/index.js';
 import { writeKeelFile } from '../../../../src/store/storage/backend/keel-file.js';
 import type { Call } from './rig.js';
 import { apply, b, DIR, failure, Rig, STORE } from './rig.js';
@@ -107,7 +107,7 @@ describe('an open', () => {
     const rig = new Rig();
     const answers: unknown[] = [];
     rig.disk.crashAt = 0;
-    openBackend(rig.env, DIR, {}, (...answer) => answers.push(answer));
+    openBackend(rig.env, DIR, OFFLINE_RULES, (...answer) => answers.push(answer));
     expect(answers).toEqual([]);
     rig.pass();
     expect(answers).toEqual([[failure('ERR_IO', `backend: ${DIR}: `), null]]);

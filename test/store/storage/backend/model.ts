@@ -1,8 +1,9 @@
+import assert from 'node:assert';
 import fc from 'fast-check';
 import type { KvRow } from '../../../../src/base/util/env.js';
 import type { SimLevelOptions } from '../../../../src/sim/store.js';
 import type { BackendCursor, BackendOptions, StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { Bucket, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { SimWorld } from '../support/sim-world.js';
 
 /*
@@ -85,13 +86,19 @@ export function runModel(
       openIt(
         world.env,
         '/m/keel',
-        { paranoid: true, sliceRows: 3, flushMs: 3, flushBytes: 3000, numbersMax: 4, ...options },
+        {
+          ...OFFLINE_RULES,
+          onError: assert.ifError,
+          paranoid: true,
+          sliceRows: 3,
+          flushMs: 3,
+          flushBytes: 3000,
+          numbersMax: 4,
+          ...options,
+        },
         cb,
       ),
     );
-    backend.onError = (err) => {
-      throw err;
-    };
   };
 
   const reopen = (): void => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../../../src/base/util/crc32c.js';
 import type { BackendOptions, StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { Bucket, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { CrashPoint } from '../support/mem-disk.js';
 import { SimWorld } from '../support/sim-world.js';
 
@@ -10,7 +10,7 @@ const ME = { memberId: 0x8e9e05c52164694dn, clusterId: 0xcdf818194e3a8c32n };
 const b = (text: string): Buffer => Buffer.from(text);
 
 function open(world: SimWorld, options: Partial<BackendOptions> = {}): StoredBackend {
-  return world.wait<StoredBackend>((cb) => openBackend(world.env, DIR, options, cb));
+  return world.wait<StoredBackend>((cb) => openBackend(world.env, DIR, { ...OFFLINE_RULES, ...options }, cb));
 }
 
 function close(world: SimWorld, backend: StoredBackend): void {

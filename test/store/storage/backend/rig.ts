@@ -4,7 +4,7 @@ import type { Env, KvScan, KvSnapshot, KvStore, Timers } from '../../../../src/b
 import type { LogLine } from '../../../../src/base/util/log.js';
 import { memoryLogger } from '../../../../src/base/util/log.js';
 import type { BackendCursor, StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { Bucket, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { SimWorld } from '../support/sim-world.js';
 
 export const DIR = '/m/keel';
@@ -115,8 +115,8 @@ export class Rig {
     return this.world.wait(call);
   }
 
-  open(options: Parameters<typeof openBackend>[2] = {}): StoredBackend {
-    return this.wait((cb) => openBackend(this.env, DIR, options, cb));
+  open(options: Partial<Parameters<typeof openBackend>[2]> = {}): StoredBackend {
+    return this.wait((cb) => openBackend(this.env, DIR, { ...OFFLINE_RULES, ...options }, cb));
   }
 
   flush(backend: StoredBackend): void {

@@ -219,8 +219,7 @@ describe('a read that goes wrong', () => {
   ];
 
   test.each(READS)('in %s reports a damaged row to the owner, once', (_, read) => {
-    const made = setUp();
-    made.backend.onError = made.told.of('owner');
+    const made = setUp({ onError: (err): void => made.told.of('owner')(err) });
     made.rig.world.stores.rot(STORE, b('\x01a'));
     const error = 'backend: row key/61 fails its checksum';
     for (let i = 0; i < 2; i++) expect(() => read(made)).toThrow(failure('ERR_CORRUPT', error));

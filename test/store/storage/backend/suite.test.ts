@@ -1,5 +1,5 @@
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { MemoryBackend, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { MemoryBackend, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { defaultSeed } from '../../../support/slow.js';
 import { done, realEnv, tempDir } from '../support/real-env.js';
 import { SimWorld } from '../support/sim-world.js';
@@ -15,7 +15,8 @@ const OPTIONS = { paranoid: true, sliceRows: 2, flushMs: 1e6, largeRowBytes: 2, 
 
 backendSuite('StoredBackend on SimLevel', () => {
   const world = new SimWorld(defaultSeed(), {}, true);
-  const open = (): Promise<StoredBackend> => done((cb) => openBackend(world.env, '/member/keel', OPTIONS, cb));
+  const open = (): Promise<StoredBackend> =>
+    done((cb) => openBackend(world.env, '/member/keel', { ...OFFLINE_RULES, ...OPTIONS }, cb));
   return {
     open,
     crash: async () => {
@@ -29,7 +30,8 @@ backendSuite('StoredBackend on SimLevel', () => {
 backendSuite('StoredBackend on LevelDB', () => {
   const temp = tempDir();
   const env = realEnv();
-  const open = (): Promise<StoredBackend> => done((cb) => openBackend(env, `${temp.dir}/keel`, OPTIONS, cb));
+  const open = (): Promise<StoredBackend> =>
+    done((cb) => openBackend(env, `${temp.dir}/keel`, { ...OFFLINE_RULES, ...OPTIONS }, cb));
   return {
     open,
     // The store is locked by this process, so a crash can only be an orderly end here: SimLevel has the others.

@@ -3,7 +3,7 @@ import { crc32c } from '../../../../src/base/util/crc32c.js';
 import type { KvRow } from '../../../../src/base/util/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { BackendCursor, BackendPin, StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { Bucket, openBackend, readKeelFile } from '../../../../src/store/storage/backend/index.js';
+import { Bucket, OFFLINE_RULES, openBackend, readKeelFile } from '../../../../src/store/storage/backend/index.js';
 import { defaultSeed } from '../../../support/slow.js';
 import { SimWorld } from '../support/sim-world.js';
 
@@ -18,6 +18,7 @@ const rowOf = (n: number): Buffer => Buffer.alloc(n % 3 === 0 ? n % 20 : 100 + (
 
 class Member {
   readonly world: SimWorld;
+  readonly reported: unknown[] = [];
   backend!: StoredBackend;
 
   constructor(seed = 1) {
@@ -26,7 +27,8 @@ class Member {
   }
 
   open(options = {}): void {
-    this.backend = this.world.wait((cb) => openBackend(this.world.env, DIR, { ...OPTIONS, ...options }, cb));
+    const rules = { ...OFFLINE_RULES, onError: (err: Error) => this.reported.push(err) };
+    this.backend = this.world.wait((cb) => openBackend(this.world.env, DIR, { ...rules, ...OPTIONS, ...options }, cb));
   }
 
   close(): void {
@@ -217,12 +219,10 @@ describe('damage to value files', () => {
     const member = new Member().fill(20);
     member.overwrite(member.files[0]!, change);
     member.compact(range(2, 20));
-    const reported: unknown[] = [];
-    member.backend.onError = (err) => reported.push(err);
     expect(() => member.backend.get(Bucket.key, keyOf(1))).toThrow(CORRUPT);
     expect(() => member.world.wait((cb) => member.backend.getMany(Bucket.key, [keyOf(1)], cb))).toThrow(CORRUPT);
     expect(() => member.rows()).toThrow(CORRUPT);
-    expect(reported).toEqual([CORRUPT]);
+    expect(member.reported).toEqual([CORRUPT]);
   });
 
   test.each([

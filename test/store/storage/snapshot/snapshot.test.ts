@@ -1,8 +1,9 @@
 // @module-tag extended
+
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../../../src/base/util/crc32c.js';
 import type { BackendOptions, BackendPin, StoredBackend } from '../../../../src/store/storage/backend/index.js';
-import { Bucket, MemoryBackend, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { Bucket, MemoryBackend, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { decodeHeader } from '../../../../src/store/storage/snapshot/format.js';
 import type { SnapshotHeader } from '../../../../src/store/storage/snapshot/index.js';
 import { exportSnapshot, SnapshotImport } from '../../../../src/store/storage/snapshot/index.js';
@@ -13,7 +14,7 @@ const DIR = '/m/keel';
 const b = (text: string): Buffer => Buffer.from(text);
 
 function open(world: SimWorld, options: Partial<BackendOptions> = {}): StoredBackend {
-  return world.wait<StoredBackend>((cb) => openBackend(world.env, DIR, options, cb));
+  return world.wait<StoredBackend>((cb) => openBackend(world.env, DIR, { ...OFFLINE_RULES, ...options }, cb));
 }
 
 /** A backend with `n` rows in several buckets, flushed at index 7, term 3. */
@@ -192,7 +193,7 @@ describe('a snapshot', () => {
     memory.setApplied(1, 1);
     await done((cb) => memory.flush(cb));
     const to = new SimWorld(2, {}, true);
-    const target = await done<StoredBackend>((cb) => openBackend(to.env, DIR, {}, cb));
+    const target = await done<StoredBackend>((cb) => openBackend(to.env, DIR, OFFLINE_RULES, cb));
     const stream = exportSnapshot(await done<BackendPin>((cb) => memory.pin(cb)), to.env.timers);
     const rows = new SnapshotImport(to.env, target);
     for (;;) {
@@ -433,8 +434,8 @@ test('a power cut during an import or install leaves the old state at some appli
 test('a snapshot is sent and installed on LevelDB', async () => {
   const temp = tempDir();
   const env = realEnv();
-  const source = await done<StoredBackend>((cb) => openBackend(env, `${temp.dir}/a`, {}, cb));
-  const target = await done<StoredBackend>((cb) => openBackend(env, `${temp.dir}/b`, {}, cb));
+  const source = await done<StoredBackend>((cb) => openBackend(env, `${temp.dir}/a`, OFFLINE_RULES, cb));
+  const target = await done<StoredBackend>((cb) => openBackend(env, `${temp.dir}/b`, OFFLINE_RULES, cb));
   const value = Buffer.alloc(300, 7);
   for (let i = 0; i < 20_000; i++) source.put(Bucket.key, b(`k${String(i).padStart(9, '0')}`), value, -1);
   source.setApplied(1, 1);

@@ -3,11 +3,12 @@ import { nullLogger } from '../../../../base/util/log.js';
 import type { Task } from '../../../../base/util/task.js';
 import { wait } from '../../../../base/util/task.js';
 import { ConfChange } from '../../../../base/wire/index.js';
+import type { TokenProvider } from '../../../auth/index.js';
 import { makeTokens } from '../../../auth/index.js';
 import type { MvccStore } from '../../../mvcc/index.js';
 import type { Entry } from '../../../raft/index.js';
 import type { StoredBackend } from '../../../storage/backend/index.js';
-import { openBackend } from '../../../storage/backend/index.js';
+import { OFFLINE_RULES, openBackend } from '../../../storage/backend/index.js';
 import { SnapshotImport } from '../../../storage/snapshot/index.js';
 import { RequestIds } from '../../ids.js';
 import { Applier } from '../../state/applier.js';
@@ -30,30 +31,40 @@ export class Replica {
   readonly mvcc: MvccStore;
   readonly #env: Env;
   readonly #state: ReplicatedState;
+  readonly #tokens: TokenProvider;
   #applier: Applier | null = null;
   #turnBytes = 0;
   #failure: Error | null = null;
   /** Callback of the wait in `#rest`. A failed flush must call it too, or the wait would never end. */
   #waiter: IoCallback | null = null;
 
-  private constructor(env: Env, state: ReplicatedState) {
+  private constructor(env: Env, state: ReplicatedState, tokens: TokenProvider) {
     const { backend, mvcc } = state;
     this.#env = env;
     this.backend = backend;
     this.mvcc = mvcc;
     this.#state = state;
-    backend.onError = (err) => {
-      this.#failure ??= err;
-      this.#wake();
-    };
+    this.#tokens = tokens;
     backend.onDrain = () => this.#wake();
   }
 
   /** Creates an empty replica in `dir`. */
   static *create(env: Env, dir: string): Task<Replica> {
-    const backend = yield* wait<StoredBackend>((done) => openBackend(env, dir, { overlayBytesMax: 8 << 20 }, done));
+    const options = { ...OFFLINE_RULES, overlayBytesMax: 8 << 20, onError: (err: Error) => replica.#fail(err) };
+    const backend = yield* wait<StoredBackend>((done) => openBackend(env, dir, options, done));
     const keys = { valueCacheBytes: CACHE_BYTES, eventLogRevisions: 0 };
-    return new Replica(env, yield* openState(env.clock, backend, { leases: {}, keys }));
+    const tokens = makeTokens('simple', 1, env);
+    const replica: Replica = new Replica(
+      env,
+      yield* openState(env.clock, backend, { leases: {}, keys, tokens }),
+      tokens,
+    );
+    return replica;
+  }
+
+  #fail(err: Error): void {
+    this.#failure ??= err;
+    this.#wake();
   }
 
   /** Loads the state from a snapshot. @throws DamagedFile, after which another snapshot may be loaded */
@@ -75,9 +86,7 @@ export class Replica {
   }
 
   #makeApplier(): Applier {
-    const { backend, membership, alarms, auth } = this.#state;
-    const tokens = makeTokens('simple', 1, this.#env);
-    auth.tokens = tokens;
+    const { backend, membership, alarms } = this.#state;
     const changeMembers = (entry: Entry): void => {
       const change = memberChange(ConfChange.decode(entry.data));
       if (membership.check(change, change.maxLearners ?? Number.POSITIVE_INFINITY) !== null) return;
@@ -87,7 +96,7 @@ export class Replica {
       backend.setConfState(Buffer.from(confStateJson({ voters: ids(false), learners: ids(true) })));
     };
     return new Applier(
-      { ...this.#state, tokens },
+      { ...this.#state, tokens: this.#tokens },
       {
         log: nullLogger,
         ids: new RequestIds(0n, 0),

@@ -9,7 +9,7 @@ import type { SnapshotFile } from '../../../../../src/store/server/index.js';
 import { openClientSnapshot } from '../../../../../src/store/server/index.js';
 import { importEtcdData } from '../../../../../src/store/server/start/import/index.js';
 import type { StoredBackend } from '../../../../../src/store/storage/backend/index.js';
-import { openBackend } from '../../../../../src/store/storage/backend/index.js';
+import { OFFLINE_RULES, openBackend } from '../../../../../src/store/storage/backend/index.js';
 
 /** Content of files, by path. */
 export type Files = Map<string, Buffer>;
@@ -54,7 +54,7 @@ export function wait<T>(cluster: SimCluster, call: (cb: (err: Error | null, valu
 export function asEtcd(cluster: SimCluster, node: SimNode): Files {
   const { dataDir } = node.config;
   const env = node.startTool();
-  const backend = wait<StoredBackend>(cluster, (cb) => openBackend(env, `${dataDir}/member/keel`, {}, cb));
+  const backend = wait<StoredBackend>(cluster, (cb) => openBackend(env, `${dataDir}/member/keel`, OFFLINE_RULES, cb));
   const file = wait<SnapshotFile>(cluster, (cb) =>
     openClientSnapshot(backend, env.timers, { ok: (value) => cb(null, value), fail: cb }),
   );
