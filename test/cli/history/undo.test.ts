@@ -142,6 +142,20 @@ describeStores('undo', (kind) => {
   });
 });
 
+describe('undo at the quota', () => {
+  const store = new Store({ kind: 'keel', flags: ['--quota-backend-bytes=12000000'] });
+
+  test('stops with a way out, and is finished once the history is compacted', { timeout: 300_000 }, async () => {
+    await store.fill('/full/', 1000, () => randomBytes(7000));
+    const revision = await store.deletePrefix('/full/');
+    const stopped = await store.ctl(`undo ${revision} --yes --max-txn-ops 10`);
+    expect(stopped.err).toMatch(/database space exceeded\n.*undo --continue/);
+    for (const line of [`compact ${revision} --physical`, 'defrag', 'alarm disarm']) await store.ctl(line);
+    expect(await store.json('undo --continue --yes')).toMatchObject({ code: 0, written: 1000 });
+    expect(await store.count('/full/')).toBe(1000);
+  });
+});
+
 describe('with a continuous backup', () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-undo-'));
   const url = pathToFileURL(dir).href;

@@ -1,4 +1,4 @@
-import { existsSync, renameSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { syncFolderLater } from '../../../../../../base/env/disk/open-folder.js';
 import { EMPTY } from '../../../../../../base/wire/index.js';
@@ -78,7 +78,7 @@ export class Plan {
   /** Opens the unfinished plan. @throws Fail if there is none, or if another process works on it */
   static async open(folders: PlanFolders): Promise<Plan> {
     const { kept } = folders;
-    if (!existsSync(kept)) throw new Fail(Exit.ERROR, `${dirname(kept)} has no unfinished undo of this cluster`);
+    if (!existsSync(kept)) throw noPlanIn(dirname(kept));
     const store = await SortedStore.open(kept, { create: false }).catch((err: NodeJS.ErrnoException) => {
       if (err.code === 'ERR_LOCKED')
         throw new Fail(Exit.ERROR, 'another process is still running this undo; wait for it');
@@ -171,6 +171,17 @@ export class Plan {
     this.#isOpen = false;
     await this.#store.close();
   }
+}
+
+export function planFolders(work: string, clusterId: bigint): PlanFolders {
+  return { work, kept: join(dirname(work), `undo-${clusterId.toString(16)}`) };
+}
+
+function noPlanIn(dir: string): Fail {
+  const others = readdirSync(dir)
+    .filter((name) => name.startsWith('undo-'))
+    .map((name) => `\n${join(dir, name)} is for another cluster ID. If that cluster was restored, delete the folder.`);
+  return new Fail(Exit.ERROR, `${dir} has no unfinished undo of this cluster${others.join('')}`);
 }
 
 export function isWrite({ action }: Step): boolean {

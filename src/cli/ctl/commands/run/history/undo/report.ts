@@ -69,7 +69,7 @@ export async function printResult(context: Context, plan: Plan): Promise<void> {
   if (flags.bool('dry-run')) return io.out('This was a dry run, so nothing was written.\n');
   if (written === 0) io.out('Nothing was written.\n');
   else if (transactions === 1 && lastRevision > 0) io.out(`Wrote ${keyCount(written)} in revision ${lastRevision}.\n`);
-  else io.out(`Wrote ${keyCount(written)}. The state before this undo is that of revision ${revision}.\n`);
+  else io.out(`Wrote ${keyCount(written)}. The plan was made at revision ${revision}.\n`);
   for await (const line of keyLines(context, plan, FAILURES, Number.POSITIVE_INFINITY)) io.out(line);
 }
 

@@ -1,5 +1,4 @@
 /** `keelctl undo`: makes a plan, has it confirmed, and carries it out. */
-import { dirname, join } from 'node:path';
 import type { Context } from '../../../../context.js';
 import { errorText } from '../../../../context.js';
 import { Exit, Fail } from '../../../../fail.js';
@@ -14,7 +13,7 @@ import { compacted, withLive } from '../sources/live.js';
 import type { Source } from '../sources/state.js';
 import { exitOnInterrupt, withWorkFolder } from '../sources/work-folder.js';
 import type { PlanFolders } from './plan.js';
-import { Plan, WAY_OUT } from './plan.js';
+import { Plan, planFolders, WAY_OUT } from './plan.js';
 import type { Planned } from './planner.js';
 import { markDeleted, restoreState, revertRevision } from './planner.js';
 import { failureText, printPlan, printResult } from './report.js';
@@ -46,7 +45,7 @@ class Undo {
   constructor(context: Context, live: Live, work: string) {
     this.#context = context;
     this.#live = live;
-    this.#folders = { work, kept: join(dirname(work), `undo-${live.clusterId.toString(16)}`) };
+    this.#folders = planFolders(work, live.clusterId);
     this.#progress = new Progress(context.io);
   }
 
@@ -164,10 +163,7 @@ class Undo {
     const { flags, io } = this.#context;
     const { title, revision } = plan.subject;
     if (wantsJson(flags)) await printResult(this.#context, plan);
-    else
-      io.out(
-        `Dropped the plan to ${title}. What it has written stays. The state before it is that of revision ${revision}.\n`,
-      );
+    else io.out(`Dropped the plan to ${title}. What it has written stays. It was made at revision ${revision}.\n`);
     await plan.discard();
   }
 
