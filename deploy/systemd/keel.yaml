@@ -1,4 +1,4 @@
-# The settings of the member keel-0, with TLS from a single CA. "keel init" writes such a file for each member.
+# Example settings of the member keel-0, with TLS from a single CA, for a cluster that you set up without "keel init".
 
 # These three differ on each machine.
 name: keel-0

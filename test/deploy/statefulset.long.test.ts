@@ -195,9 +195,9 @@ describe('the image on real kubelets', { ...skipFor(kubeletsProblem()), timeout:
       expect([undefined, lost]).not.toContain(found);
     });
 
-    /** Runs the runbook's functions for a StatefulSet, and then the last commands of one section. */
-    async function followRunbook(heading: string, { keepsFlag = false } = {}): Promise<void> {
-      const page = readFileSync(join(REPO_ROOT, 'docs/store/runbook.md'), 'utf8');
+    /** Runs the manual's functions for a StatefulSet, and then the last commands of one section. */
+    async function followManual(heading: string, { keepsFlag = false } = {}): Promise<void> {
+      const page = readFileSync(join(REPO_ROOT, 'docs/deploy/manifests.md'), 'utf8');
       const blocksIn = (text: string) => [...text.matchAll(/```text\n(.*?)```/gs)].map(([, block]) => block!);
       const functions = blocksIn(page).find((block) => block.startsWith('stop_all()'));
       const section = page.split('\n## ').find((text) => text.startsWith(heading))!;
@@ -220,9 +220,9 @@ describe('the image on real kubelets', { ...skipFor(kubeletsProblem()), timeout:
         expect(await etcdctl(pod, 'get --prefix --print-value-only se')).toBe(`${value}\n${value}`);
     }
 
-    test('gets its quorum back by the runbook, and survives a restart of all members with the flag left on', async () => {
+    test('gets its quorum back by the manual, and survives a restart of all members with the flag left on', async () => {
       await etcdctl('keel-0', 'put secret forced');
-      await followRunbook('A StatefulSet has lost its quorum', { keepsFlag: true });
+      await followManual('A StatefulSet has lost its quorum', { keepsFlag: true });
       const ids = await members();
       await Promise.all(cluster.nodes.map((host) => host.sh('kill -9 $(pidof etcd)')));
       const restarts = async () => (await pods()).map(({ status }) => status.containerStatuses[0].restartCount > 0);
@@ -232,12 +232,12 @@ describe('the image on real kubelets', { ...skipFor(kubeletsProblem()), timeout:
       expect(await members()).toEqual(ids);
     });
 
-    test('is restored from a snapshot by the runbook', async () => {
+    test('is restored from a snapshot by the manual', async () => {
       await etcdctl('keel-0', 'put secret restored');
       await etcdctl('keel-0', 'snapshot save saved.db');
       await kubectl(`exec keel-0 -- cat saved.db >${cluster.dir}/backup.db`);
       await etcdctl('keel-0', 'put secret too-late');
-      await followRunbook('Restoring a StatefulSet');
+      await followManual('Restoring a StatefulSet');
       await expectOneCluster('restored');
     });
   });

@@ -1,6 +1,6 @@
 /**
- * The chart on real kubelets, by the steps of docs/deploy/kubernetes.md and bitnami.md. The tests mostly wait, so they run side by side.
- * Each also runs alone, with `-t`.
+ * The chart on real kubelets, by the steps of docs/deploy/kubernetes.md, bitnami.md and the runbook. The tests mostly wait, so they run
+ * side by side. Each also runs alone, with `-t`.
  */
 import { generateKeyPairSync } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
@@ -155,6 +155,21 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
         stopped,
       );
     });
+  });
+
+  test("goes on from one member by the runbook's commands, and keeps a copy of its data", async (context) => {
+    const release = await releaseIn('forced', context);
+    await release.secure();
+    await release.upgrade({ replicaCount: 3 });
+    await release.settled();
+    await release.etcdctl(0, 'put state kept');
+    const before = await release.members();
+
+    expect(await release.followRunbook('The quorum is lost')).toContain('keel_raft_last_index');
+    const after = await release.members();
+    expect([0, 1, 2].map((n) => after[podName(n)] === before[podName(n)])).toEqual([true, false, false]);
+    expect(await release.etcdctl(2, 'get state --print-value-only')).toBe('kept');
+    expect(await release.kubectl('exec app-etcd-0 -- ls')).toContain('before-');
   });
 
   test('comes back from its encrypted backup after all volumes are deleted, to the newest state and to a time', async (context) => {

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import type { TestContext } from 'vitest';
 import { expect, vi } from 'vitest';
 import type { HostCluster } from '../../kube/support/hosts/host-cluster.js';
+import { runbookCommands } from '../../suites/guest/manual/page.js';
 import { findProgram, REPO_ROOT } from '../../support/binaries.js';
 import { jsonFile } from '../kubelets.js';
 import { Writer } from '../writer.js';
@@ -100,6 +101,19 @@ export class Release {
       `template app ${chart} --skip-tests -f ${jsonFile(this.#cluster, Object.assign(this.values, changes))} >all.yaml`,
     );
     await this.kubectl('apply -f all.yaml');
+  }
+
+  /** Gives the runbook's commands for one procedure. @returns what they have printed */
+  async followRunbook(heading: string): Promise<string> {
+    const [functions = '', ...steps] = runbookCommands(heading, 'Helm');
+    const ours = functions
+      .replaceAll('-n store', `-n ${this.#namespace}`)
+      .replaceAll('deploy/', `${REPO_ROOT}/deploy/`)
+      .replace('helm -n', `${findProgram('helm')} -n`)
+      .replace('values.yaml', jsonFile(this.#cluster, this.values));
+    let output = '';
+    for (const step of steps) output += await this.sh(`cat >step <<'STEP'\n${ours}\n${step}\nSTEP\nbash step`);
+    return output;
   }
 
   async startWriter(): Promise<void> {

@@ -237,10 +237,12 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     ]);
   });
 
-  test("takes each example of the manual's page, and uses all its values", async () => {
+  test('takes each example of the manual, and uses all its values', async () => {
     const page = readFileSync(join(REPO_ROOT, 'docs/deploy/kubernetes.md'), 'utf8').replace('age1...', RECIPIENT);
-    const examples = [...page.matchAll(/```yaml\n(.*?)```/gs)].map(([, text]) => parse(text!));
-    expect(examples.length).toBeGreaterThan(4);
+    const runbook = readFileSync(join(REPO_ROOT, 'docs/store/runbook.md'), 'utf8').replace(/#(?=\w+: )/g, '');
+    const blocks = [...page.matchAll(/```yaml\n(.*?)```/gs), ...runbook.matchAll(/```yaml\n *# Helm\n(.*?)```/gs)];
+    const examples = blocks.map(([, text]) => parse(text!));
+    expect(examples.length).toBeGreaterThan(6);
     for (const values of examples) expect(await valuesWithoutEffect(values)).toEqual([]);
   });
 

@@ -1,14 +1,14 @@
 /** The life of a cluster, by the commands that `keel init` prints and those of the manual. The tests build on each other. */
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../../src/client/index.js';
+import { runbookCommands } from '../../../suites/guest/manual/page.js';
 import { etcdctlBinary } from '../../../support/binaries.js';
 import { Browser } from '../../../support/browser.js';
-import { blocksOf } from '../../../support/docs.js';
 import { takeAddresses } from '../../../support/fixed-addresses.js';
 import { needsSystem } from '../../../support/systems.js';
 import { needs } from '../../../support/tiers.js';
@@ -136,21 +136,47 @@ describe('a cluster of keel init', OPTIONS, () => {
     expect(pids()).toEqual(pidsBefore);
   });
 
+  function followRunbook(heading: string, hosts: readonly string[]): Promise<string> {
+    const commands = runbookCommands(heading, 'Machines').map((block) =>
+      block
+        .replace(/^HOSTS=.*/m, `HOSTS='${hosts.join(' ')}'`)
+        .replace('10.0.0.1', HOSTS.a)
+        // The manual's absolute paths are below a machine's folder. The member runs in that folder, and ssh in its `root`.
+        .replace('file: /etc/', 'file: etc/')
+        .replace(/\/(etc|var\/lib)\//g, '..$&')
+        .replace('s3://backups/prod', backupUrl()),
+    );
+    return asRoot(...commands);
+  }
+
   test("is restored from its backup by the manual's commands, with its users", async () => {
     await etcdctl('put greeting last');
     await asRoot('keelctl backup now --command-timeout 60s');
-    const [variables, ...blocks] = blocksOf('docs/deploy/systemd.md').filter(
-      ({ notRun }) => notRun === 'real machines',
-    );
-    expect(variables!.text).toMatch(/^BACKUP=.*\nMEMBERS=.*$/);
-    const members = Object.entries(HOSTS).map(([name, host]) => `${name}=${host}`);
-    // On a machine, the manual's absolute paths are below its folder.
-    const commands = blocks.map(({ text }) => text.replaceAll('/var/lib/', '../var/lib/'));
-    await asRoot(`BACKUP=${backupUrl()}`, `MEMBERS='${members.join(' ')}'`, ...commands);
+    await followRunbook('Restoring a backup', Object.values(HOSTS));
 
     expect(await etcdctl('get greeting')).toBe('greeting\nlast\n');
     expect(await etcdctl('user list')).toBe('root\nshop\n');
     const { header } = JSON.parse(await etcdctl('get greeting -w json'));
     expect(header.revision).toBeGreaterThan(1_000_000_000);
+    expect(existsSync(machines.pathOn(HOSTS.a, 'etc/keel/backup.key'))).toBe(false);
+  });
+
+  test("gets its quorum back by the manual's commands, after two of four machines are lost", async () => {
+    await etcdctl('put greeting survives');
+    await asRoot(`ETCDCTL_ENDPOINTS=https://${HOSTS.a}:2379 keelctl get greeting`);
+    const lost = ['root', 'd'] as const;
+    for (const name of lost) await machines.wipe(HOSTS[name]);
+
+    const output = await followRunbook('The quorum is lost', [HOSTS.a, HOSTS.no]);
+    expect(output.match(/^keel_raft_last_(term|index) /gm)).toHaveLength(4);
+    for (const name of lost)
+      await asRoot(
+        `scp -rp member-${name} root@${HOSTS[name]}:`,
+        `ssh root@${HOSTS[name]} sh member-${name}/install.sh`,
+      );
+    await asRoot('until keelctl endpoint health; do sleep 1; done');
+
+    expect(await etcdctl('get greeting')).toBe('greeting\nsurvives\n');
+    expect((await etcdctl('member list')).match(/, started, .*, false$/gm)).toHaveLength(4);
   });
 });

@@ -35,6 +35,7 @@ const ON_OPERATOR: Readonly<Record<string, string>> = {
 const ON_MACHINE: Readonly<Record<string, string>> = {
   id: 'echo 0',
   chown: ':',
+  journalctl: 'cat "$MACHINE/log"',
   runuser: 'shift 3; exec "$@"',
   install: 'cp "$5" "$6"; chmod "$4" "$6"',
   systemctl: `cd "$MACHINE"

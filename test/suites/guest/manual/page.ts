@@ -29,3 +29,11 @@ export class Section {
     return code;
   }
 }
+
+/** The commands of one procedure in the runbook, after its functions. Settings are written to `restore.yaml`, as it says. */
+export function runbookCommands(heading: string, label: 'Machines' | 'Helm'): string[] {
+  return ['Before you begin', heading]
+    .flatMap((title) => new Section('store/runbook.md', title).blocks)
+    .filter((block) => new RegExp(`^# .*${label}`).test(block))
+    .map((block) => (/^restore(-from)?:/m.test(block) ? `cat >restore.yaml <<'END'\n${block}\nEND` : block));
+}

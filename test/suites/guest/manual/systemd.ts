@@ -1,7 +1,7 @@
-/** The part `systemd`: the commands that `keel init` prints, on three machines, then a reboot and the page's restore. */
+/** The part `systemd`: the commands that `keel init` prints, on three machines, then a reboot and the runbook's restore. */
 import assert from 'node:assert/strict';
 import type { Guest } from '../guest.js';
-import { Section } from './page.js';
+import { runbookCommands } from './page.js';
 
 const HOSTS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const BACKUP = 'file:///srv/backup';
@@ -27,8 +27,8 @@ export async function systemdPage(guest: Guest): Promise<void> {
 
   await guest.eventually(`${OPERATOR}; keelctl backup now --command-timeout 10m`);
   assert.match((await guest.attempt(`keelutl backup export ${BACKUP} without-key.db`)).output, /--identity/);
-  const [, exporting, restoring] = new Section('deploy/systemd.md', 'Restoring the backup').blocks;
-  await guest.run([PATIENT, 'cd cluster', `BACKUP=${BACKUP} MEMBERS='${members}'`, exporting, restoring].join('\n'));
+  const restoring = runbookCommands('Restoring a backup', 'Machines').join('\n').replace('s3://backups/prod', BACKUP);
+  await guest.run([PATIENT, 'cd cluster', restoring].join('\n'));
   await expectServing(guest);
   assert.match(await guest.run(`${OPERATOR}; keelctl get none --write-out fields`), /"Revision" : 1\d{9}\b/);
 }
