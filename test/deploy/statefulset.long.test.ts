@@ -1,6 +1,5 @@
 /**
- * The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/manifests.md, kubeadm.md
- * and the runbook.
+ * The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/manifests.md and kubeadm.md.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
