@@ -27,7 +27,7 @@ export class RerunCall {
   #runs = 0;
   /** How the last run ended; null if its signal had fired, since it may then not have done its work. */
   #outcome: PromiseSettledResult<unknown> | null = null;
-  /** The first error after a run had begun. */
+  /** The error with which the call first lost its place in the queue. */
   #loss: PromiseRejectedResult | null = null;
   /** Whether the store has shown that the tick needs no further run. */
   #isSettled = false;
@@ -70,7 +70,7 @@ export class RerunCall {
       if (this.#isSettled) return resultOf(this.#outcome);
       const isOutage = isTransient(err) || hasCode(err, 'ERR_SESSION_EXPIRED') || hasCode(err, 'ERR_GUARD_FAILED');
       if (!isOutage || stop.aborted || this.#runs === RUNS_MAX) throw err;
-      if (this.#runs > 0) this.#loss ??= { status: 'rejected', reason: err };
+      this.#loss ??= { status: 'rejected', reason: err };
       return null;
     }
   }
@@ -81,7 +81,7 @@ export class RerunCall {
     const claim = new TickClaim(this.#client, this.#key, this.#tick, signal, guard());
     // The loss of the lock limits the wait for the store.
     if (!(await claim.take(0))) {
-      // Nobody can tell whether an aborted run was repeated before the newer tick, so the program hears of the loss.
+      // Nobody can tell whether this tick was finished before the newer one, so the program hears of the loss.
       if (claim.isOvertaken) this.#outcome ??= this.#loss;
       this.#settle();
       return resultOf(this.#outcome);

@@ -117,3 +117,17 @@ test(
     expect([await codeOf(client.once('job', 1, work, RERUN)), runs]).toEqual(['ERR_SESSION_EXPIRED', 5]);
   }),
 );
+
+test(
+  'a call fails if an outage has taken its place in the queue, and a newer tick has overtaken it (J7)',
+  simulated(async (world) => {
+    const { client, line } = world.program(new Rng(2));
+    const first = world.other.once('job', 1, () => world.sleep(4000), RERUN);
+    await world.sleep();
+    const second = client.once('job', 2, () => {}, RERUN).catch((err) => err.code);
+    await world.sleep();
+    const third = world.other.once('job', 3, () => {}, RERUN);
+    await outage(world, line);
+    expect(await Promise.all([first, second, third])).toEqual([true, 'ERR_SESSION_EXPIRED', true]);
+  }),
+);
