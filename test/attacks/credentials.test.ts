@@ -3,7 +3,6 @@ import { createHmac, createSign, generateKeyPairSync } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as tls from 'node:tls';
-import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { RequestOp } from '../../src/base/wire/index.js';
 import {
@@ -18,13 +17,15 @@ import {
   PutRequest,
   RangeRequest,
   TxnRequest,
+  Watch,
   WatchCreateRequest,
   WatchKind,
 } from '../../src/base/wire/index.js';
-import { AuthCaller } from '../store/auth/support/caller.js';
 import { perm, READ } from '../store/auth/support/story.js';
 import type { CertFiles } from '../support/certificates.js';
 import { Authority } from '../support/certificates.js';
+import type { Access } from '../support/raw-client.js';
+import { RawClient } from '../support/raw-client.js';
 import { Honest } from './support/honest.js';
 import { pause } from './support/raw-h2.js';
 import { report } from './support/report.js';
@@ -41,8 +42,8 @@ let ca: Authority;
 let strangers: Authority;
 let victim: Victim;
 let relaxed: Victim;
-let caller: AuthCaller;
-let byEtcdsRule: AuthCaller;
+let caller: RawClient;
+let byEtcdsRule: RawClient;
 let honest: Honest;
 let before: ResourceUsage;
 let revokedNow: string;
@@ -88,8 +89,8 @@ beforeAll(async () => {
     }),
     Victim.start({ flags: ['--auth-token-ttl=5'] }),
   ]);
-  caller = new AuthCaller(victim.endpoint, credentialsOf(certs.good));
-  byEtcdsRule = new AuthCaller(relaxed.endpoint);
+  caller = new RawClient(victim.endpoint, credentialsOf(certs.good));
+  byEtcdsRule = new RawClient(relaxed.endpoint);
   for (const one of [caller, byEtcdsRule]) await makeUsers(one);
   // The client authenticates by certificate, which no auth change invalidates.
   honest = await Honest.start(victim.endpoint, credentialsOf(certs.honest));
@@ -105,12 +106,12 @@ afterAll(async () => {
   strangers.remove();
 });
 
-function credentialsOf({ cert, key }: CertFiles): grpc.ChannelCredentials {
-  return grpc.credentials.createSsl(readFileSync(ca.caFile), readFileSync(key), readFileSync(cert));
+function credentialsOf({ cert, key }: CertFiles): Access {
+  return { ca: readFileSync(ca.caFile), key: readFileSync(key), cert: readFileSync(cert) };
 }
 
 /** root; alice, who may read [b, d) and the key x, and write x; honest, who may do as he likes with his key. */
-async function makeUsers(by: AuthCaller): Promise<void> {
+async function makeUsers(by: RawClient): Promise<void> {
   const ok = async (outcome: Promise<{ ok: boolean }>): Promise<void> =>
     expect(await outcome).toMatchObject({ ok: true });
   for (const [user, role] of [
@@ -119,16 +120,16 @@ async function makeUsers(by: AuthCaller): Promise<void> {
     ['bob', 'reader'],
     ['honest', 'own'],
   ] as const) {
-    await ok(by.call(Auth.UserAdd, { name: user, password: user === 'root' ? 'r' : (user[0] as string) }));
-    if (role !== 'root' && user !== 'bob') await ok(by.call(Auth.RoleAdd, { name: role }));
-    await ok(by.call(Auth.UserGrantRole, { user, role }));
+    await ok(by.ask(Auth.UserAdd, { name: user, password: user === 'root' ? 'r' : (user[0] as string) }));
+    if (role !== 'root' && user !== 'bob') await ok(by.ask(Auth.RoleAdd, { name: role }));
+    await ok(by.ask(Auth.UserGrantRole, { user, role }));
   }
-  await ok(by.call(Auth.RoleGrantPermission, { name: 'reader', perm: perm(READ, 'b', 'd') }));
-  await ok(by.call(Auth.RoleGrantPermission, { name: 'reader', perm: perm(READWRITE, 'x', '') }));
-  await ok(by.call(Auth.RoleGrantPermission, { name: 'own', perm: perm(READWRITE, 'honest', '') }));
-  await ok(by.call(Auth.AuthEnable, {}));
+  await ok(by.ask(Auth.RoleGrantPermission, { name: 'reader', perm: perm(READ, 'b', 'd') }));
+  await ok(by.ask(Auth.RoleGrantPermission, { name: 'reader', perm: perm(READWRITE, 'x', '') }));
+  await ok(by.ask(Auth.RoleGrantPermission, { name: 'own', perm: perm(READWRITE, 'honest', '') }));
+  await ok(by.ask(Auth.AuthEnable, {}));
   for (const user of ['root', 'alice', 'bob', 'honest']) await by.login(user, user[0] as string);
-  for (const key of ['a', 'b', 'c', 'd', 'x', 'y']) await ok(by.call(KV.Put, { key, value: Buffer.from('1') }, 'root'));
+  for (const key of ['a', 'b', 'c', 'd', 'x', 'y']) await ok(by.ask(KV.Put, { key, value: Buffer.from('1') }, 'root'));
 }
 
 /** Shakes hands, asks, and tells what came of it. */
@@ -185,7 +186,7 @@ describe('auth tokens under attack', () => {
   const rs256 = (text: string, key: string): string =>
     createSign('sha256').update(text).sign(key).toString('base64url');
   const ask = async (token: string): Promise<string> => {
-    const outcome = await caller.call(KV.Range, { key: 'b' }, `token:${token}`);
+    const outcome = await caller.ask(KV.Range, { key: 'b' }, `token:${token}`);
     return outcome.ok ? 'OK' : outcome.text;
   };
 
@@ -231,7 +232,7 @@ describe('auth tokens under attack', () => {
     expect(await ask(made(claims))).toBe('OK');
     // A validly signed token of a user that does not exist has no permissions.
     expect(await ask(made({ ...claims, username: 'nobody' }))).not.toBe('OK');
-    expect(await byEtcdsRule.call(KV.Range, { key: 'b' })).toEqual({
+    expect(await byEtcdsRule.ask(KV.Range, { key: 'b' })).toEqual({
       ok: false,
       text: '3 etcdserver: user name is empty',
     });
@@ -239,9 +240,9 @@ describe('auth tokens under attack', () => {
 
   test('a token that was idle for its TTL is refused', async () => {
     await byEtcdsRule.login('alice', 'a');
-    expect((await byEtcdsRule.call(KV.Range, { key: 'b' }, 'alice')).ok).toBe(true);
+    expect((await byEtcdsRule.ask(KV.Range, { key: 'b' }, 'alice')).ok).toBe(true);
     await pause(6500);
-    expect(await byEtcdsRule.call(KV.Range, { key: 'b' }, 'alice')).toEqual({ ok: false, text: BAD_TOKEN });
+    expect(await byEtcdsRule.ask(KV.Range, { key: 'b' }, 'alice')).toEqual({ ok: false, text: BAD_TOKEN });
     await byEtcdsRule.login('root', 'r');
   });
 
@@ -250,15 +251,15 @@ describe('auth tokens under attack', () => {
     ['web', () => caller, '3 etcdserver: revision of auth store is old'],
   ] as const)('a token of a deleted user is refused: %s', async (_, by, text) => {
     const one = by();
-    await one.call(Auth.UserAdd, { name: 'gone', password: 'g' }, 'root');
+    await one.ask(Auth.UserAdd, { name: 'gone', password: 'g' }, 'root');
     await one.login('root', 'r');
-    await one.call(Auth.UserGrantRole, { user: 'gone', role: 'reader' }, 'root');
+    await one.ask(Auth.UserGrantRole, { user: 'gone', role: 'reader' }, 'root');
     await one.login('root', 'r');
     await one.login('gone', 'g');
-    expect((await one.call(KV.Range, { key: 'b' }, 'gone')).ok).toBe(true);
-    expect((await one.call(Auth.UserDelete, { name: 'gone' }, 'root')).ok).toBe(true);
-    expect(await one.call(KV.Range, { key: 'b' }, 'gone')).toEqual({ ok: false, text });
-    expect(await one.call(KV.Put, { key: 'x' }, 'gone')).toEqual({ ok: false, text });
+    expect((await one.ask(KV.Range, { key: 'b' }, 'gone')).ok).toBe(true);
+    expect((await one.ask(Auth.UserDelete, { name: 'gone' }, 'root')).ok).toBe(true);
+    expect(await one.ask(KV.Range, { key: 'b' }, 'gone')).toEqual({ ok: false, text });
+    expect(await one.ask(KV.Put, { key: 'x' }, 'gone')).toEqual({ ok: false, text });
     await one.login('root', 'r');
     await one.login('alice', 'a');
   });
@@ -295,11 +296,11 @@ describe('key permissions under attack', () => {
     ['from this member alone', { key: 'a', serializable: true }, false],
     ['in zero bytes', { key: '\0' }, false],
   ])('%s', async (_, request, may) => {
-    const outcome = await caller.call(KV.Range, request, 'alice');
+    const outcome = await caller.ask(KV.Range, request, 'alice');
     if (may) expect(outcome.ok).toBe(true);
     else expect(outcome).toEqual({ ok: false, text: DENIED });
     // Hidden in a transaction it is the same.
-    expect((await caller.call(KV.Txn, { success: [rangeOp(request)] }, 'alice')).ok).toBe(may);
+    expect((await caller.ask(KV.Txn, { success: [rangeOp(request)] }, 'alice')).ok).toBe(may);
   });
 
   test.each<[string, Partial<TxnRequest>]>([
@@ -318,24 +319,24 @@ describe('key permissions under attack', () => {
       { success: [makeRequestOp(OpKind.PUT, PutRequest.make({ key: 'a', prevKv: true }))] },
     ],
   ])('in a transaction: %s', async (_, request) => {
-    expect(await caller.call(KV.Txn, request, 'alice')).toEqual({ ok: false, text: DENIED });
+    expect(await caller.ask(KV.Txn, request, 'alice')).toEqual({ ok: false, text: DENIED });
   });
 
   test('cannot be bypassed through a lease, and root-only calls stay refused', async () => {
-    const granted = await caller.call(Lease.LeaseGrant, { ttl: 60, id: 77n }, 'root');
+    const granted = await caller.ask(Lease.LeaseGrant, { ttl: 60, id: 77n }, 'root');
     expect(granted.ok).toBe(true);
-    expect((await caller.call(KV.Put, { key: 'a', lease: 77n }, 'root')).ok).toBe(true);
-    expect(await caller.call(Lease.LeaseRevoke, { id: 77n }, 'alice')).toEqual({ ok: false, text: DENIED });
-    expect(await caller.call(Lease.LeaseTimeToLive, { id: 77n, keys: true }, 'alice')).toEqual({
+    expect((await caller.ask(KV.Put, { key: 'a', lease: 77n }, 'root')).ok).toBe(true);
+    expect(await caller.ask(Lease.LeaseRevoke, { id: 77n }, 'alice')).toEqual({ ok: false, text: DENIED });
+    expect(await caller.ask(Lease.LeaseTimeToLive, { id: 77n, keys: true }, 'alice')).toEqual({
       ok: false,
       text: DENIED,
     });
-    expect(await caller.call(KV.Put, { key: 'x', lease: 77n }, 'alice')).toEqual({ ok: false, text: DENIED });
+    expect(await caller.ask(KV.Put, { key: 'x', lease: 77n }, 'alice')).toEqual({ ok: false, text: DENIED });
     for (const rpc of [Maintenance.Defragment, Maintenance.Snapshot, KV.Compact, Auth.UserList] as const) {
-      const outcome = await caller.call(rpc as typeof KV.Compact, {}, 'alice');
+      const outcome = await caller.ask(rpc as typeof KV.Compact, {}, 'alice');
       expect(outcome, rpc.path).toEqual({ ok: false, text: DENIED });
     }
-    expect((await caller.call(KV.Range, { key: 'a' }, 'root')).ok).toBe(true);
+    expect((await caller.ask(KV.Range, { key: 'a' }, 'root')).ok).toBe(true);
   });
 });
 
@@ -346,14 +347,14 @@ test.each([
   const one = ends ? caller : byEtcdsRule;
   await one.login('root', 'r');
   await one.login('bob', 'b');
-  const tap = one.watch('bob');
+  const tap = one.stream(Watch.Watch, 'bob');
   tap.send({ kind: WatchKind.CREATE, request: WatchCreateRequest.make({ key: 'b', rangeEnd: 'd' }) });
   expect(await tap.next()).toMatchObject({ created: true });
-  expect((await one.call(KV.Put, { key: 'b', value: Buffer.from('2') }, 'root')).ok).toBe(true);
+  expect((await one.ask(KV.Put, { key: 'b', value: Buffer.from('2') }, 'root')).ok).toBe(true);
   expect((await tap.next())?.events).toHaveLength(1);
-  expect((await one.call(Auth.UserRevokeRole, { name: 'bob', role: 'reader' }, 'root')).ok).toBe(true);
+  expect((await one.ask(Auth.UserRevokeRole, { name: 'bob', role: 'reader' }, 'root')).ok).toBe(true);
   await one.login('root', 'r');
-  expect((await one.call(KV.Put, { key: 'b', value: Buffer.from('secret') }, 'root')).ok).toBe(true);
+  expect((await one.ask(KV.Put, { key: 'b', value: Buffer.from('secret') }, 'root')).ok).toBe(true);
   const next = await tap.next();
   if (ends)
     expect(next).toMatchObject({

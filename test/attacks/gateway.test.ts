@@ -3,8 +3,8 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Auth, KV } from '../../src/base/wire/index.js';
 import { headers, PREFACE, request, settings, settingsAck } from '../base/h2/support/wire.js';
-import { AuthCaller } from '../store/auth/support/caller.js';
 import { perm, READ } from '../store/auth/support/story.js';
+import { RawClient } from '../support/raw-client.js';
 import { Honest } from './support/honest.js';
 import { pause, RawH2 } from './support/raw-h2.js';
 import { report } from './support/report.js';
@@ -14,29 +14,29 @@ import { Victim } from './support/victim.js';
 // HTTP/1.1 and JSON: who wants to be taken for another, or for two.
 
 let victim: Victim;
-let caller: AuthCaller;
+let caller: RawClient;
 let honest: Honest;
 let before: ResourceUsage;
 
 beforeAll(async () => {
   victim = await Victim.start({ flags: ['--max-request-bytes=200000'] });
-  caller = new AuthCaller(victim.endpoint);
+  caller = new RawClient(victim.endpoint);
   const ok = async (outcome: Promise<{ ok: boolean }>): Promise<void> =>
     expect(await outcome).toMatchObject({ ok: true });
   for (const [name, password] of [
     ['root', 'r'],
     ['alice', 'a'],
   ] as const) {
-    await ok(caller.call(Auth.UserAdd, { name, password }));
+    await ok(caller.ask(Auth.UserAdd, { name, password }));
   }
-  await ok(caller.call(Auth.UserGrantRole, { user: 'root', role: 'root' }));
-  await ok(caller.call(Auth.RoleAdd, { name: 'reader' }));
-  await ok(caller.call(Auth.RoleGrantPermission, { name: 'reader', perm: perm(READ, 'a', '') }));
-  await ok(caller.call(Auth.UserGrantRole, { user: 'alice', role: 'reader' }));
-  await ok(caller.call(Auth.AuthEnable, {}));
+  await ok(caller.ask(Auth.UserGrantRole, { user: 'root', role: 'root' }));
+  await ok(caller.ask(Auth.RoleAdd, { name: 'reader' }));
+  await ok(caller.ask(Auth.RoleGrantPermission, { name: 'reader', perm: perm(READ, 'a', '') }));
+  await ok(caller.ask(Auth.UserGrantRole, { user: 'alice', role: 'reader' }));
+  await ok(caller.ask(Auth.AuthEnable, {}));
   await caller.login('root', 'r');
   await caller.login('alice', 'a');
-  for (const key of ['a', 'secret']) await ok(caller.call(KV.Put, { key, value: Buffer.from('hidden') }, 'root'));
+  for (const key of ['a', 'secret']) await ok(caller.ask(KV.Put, { key, value: Buffer.from('hidden') }, 'root'));
   honest = await Honest.start(victim.endpoint, undefined, caller.tokenOf('root'));
   await pause(300);
   before = await victim.resourceUsage();
@@ -145,7 +145,7 @@ describe("the caller's identity at the gateway", () => {
   ])('is checked on other routes to the same call: %s', async (path, allowed) => {
     const text = await say(range('', '{}', path));
     expect(allowed).toContain(statuses(text)[0]);
-    expect((await caller.call(Auth.AuthStatus, {}, 'root')) as object).toMatchObject({ value: { enabled: true } });
+    expect((await caller.ask(Auth.AuthStatus, {}, 'root')) as object).toMatchObject({ value: { enabled: true } });
   });
 });
 
@@ -250,11 +250,11 @@ describe('oversized requests', () => {
 
   test('gRPC messages, transactions and headers above the limits are refused', async () => {
     const value = Buffer.alloc(300_000);
-    expect(await caller.call(KV.Put, { key: 'a', value }, 'root')).toEqual({
+    expect(await caller.ask(KV.Put, { key: 'a', value }, 'root')).toEqual({
       ok: false,
       text: '3 etcdserver: request is too large',
     });
-    const huge = await caller.call(KV.Put, { key: 'a', value: Buffer.alloc(3_000_000) }, 'root');
+    const huge = await caller.ask(KV.Put, { key: 'a', value: Buffer.alloc(3_000_000) }, 'root');
     expect(huge).toMatchObject({ ok: false, text: expect.stringMatching(/^8 .*larger than max/) });
     const client = await RawH2.open(victim.clientPort);
     client.write(headers(1, [...request(), ['x', 'y'.repeat(10_000)]], true));

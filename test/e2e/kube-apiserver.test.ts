@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { H2Client } from '../store/rpc/support/h2-client.js';
 import type { TestMember } from '../store/rpc/support/member.js';
 import { startTestMember } from '../store/rpc/support/member.js';
-import { decode, encode, methodOf } from '../store/rpc/support/proto.js';
 import { Cluster, withCluster } from '../support/cluster.js';
+import { decodeJson, encode, methodOf, READABLE } from '../support/etcd-proto.js';
+import { H2Client } from '../support/h2-client.js';
 import { ApiServer } from '../support/kube-apiserver.js';
 import { sleep } from '../support/member-process.js';
 import { needs } from '../support/tiers.js';
@@ -27,7 +27,7 @@ class Store {
     const method = methodOf(rpc);
     const { code, message, messages } = await this.#client.unary(method.path, encode(method.request, req));
     if (code !== 0) throw new Error(`${code} ${message}`);
-    return decode(method.response, messages[0]!);
+    return decodeJson(method.response, messages[0]!, READABLE);
   }
 
   create(key: string, value: string, lease = 0): Promise<Body> {
@@ -70,7 +70,7 @@ class Store {
     return {
       next: async () => {
         const message = await stream.next();
-        return Buffer.isBuffer(message) ? decode(method.response, message) : message;
+        return Buffer.isBuffer(message) ? decodeJson(method.response, message, READABLE) : message;
       },
       progress: () => stream.send(encode(method.request, { progress_request: {} })),
     };

@@ -17,10 +17,10 @@ import {
   WatchKind,
   WatchProgressRequest,
 } from '../../src/base/wire/index.js';
-import { H2Client } from '../store/rpc/support/h2-client.js';
 import { missing } from '../support/binaries.js';
 import type { Cluster } from '../support/cluster.js';
 import { withCluster } from '../support/cluster.js';
+import { H2Client } from '../support/h2-client.js';
 import { sleep } from '../support/member-process.js';
 import { defaultSeed } from '../support/slow.js';
 

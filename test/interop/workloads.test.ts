@@ -1,9 +1,9 @@
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { KEEL_PROGRAM } from '../support/binaries.js';
-import type { Json } from '../support/differential/contract.js';
-import { method, methodsOf } from '../support/differential/contract.js';
-import type { Ending } from '../support/memory/paced-client.js';
+import type { Json } from '../support/etcd-proto.js';
+import { methodOf, methodsOf } from '../support/etcd-proto.js';
+import type { Ending } from '../support/h2-stream.js';
 import { needsSystem } from '../support/systems.js';
 import { needs } from '../support/tiers.js';
 import { compare, isOutcome } from '../support/workloads/compare.js';
@@ -39,11 +39,11 @@ describe('the drawn workloads', () => {
 
   test('use every method, field and enum value of the requests of KV, Watch and Lease', () => {
     const declared = new Set(['KV', 'Watch', 'Lease'].flatMap(methodsOf));
-    for (const rpc of [...declared]) addDeclared(method(rpc).request, declared);
+    for (const rpc of [...declared]) addDeclared(methodOf(rpc).request, declared);
     const used = new Set<string>();
     for (let seed = 1; seed <= 100; seed++) {
       for (const { rpc, request } of workloadOf(seed).steps.flat())
-        addUsed(method(rpc).request, request, used.add(rpc));
+        addUsed(methodOf(rpc).request, request, used.add(rpc));
     }
     expect(declared).toContain('Compare.target = 4');
     expect([...used].sort()).toEqual([...declared].sort());

@@ -8,8 +8,8 @@ import { KEEL_PROGRAM } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { Flood } from '../support/floods.js';
 import { FLOODS, POLITE_KEY } from '../support/floods.js';
+import { H2Client } from '../support/h2-client.js';
 import { sleep } from '../support/member-process.js';
-import { PacedClient } from '../support/memory/paced-client.js';
 import { TXN_OPS_MAX, transactionsOf } from '../support/workloads/fill.js';
 import { positive, suiteArgs } from './suite-args.js';
 
@@ -31,7 +31,7 @@ const SETTLE_MS = 2000;
 
 type Medians = Record<'get' | 'put', number>;
 
-async function mediansOf(client: PacedClient, seconds: number): Promise<Medians> {
+async function mediansOf(client: H2Client, seconds: number): Promise<Medians> {
   const timed = async (path: string, request: Buffer): Promise<number> => {
     await sleep(PAUSE_MS);
     const start = performance.now();
@@ -53,7 +53,7 @@ async function mediansOf(client: PacedClient, seconds: number): Promise<Medians>
 async function run(name: string, { limit }: Flood, members: number, seconds: number): Promise<boolean> {
   const cluster = await Cluster.start({ kind: 'keel', size: members, flags: [`--max-txn-ops=${TXN_OPS_MAX}`] });
   const { endpoint } = cluster.member(await cluster.leader());
-  const client = new PacedClient(endpoint);
+  const client = new H2Client(endpoint, { pace: 'fast' });
   let flooder: ReturnType<typeof fork> | undefined;
   try {
     for (const transaction of transactionsOf(STORE)) await client.call(KV.Txn.path, transaction);
@@ -81,7 +81,7 @@ async function run(name: string, { limit }: Flood, members: number, seconds: num
 
 function flood({ loops, once }: Flood, endpoint: string): void {
   process.on('disconnect', () => process.exit());
-  const client = new PacedClient(endpoint, { from: FLOOD_ADDRESS });
+  const client = new H2Client(endpoint, { pace: 'fast', from: FLOOD_ADDRESS });
   const loop = async (index: number): Promise<never> => {
     for (;;) {
       await once(client, index);

@@ -4,11 +4,11 @@ import { Keel } from '../../src/base/wire/index.js';
 import { threadsMicros } from '../../src/cli/bench/method/rest.js';
 import { KEEL_PROGRAM } from '../support/binaries.js';
 import type { Cluster } from '../support/cluster.js';
+import { H2Client } from '../support/h2-client.js';
+import { messageReader } from '../support/h2-stream.js';
 import { sleep } from '../support/member-process.js';
-import { PacedClient } from '../support/memory/paced-client.js';
 import { Clients } from '../support/workloads/clients.js';
 import { workloadOf } from '../support/workloads/draw.js';
-import { messageReader } from '../support/workloads/messages.js';
 import { startCluster, wantsToRun } from '../support/workloads/stage.js';
 import type { Action } from '../support/workloads/workload.js';
 import { describeAction } from '../support/workloads/workload.js';
@@ -53,7 +53,7 @@ async function untilIdle(cluster: Cluster): Promise<void> {
 }
 
 async function loadOf(cluster: Cluster, address: string): Promise<number> {
-  const client = new PacedClient(cluster.endpoints[0] as string);
+  const client = new H2Client(cluster.endpoints[0] as string, { pace: 'fast' });
   let load = 0;
   const onData = messageReader((message) => {
     load = Keel.Top.response.decode(message).clients?.rows.find(({ name }) => name === address)?.load ?? 0;

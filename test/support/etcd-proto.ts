@@ -1,84 +1,120 @@
+/** The contract as proto/ has it, read by protobuf.js: a mistake in src/base/wire must not hide behind the same mistake in its test. */
+import { readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import protobuf from 'protobufjs';
+import { REPO_ROOT } from './binaries.js';
 
-/**
- * The part of the wire contract that the tests' raw client speaks, described a second time and read by protobuf.js:
- * a mistake in src/base/wire must not hide behind the same mistake in its test.
- */
-const SOURCE = `
-syntax = "proto3";
-package t;
-message Hdr { uint64 cluster_id = 1; uint64 member_id = 2; int64 revision = 3; uint64 raft_term = 4; }
-message KeyValue { bytes key = 1; int64 create_revision = 2; int64 mod_revision = 3; int64 version = 4; bytes value = 5; int64 lease = 6; }
-message Event { int32 type = 1; KeyValue kv = 2; KeyValue prev_kv = 3; }
-message RangeRequest {
-  bytes key = 1; bytes range_end = 2; int64 limit = 3; int64 revision = 4; int32 sort_order = 5; int32 sort_target = 6;
-  bool serializable = 7; bool keys_only = 8; bool count_only = 9;
-}
-message RangeResponse { Hdr header = 1; repeated KeyValue kvs = 2; bool more = 3; int64 count = 4; }
-message PutRequest { bytes key = 1; bytes value = 2; int64 lease = 3; bool prev_kv = 4; bool ignore_value = 5; bool ignore_lease = 6; }
-message PutResponse { Hdr header = 1; KeyValue prev_kv = 2; }
-message DeleteRangeRequest { bytes key = 1; bytes range_end = 2; bool prev_kv = 3; }
-message DeleteRangeResponse { Hdr header = 1; int64 deleted = 2; repeated KeyValue prev_kvs = 3; }
-message RequestOp { oneof request {
-  RangeRequest request_range = 1; PutRequest request_put = 2; DeleteRangeRequest request_delete_range = 3; TxnRequest request_txn = 4; } }
-message ResponseOp { oneof response {
-  RangeResponse response_range = 1; PutResponse response_put = 2; DeleteRangeResponse response_delete_range = 3; TxnResponse response_txn = 4; } }
-message Compare { int32 result = 1; int32 target = 2; bytes key = 3;
-  oneof target_union { int64 version = 4; int64 create_revision = 5; int64 mod_revision = 6; bytes value = 7; int64 lease = 8; }
-  bytes range_end = 64; }
-message TxnRequest { repeated Compare compare = 1; repeated RequestOp success = 2; repeated RequestOp failure = 3; }
-message TxnResponse { Hdr header = 1; bool succeeded = 2; repeated ResponseOp responses = 3; }
-message AuthenticateRequest { string name = 1; string password = 2; }
-message AuthenticateResponse { Hdr header = 1; string token = 2; }
-message CompactionRequest { int64 revision = 1; bool physical = 2; }
-message CompactionResponse { Hdr header = 1; }
-message DefragmentRequest { }
-message DefragmentResponse { Hdr header = 1; }
-message WatchRequest { oneof request_union {
-  WatchCreateRequest create_request = 1; WatchCancelRequest cancel_request = 2; WatchProgressRequest progress_request = 3; } }
-message WatchCreateRequest { bytes key = 1; bytes range_end = 2; int64 start_revision = 3; bool progress_notify = 4;
-  repeated int32 filters = 5; bool prev_kv = 6; int64 watch_id = 7; bool fragment = 8; }
-message WatchCancelRequest { int64 watch_id = 1; }
-message WatchProgressRequest { }
-message WatchResponse { Hdr header = 1; int64 watch_id = 2; bool created = 3; bool canceled = 4; int64 compact_revision = 5;
-  string cancel_reason = 6; bool fragment = 7; repeated Event events = 11; }
-message LeaseGrantRequest { int64 TTL = 1; int64 ID = 2; }
-message LeaseGrantResponse { Hdr header = 1; int64 ID = 2; int64 TTL = 3; string error = 4; }
-message LeaseRevokeRequest { int64 ID = 1; }
-message LeaseRevokeResponse { Hdr header = 1; }
-message LeaseTimeToLiveRequest { int64 ID = 1; bool keys = 2; }
-message LeaseTimeToLiveResponse { Hdr header = 1; int64 ID = 2; int64 TTL = 3; int64 grantedTTL = 4; repeated bytes keys = 5; }
-message LeaseKeepAliveRequest { int64 ID = 1; }
-message LeaseKeepAliveResponse { Hdr header = 1; int64 ID = 2; int64 TTL = 3; }
-message StatusRequest { }
-message StatusResponse { Hdr header = 1; string version = 2; int64 dbSize = 3; uint64 leader = 4; uint64 raftIndex = 5; uint64 raftTerm = 6;
-  uint64 raftAppliedIndex = 7; repeated string errors = 8; int64 dbSizeInUse = 9; bool isLearner = 10; }
-message HashKVRequest { int64 revision = 1; }
-message HashKVResponse { Hdr header = 1; uint32 hash = 2; int64 compact_revision = 3; int64 hash_revision = 4; }
-message Member { uint64 ID = 1; string name = 2; repeated string peerURLs = 3; repeated string clientURLs = 4; bool isLearner = 5; }
-message MemberAddRequest { repeated string peerURLs = 1; bool isLearner = 2; }
-message MemberAddResponse { Hdr header = 1; Member member = 2; repeated Member members = 3; }
-message MoveLeaderRequest { uint64 targetID = 1; }
-message MoveLeaderResponse { Hdr header = 1; }
-message MemberRemoveRequest { uint64 ID = 1; }
-message MemberRemoveResponse { Hdr header = 1; repeated Member members = 2; }
-message MemberListRequest { bool linearizable = 1; }
-message MemberListResponse { Hdr header = 1; repeated Member members = 2; }
-`;
+export const PROTO_FOLDER = join(REPO_ROOT, 'proto');
+
+/** Files whose messages have codecs. Those of reflection are read by proto-loader alone. */
+export const PROTO_FILES = readdirSync(PROTO_FOLDER).filter(
+  (name) => name.endsWith('.proto') && name !== 'reflection.proto',
+);
+
+export const root = new protobuf.Root();
+root.resolvePath = (_origin, target) => join(PROTO_FOLDER, basename(target));
+root.loadSync(PROTO_FILES, { keepCase: true }).resolveAll();
+
+/** A message by the names of the .proto files, with only the fields that are on the wire. Bytes are latin1 strings. */
+export type Json = { [name: string]: unknown };
 
 /** A decoded message: its fields by their wire names. */
 export type Decoded = any;
 
-const root = protobuf.parse(SOURCE, { keepCase: true }).root;
+export interface Method {
+  readonly path: string;
+  readonly request: protobuf.Type;
+  readonly response: protobuf.Type;
+  readonly clientStreaming: boolean;
+  readonly serverStreaming: boolean;
+}
 
-/** @returns the bytes of a message given as a plain object; 64-bit integers may be numbers or decimal strings */
-export function encode(type: string, value: Record<string, unknown>): Buffer {
-  const message = root.lookupType(`t.${type}`);
-  return Buffer.from(message.encode(message.fromObject(value)).finish());
+/** @param name `KV/Range` */
+export function methodOf(name: string): Method {
+  const [serviceName, rpc] = name.split('/') as [string, string];
+  const service = root.lookupService(serviceName);
+  const method = service.methods[rpc];
+  if (method === undefined) throw new Error(`the contract has no ${name}`);
+  return {
+    path: `/${service.fullName.slice(1)}/${rpc}`,
+    request: method.resolvedRequestType as protobuf.Type,
+    response: method.resolvedResponseType as protobuf.Type,
+    clientStreaming: method.requestStream === true,
+    serverStreaming: method.responseStream === true,
+  };
+}
+
+/** Returns the names of a service's methods, such as `KV/Range`. */
+export function methodsOf(service: string): string[] {
+  return Object.keys(root.lookupService(`etcdserverpb.${service}`).methods).map((rpc) => `${service}/${rpc}`);
+}
+
+/** A message's type, or its name in the package etcdserverpb. */
+type MessageType = protobuf.Type | string;
+
+function typeOf(type: MessageType): protobuf.Type {
+  return typeof type === 'string' ? root.lookupType(`etcdserverpb.${type}`) : type;
+}
+
+/**
+ * A field that is there is sent, even if it is empty or zero. An enum is a name or any number. Bytes are Buffers or latin1
+ * strings, and 64-bit integers are numbers or decimal strings.
+ */
+export function encode(type: MessageType, value: object): Buffer {
+  const message = typeOf(type);
+  return Buffer.from(message.encode(message.create(prepared(message, value))).finish());
 }
 
 /** @returns a plain object with every field set, 64-bit integers as decimal strings, bytes as Buffers */
-export function decode(type: string, bytes: Uint8Array): Decoded {
-  const message = root.lookupType(`t.${type}`);
+export function decode(type: MessageType, bytes: Uint8Array): Decoded {
+  const message = typeOf(type);
   return message.toObject(message.decode(bytes), { longs: String, bytes: Buffer, defaults: true, arrays: true });
+}
+
+/** The form in which scripts write a message: integers are numbers, and enums are names. */
+export const READABLE: protobuf.IConversionOptions = { longs: Number, enums: String };
+
+/** Returns the fields that are there, in the order of their numbers. 64-bit integers default to strings, since lease ids pass 2^53. */
+export function decodeJson(
+  type: protobuf.Type,
+  bytes: Buffer,
+  form: protobuf.IConversionOptions = { longs: String },
+): Json {
+  return plain(type.toObject(type.decode(bytes), form)) as Json;
+}
+
+/** Bytes and 64-bit integers as protobuf.js takes them. `create` instead of `fromObject` keeps enums as they are. */
+function prepared(type: protobuf.Type, value: object): Json {
+  const out: Json = {};
+  for (const [name, given] of Object.entries(value)) {
+    const field = type.fields[name];
+    if (field === undefined) throw new Error(`${type.name}.${name}?`);
+    if (given === undefined || given === null) continue;
+    out[name] = field.repeated ? (given as unknown[]).map((one) => scalar(field, one)) : scalar(field, given);
+  }
+  return out;
+}
+
+function scalar(field: protobuf.Field, value: unknown): unknown {
+  const { resolvedType, type } = field.resolve();
+  if (resolvedType instanceof protobuf.Type) return prepared(resolvedType, value as Json);
+  if (resolvedType instanceof protobuf.Enum && typeof value === 'string') {
+    if (!(value in resolvedType.values)) throw new Error(`${resolvedType.name} has no value ${value}`);
+    return resolvedType.values[value];
+  }
+  if (type === 'bytes') return typeof value === 'string' ? Buffer.from(value, 'latin1') : value;
+  if (/64$/.test(type) && typeof value !== 'number') return long(BigInt(value as string));
+  return value;
+}
+
+/** Converts a 64-bit value to the form that protobuf.js accepts without the `long` library. */
+function long(value: bigint): { low: number; high: number; unsigned: boolean } {
+  return { low: Number(BigInt.asIntN(32, value)), high: Number(BigInt.asIntN(32, value >> 32n)), unsigned: false };
+}
+
+function plain(value: unknown): unknown {
+  if (value instanceof Uint8Array) return Buffer.from(value).toString('latin1');
+  if (Array.isArray(value)) return value.map(plain);
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, plain(field)]));
 }

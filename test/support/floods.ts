@@ -1,8 +1,9 @@
 /** Clients that flood a member, and call again at once whatever the answer is. */
 import { KV, Watch, WatchCreateRequest, WatchKind, WatchResponse } from '../../src/base/wire/index.js';
+import type { H2Client } from './h2-client.js';
+import { messageReader } from './h2-stream.js';
 import { valueAt } from './memory/data.js';
-import type { PacedClient } from './memory/paced-client.js';
-import { Fields, messageReader } from './workloads/messages.js';
+import { Fields } from './workloads/messages.js';
 
 /** The key that the other client reads and writes. The keys of the store lie between `k` and `l`. */
 export const POLITE_KEY = 'config';
@@ -15,7 +16,7 @@ export interface Flood {
   readonly limit: number;
   /** Loops that run side by side. */
   readonly loops: number;
-  once(client: PacedClient, loop: number): Promise<unknown>;
+  once(client: H2Client, loop: number): Promise<unknown>;
 }
 
 function watchOf(fields: Partial<WatchCreateRequest>): Buffer {
@@ -54,7 +55,7 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
         stream.send(Watch.Watch.request.encode({ kind: WatchKind.CANCEL, request: { watchId } }));
         stream.send(create);
       });
-      const stream = client.open(Watch.Watch.path, { staysOpen: true, onData });
+      const stream = client.stream(Watch.Watch.path, {}, { onData });
       stream.send(create);
       return stream.ended;
     },
@@ -64,7 +65,7 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
     limit: 0,
     loops: 100,
     once(client) {
-      const stream = client.open(Watch.Watch.path, { staysOpen: true });
+      const stream = client.stream(Watch.Watch.path, {}, { onData: () => {} });
       for (let i = 0; i < 100; i++) stream.send(watchOf({ key: POLITE_KEY }));
       return stream.ended;
     },

@@ -1,19 +1,20 @@
 import * as grpc from '@grpc/grpc-js';
-import type {
-  CompareOp,
-  InnerOp,
-  InnerResponse,
-  Kv,
-  KvEvent,
-  LogRevision,
-  Op,
-  Response,
-  SimpleOp,
-  SimpleResponse,
-  TxnOp,
-} from '../../src/sim/checkers/index.js';
-import type { Decoded } from './etcd-proto.js';
-import { decode, encode } from './etcd-proto.js';
+import type { Kv, KvEvent, LogRevision, Op, Response } from '../../src/sim/checkers/index.js';
+import type { Decoded, Method } from './etcd-proto.js';
+import { decode, encode, methodOf } from './etcd-proto.js';
+import {
+  binary,
+  deleteRequest,
+  deleteResponse,
+  putRequest,
+  putResponse,
+  rangeRequest,
+  rangeResponse,
+  responseOp,
+  txnRequest,
+  watchEvent,
+} from './history-messages.js';
+import { Inbox } from './inbox.js';
 
 /** An error as the wire had it. */
 export interface WireError {
@@ -22,6 +23,40 @@ export interface WireError {
 }
 
 export type Result<T> = { ok: true; value: T } | { ok: false; error: WireError };
+
+/** A response, or an error as one text: `7 etcdserver: permission denied`. */
+export type Outcome<Res> = { readonly ok: true; readonly value: Res } | { readonly ok: false; readonly text: string };
+
+/** A call's status, and the messages that came before it. */
+export interface Reply extends WireError {
+  messages: Buffer[];
+}
+
+type Route = Pick<Method, 'path' | 'clientStreaming' | 'serverStreaming'>;
+
+/** An rpc with codecs that the test brings. It suits tests of who may call what, which do not check the encoding. */
+export interface TypedRpc<Req, Res> extends Route {
+  readonly request: { make(fields?: Partial<Req>): Req; encode(message: never): Buffer };
+  readonly response: { decode(bytes: Buffer): Res };
+}
+
+/** A user who has logged in; `token:...` for a literal token; null for no credentials. */
+export type Caller = string | null;
+
+export interface ByteStream {
+  send(message: Buffer): void;
+  halfClose(): void;
+  close(): void;
+  /** Resolves with the status, after the last message. */
+  readonly ended: Promise<WireError>;
+}
+
+export interface TypedStream<Req, Res> {
+  send(request: Partial<Req>): void;
+  /** The next response. @param ms returns undefined after this time; by default a response is required @throws the stream's status */
+  next(ms?: number): Promise<Res | undefined>;
+  close(): void;
+}
 
 export interface Status {
   memberId: string;
@@ -60,9 +95,14 @@ export interface WatchOptions {
 export interface Access {
   /** Certificate of the authority; default: no TLS. */
   readonly ca?: Buffer;
-  /** `name:password`. */
+  /** The client's own certificate and key. */
+  readonly cert?: Buffer;
+  readonly key?: Buffer;
+  /** `name:password`. The methods that take a `Caller` use that instead. */
   readonly user?: string;
 }
+
+const DEADLINE_MS = 20_000;
 
 const bytes = (value: Buffer) => value;
 
@@ -76,11 +116,14 @@ export class RawClient {
   readonly #user: string | undefined;
   /** The user's token. */
   #token: Promise<Result<string>> | undefined;
+  /** Tokens of `login`, by user. */
+  readonly #tokens = new Map<string, string>();
 
-  constructor(endpoint: string, { ca, user }: Access = {}) {
+  constructor(endpoint: string, { ca, cert, key, user }: Access = {}) {
     this.endpoint = endpoint;
     this.#user = user;
-    const credentials = ca === undefined ? grpc.credentials.createInsecure() : grpc.credentials.createSsl(ca);
+    const credentials =
+      ca === undefined ? grpc.credentials.createInsecure() : grpc.credentials.createSsl(ca, key, cert);
     this.#client = new grpc.Client(endpoint, credentials, {
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.min_reconnect_backoff_ms': 50,
@@ -95,6 +138,110 @@ export class RawClient {
     this.#client.close();
   }
 
+  /** Sends one message, and waits for the end of the call. A stream of requests is ended after the first response. */
+  async send(route: Route, request: Buffer, caller: Caller = null, ms = DEADLINE_MS): Promise<Reply> {
+    if (!route.serverStreaming) return this.#unary(route.path, request, caller, ms);
+    const messages: Buffer[] = [];
+    const keep = (message: Buffer): void => {
+      messages.push(message);
+      stream.halfClose();
+    };
+    const stream = this.open(route.path, keep, caller, ms);
+    stream.send(request);
+    if (!route.clientStreaming) stream.halfClose();
+    return { ...(await stream.ended), messages };
+  }
+
+  #unary(path: string, request: Buffer, caller: Caller, ms: number): Promise<Reply> {
+    return new Promise((resolve) => {
+      const done = (err: grpc.ServiceError | null, body?: Buffer): void => {
+        if (err) resolve({ code: err.code, message: err.details, messages: [] });
+        else resolve({ code: grpc.status.OK, message: '', messages: [body!] });
+      };
+      const deadline = Date.now() + ms;
+      this.#client.makeUnaryRequest(path, bytes, bytes, request, this.#metadata(caller), { deadline }, done);
+    });
+  }
+
+  open(path: string, onMessage: (message: Buffer) => void, caller: Caller = null, ms = Infinity): ByteStream {
+    const deadline = Date.now() + ms;
+    const stream = this.#client.makeBidiStreamRequest(path, bytes, bytes, this.#metadata(caller), { deadline });
+    // The status repeats the error.
+    stream.on('data', onMessage).on('error', () => {});
+    const status = new Promise<grpc.StatusObject>((resolve) => stream.on('status', resolve));
+    const drained = new Promise((resolve) => stream.on('end', resolve));
+    return {
+      send: (message) => void stream.write(message),
+      halfClose: () => void stream.end(),
+      close: () => stream.cancel(),
+      ended: Promise.all([status, drained]).then(([{ code, details }]) => ({ code, message: details })),
+    };
+  }
+
+  #metadata(caller: Caller): grpc.Metadata {
+    const metadata = new grpc.Metadata();
+    if (caller === null) return metadata;
+    const token = caller.startsWith('token:') ? caller.slice(6) : this.#tokens.get(caller);
+    if (token === undefined) throw new Error(`${caller} has not logged in`);
+    metadata.set('token', token);
+    return metadata;
+  }
+
+  /** Makes `user` known to later calls, with a token as of now. @returns `OK`, or the error */
+  async login(user: string, password: string): Promise<string> {
+    const token = await this.#authenticate(user, password, DEADLINE_MS);
+    if (!token.ok) return textOf(token.error);
+    this.#tokens.set(user, token.value);
+    return 'OK';
+  }
+
+  tokenOf(user: string): string | undefined {
+    return this.#tokens.get(user);
+  }
+
+  /** Waits for the end of a call, and returns its first response. */
+  async ask<Req, Res>(
+    rpc: TypedRpc<Req, Res>,
+    request: NoInfer<Partial<Req>>,
+    caller: Caller = null,
+  ): Promise<Outcome<Res>> {
+    const reply = await this.send(rpc, encodeFor(rpc, request), caller);
+    if (reply.code !== grpc.status.OK) return { ok: false, text: textOf(reply) };
+    return { ok: true, value: rpc.response.decode(reply.messages[0]!) };
+  }
+
+  /** Sends one message on a stream, and returns the first response or the stream's status. */
+  first<Req, Res>(rpc: TypedRpc<Req, Res>, request: NoInfer<Partial<Req>>, caller: Caller): Promise<Outcome<Res>> {
+    return new Promise((resolve) => {
+      const take = (message: Buffer): void => {
+        resolve({ ok: true, value: rpc.response.decode(message) });
+        stream.close();
+      };
+      const stream = this.open(rpc.path, take, caller, DEADLINE_MS);
+      void stream.ended.then((status) => resolve({ ok: false, text: textOf(status) }));
+      stream.send(encodeFor(rpc, request));
+    });
+  }
+
+  /** Opens a stream whose responses come one by one. */
+  stream<Req, Res>(rpc: TypedRpc<Req, Res>, caller: Caller = null): TypedStream<Req, Res> {
+    const inbox = new Inbox();
+    const stream = this.open(rpc.path, (message) => inbox.add(message), caller);
+    void stream.ended.then(() => inbox.end());
+    return {
+      send(request) {
+        stream.send(encodeFor(rpc, request));
+        if (!rpc.clientStreaming) stream.halfClose();
+      },
+      async next(ms) {
+        const message = await inbox.next(ms);
+        if (message === null) throw new Error(textOf(await stream.ended));
+        return message === 'silence' ? undefined : rpc.response.decode(message);
+      },
+      close: stream.close,
+    };
+  }
+
   async call(
     method: string,
     request: string,
@@ -104,9 +251,10 @@ export class RawClient {
   ): Promise<Result<Decoded>> {
     const until = Date.now() + ms;
     for (let tries = 0; ; tries++) {
-      const metadata = await this.#signIn(until);
-      if (!metadata.ok) return metadata;
-      const result = await this.#send(method, request, reply, value, until, metadata.value);
+      const caller = await this.#signIn(until);
+      if (!caller.ok) return caller;
+      const sent = await this.send(methodOf(method), encode(request, value), caller.value, until - Date.now());
+      const result = resultOf(reply, sent);
       if (result.ok || tries > 0 || this.#user === undefined || result.error.code !== grpc.status.UNAUTHENTICATED) {
         return result;
       }
@@ -115,39 +263,19 @@ export class RawClient {
     }
   }
 
-  async #signIn(until = Date.now() + 5000): Promise<Result<grpc.Metadata>> {
-    const metadata = new grpc.Metadata();
-    if (this.#user === undefined) return { ok: true, value: metadata };
-    this.#token ??= this.#authenticate(this.#user, until);
+  async #signIn(until = Date.now() + 5000): Promise<Result<Caller>> {
+    if (this.#user === undefined) return { ok: true, value: null };
+    const [name = '', password = ''] = this.#user.split(':');
+    this.#token ??= this.#authenticate(name, password, until - Date.now());
     const token = await this.#token;
-    if (token.ok) metadata.set('token', token.value);
-    else this.#token = undefined;
-    return token.ok ? { ok: true, value: metadata } : token;
+    if (!token.ok) this.#token = undefined;
+    return map(token, (value) => `token:${value}`);
   }
 
-  async #authenticate(user: string, until: number): Promise<Result<string>> {
-    const [name, password] = user.split(':');
-    const [request, reply] = ['AuthenticateRequest', 'AuthenticateResponse'];
-    const none = new grpc.Metadata();
-    return map(await this.#send('Auth/Authenticate', request, reply, { name, password }, until, none), (r) => r.token);
-  }
-
-  #send(
-    method: string,
-    request: string,
-    reply: string,
-    value: Record<string, unknown>,
-    deadline: number,
-    metadata: grpc.Metadata,
-  ): Promise<Result<Decoded>> {
-    return new Promise((resolve) => {
-      const done = (err: grpc.ServiceError | null, body?: Buffer): void => {
-        if (err) resolve({ ok: false, error: { code: err.code, message: err.details } });
-        else resolve({ ok: true, value: decode(reply, body!) });
-      };
-      const path = `/etcdserverpb.${method}`;
-      this.#client.makeUnaryRequest(path, bytes, bytes, encode(request, value), metadata, { deadline }, done);
-    });
+  async #authenticate(name: string, password: string, ms: number): Promise<Result<string>> {
+    const rpc = methodOf('Auth/Authenticate');
+    const reply = await this.send(rpc, encode(rpc.request, { name, password }), null, ms);
+    return map(resultOf('AuthenticateResponse', reply), (r) => r.token);
   }
 
   /** Runs one operation of the history types against this member. */
@@ -190,27 +318,17 @@ export class RawClient {
   /** Renews a lease once, on a stream of its own. */
   keepAlive(lease: string, ms = 2000): Promise<Result<Response>> {
     return new Promise((resolve) => {
-      const stream = this.#client.makeBidiStreamRequest(
-        '/etcdserverpb.Lease/LeaseKeepAlive',
-        bytes,
-        bytes,
-        new grpc.Metadata(),
-        {
-          deadline: Date.now() + ms,
-        },
-      );
-      stream.on('data', (body: Buffer) => {
+      const take = (body: Buffer): void => {
         const r = decode('LeaseKeepAliveResponse', body);
         resolve({ ok: true, value: { kind: 'lease', revision: Number(r.header.revision), ttl: Number(r.TTL) } });
-        stream.end();
+        stream.halfClose();
+      };
+      const stream = this.open('/etcdserverpb.Lease/LeaseKeepAlive', take, null, ms);
+      void stream.ended.then((status) => {
+        const unanswered = { code: grpc.status.UNKNOWN, message: 'ended without an answer' };
+        resolve({ ok: false, error: status.code === grpc.status.OK ? unanswered : status });
       });
-      stream.on('error', (err: grpc.ServiceError) =>
-        resolve({ ok: false, error: { code: err.code, message: err.details } }),
-      );
-      stream.on('end', () =>
-        resolve({ ok: false, error: { code: grpc.status.UNKNOWN, message: 'ended without an answer' } }),
-      );
-      stream.write(encode('LeaseKeepAliveRequest', { ID: lease }));
+      stream.send(encode('LeaseKeepAliveRequest', { ID: lease }));
     });
   }
 
@@ -244,32 +362,32 @@ export class RawClient {
 
   /** Opens a stream with one watcher. @returns what ends it */
   watch(options: WatchOptions, handlers: WatchHandlers): () => void {
-    if (this.#user === undefined) return this.#watch(options, handlers, new grpc.Metadata());
+    if (this.#user === undefined) return this.#watch(options, handlers, null);
     let stop = (): void => {
       isStopped = true;
     };
     let isStopped = false;
-    void this.#signIn().then((metadata) => {
+    void this.#signIn().then((caller) => {
       if (isStopped) return;
-      if (metadata.ok) stop = this.#watch(options, handlers, metadata.value);
-      else handlers.end(metadata.error);
+      if (caller.ok) stop = this.#watch(options, handlers, caller.value);
+      else handlers.end(caller.error);
     });
     return () => stop();
   }
 
-  #watch(options: WatchOptions, handlers: WatchHandlers, metadata: grpc.Metadata): () => void {
-    const stream = this.#client.makeBidiStreamRequest('/etcdserverpb.Watch/Watch', bytes, bytes, metadata);
-    stream.on('data', (body: Buffer) => {
+  #watch(options: WatchOptions, handlers: WatchHandlers, caller: Caller): () => void {
+    const take = (body: Buffer): void => {
       const r = decode('WatchResponse', body);
       const revision = Number(r.header.revision);
       if (r.created) handlers.created?.(revision);
       if (r.canceled) handlers.canceled?.(Number(r.compact_revision), r.cancel_reason);
       if (!r.created && !r.canceled) handlers.batch(revision, r.events.map(watchEvent), r.fragment);
-    });
-    stream.on('error', (err: grpc.ServiceError) => {
+    };
+    const stream = this.open('/etcdserverpb.Watch/Watch', take, caller);
+    void stream.ended.then((status) => {
       // A member that starts again has forgotten its simple tokens.
-      if (err.code === grpc.status.UNAVAILABLE) this.#token = undefined;
-      handlers.end({ code: err.code, message: err.details });
+      if (status.code === grpc.status.UNAVAILABLE) this.#token = undefined;
+      if (status.code !== grpc.status.OK) handlers.end(status);
     });
     const { key, rangeEnd, startRevision, prev = false, progressNotify = false, fragment = false } = options;
     const create_request = {
@@ -280,8 +398,8 @@ export class RawClient {
       progress_notify: progressNotify,
       fragment,
     };
-    stream.write(encode('WatchRequest', { create_request }));
-    return () => stream.cancel();
+    stream.send(encode('WatchRequest', { create_request }));
+    return stream.close;
   }
 
   /** Every event from `start` to `end`, as a watch over all keys replays it. */
@@ -323,100 +441,20 @@ export class RawClient {
   }
 }
 
+function resultOf(type: string, { code, message, messages }: Reply): Result<Decoded> {
+  if (code !== grpc.status.OK) return { ok: false, error: { code, message } };
+  return { ok: true, value: decode(type, messages[0]!) };
+}
+
 function map<A, B>(result: Result<A>, f: (value: A) => B): Result<B> {
   return result.ok ? { ok: true, value: f(result.value) } : result;
 }
 
-/** Empty bytes are left out, not sent as an empty field: to an etcd before 3.7.5 a range_end that is there but empty is an open end. */
-const binary = (text: string) => (text === '' ? undefined : Buffer.from(text, 'latin1'));
-
-function toKv(kv: Decoded): Kv {
-  return {
-    key: kv.key.toString('latin1'),
-    value: kv.value.toString('latin1'),
-    create: Number(kv.create_revision),
-    mod: Number(kv.mod_revision),
-    version: Number(kv.version),
-    lease: kv.lease,
-  };
+/** `7 etcdserver: permission denied` */
+function textOf({ code, message }: WireError): string {
+  return `${code} ${message}`;
 }
 
-function watchEvent(event: Decoded): KvEvent & { prev: Kv | null } {
-  return {
-    type: event.type === 1 ? 'delete' : 'put',
-    kv: toKv(event.kv),
-    prev: event.prev_kv ? toKv(event.prev_kv) : null,
-  };
-}
-
-function putRequest(op: SimpleOp & { kind: 'put' }): Record<string, unknown> {
-  return { key: binary(op.key), value: binary(op.value), lease: op.lease, prev_kv: op.prev };
-}
-
-function rangeRequest(op: SimpleOp & { kind: 'range' }): Record<string, unknown> {
-  const { revision, serializable } = op;
-  return { key: binary(op.key), range_end: binary(op.rangeEnd), revision, serializable };
-}
-
-function deleteRequest(op: SimpleOp & { kind: 'delete' }): Record<string, unknown> {
-  return { key: binary(op.key), range_end: binary(op.rangeEnd), prev_kv: op.prev };
-}
-
-function requestOp(op: InnerOp): Record<string, unknown> {
-  switch (op.kind) {
-    case 'txn':
-      return { request_txn: txnRequest(op) };
-    case 'put':
-      return { request_put: putRequest(op) };
-    case 'range':
-      return { request_range: rangeRequest(op) };
-    case 'delete':
-      return { request_delete_range: deleteRequest(op) };
-  }
-}
-
-const RESULTS = { '=': 0, '>': 1, '<': 2, '!=': 3 };
-const TARGETS = { version: 0, create: 1, mod: 2, value: 3 };
-const UNIONS = { version: 'version', create: 'create_revision', mod: 'mod_revision', value: 'value' };
-
-function compareRequest({ key, target, result, operand }: CompareOp): Record<string, unknown> {
-  const value = typeof operand === 'string' ? binary(operand) : operand;
-  return { key: binary(key), result: RESULTS[result], target: TARGETS[target], [UNIONS[target]]: value };
-}
-
-function putResponse(r: Decoded): SimpleResponse {
-  return { kind: 'put', revision: Number(r.header.revision), prev: r.prev_kv ? toKv(r.prev_kv) : null };
-}
-
-function rangeResponse(r: Decoded): SimpleResponse {
-  return { kind: 'range', revision: Number(r.header.revision), kvs: r.kvs.map(toKv) };
-}
-
-function deleteResponse(r: Decoded): SimpleResponse {
-  return {
-    kind: 'delete',
-    revision: Number(r.header.revision),
-    deleted: Number(r.deleted),
-    prevs: r.prev_kvs.map(toKv),
-  };
-}
-
-function txnRequest(op: TxnOp): Record<string, unknown> {
-  return {
-    compare: op.compare.map(compareRequest),
-    success: op.success.map(requestOp),
-    failure: op.failure.map(requestOp),
-  };
-}
-
-/** A nested transaction's header has no revision. */
-function innerTxnResponse(r: Decoded): InnerResponse {
-  return { kind: 'txn', revision: 0, succeeded: r.succeeded, responses: r.responses.map(responseOp) };
-}
-
-function responseOp(r: Decoded): InnerResponse {
-  if (r.response_txn) return innerTxnResponse(r.response_txn);
-  if (r.response_put) return putResponse(r.response_put);
-  if (r.response_range) return rangeResponse(r.response_range);
-  return deleteResponse(r.response_delete_range);
+function encodeFor<Req>({ request }: TypedRpc<Req, unknown>, fields: Partial<Req>): Buffer {
+  return request.encode(request.make(fields) as never);
 }

@@ -1,24 +1,19 @@
-import * as grpc from '@grpc/grpc-js';
-import { encode } from '../../support/etcd-proto.js';
+import { RawClient } from '../../support/raw-client.js';
 
-const same = (bytes: Buffer): Buffer => bytes;
 const OPS = 100;
 
 /** Puts keys k000000 to k<count - 1>, in transactions. */
 export async function fill(endpoint: string, count: number, valueBytes: number): Promise<void> {
-  const client = new grpc.Client(endpoint, grpc.credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 });
-  const put = (from: number): Promise<void> => {
+  const client = new RawClient(endpoint);
+  const put = async (from: number): Promise<void> => {
     const success = Array.from({ length: Math.min(OPS, count - from) }, (_, i) => ({
       request_put: {
         key: Buffer.from(`k${String(from + i).padStart(7, '0')}`),
         value: Buffer.alloc(valueBytes, 97 + ((from + i) % 26)),
       },
     }));
-    const options = { deadline: Date.now() + 30_000 };
-    return new Promise((resolve, reject) => {
-      const done = (err: grpc.ServiceError | null): void => (err === null ? resolve() : reject(err));
-      client.makeUnaryRequest('/etcdserverpb.KV/Txn', same, same, encode('TxnRequest', { success }), options, done);
-    });
+    const result = await client.call('KV/Txn', 'TxnRequest', 'TxnResponse', { success }, 30_000);
+    if (!result.ok) throw new Error(`KV/Txn: ${result.error.message}`);
   };
   let next = 0;
   const worker = async (): Promise<void> => {

@@ -1,7 +1,8 @@
-import * as grpc from '@grpc/grpc-js';
-import { decode, encode } from '../../support/etcd-proto.js';
+import type { Decoded } from '../../support/etcd-proto.js';
+import { decode, encode, methodOf } from '../../support/etcd-proto.js';
+import type { Access, ByteStream, Caller } from '../../support/raw-client.js';
+import { RawClient } from '../../support/raw-client.js';
 
-const same = (bytes: Buffer): Buffer => bytes;
 const PAUSE_MS = 20;
 
 export interface Latencies {
@@ -16,12 +17,12 @@ export interface Latencies {
  * alive, one after the other, and takes down how long each took.
  */
 export class Honest {
-  readonly #client: grpc.Client;
-  readonly #metadata = new grpc.Metadata();
+  readonly #client: RawClient;
+  readonly #caller: Caller;
   readonly #times: number[] = [];
   readonly #heard = new Map<string, () => void>();
-  readonly #watch: grpc.ClientDuplexStream<Buffer, Buffer>;
-  readonly #keeper: grpc.ClientDuplexStream<Buffer, Buffer>;
+  readonly #watch: ByteStream;
+  readonly #keeper: ByteStream;
   #kept: ((ttl: number) => void) | null = null;
   #lease = '0';
   #count = 0;
@@ -29,55 +30,46 @@ export class Honest {
   #stop = false;
   #failed: Error | null = null;
 
-  private constructor(endpoint: string, credentials: grpc.ChannelCredentials, token: string) {
-    this.#client = new grpc.Client(endpoint, credentials, {
-      'grpc.enable_retries': 0,
-      'grpc.use_local_subchannel_pool': 1,
+  private constructor(endpoint: string, access: Access, token: string) {
+    this.#client = new RawClient(endpoint, access);
+    this.#caller = token === '' ? null : `token:${token}`;
+    this.#watch = this.#stream('Watch/Watch', ({ events }) => {
+      for (const event of events) this.#heard.get(event.kv.value.toString())?.();
     });
-    if (token !== '') this.#metadata.set('token', token);
-    this.#watch = this.#stream('Watch/Watch');
-    this.#keeper = this.#stream('Lease/LeaseKeepAlive');
+    this.#keeper = this.#stream('Lease/LeaseKeepAlive', ({ TTL }) => this.#kept?.(Number(TTL)));
   }
 
-  static async start(endpoint: string, credentials = grpc.credentials.createInsecure(), token = ''): Promise<Honest> {
-    const honest = new Honest(endpoint, credentials, token);
+  static async start(endpoint: string, access: Access = {}, token = ''): Promise<Honest> {
+    const honest = new Honest(endpoint, access, token);
     await honest.#open();
     return honest;
   }
 
   async #open(): Promise<void> {
-    this.#watch.on('data', (body: Buffer) => {
-      for (const event of decode('WatchResponse', body).events) this.#heard.get(event.kv.value.toString())?.();
-    });
-    this.#keeper.on('data', (body: Buffer) => this.#kept?.(Number(decode('LeaseKeepAliveResponse', body).TTL)));
-    this.#watch.write(encode('WatchRequest', { create_request: { key: Buffer.from('honest') } }));
-    const granted = await this.#call('Lease/LeaseGrant', 'LeaseGrantRequest', 'LeaseGrantResponse', { TTL: 60 });
+    this.#watch.send(encode('WatchRequest', { create_request: { key: Buffer.from('honest') } }));
+    const granted = await this.#call('Lease/LeaseGrant', { TTL: 60 });
     this.#lease = granted.ID;
     this.#running = this.#run().catch((err: Error) => {
       this.#failed = err;
     });
   }
 
-  #stream(path: string): grpc.ClientDuplexStream<Buffer, Buffer> {
-    const stream = this.#client.makeBidiStreamRequest(`/etcdserverpb.${path}`, same, same, this.#metadata, {});
-    stream.on('error', (err: grpc.ServiceError) => {
-      if (!this.#stop) this.#failed ??= new Error(`${path}: ${err.message}`);
+  #stream(method: string, onResponse: (response: Decoded) => void): ByteStream {
+    const { path, response } = methodOf(method);
+    const stream = this.#client.open(path, (body) => onResponse(decode(response, body)), this.#caller);
+    void stream.ended.then(({ code, message }) => {
+      if (!this.#stop) this.#failed ??= new Error(`${method}: ${code} ${message}`);
     });
     return stream;
   }
 
-  #call(method: string, request: string, reply: string, value: Record<string, unknown>): Promise<any> {
-    return new Promise((resolve, reject) => {
-      const options = { deadline: Date.now() + 15_000 };
-      const path = `/etcdserverpb.${method}`;
-      this.#client.makeUnaryRequest(path, same, same, encode(request, value), this.#metadata, options, (err, body) => {
-        // The rules changed between the question who he is and the write: he asks again, as clients do.
-        if (err?.details.includes('revision of auth store is old')) {
-          this.#call(method, request, reply, value).then(resolve, reject);
-        } else if (err) reject(new Error(`${method}: ${err.message}`));
-        else resolve(decode(reply, body as Buffer));
-      });
-    });
+  async #call(method: string, value: object): Promise<Decoded> {
+    const rpc = methodOf(method);
+    const { code, message, messages } = await this.#client.send(rpc, encode(rpc.request, value), this.#caller, 15_000);
+    // The rules changed between the question who he is and the write: he asks again, as clients do.
+    if (message.includes('revision of auth store is old')) return this.#call(method, value);
+    if (code !== 0) throw new Error(`${method}: ${code} ${message}`);
+    return decode(rpc.response, messages[0]!);
   }
 
   async #run(): Promise<void> {
@@ -85,7 +77,7 @@ export class Honest {
       const value = `v${this.#count++}`;
       const heard = new Promise<void>((resolve) => this.#heard.set(value, resolve));
       await this.#timed(() =>
-        this.#call('KV/Put', 'PutRequest', 'PutResponse', {
+        this.#call('KV/Put', {
           key: Buffer.from('honest'),
           value: Buffer.from(value),
           lease: this.#lease,
@@ -93,15 +85,13 @@ export class Honest {
       );
       await this.#timed(() => within(heard, 'the watch'));
       this.#heard.delete(value);
-      const { kvs } = await this.#timed(() =>
-        this.#call('KV/Range', 'RangeRequest', 'RangeResponse', { key: Buffer.from('honest') }),
-      );
+      const { kvs } = await this.#timed(() => this.#call('KV/Range', { key: Buffer.from('honest') }));
       if (kvs[0]?.value.toString() !== value) throw new Error(`${kvs[0]?.value} was read where ${value} was put`);
       await this.#timed(async () => {
         const kept = new Promise<number>((resolve) => {
           this.#kept = resolve;
         });
-        this.#keeper.write(encode('LeaseKeepAliveRequest', { ID: this.#lease }));
+        this.#keeper.send(encode('LeaseKeepAliveRequest', { ID: this.#lease }));
         if ((await within(kept, 'the lease')) === 0) throw new Error('the lease has expired');
       });
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
@@ -130,8 +120,8 @@ export class Honest {
   async stop(): Promise<Latencies> {
     this.#stop = true;
     await this.#running;
-    this.#watch.cancel();
-    this.#keeper.cancel();
+    this.#watch.close();
+    this.#keeper.close();
     this.#client.close();
     return this.latencies();
   }

@@ -1,8 +1,10 @@
+import { readFileSync } from 'node:fs';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import type { AnyCodec, NamedField } from '../../../src/base/wire/index.js';
 import { RPCS } from '../../../src/base/wire/index.js';
-import { codecs, root, typeOf } from './oracle.js';
+import { root } from '../../support/etcd-proto.js';
+import { codecs, typeOf } from './oracle.js';
 
 const PROTO_TYPE: Record<string, string> = {
   key: 'bytes',
@@ -75,6 +77,22 @@ function messagesOf(ns: protobuf.NamespaceBase): string[] {
   }
   return out;
 }
+
+describe("proto/ matches a second description of etcd's API", () => {
+  const source = readFileSync(new URL('../../testdata/etcd-api.proto', import.meta.url), 'utf8');
+  const second = protobuf.parse(source, { keepCase: true }).root;
+
+  function describeField(f: protobuf.Field): string {
+    const type = f.resolvedType instanceof protobuf.Enum ? 'int32' : f.type.split('.').at(-1);
+    return `${f.repeated ? 'repeated ' : ''}${type} ${f.name} = ${f.id}${f.partOf ? ' in oneof' : ''}`;
+  }
+
+  test.each(messagesOf(second))('for %s', (name) => {
+    const ours = root.lookupType(`${['KeyValue', 'Event'].includes(name) ? 'mvccpb' : 'etcdserverpb'}.${name}`);
+    const expected = second.lookupType(name).fieldsArray.map(describeField);
+    expect(ours.fieldsArray.map(describeField)).toEqual(expect.arrayContaining(expected));
+  });
+});
 
 describe('the service table matches proto/', () => {
   const described: string[] = [];

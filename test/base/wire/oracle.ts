@@ -1,9 +1,8 @@
-import { readdirSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
 import { loadSync } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
 import * as wire from '../../../src/base/wire/index.js';
+import { PROTO_FILES, PROTO_FOLDER, root } from '../../support/etcd-proto.js';
 
 /** protobuf.js finds `long` by itself. Without it, 64-bit numbers would be rounded. */
 const Long = protobuf.util.Long as unknown as {
@@ -11,18 +10,7 @@ const Long = protobuf.util.Long as unknown as {
   isLong(value: unknown): value is { isZero(): boolean };
 };
 
-const PROTO = fileURLToPath(new URL('../../../proto', import.meta.url));
-
-/** Files whose messages have codecs. Those of reflection are read by proto-loader alone. */
-const FILES = readdirSync(PROTO).filter((name) => name.endsWith('.proto') && name !== 'reflection.proto');
-
-/** Definitions of proto/ in protobuf.js, to compare our codecs with. */
-export const root = new protobuf.Root();
-root.resolvePath = (_, target) => `${PROTO}/${target.slice(target.lastIndexOf('/') + 1)}`;
-root.loadSync(FILES, { keepCase: true });
-root.resolveAll();
-
-const definitions = loadSync(FILES, { includeDirs: [PROTO], keepCase: true, longs: String, oneofs: true });
+const definitions = loadSync(PROTO_FILES, { includeDirs: [PROTO_FOLDER], keepCase: true, longs: String, oneofs: true });
 
 /** Codec that @grpc/proto-loader makes of the same message. */
 export function loaded(codec: wire.AnyCodec): MessageTypeDefinition<object, object> {

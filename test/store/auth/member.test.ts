@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { WatchRequest } from '../../../src/base/wire/index.js';
-import { Auth, Election, KV, Lock, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
+import { Auth, Election, KV, Lock, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
 import type { MemberConfig } from '../../../src/index.js';
+import { RawClient } from '../../support/raw-client.js';
 import { needsSystem } from '../../support/systems.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
-import { AuthCaller } from './support/caller.js';
 import { perm, put, READ, READWRITE, range } from './support/story.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-auth-'));
@@ -22,20 +22,20 @@ afterEach(async () => {
 });
 
 /** A member with root (r) and alice (a), who may read from a to c, and auth on. */
-async function start(config: Partial<MemberConfig> = {}): Promise<{ member: TestMember; caller: AuthCaller }> {
+async function start(config: Partial<MemberConfig> = {}): Promise<{ member: TestMember; caller: RawClient }> {
   const member = await startTestMember({ bcryptCost: 4, ...config });
-  const caller = new AuthCaller(member.endpoint);
+  const caller = new RawClient(member.endpoint);
   open.push(
     () => member.stop(),
     () => caller.close(),
   );
-  await caller.call(Auth.UserAdd, { name: 'root', password: 'r' });
-  await caller.call(Auth.UserGrantRole, { user: 'root', role: 'root' });
-  await caller.call(Auth.UserAdd, { name: 'alice', password: 'a' });
-  await caller.call(Auth.RoleAdd, { name: 'reader' });
-  await caller.call(Auth.RoleGrantPermission, { name: 'reader', perm: perm(READ, 'a', 'c') });
-  await caller.call(Auth.UserGrantRole, { user: 'alice', role: 'reader' });
-  expect((await caller.call(Auth.AuthEnable, {})).ok).toBe(true);
+  await caller.ask(Auth.UserAdd, { name: 'root', password: 'r' });
+  await caller.ask(Auth.UserGrantRole, { user: 'root', role: 'root' });
+  await caller.ask(Auth.UserAdd, { name: 'alice', password: 'a' });
+  await caller.ask(Auth.RoleAdd, { name: 'reader' });
+  await caller.ask(Auth.RoleGrantPermission, { name: 'reader', perm: perm(READ, 'a', 'c') });
+  await caller.ask(Auth.UserGrantRole, { user: 'alice', role: 'reader' });
+  expect((await caller.ask(Auth.AuthEnable, {})).ok).toBe(true);
   for (const [user, password] of [
     ['root', 'r'],
     ['alice', 'a'],
@@ -53,30 +53,30 @@ const watch = (key: string): WatchRequest => ({
 describe('an open watch after its user lost the permission', () => {
   it('stays open by default, as in etcd', async () => {
     const { caller } = await start();
-    const tap = caller.watch('alice');
+    const tap = caller.stream(Watch.Watch, 'alice');
     tap.send(watch('a'));
     expect(await tap.next()).toMatchObject({ created: true, canceled: false });
-    await caller.call(Auth.UserDelete, { name: 'alice' }, 'root');
-    await caller.call(KV.Put, put('a'), 'root');
+    await caller.ask(Auth.UserDelete, { name: 'alice' }, 'root');
+    await caller.ask(KV.Put, put('a'), 'root');
     expect((await tap.next())?.events.length).toBe(1);
     tap.close();
   });
 
   it('ends with --auth-recheck-watches, and others stay open', async () => {
     const { caller } = await start({ authRecheckWatches: true });
-    const [alice, root] = [caller.watch('alice'), caller.watch('root')];
+    const [alice, root] = [caller.stream(Watch.Watch, 'alice'), caller.stream(Watch.Watch, 'root')];
     for (const tap of [alice, root]) {
       tap.send(watch('a'));
       expect(await tap.next()).toMatchObject({ created: true, canceled: false });
     }
-    await caller.call(Auth.RoleAdd, { name: 'unrelated' }, 'root');
-    await caller.call(Auth.UserRevokeRole, { name: 'alice', role: 'reader' }, 'root');
+    await caller.ask(Auth.RoleAdd, { name: 'unrelated' }, 'root');
+    await caller.ask(Auth.UserRevokeRole, { name: 'alice', role: 'reader' }, 'root');
     expect(await alice.next()).toMatchObject({
       canceled: true,
       created: false,
       cancelReason: 'rpc error: code = PermissionDenied desc = etcdserver: permission denied',
     });
-    await caller.call(KV.Put, put('a'), 'root');
+    await caller.ask(KV.Put, put('a'), 'root');
     expect((await root.next())?.events.length).toBe(1);
     expect(await alice.next(100)).toBe(undefined);
     alice.close();
@@ -89,31 +89,32 @@ describe('a waiting Lock or Observe after its user lost the permission', () => {
   async function revoked(authRecheckWatches: boolean) {
     const { caller } = await start({ authRecheckWatches });
     const all = { name: 'reader', perm: perm(READWRITE, 'b/', 'b0') };
-    await caller.call(Auth.RoleGrantPermission, all, 'root');
-    await caller.call(Lock.Lock, { name: 'b/lock' }, 'root');
-    const won = await caller.call(Election.Campaign, { name: 'b/post', value: Buffer.from('1') }, 'root');
+    await caller.ask(Auth.RoleGrantPermission, all, 'root');
+    await caller.ask(Lock.Lock, { name: 'b/lock' }, 'root');
+    const won = await caller.ask(Election.Campaign, { name: 'b/post', value: Buffer.from('1') }, 'root');
     const leader = won.ok ? won.value.leader : null;
-    const observed = caller.observe('b/post', 'alice');
-    expect(await observed.next()).toBe('1');
-    const waiting = caller.call(Lock.Lock, { name: 'b/lock' }, 'alice');
+    const observed = caller.stream(Election.Observe, 'alice');
+    observed.send({ name: 'b/post' });
+    expect((await observed.next())?.kv?.value.toString()).toBe('1');
+    const waiting = caller.ask(Lock.Lock, { name: 'b/lock' }, 'alice');
     const isWaiting = async () => {
-      const found = await caller.call(KV.Range, { key: 'b/lock/', rangeEnd: 'b/lock0' }, 'root');
+      const found = await caller.ask(KV.Range, { key: 'b/lock/', rangeEnd: 'b/lock0' }, 'root');
       return found.ok && found.value.count === 2;
     };
     while (!(await isWaiting())) await new Promise((resolve) => setTimeout(resolve, 10));
-    await caller.call(Auth.UserRevokeRole, { name: 'alice', role: 'reader' }, 'root');
-    await caller.call(Election.Proclaim, { leader, value: Buffer.from('2') }, 'root');
+    await caller.ask(Auth.UserRevokeRole, { name: 'alice', role: 'reader' }, 'root');
+    await caller.ask(Election.Proclaim, { leader, value: Buffer.from('2') }, 'root');
     return { observed, waiting };
   }
 
   it('continues by default, as in etcd', async () => {
     const { observed } = await revoked(false);
-    expect(await observed.next()).toBe('2');
+    expect((await observed.next())?.kv?.value.toString()).toBe('2');
   });
 
   it('ends with --auth-recheck-watches', async () => {
     const { observed, waiting } = await revoked(true);
-    expect(await observed.next()).toBe('2 election: observe closed early');
+    await expect(observed.next()).rejects.toThrow(new Error('2 election: observe closed early'));
     const text = '2 rpc error: code = PermissionDenied desc = etcdserver: permission denied';
     expect(await waiting).toEqual({ ok: false, text });
   });
@@ -125,7 +126,7 @@ describe('JSON Web Tokens', () => {
     async (method) => {
       const [file, secret] = keyFile(method);
       const { caller } = await start({ authToken: `jwt,sign-method=${method},priv-key=${file},ttl=1m` });
-      expect((await caller.call(KV.Range, range('a'), 'alice')).ok).toBe(true);
+      expect((await caller.ask(KV.Range, range('a'), 'alice')).ok).toBe(true);
       const token = caller.tokenOf('alice')!;
       const [head, body, signature] = token.split('.') as [string, string, string];
       expect(JSON.parse(Buffer.from(head, 'base64url').toString())).toEqual({ alg: method, typ: 'JWT' });
@@ -143,7 +144,7 @@ describe('JSON Web Tokens', () => {
         'two parts': `${head}.${body}`,
       };
       for (const [trick, forged] of Object.entries(tricks)) {
-        const outcome = await caller.call(KV.Range, range('a'), `token:${forged}`);
+        const outcome = await caller.ask(KV.Range, range('a'), `token:${forged}`);
         expect(outcome, trick).toEqual({ ok: false, text: '16 etcdserver: invalid auth token' });
       }
       if (secret !== null) {
@@ -151,20 +152,20 @@ describe('JSON Web Tokens', () => {
           const text = `${head}.${encoded(claim)}`;
           return `${text}.${createHmac('sha512', secret).update(text).digest('base64url')}`;
         };
-        const ask = async (claim: object) => (await caller.call(KV.Range, range('a'), `token:${sign(claim)}`)).ok;
+        const ask = async (claim: object) => (await caller.ask(KV.Range, range('a'), `token:${sign(claim)}`)).ok;
         expect(await ask(claims)).toBe(true);
         expect(await ask({ ...claims, exp: Math.floor(Date.now() / 1000) - 1 })).toBe(false);
         expect(await ask({ username: 'alice', revision: 7 })).toBe(false);
         expect(await ask({ exp: claims.exp, revision: 7 })).toBe(false);
         expect(await ask({ exp: claims.exp, username: 'alice' })).toBe(false);
       }
-      await caller.call(Auth.RoleAdd, { name: 'new' }, 'root');
-      expect(await caller.call(KV.Range, range('a'), 'alice')).toEqual({
+      await caller.ask(Auth.RoleAdd, { name: 'new' }, 'root');
+      expect(await caller.ask(KV.Range, range('a'), 'alice')).toEqual({
         ok: false,
         text: '3 etcdserver: revision of auth store is old',
       });
       expect(await caller.login('alice', 'a')).toBe('OK');
-      expect((await caller.call(KV.Range, range('a'), 'alice')).ok).toBe(true);
+      expect((await caller.ask(KV.Range, range('a'), 'alice')).ok).toBe(true);
     },
   );
 
@@ -205,16 +206,16 @@ describe('a member with auth enabled', () => {
     caller.close();
     const again = await member.restart();
     open.splice(0, 1, () => again.stop());
-    const after = new AuthCaller(again.endpoint);
+    const after = new RawClient(again.endpoint);
     open.push(() => after.close());
     const token = caller.tokenOf('alice')!;
-    expect(await after.call(KV.Range, range('a'), `token:${token}`)).toEqual({
+    expect(await after.ask(KV.Range, range('a'), `token:${token}`)).toEqual({
       ok: false,
       text: '16 etcdserver: invalid auth token',
     });
     expect(await after.login('alice', 'a')).toBe('OK');
-    expect((await after.call(KV.Range, range('a'), 'alice')).ok).toBe(true);
-    expect(await after.call(KV.Put, put('a'), 'alice')).toMatchObject({ ok: false });
+    expect((await after.ask(KV.Range, range('a'), 'alice')).ok).toBe(true);
+    expect(await after.ask(KV.Put, put('a'), 'alice')).toMatchObject({ ok: false });
   });
 
   it('delays logins after repeated wrong passwords', async () => {
@@ -252,9 +253,9 @@ describe('a member with auth enabled', () => {
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'audit.jsonl');
     const { member, caller } = await start({ auditLogPath: file });
-    await caller.call(KV.Put, put('b/ü', { value: Buffer.from('a value') }), 'alice');
-    await caller.call(KV.Range, range('a', 'c'), 'alice');
-    await caller.call(Auth.UserChangePassword, { name: 'alice', password: 'a password' }, 'root');
+    await caller.ask(KV.Put, put('b/ü', { value: Buffer.from('a value') }), 'alice');
+    await caller.ask(KV.Range, range('a', 'c'), 'alice');
+    await caller.ask(Auth.UserChangePassword, { name: 'alice', password: 'a password' }, 'root');
     // The file is complete once the member has stopped.
     await member.keel.stop();
     const text = readFileSync(file, 'utf8');

@@ -5,8 +5,8 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { findProgram, REPO_ROOT } from '../../support/binaries.js';
 import { withCluster } from '../../support/cluster.js';
 import { sleep } from '../../support/member-process.js';
+import { RawClient } from '../../support/raw-client.js';
 import { startTestMember } from '../rpc/support/member.js';
-import { AuthCaller } from './support/caller.js';
 import { runPermissionTable, runRuleCalls } from './support/story.js';
 
 /**
@@ -77,7 +77,7 @@ function split(line: string): [string, string] {
 
 async function tellKeel(name: keyof typeof STORIES): Promise<string[]> {
   const member = await startTestMember({ bcryptCost: 4 });
-  const caller = new AuthCaller(member.endpoint);
+  const caller = new RawClient(member.endpoint);
   try {
     return await STORIES[name](caller);
   } finally {
@@ -89,7 +89,7 @@ async function tellKeel(name: keyof typeof STORIES): Promise<string[]> {
 async function tellEtcd(name: keyof typeof STORIES): Promise<string[]> {
   let lines: string[] = [];
   await withCluster({ kind: 'etcd', etcd: 'etcd-3.7', size: 1, flags: ['--bcrypt-cost', '4'] }, async (cluster) => {
-    const caller = new AuthCaller(cluster.endpoints[0]!);
+    const caller = new RawClient(cluster.endpoints[0]!);
     try {
       lines = await STORIES[name](caller, () => sleep(150));
     } finally {

@@ -24,11 +24,11 @@ import {
 import { KeelClient } from '../../../src/client/index.js';
 import type { RunningMember } from '../../../src/index.js';
 import { Authority } from '../../support/certificates.js';
+import { H2Client } from '../../support/h2-client.js';
+import { framed } from '../../support/h2-stream.js';
 import { Members } from '../../support/members.js';
-import { PacedClient } from '../../support/memory/paced-client.js';
 import { needsSystem } from '../../support/systems.js';
 import { until } from '../../support/until.js';
-import { framed } from '../rpc/support/h2-client.js';
 
 const ALL = RangeRequest.encode({ key: 'k', rangeEnd: 'l' });
 const ALL_JSON = '{"key":"aw==","range_end":"bA=="}';
@@ -120,9 +120,9 @@ describe('beside more stalled clients than the memory has chunks for', () => {
   test('the kernel holds only a few megabytes for all of them', needsSystem('linux'), async () => {
     await stall(() => overHttp1(`${plain}/v3/kv/range`), 10);
     for (let i = 0; i < 10; i++) {
-      const client = new PacedClient(new URL(plain).host, { pace: 'stalled' });
+      const client = new H2Client(new URL(plain).host, { pace: 'stalled' });
       onTestFinished(() => client.close());
-      client.open(KV.Range.path).send(ALL);
+      client.stream(KV.Range.path).sendLast(ALL);
     }
     await digestOf(grpc(KV.Range));
     expect(kernelBytes()).toBeGreaterThan(100_000);

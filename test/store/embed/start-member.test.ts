@@ -10,11 +10,11 @@ import type { RunningMember } from '../../../src/index.js';
 import { ConfigError, KEEL_VERSION, ListenError, startMember } from '../../../src/index.js';
 import { REPO_ROOT } from '../../support/binaries.js';
 import { decode, encode } from '../../support/etcd-proto.js';
+import { H2Client } from '../../support/h2-client.js';
 import { Members } from '../../support/members.js';
 import { freePorts } from '../../support/ports.js';
 import { needsSystem } from '../../support/systems.js';
 import { withoutTimeouts } from '../../support/without-timeouts.js';
-import { H2Client } from '../rpc/support/h2-client.js';
 
 const local = new Members();
 const { start, path } = local;

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { Auth, KV, Lease } from '../../../src/base/wire/index.js';
 import type { StoreKind } from '../../support/binaries.js';
 import { Cluster } from '../../support/cluster.js';
+import { RawClient } from '../../support/raw-client.js';
 import { needs } from '../../support/tiers.js';
-import { AuthCaller } from '../auth/support/caller.js';
 import { compared, del, deleteOp, put, putOp, range, rangeOp, txn, txnOp } from '../auth/support/story.js';
 import { parseMetrics } from './support/prometheus.js';
 
@@ -16,29 +16,29 @@ const COUNTERS = [
   /^grpc_server_(started|handled|msg_received)_total$/,
 ];
 
-const STEPS: Record<string, (caller: AuthCaller) => Promise<unknown>> = {
-  put: (c) => c.call(KV.Put, put('a/1')),
-  'put with the previous value': (c) => c.call(KV.Put, put('a/1', { prevKv: true })),
-  'put that is refused when it is applied': (c) => c.call(KV.Put, put('a/1', { lease: 404n })),
-  'put that is invalid': (c) => c.call(KV.Put, put('')),
-  range: (c) => c.call(KV.Range, range('a/', 'a0')),
-  'guarded put': (c) => c.call(KV.Txn, txn([putOp(put('a/2'))], [compared('a/2')], [rangeOp(range('a/2'))])),
-  'guarded put that fails': (c) => c.call(KV.Txn, txn([putOp(put('a/2'))], [compared('a/2')], [rangeOp(range('a/2'))])),
+const STEPS: Record<string, (caller: RawClient) => Promise<unknown>> = {
+  put: (c) => c.ask(KV.Put, put('a/1')),
+  'put with the previous value': (c) => c.ask(KV.Put, put('a/1', { prevKv: true })),
+  'put that is refused when it is applied': (c) => c.ask(KV.Put, put('a/1', { lease: 404n })),
+  'put that is invalid': (c) => c.ask(KV.Put, put('')),
+  range: (c) => c.ask(KV.Range, range('a/', 'a0')),
+  'guarded put': (c) => c.ask(KV.Txn, txn([putOp(put('a/2'))], [compared('a/2')], [rangeOp(range('a/2'))])),
+  'guarded put that fails': (c) => c.ask(KV.Txn, txn([putOp(put('a/2'))], [compared('a/2')], [rangeOp(range('a/2'))])),
   'nested transaction': (c) =>
-    c.call(KV.Txn, txn([putOp(put('a/3')), txnOp(txn([deleteOp(del('b'))], [compared('b')]))])),
-  'transaction that only reads': (c) => c.call(KV.Txn, txn([rangeOp(range('a/1'))], [compared('b')])),
-  'deletion of a range': (c) => c.call(KV.DeleteRange, del('a/', 'a0', true)),
-  grant: (c) => c.call(Lease.LeaseGrant, { id: 7n, ttl: 600 }),
-  'puts with a lease': (c) => c.call(KV.Txn, txn(['x', 'y', 'z'].map((key) => putOp(put(key, { lease: 7n }))))),
-  revoke: (c) => c.call(Lease.LeaseRevoke, { id: 7n }),
-  'list of roles': (c) => c.call(Auth.RoleList, {}),
+    c.ask(KV.Txn, txn([putOp(put('a/3')), txnOp(txn([deleteOp(del('b'))], [compared('b')]))])),
+  'transaction that only reads': (c) => c.ask(KV.Txn, txn([rangeOp(range('a/1'))], [compared('b')])),
+  'deletion of a range': (c) => c.ask(KV.DeleteRange, del('a/', 'a0', true)),
+  grant: (c) => c.ask(Lease.LeaseGrant, { id: 7n, ttl: 600 }),
+  'puts with a lease': (c) => c.ask(KV.Txn, txn(['x', 'y', 'z'].map((key) => putOp(put(key, { lease: 7n }))))),
+  revoke: (c) => c.ask(Lease.LeaseRevoke, { id: 7n }),
+  'list of roles': (c) => c.ask(Auth.RoleList, {}),
 };
 
 /** For each step, the counters that it moves. Every apply and read counts as slow. */
 async function movesOf(kind: StoreKind): Promise<Record<string, Record<string, number>>> {
   const cluster = await Cluster.start({ kind, etcd: 'etcd-3.7', size: 1, flags: ['--warning-apply-duration=1ns'] });
   const [endpoint] = cluster.endpoints as [string];
-  const caller = new AuthCaller(endpoint);
+  const caller = new RawClient(endpoint);
   const get = async (path: string) => (await fetch(`http://${endpoint}${path}`)).text();
   const scrape = async (): Promise<Map<string, number>> => {
     // Go's own metrics include a summary, which the parser does not know.
@@ -53,7 +53,7 @@ async function movesOf(kind: StoreKind): Promise<Record<string, Record<string, n
   try {
     // A new cluster logs its version by itself.
     await expect.poll(() => get('/version'), { timeout: 30_000 }).toContain('"etcdcluster":"3.7');
-    await caller.call(KV.Put, put('start'));
+    await caller.ask(KV.Put, put('start'));
     const moves: Record<string, Record<string, number>> = {};
     let before = await scrape();
     for (const [name, step] of Object.entries(STEPS)) {

@@ -15,8 +15,8 @@ import {
   WatchKind,
 } from '../../../src/base/wire/index.js';
 import { REPO_ROOT } from '../../support/binaries.js';
-import type { Outcome } from '../auth/support/caller.js';
-import { AuthCaller } from '../auth/support/caller.js';
+import type { Outcome } from '../../support/raw-client.js';
+import { RawClient } from '../../support/raw-client.js';
 import { compared, perm, put, putOp, txn } from '../auth/support/story.js';
 import { fakeMember, fakeRouter } from './support/fake.js';
 import type { TestMember } from './support/member.js';
@@ -94,12 +94,12 @@ const nameOf = ({ service, name }: Rpc) => `${service.slice(service.lastIndexOf(
 const routes = [...fakeRouter(fakeMember()).router.routes];
 
 let member: TestMember;
-let caller: AuthCaller;
+let caller: RawClient;
 beforeAll(async () => {
   member = await startTestMember({ bcryptCost: 4 });
-  caller = new AuthCaller(member.endpoint);
+  caller = new RawClient(member.endpoint);
   const must = async <Req>(rpc: Rpc<Req, any>, request: Partial<Req>) =>
-    expect(await caller.call(rpc, request), rpc.name).toMatchObject({ ok: true });
+    expect(await caller.ask(rpc, request), rpc.name).toMatchObject({ ok: true });
   for (const id of [LEASE, 8n]) await must(Lease.LeaseGrant, { id, ttl: 600 });
   await must(KV.Put, put('x', { lease: LEASE }));
   await must(KV.Put, put('y', { lease: 8n }));
@@ -122,7 +122,7 @@ const REFUSAL = /permission denied|user name is empty|invalid auth token|observe
 
 async function isRefused(rpc: Rpc, request: object, user: string | null): Promise<boolean> {
   const isStream = rpc.clientStreaming || rpc.serverStreaming;
-  const outcome: Outcome<any> = await (isStream ? caller.first(rpc, request, user) : caller.call(rpc, request, user));
+  const outcome: Outcome<any> = await (isStream ? caller.first(rpc, request, user) : caller.ask(rpc, request, user));
   const text = outcome.ok ? (outcome.value.cancelReason ?? '') : outcome.text;
   return REFUSAL.test(text);
 }

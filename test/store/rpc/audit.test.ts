@@ -19,7 +19,7 @@ import {
 import { KeelClient } from '../../../src/client/index.js';
 import type { JsonGateway } from '../../../src/store/gateway/index.js';
 import { Site } from '../../../src/store/gateway/index.js';
-import { AuthCaller } from '../auth/support/caller.js';
+import { RawClient } from '../../support/raw-client.js';
 import { compared, del, deleteOp, put, range, rangeOp, txn, txnOp } from '../auth/support/story.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
@@ -29,13 +29,13 @@ type Line = Record<string, any>;
 const dir = mkdtempSync(join(tmpdir(), 'keel-audit-'));
 const path = join(dir, 'audit.log');
 let member: TestMember;
-let caller: AuthCaller;
+let caller: RawClient;
 beforeAll(async () => {
   member = await startTestMember({ bcryptCost: 4 }, { auditLogPath: path });
-  caller = new AuthCaller(member.endpoint);
+  caller = new RawClient(member.endpoint);
   // An Observe has no response before its election has a leader.
-  await caller.call(Lease.LeaseGrant, { id: 99n, ttl: 6000 });
-  await caller.call(Election.Campaign, { name: 'post', lease: 99n });
+  await caller.ask(Lease.LeaseGrant, { id: 99n, ttl: 6000 });
+  await caller.ask(Election.Campaign, { name: 'post', lease: 99n });
 });
 afterAll(async () => {
   caller?.close();
@@ -54,9 +54,9 @@ let marks = 0;
 /** Lines of calls that are written during `work`. They lie between those of two reads. */
 async function linesOf(work: () => Promise<unknown>): Promise<Line[]> {
   const [first, last] = [`mark ${marks++}`, `mark ${marks++}`];
-  await caller.call(KV.Range, range(first));
+  await caller.ask(KV.Range, range(first));
   await work();
-  await caller.call(KV.Range, range(last));
+  await caller.ask(KV.Range, range(last));
   await expect.poll(() => readFileSync(path, 'utf8').includes(`"${last}"`), POLL).toBe(true);
   const lines = linesNow();
   const at = (mark: string): number => lines.findIndex(({ key }) => key === mark);
@@ -73,7 +73,7 @@ test.each(RPCS.map((rpc) => [shortNameOf(rpc), rpc] as const))(
     const isStream = rpc.clientStreaming || rpc.serverStreaming;
     const request = rpc === Watch.Watch ? WATCH : { name: rpc === Election.Observe ? 'post' : name };
     const lines = await linesOf(() =>
-      isStream ? caller.first(rpc, request, null) : caller.call(rpc as Rpc<object>, request),
+      isStream ? caller.first(rpc, request, null) : caller.ask(rpc as Rpc<object>, request),
     );
     expect(lines).toMatchObject([{ rpc: name, remote: expect.stringMatching(/^127\.0\.0\.1:\d+$/) }]);
   },
@@ -100,10 +100,10 @@ test('all other HTTP routes are known to read and change no data', () => {
 });
 
 test('the line of a transaction says which branch ran, and what each operation did', async () => {
-  for (const key of ['t/1', 't/2', 'u']) await caller.call(KV.Put, put(key));
+  for (const key of ['t/1', 't/2', 'u']) await caller.ask(KV.Put, put(key));
   const revision = member.keel.member.revision;
   const guarded = (guard: string) =>
-    caller.call(
+    caller.ask(
       KV.Txn,
       txn([deleteOp(del('t/', 't0')), txnOp(txn([deleteOp(del('u'))]))], [compared(guard)], [rangeOp(range('u'))]),
     );
@@ -121,21 +121,21 @@ test('the line of a transaction says which branch ran, and what each operation d
 });
 
 test('the revision that a read asks for stays apart from the revision of its response', async () => {
-  await caller.call(KV.Put, put('old'));
+  await caller.ask(KV.Put, put('old'));
   const { revision } = member.keel.member;
   const lines = await linesOf(async () => {
-    await caller.call(KV.Range, { key: 'old', revision: 1 });
-    await caller.call(KV.RangeStream, { key: 'old', revision: 1 });
+    await caller.ask(KV.Range, { key: 'old', revision: 1 });
+    await caller.ask(KV.RangeStream, { key: 'old', revision: 1 });
   });
   expect(lines).toMatchObject([0, 1].map(() => ({ key: 'old', revision: 1, result: { revision } })));
 });
 
 test('the log leads from a key to the revocation of its lease', async () => {
   const lines = await linesOf(async () => {
-    await caller.call(Lease.LeaseGrant, { id: 0xabcn, ttl: 600 });
-    await caller.call(KV.Put, put('leased', { lease: 0xabcn }));
+    await caller.ask(Lease.LeaseGrant, { id: 0xabcn, ttl: 600 });
+    await caller.ask(KV.Put, put('leased', { lease: 0xabcn }));
     await post('/v3/lease/keepalive', { ID: 0xabc }).then((answer) => answer.text());
-    await caller.call(Lease.LeaseRevoke, { id: 0xabcn });
+    await caller.ask(Lease.LeaseRevoke, { id: 0xabcn });
   });
   expect(lines).toMatchObject([
     { rpc: 'Lease.LeaseGrant', ttl: 600, result: { id: 'abc' } },
@@ -148,8 +148,8 @@ test('the log leads from a key to the revocation of its lease', async () => {
 test('a lease that expires gets a line with the number of its keys', async () => {
   // A busy machine may let a lease expire before it has its key.
   let id = 0x100n;
-  do await caller.call(Lease.LeaseGrant, { id: ++id, ttl: 1 });
-  while (!(await caller.call(KV.Put, put('brief', { lease: id }))).ok);
+  do await caller.ask(Lease.LeaseGrant, { id: ++id, ttl: 1 });
+  while (!(await caller.ask(KV.Put, put('brief', { lease: id }))).ok);
   await expect
     .poll(() => linesNow().find((line) => line.rpc === 'Lease.Ended' && line.id === id.toString(16)), {
       timeout: 30_000,
@@ -158,7 +158,7 @@ test('a lease that expires gets a line with the number of its keys', async () =>
 });
 
 test('a stream of renewals gets one line for each lease', async () => {
-  for (const id of [1n, 2n]) await caller.call(Lease.LeaseGrant, { id, ttl: 600 });
+  for (const id of [1n, 2n]) await caller.ask(Lease.LeaseGrant, { id, ttl: 600 });
   const body = [1, 2, 1, 2, 1].map((ID) => JSON.stringify({ ID })).join('');
   const lines = await linesOf(async () =>
     (await fetch(`http://${member.endpoint}/v3/lease/keepalive`, { method: 'POST', body })).text(),
@@ -167,10 +167,10 @@ test('a stream of renewals gets one line for each lease', async () => {
 });
 
 test('the lines of a lock name its key, and say whether the unlock has deleted it', async () => {
-  await caller.call(Lease.LeaseGrant, { id: 7n, ttl: 600 });
+  await caller.ask(Lease.LeaseGrant, { id: 7n, ttl: 600 });
   const lines = await linesOf(async () => {
-    await caller.call(Lock.Lock, { name: 'job', lease: 7n });
-    for (let i = 0; i < 2; i++) await caller.call(Lock.Unlock, { key: 'job/7' });
+    await caller.ask(Lock.Lock, { name: 'job', lease: 7n });
+    for (let i = 0; i < 2; i++) await caller.ask(Lock.Unlock, { key: 'job/7' });
   });
   expect(lines).toMatchObject([
     { name: 'job', lease: '7', result: { key: 'job/7' } },

@@ -5,7 +5,6 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import * as grpc from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
 import { expect, onTestFinished, test } from 'vitest';
 import type { LogLine } from '../../../src/base/util/log.js';
@@ -32,11 +31,12 @@ import { findProgram } from '../../support/binaries.js';
 import { Authority } from '../../support/certificates.js';
 import { Cluster } from '../../support/cluster.js';
 import { runKeelctl } from '../../support/ctl.js';
+import { H2Client } from '../../support/h2-client.js';
 import { Members } from '../../support/members.js';
-import { PacedClient } from '../../support/memory/paced-client.js';
 import { freePorts } from '../../support/ports.js';
+import type { Access } from '../../support/raw-client.js';
+import { RawClient } from '../../support/raw-client.js';
 import { needs } from '../../support/tiers.js';
-import { AuthCaller } from '../auth/support/caller.js';
 import { perm, put, range } from '../auth/support/story.js';
 import { compare, opDel } from '../mvcc/support/requests.js';
 
@@ -57,8 +57,8 @@ async function start(options: StartOptions = {}, members = useMembers()): Promis
   return member;
 }
 
-function connect(url: string, credentials?: grpc.ChannelCredentials): AuthCaller {
-  const caller = new AuthCaller(new URL(url).host, credentials);
+function connect(url: string, credentials?: Access): RawClient {
+  const caller = new RawClient(new URL(url).host, credentials);
   onTestFinished(() => caller.close());
   return caller;
 }
@@ -69,14 +69,14 @@ const ctl = (url: string, ...args: string[]) =>
 const watchOf = (key: string) => ({ kind: WatchKind.CREATE, request: WatchCreateRequest.make({ key }) });
 
 /** Turns authentication on, and logs the users in. They may use all keys, and the password of each is its name. */
-async function addUsers(caller: AuthCaller, names: string[]): Promise<void> {
-  await caller.call(Auth.RoleAdd, { name: 'all' });
-  await caller.call(Auth.RoleGrantPermission, { name: 'all', perm: perm(PermissionType.READWRITE, '\0', '\0') });
+async function addUsers(caller: RawClient, names: string[]): Promise<void> {
+  await caller.ask(Auth.RoleAdd, { name: 'all' });
+  await caller.ask(Auth.RoleGrantPermission, { name: 'all', perm: perm(PermissionType.READWRITE, '\0', '\0') });
   for (const name of ['root', ...names]) {
-    await caller.call(Auth.UserAdd, { name, password: name });
-    await caller.call(Auth.UserGrantRole, { user: name, role: name === 'root' ? 'root' : 'all' });
+    await caller.ask(Auth.UserAdd, { name, password: name });
+    await caller.ask(Auth.UserGrantRole, { user: name, role: name === 'root' ? 'root' : 'all' });
   }
-  await caller.call(Auth.AuthEnable, {});
+  await caller.ask(Auth.AuthEnable, {});
   for (const name of ['root', ...names]) await caller.login(name, name);
 }
 
@@ -93,7 +93,7 @@ test('a limit holds at all members without the log, and a member that is down or
   const first = urlOf(all[0]);
   await expect.poll(async () => (await ctl(first, 'limit', 'list')).out.match(/no limits/g), POLL).toHaveLength(3);
   expect((await ctl(first, 'limit', 'set', 'address:127.0.0.1=0', '--for=10m')).code).toBe(0);
-  for (const member of all) expect(await connect(urlOf(member)).call(KV.Put, put('a'))).toEqual(REFUSED);
+  for (const member of all) expect(await connect(urlOf(member)).ask(KV.Put, put('a'))).toEqual(REFUSED);
   await all[2].stop();
   expect(await ctl(first, 'limit', 'set', 'user:ann=5')).toMatchObject({
     code: 1,
@@ -112,7 +112,7 @@ test('a limit holds at all members without the log, and a member that is down or
   });
   expect((await ctl(first, 'top')).out).toMatch(/\n +m1 +0 +\d+m\d+s +1 +address:127\.0\.0\.1\n/);
   await ctl(first, 'limit', 'remove', 'address:127.0.0.1');
-  expect(await connect(urlOf(all[1])).call(KV.Put, put('a'))).toMatchObject({ ok: true });
+  expect(await connect(urlOf(all[1])).ask(KV.Put, put('a'))).toMatchObject({ ok: true });
 });
 
 test('a limit of 0 refuses every rpc, as gRPC and as JSON, except revokes, renewals, probes and the calls of the operator', async () => {
@@ -141,8 +141,8 @@ test('a limit of 0 refuses every rpc, as gRPC and as JSON, except revokes, renew
   expect(RPCS.filter((_, i) => passed[i]).map(shortNameOf)).toEqual(exempt.map(shortNameOf));
   expect((await ctl(url, 'endpoint', 'health')).code).toBe(0);
   for (const key of ['/registry/health', '/kubernetes.io/health', '/health'])
-    expect(await caller.call(KV.Range, range(key))).toMatchObject({ ok: true });
-  expect(await caller.call(KV.Range, range('health', '\0'))).toEqual(REFUSED);
+    expect(await caller.ask(KV.Range, range(key))).toMatchObject({ ok: true });
+  expect(await caller.ask(KV.Range, range('health', '\0'))).toEqual(REFUSED);
   for (const path of ['/health', '/livez', '/readyz']) expect((await fetch(url + path)).status).toBe(200);
   expect(await (await fetch(`${url}/metrics`)).text()).toMatch(
     /^keel_client_limits 1$[\s\S]*^keel_client_limit_refused_calls_total [1-9]\d+$/m,
@@ -156,22 +156,24 @@ test('a limit of 0 ends the streams of a user, also of a deleted one, and leaves
   const url = urlOf(member);
   const caller = connect(url);
   await addUsers(caller, ['ann', 'bob']);
-  for (const id of [1n, 2n]) await caller.call(Lease.LeaseGrant, { id, ttl: 600 }, 'root');
-  await caller.call(Election.Campaign, { name: 'post', lease: 1n, value: Buffer.from('bob') }, 'bob');
+  for (const id of [1n, 2n]) await caller.ask(Lease.LeaseGrant, { id, ttl: 600 }, 'root');
+  await caller.ask(Election.Campaign, { name: 'post', lease: 1n, value: Buffer.from('bob') }, 'bob');
   const waiting = caller.first(Lock.Lock, { name: 'post', lease: 2n }, 'ann');
-  const observer = caller.observe('post', 'ann');
-  expect(await observer.next()).toBe('bob');
-  const streams = [caller.watch('ann'), caller.watch('bob')] as const;
+  const observer = caller.stream(Election.Observe, 'ann');
+  observer.send({ name: 'post' });
+  expect((await observer.next())?.kv?.value.toString()).toBe('bob');
+  const streams = [caller.stream(Watch.Watch, 'ann'), caller.stream(Watch.Watch, 'bob')] as const;
   for (const stream of streams) {
     stream.send(watchOf('a'));
     await stream.next();
   }
   await expect.poll(() => member.member.watch.watcherCount, POLL).toBe(4);
-  await caller.call(Auth.UserDelete, { name: 'ann' }, 'root');
+  await caller.ask(Auth.UserDelete, { name: 'ann' }, 'root');
   expect((await ctl(url, ROOT, 'limit', 'set', 'user:ann=0')).code).toBe(0);
   expect(member.member.watch.watcherCount).toBe(1);
-  expect([await waiting, await observer.next()]).toEqual([REFUSED, TOO_MANY]);
-  await caller.call(KV.Put, put('a'), 'bob');
+  expect(await waiting).toEqual(REFUSED);
+  await expect(observer.next()).rejects.toThrow(new Error(TOO_MANY));
+  await caller.ask(KV.Put, put('a'), 'bob');
   expect((await streams[1].next())?.events).toHaveLength(1);
   const lines = () =>
     readFileSync(auditLogPath, 'utf8')
@@ -189,42 +191,42 @@ test('a limit of 0 ends the streams of a user, also of a deleted one, and leaves
 
 test('a limit of 0 ends the watches of a client that has stopped reading', async () => {
   const member = await start();
-  const frozen = new PacedClient(new URL(urlOf(member)).host, { pace: 'frozen' });
+  const frozen = new H2Client(new URL(urlOf(member)).host, { pace: 'frozen' });
   onTestFinished(() => frozen.close());
-  frozen.open(Watch.Watch.path, { staysOpen: true }).send(Watch.Watch.request.encode(watchOf('a')));
+  frozen.stream(Watch.Watch.path).send(Watch.Watch.request.encode(watchOf('a')));
   await expect.poll(() => member.member.watch.watcherCount, POLL).toBe(1);
   const caller = connect(urlOf(member));
-  await caller.call(KV.Put, put('a', { value: Buffer.alloc(1_000_000) }));
-  await caller.call(Keel.Limit, { set: ['address:127.0.0.1=0'] });
+  await caller.ask(KV.Put, put('a', { value: Buffer.alloc(1_000_000) }));
+  await caller.ask(Keel.Limit, { set: ['address:127.0.0.1=0'] });
   expect(member.member.watch.watcherCount).toBe(0);
 });
 
 test('a client that is cut off can give back its leases and its places in locks and elections, and nothing else', async () => {
   const caller = connect(urlOf(await start()));
-  for (const id of [0xabn, 7n]) await caller.call(Lease.LeaseGrant, { id, ttl: 600 });
+  for (const id of [0xabn, 7n]) await caller.ask(Lease.LeaseGrant, { id, ttl: 600 });
   const held = ['delete/ab', 'decimal/171', 'txn/ab', 'unlock/ab', 'resign/ab'];
-  for (const key of [...held, 'name', 'other/7']) await caller.call(KV.Put, put(key, { lease: 0xabn }));
-  await caller.call(KV.Put, put('unleased/0'));
-  await caller.call(Keel.Limit, { set: ['address:127.0.0.1=0'] });
+  for (const key of [...held, 'name', 'other/7']) await caller.ask(KV.Put, put(key, { lease: 0xabn }));
+  await caller.ask(KV.Put, put('unleased/0'));
+  await caller.ask(Keel.Limit, { set: ['address:127.0.0.1=0'] });
   const guarded = { compare: [compare({ key: 'txn/ab', result: CompareResult.GREATER })], success: [opDel('txn/ab')] };
   const refused = await Promise.all([
-    ...['name', 'other/7', 'unleased/0', 'missing/ab'].map((key) => caller.call(KV.DeleteRange, { key })),
-    caller.call(KV.DeleteRange, { key: 'delete/ab', rangeEnd: 'z' }),
-    caller.call(KV.Txn, { ...guarded, failure: [opDel('name')] }),
-    caller.call(KV.Txn, { success: [opDel('txn/ab'), opDel('name')] }),
-    caller.call(KV.Txn, { ...guarded, compare: [compare({ key: 'a', rangeEnd: 'z' })] }),
+    ...['name', 'other/7', 'unleased/0', 'missing/ab'].map((key) => caller.ask(KV.DeleteRange, { key })),
+    caller.ask(KV.DeleteRange, { key: 'delete/ab', rangeEnd: 'z' }),
+    caller.ask(KV.Txn, { ...guarded, failure: [opDel('name')] }),
+    caller.ask(KV.Txn, { success: [opDel('txn/ab'), opDel('name')] }),
+    caller.ask(KV.Txn, { ...guarded, compare: [compare({ key: 'a', rangeEnd: 'z' })] }),
   ]);
   expect(refused).toEqual(refused.map(() => REFUSED));
   const passed = [
-    await caller.call(KV.DeleteRange, { key: 'delete/ab' }),
-    await caller.call(KV.DeleteRange, { key: 'decimal/171' }),
-    await caller.call(KV.Txn, guarded),
-    await caller.call(Lock.Unlock, { key: 'unlock/ab' }),
-    await caller.call(Election.Resign, { leader: { name: 'resign', key: 'resign/ab', rev: 6, lease: 0xabn } }),
-    await caller.call(Lease.LeaseRevoke, { id: 7n }),
+    await caller.ask(KV.DeleteRange, { key: 'delete/ab' }),
+    await caller.ask(KV.DeleteRange, { key: 'decimal/171' }),
+    await caller.ask(KV.Txn, guarded),
+    await caller.ask(Lock.Unlock, { key: 'unlock/ab' }),
+    await caller.ask(Election.Resign, { leader: { name: 'resign', key: 'resign/ab', rev: 6, lease: 0xabn } }),
+    await caller.ask(Lease.LeaseRevoke, { id: 7n }),
   ];
   expect(passed).toMatchObject(passed.map(() => ({ ok: true })));
-  expect(await caller.call(Lease.LeaseRevoke, { id: 7n })).toMatchObject({
+  expect(await caller.ask(Lease.LeaseRevoke, { id: 7n })).toMatchObject({
     text: expect.stringContaining('not found'),
   });
 });
@@ -244,7 +246,7 @@ test('etcdctl renews and revokes a lease with a password under a limit of 0', ne
   const url = urlOf(await start());
   const caller = connect(url);
   await addUsers(caller, ['ann']);
-  await caller.call(Lease.LeaseGrant, { id: 1n, ttl: 600 }, 'ann');
+  await caller.ask(Lease.LeaseGrant, { id: 1n, ttl: 600 }, 'ann');
   expect((await ctl(url, ROOT, 'limit', 'set', 'user:ann=0')).err).toBe('');
   const flags = ['--endpoints', url, '--user=ann:ann', '--dial-timeout=30s', '--command-timeout=30s'];
   const lease = (...args: string[]) => promisify(execFile)(findProgram('etcdctl')!, [...flags, 'lease', ...args]);
@@ -264,7 +266,7 @@ test('only root sets limits, also while it is cut off, and a client that is cut 
   const url = urlOf(await start());
   const caller = connect(url);
   await addUsers(caller, ['ann']);
-  await caller.call(Lease.LeaseGrant, { id: 1n, ttl: 600 }, 'ann');
+  await caller.ask(Lease.LeaseGrant, { id: 1n, ttl: 600 }, 'ann');
   expect((await ctl(url, '--user=ann:ann', 'limit', 'list')).err).toBe('Error: etcdserver: permission denied\n');
   const name = 'é\x1b[2J\u009b';
   await ctl(url, ROOT, 'limit', 'set', 'user:root=0', 'user:ann=0', 'address:127.0.0.1=0', `user:${name}=1`);
@@ -294,11 +296,11 @@ test('the name in a certificate is the same user to limits, top and the audit lo
     members,
   );
   const { cert, key } = ca.issue('ann', { commonName: 'ann' });
-  const credentials = grpc.credentials.createSsl(readFileSync(ca.caFile), readFileSync(key), readFileSync(cert));
+  const credentials = { ca: readFileSync(ca.caFile), key: readFileSync(key), cert: readFileSync(cert) };
   const ann = connect(clientUrls[0]!, credentials);
-  expect(await ann.call(KV.Put, put('a'))).toEqual(REFUSED);
+  expect(await ann.ask(KV.Put, put('a'))).toEqual(REFUSED);
   await addUsers(connect(clientUrls[1]!), ['ann']);
-  expect(await ann.call(KV.Put, put('a'))).toEqual(REFUSED);
+  expect(await ann.ask(KV.Put, put('a'))).toEqual(REFUSED);
   const { users } = JSON.parse((await ctl(clientUrls[1]!, ROOT, 'top', '-w=json', '--sort=errors')).out);
   expect(users[0]).toMatchObject({ name: 'ann', errors: 2 });
   await expect
@@ -318,10 +320,10 @@ test.each([
 
 test('a member refuses an invalid limit, in a request and at its start', async () => {
   const caller = connect(urlOf(await start()));
-  expect(await caller.call(Keel.Limit, { set: ['user:ann=1', 'bob=1'] })).toMatchObject({
+  expect(await caller.ask(Keel.Limit, { set: ['user:ann=1', 'bob=1'] })).toMatchObject({
     text: '3 keel: invalid client "bob": write user:NAME or address:IP',
   });
-  expect(await caller.call(Keel.Limit, {})).toMatchObject({ value: { members: [{ limits: [] }] } });
+  expect(await caller.ask(Keel.Limit, {})).toMatchObject({ value: { members: [{ limits: [] }] } });
   await expect(start({ clientLimits: 'user:ann' })).rejects.toThrow('--client-limits: invalid limit "user:ann"');
 });
 

@@ -5,9 +5,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { etcdctlBinary } from '../../support/binaries.js';
 import { decode, encode } from '../../support/etcd-proto.js';
 import { BackgroundCommand } from '../../support/etcdctl.js';
+import { H2Client } from '../../support/h2-client.js';
 import { needs } from '../../support/tiers.js';
 import { withoutTimeouts } from '../../support/without-timeouts.js';
-import { H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 

@@ -13,8 +13,9 @@ import {
 import { KeelClient } from '../../../src/client/index.js';
 import { toJson } from '../../../src/store/gateway/json/encode.js';
 import { encode } from '../../support/etcd-proto.js';
+import { H2Client } from '../../support/h2-client.js';
+import { framed } from '../../support/h2-stream.js';
 import { useMembers } from '../embed/members.js';
-import { framed, H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 

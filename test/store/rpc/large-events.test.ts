@@ -4,8 +4,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WatchResponse } from '../../../src/base/wire/index.js';
 import { toJson } from '../../../src/store/gateway/json/encode.js';
 import { encode } from '../../support/etcd-proto.js';
-import type { H2Stream } from './support/h2-client.js';
-import { framed, H2Client } from './support/h2-client.js';
+import { H2Client } from '../../support/h2-client.js';
+import type { H2Stream } from '../../support/h2-stream.js';
+import { framed } from '../../support/h2-stream.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PutRequest, RPCS } from '../../../src/base/wire/index.js';
 import { findProgram, REPO_ROOT } from '../../support/binaries.js';
 import { withCluster } from '../../support/cluster.js';
+import { H2Client } from '../../support/h2-client.js';
 import { needs } from '../../support/tiers.js';
-import { H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 

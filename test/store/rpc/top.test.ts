@@ -18,8 +18,8 @@ import {
 import { Cluster } from '../../support/cluster.js';
 import { runKeelctl } from '../../support/ctl.js';
 import { freePorts } from '../../support/ports.js';
+import { RawClient } from '../../support/raw-client.js';
 import { extended, needs } from '../../support/tiers.js';
-import { AuthCaller } from '../auth/support/caller.js';
 import { perm, put, putOp, range, txn } from '../auth/support/story.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
@@ -35,8 +35,8 @@ async function start(config: Parameters<typeof startTestMember>[0] = {}): Promis
   return member;
 }
 
-function connect({ endpoint }: TestMember): AuthCaller {
-  const caller = new AuthCaller(endpoint);
+function connect({ endpoint }: TestMember): RawClient {
+  const caller = new RawClient(endpoint);
   onTestFinished(() => caller.close());
   return caller;
 }
@@ -50,22 +50,22 @@ const watchOf = (key: string, rangeEnd = '') => ({
   request: WatchCreateRequest.make({ key, rangeEnd }),
 });
 
-async function fill(caller: AuthCaller, prefix: string, keys: number, lease = 0n): Promise<void> {
+async function fill(caller: RawClient, prefix: string, keys: number, lease = 0n): Promise<void> {
   for (let at = 0; at < keys; at += 100) {
     const puts = Array.from({ length: 100 }, (_, i) => putOp(put(`${prefix}${at + i}`, { lease })));
-    await caller.call(KV.Txn, txn(puts));
+    await caller.ask(KV.Txn, txn(puts));
   }
 }
 
 /** Turns authentication on. All users may use all keys, and the password of each is its name. */
-async function addUsers(caller: AuthCaller, names: string[]): Promise<void> {
-  await caller.call(Auth.RoleAdd, { name: 'all' });
-  await caller.call(Auth.RoleGrantPermission, { name: 'all', perm: perm(PermissionType.READWRITE, '\0', '\0') });
+async function addUsers(caller: RawClient, names: string[]): Promise<void> {
+  await caller.ask(Auth.RoleAdd, { name: 'all' });
+  await caller.ask(Auth.RoleGrantPermission, { name: 'all', perm: perm(PermissionType.READWRITE, '\0', '\0') });
   for (const name of ['root', ...names]) {
-    await caller.call(Auth.UserAdd, { name, password: name });
-    await caller.call(Auth.UserGrantRole, { user: name, role: name === 'root' ? 'root' : 'all' });
+    await caller.ask(Auth.UserAdd, { name, password: name });
+    await caller.ask(Auth.UserGrantRole, { user: name, role: name === 'root' ? 'root' : 'all' });
   }
-  await caller.call(Auth.AuthEnable, {});
+  await caller.ask(Auth.AuthEnable, {});
 }
 
 test('top adds up all members, and names a member that it cannot count', async () => {
@@ -79,9 +79,9 @@ test('top adds up all members, and names a member that it cannot count', async (
   const [first, , last] = members as [TestMember, TestMember, TestMember];
   for (const [i, member] of members.entries()) {
     const caller = connect(member);
-    await caller.call(KV.Put, put(`/shop/orders/${i}`, { value: Buffer.from('a secret') }));
-    await caller.call(KV.Txn, txn([putOp(put('/shop/orders/x', { lease: 404n }))]));
-    await caller.call(KV.Range, range('/shop/orders/', '/shop/orders0'));
+    await caller.ask(KV.Put, put(`/shop/orders/${i}`, { value: Buffer.from('a secret') }));
+    await caller.ask(KV.Txn, txn([putOp(put('/shop/orders/x', { lease: 404n }))]));
+    await caller.ask(KV.Range, range('/shop/orders/', '/shop/orders0'));
   }
   const sum = { name: '/shop/orders/', calls: 9, keys_read: 1 + 2 + 3, errors: 3, estimated: false };
   await expect.poll(async () => (await figures(first)).prefixes, POLL).toMatchObject([sum]);
@@ -106,7 +106,7 @@ test('top shows open watches, the bytes of their events, and the backlog of a cl
   const byWatches = async () => (await figures(member, '--sort=watches')).prefixes;
   await expect.poll(byWatches, POLL).toMatchObject([{ name: '/quiet/', watches: 2 }, { watches: 1 }]);
   const caller = connect(member);
-  for (let i = 0; i < 5; i++) await caller.call(KV.Put, put('/stuck/a', { value: Buffer.alloc(1_100_000) }));
+  for (let i = 0; i < 5; i++) await caller.ask(KV.Put, put('/stuck/a', { value: Buffer.alloc(1_100_000) }));
   const { prefixes, clients } = await figures(member, '--sort=backlog');
   expect(prefixes[0]).toMatchObject({ name: '/stuck/', watches: 1, backlog: 4 });
   expect(prefixes[0].bytes_out).toBeGreaterThan(1_100_000);
@@ -126,7 +126,7 @@ test('top counts the keys that a range looks at, also if it returns few of them'
   };
   for (const [prefix, fields] of Object.entries(reads)) {
     await fill(caller, prefix, 1200);
-    await caller.call(KV.Range, { ...range(prefix, `${prefix}~`), ...fields });
+    await caller.ask(KV.Range, { ...range(prefix, `${prefix}~`), ...fields });
   }
   const { prefixes } = await figures(member);
   const keysRead = Object.fromEntries(prefixes.map((row: Row) => [row.name, row.keys_read]));
@@ -137,7 +137,7 @@ test('top counts the keys that a range looks at, also if it returns few of them'
 describe('work that leads to a small response, or to none, ranks above a hundred small reads', () => {
   const KEYS = 8000;
   const [key, rangeEnd] = ['/pods/', '/pods0'];
-  const WORK: Record<string, (member: TestMember, caller: AuthCaller) => Promise<unknown>> = {
+  const WORK: Record<string, (member: TestMember, caller: RawClient) => Promise<unknown>> = {
     'a list that its client gives up': async ({ keel }) => {
       const request = KV.Range.request.encode({ key, rangeEnd, limit: 1, sortTarget: SortTarget.VALUE, sortOrder: 1 });
       const outcomes: unknown[] = [];
@@ -151,10 +151,10 @@ describe('work that leads to a small response, or to none, ranks above a hundred
       }
       expect(outcomes).toEqual([]);
     },
-    'a large delete': (_, caller) => caller.call(KV.DeleteRange, { key, rangeEnd }),
-    'the revocation of a lease with many keys': (_, caller) => caller.call(Lease.LeaseRevoke, { id: 7n }),
+    'a large delete': (_, caller) => caller.ask(KV.DeleteRange, { key, rangeEnd }),
+    'the revocation of a lease with many keys': (_, caller) => caller.ask(Lease.LeaseRevoke, { id: 7n }),
     'a replay whose events are all filtered out': async (member, caller) => {
-      const stream = caller.watch(null);
+      const stream = caller.stream(Watch.Watch);
       onTestFinished(() => stream.close());
       const request = WatchCreateRequest.make({ key, rangeEnd, startRevision: 1, filters: [FilterType.NOPUT] });
       for (let i = 0; i < 10; i++) stream.send({ kind: WatchKind.CREATE, request });
@@ -166,12 +166,12 @@ describe('work that leads to a small response, or to none, ranks above a hundred
   test.each(Object.entries(WORK))('%s', async (_, work) => {
     const first = await start();
     const filler = connect(first);
-    await filler.call(Lease.LeaseGrant, { id: 7n, ttl: 6000 });
+    await filler.ask(Lease.LeaseGrant, { id: 7n, ttl: 6000 });
     await fill(filler, key, KEYS, 7n);
     // A restart forgets the work of filling.
     const member = await first.restart();
     const polite = connect(member);
-    for (let i = 0; i < 100; i++) await polite.call(KV.Range, range('/config'));
+    for (let i = 0; i < 100; i++) await polite.ask(KV.Range, range('/config'));
     await work(member, connect(member));
     const { connections } = await figures(member);
     expect(connections[0].calls).toBeLessThan(100);
@@ -181,7 +181,7 @@ describe('work that leads to a small response, or to none, ranks above a hundred
 
 test('in an idle cluster nobody has a load, not even with open watches', async () => {
   const member = await start();
-  const stream = connect(member).watch(null);
+  const stream = connect(member).stream(Watch.Watch);
   onTestFinished(() => stream.close());
   stream.send(watchOf('/idle/a'));
   await stream.next();
@@ -195,8 +195,8 @@ test('with authentication only root may see the figures, and names stay text on 
   const name = 'é\x1b[2J\u009b';
   await addUsers(caller, [name]);
   await caller.login(name, name);
-  await caller.call(KV.Put, put('/\x1b]0;x\x07\xff/a'), name);
-  expect(await caller.call(Keel.Top, {}, name)).toEqual({ ok: false, text: '7 etcdserver: permission denied' });
+  await caller.ask(KV.Put, put('/\x1b]0;x\x07\xff/a'), name);
+  expect(await caller.ask(Keel.Top, {}, name)).toEqual({ ok: false, text: '7 etcdserver: permission denied' });
   expect(await top(member)).toMatchObject({ code: 1, err: 'Error: etcdserver: user name is empty\n' });
   for (const format of ['simple', 'table', 'json']) {
     const text = Buffer.from((await top(member, '--user=root:root', '-w', format)).out, 'latin1').toString();
@@ -208,7 +208,7 @@ test('with authentication only root may see the figures, and names stay text on 
 test('on a terminal top fills the screen, and refreshes until it is interrupted', extended, async () => {
   const member = await start();
   const caller = connect(member);
-  for (let i = 0; i < 30; i++) await caller.call(KV.Put, put(`/${'long'.repeat(20)}${i}/a`));
+  for (let i = 0; i < 30; i++) await caller.ask(KV.Put, put(`/${'long'.repeat(20)}${i}/a`));
   const args = ['--endpoints', member.endpoint, 'top'];
   const { code, out } = await runKeelctl({ args, screen: { rows: 30, columns: 90 }, interrupt: /Keel.Top/ });
   const frames = out.split('\x1b[H\x1b[J').slice(1);
@@ -239,12 +239,12 @@ describe('beside ordinary traffic on 3,000 other prefixes, top names first', ext
     for (let at = 0; at < count; at += 50)
       await Promise.all(Array.from({ length: Math.min(50, count - at) }, (_, i) => one(at + i)));
   }
-  const CULPRITS: Record<string, (caller: AuthCaller, user: string, prefix: string) => Promise<unknown>> = {
+  const CULPRITS: Record<string, (caller: RawClient, user: string, prefix: string) => Promise<unknown>> = {
     'a list loop': (caller, user, prefix) =>
-      repeat(150, () => caller.call(KV.Range, { ...range(prefix, `${prefix}~`), keysOnly: true }, user)),
-    'a flood of writes': (caller, user, prefix) => repeat(2000, (i) => caller.call(KV.Put, put(`${prefix}${i}`), user)),
+      repeat(150, () => caller.ask(KV.Range, { ...range(prefix, `${prefix}~`), keysOnly: true }, user)),
+    'a flood of writes': (caller, user, prefix) => repeat(2000, (i) => caller.ask(KV.Put, put(`${prefix}${i}`), user)),
     'thousands of watches': async (caller, user, prefix) => {
-      const stream = caller.watch(user);
+      const stream = caller.stream(Watch.Watch, user);
       onTestFinished(() => stream.close());
       for (let i = 0; i < 3000; i++) stream.send(watchOf(`${prefix}${i}`));
       for (let i = 0; i < 3000; i++) await stream.next();
@@ -266,7 +266,7 @@ describe('beside ordinary traffic on 3,000 other prefixes, top names first', ext
         await caller.login(user, user);
         const ordinary = (i: number) => {
           const key = `/tenants/${u * 1000 + i}/state`;
-          return i % 10 === 0 ? caller.call(KV.Put, put(key), user) : caller.call(KV.Range, range(key), user);
+          return i % 10 === 0 ? caller.ask(KV.Put, put(key), user) : caller.ask(KV.Range, range(key), user);
         };
         if (user !== culprit) return repeat(300, ordinary);
         // It begins when the tables are full.

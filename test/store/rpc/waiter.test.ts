@@ -1,11 +1,11 @@
 /** Lock and Campaign of clients that disconnect during the call. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { StreamRoute } from '../../../src/store/rpc/index.js';
+import { decodeJson, encode, methodOf, READABLE } from '../../support/etcd-proto.js';
+import { H2Client } from '../../support/h2-client.js';
 import { FakeStream, fakeRouter } from './support/fake.js';
-import { H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
-import { decode, encode, methodOf } from './support/proto.js';
 
 let member: TestMember;
 let client: H2Client;
@@ -23,7 +23,7 @@ async function call(name: string, request: object): Promise<object> {
   const { path, request: type, response } = methodOf(name);
   const { code, messages } = await client.unary(path, encode(type, request));
   expect(code).toBe(0);
-  return decode(response, messages[0]!);
+  return decodeJson(response, messages[0]!, READABLE);
 }
 
 /** Sends a request and disconnects in the same turn, before the member can have written the key. */
@@ -45,7 +45,7 @@ async function follow(key: string): Promise<() => Promise<string>> {
   return async () => {
     const message = await watch.next();
     if (!Buffer.isBuffer(message)) throw new Error(`${message} of ${key}`);
-    const [event] = (decode(response, message) as { events: { type?: string }[] }).events;
+    const [event] = (decodeJson(response, message, READABLE) as { events: { type?: string }[] }).events;
     return event?.type ?? 'PUT';
   };
 }

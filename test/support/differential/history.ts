@@ -1,16 +1,17 @@
 import type { RequestOp, TxnRequest } from '../../../src/base/wire/index.js';
 import { OpKind, TxnRequest as TxnCodec } from '../../../src/base/wire/index.js';
 import { checkTxn } from '../../../src/store/mvcc/index.js';
+import type { Json, Method } from '../etcd-proto.js';
+import { decodeJson, encode, methodOf } from '../etcd-proto.js';
 import { sleep } from '../member-process.js';
-import type { Json, Method } from './contract.js';
-import { decode, encode, method } from './contract.js';
+import type { RawClient } from '../raw-client.js';
+import type { Answer } from './answers.js';
+import { answerOf, revisionOf, WatchStream } from './answers.js';
 import { knownDifference, LISTED } from './known.js';
 import { headerless, masked } from './masks.js';
 import type { Operation } from './operations.js';
 import { resolve, STREAMS } from './operations.js';
 import type { Pair } from './pair.js';
-import type { Answer, Target, WatchStream } from './target.js';
-import { revisionOf } from './target.js';
 
 /** The two did not do the same. */
 export class Difference extends Error {}
@@ -67,7 +68,7 @@ export class History {
 
   async #begin(): Promise<void> {
     await this.#call('KV/DeleteRange', { key: '\0', range_end: '\0' });
-    const { body } = await this.#pair.etcd.unary(method('Lease/LeaseLeases'), Buffer.alloc(0));
+    const { body } = await answerOf(this.#pair.etcd, methodOf('Lease/LeaseLeases'), Buffer.alloc(0));
     for (const { ID } of (body?.leases ?? []) as { ID: string }[]) await this.#call('Lease/LeaseRevoke', { ID });
     await this.#call('KV/Put', { key: '~', value: 'begin' });
     await this.#call('KV/DeleteRange', { key: '~' });
@@ -91,7 +92,7 @@ export class History {
         await this.#call(operation.rpc, operation.req);
         break;
       case 'cut': {
-        const rpc = method(operation.rpc);
+        const rpc = methodOf(operation.rpc);
         const whole = encode(rpc.request, this.#resolved(operation.req));
         if (operation.rpc === 'KV/Txn' || whole.length === 0) break;
         const at = operation.at % whole.length;
@@ -104,9 +105,9 @@ export class History {
         await this.#briefLease(operation.id, operation.ttl);
         break;
       case 'renew': {
-        const rpc = method('Lease/LeaseKeepAlive');
+        const rpc = methodOf('Lease/LeaseKeepAlive');
         const request = encode(rpc.request, { ID: operation.id });
-        const [keel, etcd] = await this.#ask((target) => target.exchange(rpc, request));
+        const [keel, etcd] = await this.#ask((target) => answerOf(target, rpc, request));
         this.#compare('Lease/LeaseKeepAlive', { ID: operation.id }, keel, etcd);
         break;
       }
@@ -134,7 +135,7 @@ export class History {
   }
 
   async #call(name: string, req: Json): Promise<void> {
-    const rpc = method(name);
+    const rpc = methodOf(name);
     const resolved = this.#resolved(req);
     const bytes = encode(rpc.request, resolved);
     if (name === 'KV/Txn' && corruptsEtcd(bytes)) return;
@@ -143,9 +144,7 @@ export class History {
   }
 
   async #both(name: string, rpc: Method, bytes: Buffer, req: Json): Promise<void> {
-    const [keel, etcd] = await this.#ask((target) =>
-      name === 'KV/RangeStream' ? target.chunks(rpc, bytes) : target.unary(rpc, bytes),
-    );
+    const [keel, etcd] = await this.#ask((target) => answerOf(target, rpc, bytes));
     this.#compare(name, req, keel, etcd);
     if (name === 'KV/Compact' && etcd.code === 0) {
       this.#compact = Number(req.revision ?? 0);
@@ -153,15 +152,15 @@ export class History {
     }
   }
 
-  async #ask(call: (target: Target) => Promise<Answer>): Promise<[Answer, Answer]> {
+  async #ask(call: (target: RawClient) => Promise<Answer>): Promise<[Answer, Answer]> {
     return Promise.all([call(this.#pair.keel), call(this.#pair.etcd)]);
   }
 
   /** The server chooses the id if none is given, and the remaining TTL is not compared. */
   async #briefLease(id: string, ttl: string): Promise<void> {
-    const rpc = method('Lease/LeaseGrant');
+    const rpc = methodOf('Lease/LeaseGrant');
     const req = { ID: id, TTL: ttl };
-    const answers = await this.#ask((target) => target.unary(rpc, encode(rpc.request, req)));
+    const answers = await this.#ask((target) => answerOf(target, rpc, encode(rpc.request, req)));
     const ids = answers.map(({ body }) => String(body?.ID ?? '0'));
     if (id === '0') {
       for (const [i, given] of ids.entries()) {
@@ -171,10 +170,10 @@ export class History {
     }
     this.#compare('Lease/LeaseGrant', req, ...answers);
     if (answers[0]!.code !== 0) return;
-    const revoke = method('Lease/LeaseRevoke');
+    const revoke = methodOf('Lease/LeaseRevoke');
     const [keel, etcd] = await Promise.all([
-      this.#pair.keel.unary(revoke, encode(revoke.request, { ID: ids[0] })),
-      this.#pair.etcd.unary(revoke, encode(revoke.request, { ID: ids[1] })),
+      answerOf(this.#pair.keel, revoke, encode(revoke.request, { ID: ids[0] })),
+      answerOf(this.#pair.etcd, revoke, encode(revoke.request, { ID: ids[1] })),
     ]);
     this.#compare('Lease/LeaseRevoke', { ID: id }, keel, etcd);
   }
@@ -182,7 +181,7 @@ export class History {
   // --- watching ---
 
   #open(): Streams {
-    return { keel: this.#pair.keel.watch(), etcd: this.#pair.etcd.watch() };
+    return { keel: new WatchStream(this.#pair.keel), etcd: new WatchStream(this.#pair.etcd) };
   }
 
   async #watch(stream: number, req: Json): Promise<void> {
@@ -190,7 +189,7 @@ export class History {
     const create = resolved.create_request as Json | undefined;
     if (create === undefined) await this.#settle();
     const start = Number(create?.start_revision ?? 0);
-    const { request } = method('Watch/Watch');
+    const { request } = methodOf('Watch/Watch');
     if (start > 0) this.#unsyncedUntil = Date.now() + SYNC_MS;
     await this.#sendAndFence(stream, encode(request, resolved), create === undefined);
     await this.#settle(false);
@@ -201,7 +200,7 @@ export class History {
     const { keel, etcd } = this.#streams[stream]!;
     const before = created(keel);
     this.#send(stream, bytes);
-    if (fence) this.#send(stream, encode(method('Watch/Watch').request, { create_request: FENCE }));
+    if (fence) this.#send(stream, encode(methodOf('Watch/Watch').request, { create_request: FENCE }));
     await this.#until(() => [keel, etcd].every((side) => side.end !== null || created(side) > before));
   }
 
@@ -299,7 +298,7 @@ function told(stream: WatchStream): string {
 
 function decodable(rpc: Method, bytes: Buffer): Json {
   try {
-    return decode(rpc.request, bytes);
+    return decodeJson(rpc.request, bytes);
   } catch {
     return {};
   }

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../binaries.js';
-import type { Json } from './contract.js';
-import type { Answer } from './target.js';
+import type { Json } from '../etcd-proto.js';
+import type { Answer } from './answers.js';
 
 /** The comparable part of both servers' answers: only member ids and terms are left out. */
 export interface Answers {

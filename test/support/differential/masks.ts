@@ -1,5 +1,5 @@
-import type { Json } from './contract.js';
-import type { Answer } from './target.js';
+import type { Json } from '../etcd-proto.js';
+import type { Answer } from './answers.js';
 
 /** Ids of cluster and member and the term are left out. */
 export function headerless(body: Json): Json {

@@ -1,11 +1,11 @@
 import type { StoreKind } from '../binaries.js';
 import { Cluster } from '../cluster.js';
-import { Target } from './target.js';
+import { RawClient } from '../raw-client.js';
 
 /** A Keel cluster and a real etcd that start together and get the same requests. */
 export class Pair {
-  readonly keel: Target;
-  readonly etcd: Target;
+  readonly keel: RawClient;
+  readonly etcd: RawClient;
   /** The revisions at which there was a compaction. */
   readonly compactions = new Set<number>();
   readonly #clusters: readonly Cluster[];
@@ -13,8 +13,8 @@ export class Pair {
   private constructor(clusters: readonly Cluster[]) {
     this.#clusters = clusters;
     const [keel, etcd] = clusters as [Cluster, Cluster];
-    this.keel = new Target('keel', keel.endpoints[0]!);
-    this.etcd = new Target('etcd', etcd.endpoints[0]!);
+    this.keel = new RawClient(keel.endpoints[0]!);
+    this.etcd = new RawClient(etcd.endpoints[0]!);
   }
 
   static async start(): Promise<Pair> {

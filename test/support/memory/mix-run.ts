@@ -24,13 +24,13 @@ import {
 } from '../../../src/base/wire/index.js';
 import { KeelClient } from '../../../src/client/index.js';
 import { Cluster } from '../cluster.js';
+import type { CallOptions } from '../h2-client.js';
+import { H2Client } from '../h2-client.js';
 import { sleep } from '../member-process.js';
 import { keyAt, putOp, repeat, valueAt } from './data.js';
 import { FarLine } from './far-line.js';
 import type { Gauge } from './gauge.js';
 import type { Action, ListHow, Mix, Pace } from './mix.js';
-import type { CallOptions } from './paced-client.js';
-import { PacedClient } from './paced-client.js';
 
 export interface MixResult {
   readonly peakMiB: number;
@@ -113,8 +113,8 @@ class MixRun {
   readonly #gauge: Gauge | undefined;
   readonly #endpoint: string;
   readonly #keys: number;
-  readonly #clients: PacedClient[] = [];
-  readonly #readers: PacedClient[] = [];
+  readonly #clients: H2Client[] = [];
+  readonly #readers: H2Client[] = [];
   #readBytes = 0;
   #isRestarting = false;
 
@@ -228,7 +228,7 @@ class MixRun {
     const count = Math.min(PUTS_MAX, Math.ceil(PUT_BYTES_MAX / this.#mix.valueBytes));
     return repeat(count, atOnce, (i) => {
       const request = PutRequest.encode({ ...this.#put(i), prevKv });
-      return this.#counted((clients[i % connections] as PacedClient).call(KV.Put.path, request));
+      return this.#counted((clients[i % connections] as H2Client).call(KV.Put.path, request));
     });
   }
 
@@ -248,7 +248,7 @@ class MixRun {
     const clients = Array.from({ length: connections }, () => this.#connect(pace));
     this.#readers.push(...clients);
     const ends = Array.from({ length: calls }, (_, i) =>
-      this.#counted((clients[i % clients.length] as PacedClient).call(path, request(i), options)),
+      this.#counted((clients[i % clients.length] as H2Client).call(path, request(i), options)),
     );
     await Promise.race([Promise.all(ends), sleep(LINGER_MS)]);
   }
@@ -332,14 +332,14 @@ class MixRun {
   }
 
   /** @param mayFreeze whether the client stops reading once the mix has read enough */
-  #connect(pace: Pace, mayFreeze = true): PacedClient {
+  #connect(pace: Pace, mayFreeze = true): H2Client {
     const mayRead = (bytes: number): boolean => !mayFreeze || (this.#readBytes += bytes) < READ_BYTES_MAX;
-    this.#clients.push(new PacedClient(this.#endpoint, { pace, mayRead }));
-    return this.#clients.at(-1) as PacedClient;
+    this.#clients.push(new H2Client(this.#endpoint, { pace, mayRead }));
+    return this.#clients.at(-1) as H2Client;
   }
 
-  #connectOver(line: FarLine): PacedClient {
-    const client = new PacedClient(this.#endpoint, { line });
+  #connectOver(line: FarLine): H2Client {
+    const client = new H2Client(this.#endpoint, { pace: 'fast', line });
     this.#clients.push(client);
     return client;
   }

@@ -1,14 +1,15 @@
 /** The clients of one server during a workload. */
-import type { Json } from '../differential/contract.js';
-import { decode, encode, method } from '../differential/contract.js';
+
 import { resolve } from '../differential/operations.js';
+import type { Json } from '../etcd-proto.js';
+import { decodeJson, encode, methodOf } from '../etcd-proto.js';
+import { H2Client } from '../h2-client.js';
+import type { Ending } from '../h2-stream.js';
+import { endingOf, messageReader } from '../h2-stream.js';
 import { sleep } from '../member-process.js';
 import { keyAt, repeat, valueAt } from '../memory/data.js';
-import type { Ending } from '../memory/paced-client.js';
-import { PacedClient } from '../memory/paced-client.js';
 import { SlowLine } from '../memory/slow-line.js';
 import { transactionsOf } from './fill.js';
-import { messageReader } from './messages.js';
 import { revisionOf, Summary } from './summary.js';
 import type { Watched } from './watch-client.js';
 import { WatchClient } from './watch-client.js';
@@ -39,7 +40,7 @@ export class Clients {
   readonly #endpoints: readonly string[];
   readonly #store: Store;
   /** One connection to each member, for the workload's own calls. */
-  readonly #own: PacedClient[];
+  readonly #own: H2Client[];
   readonly #closables: { close(): void }[] = [];
   readonly #watchClients: WatchClient[] = [];
   #now = 1;
@@ -49,7 +50,7 @@ export class Clients {
   constructor(endpoints: readonly string[], store: Store) {
     this.#endpoints = endpoints;
     this.#store = store;
-    this.#own = endpoints.map((endpoint) => this.#kept(new PacedClient(endpoint)));
+    this.#own = endpoints.map((endpoint) => this.#kept(new H2Client(endpoint, { pace: 'fast' })));
   }
 
   async fill(): Promise<void> {
@@ -67,7 +68,7 @@ export class Clients {
       });
     }
     await this.#must('KV/DeleteRange', { key: '\0', range_end: '\0' });
-    const listed = decode(method('Lease/LeaseLeases').response, await this.#must('Lease/LeaseLeases', {}));
+    const listed = decodeJson(methodOf('Lease/LeaseLeases').response, await this.#must('Lease/LeaseLeases', {}));
     const leases = (listed.leases ?? []) as Json[];
     await repeat(leases.length, 100, (i) => this.#must('Lease/LeaseRevoke', leases[i] as Json));
     this.#compacted = revisionOf(await this.#must('KV/Put', { key: MARKER }));
@@ -108,7 +109,7 @@ export class Clients {
 
   #call(action: Action, { stepCompacts }: { stepCompacts: boolean }): Begun {
     const { rpc, clients, calls, atOnce, gzip, breaksAfter } = action;
-    const { path, request: type } = method(rpc);
+    const { path, request: type } = methodOf(rpc);
     const connect = this.#connector(action);
     const endings: Ending[] = [];
     let undecided = clients * calls;
@@ -132,9 +133,9 @@ export class Clients {
           client = connect(clientIndex);
           used.close();
         };
-        const call = used.open(path, { gzip, onData });
-        call.send(encode(type, request));
-        const ending = await call.ended;
+        const call = used.stream(path, {}, { gzip, onData });
+        call.sendLast(encode(type, request));
+        const ending = endingOf(await call.ended);
         if (client !== used) return callOnce(request, onFirstByte);
         return ending.code === 0 ? { code: 0, text: summary.toString() } : ending;
       };
@@ -209,11 +210,11 @@ export class Clients {
     return (nth) => expand(request, moves ? nth : 0);
   }
 
-  #connector({ isSlow, windowBytes }: Action): (clientIndex: number) => PacedClient {
+  #connector({ isSlow, windowBytes }: Action): (clientIndex: number) => H2Client {
     const line = isSlow ? this.#kept(new SlowLine()) : undefined;
     return (clientIndex) => {
       const endpoint = this.#endpoints[clientIndex % this.#endpoints.length] as string;
-      return this.#kept(new PacedClient(endpoint, { windowBytes, line, from: this.from }));
+      return this.#kept(new H2Client(endpoint, { pace: 'fast', windowBytes, line, from: this.from }));
     };
   }
 
@@ -238,8 +239,8 @@ export class Clients {
   }
 
   /** @returns the answer @throws Refusal */
-  async #must(rpc: string, request: Json | Buffer, client = this.#own[0] as PacedClient): Promise<Buffer> {
-    const { path, request: type } = method(rpc);
+  async #must(rpc: string, request: Json | Buffer, client = this.#own[0] as H2Client): Promise<Buffer> {
+    const { path, request: type } = methodOf(rpc);
     let answer: Buffer = Buffer.alloc(0);
     const onData = messageReader((message) => (answer = message));
     const outcome = await client.call(path, Buffer.isBuffer(request) ? request : encode(type, request), { onData });

@@ -1,27 +1,4 @@
-/** Reads gRPC messages and their protobuf fields without making an object for each key, which would cost more than the servers spend. */
-import { gunzipSync } from 'node:zlib';
-
-const HEAD_BYTES = 5;
-
-/** Returns a function that takes the bytes of a stream, and calls `onMessage` with each whole message. */
-export function messageReader(onMessage: (message: Buffer) => void): (chunk: Buffer) => void {
-  const head = Buffer.alloc(HEAD_BYTES);
-  let target = head;
-  let filled = 0;
-  return (chunk) => {
-    let at = 0;
-    for (;;) {
-      const copied = chunk.copy(target, filled, at);
-      at += copied;
-      filled += copied;
-      if (filled < target.length) return;
-      const whole = target;
-      target = whole === head ? Buffer.allocUnsafe(head.readUInt32BE(1)) : head;
-      filled = 0;
-      if (whole !== head) onMessage(head[0] === 1 ? gunzipSync(whole) : whole);
-    }
-  };
-}
+/** Reads the protobuf fields of messages without making an object for each key, which would cost more than the servers spend. */
 
 const LENGTH_DELIMITED = 2;
 

@@ -2,9 +2,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { cpuMicros } from '../../../bench/proc.js';
 import { Cluster } from '../cluster.js';
+import type { Ending } from '../h2-stream.js';
 import { sleep } from '../member-process.js';
 import { Gauge } from '../memory/gauge.js';
-import type { Ending } from '../memory/paced-client.js';
 import { Clients, Refusal } from './clients.js';
 import { TXN_OPS_MAX } from './fill.js';
 import type { Watched } from './watch-client.js';

@@ -1,8 +1,8 @@
 /** Reduces an answer to a line of text, which is equal for two servers if the answers mean the same. */
 import { crc32 } from 'node:zlib';
-import type { Json } from '../differential/contract.js';
-import { decode, method } from '../differential/contract.js';
 import { masked } from '../differential/masks.js';
+import type { Json } from '../etcd-proto.js';
+import { decodeJson, methodOf } from '../etcd-proto.js';
 import { Fields } from './messages.js';
 
 const HEADER = 1;
@@ -131,6 +131,8 @@ function operationSummary(result: Fields, op: Json | undefined): string {
 }
 
 function leaseSummary(rpc: string, message: Buffer): string {
-  const text = JSON.stringify(masked(rpc, { code: 0, text: '', body: decode(method(rpc).response, message) }).body);
+  const text = JSON.stringify(
+    masked(rpc, { code: 0, text: '', body: decodeJson(methodOf(rpc).response, message) }).body,
+  );
   return text.length < 200 ? text : `${text.slice(0, 200)}..., checksum ${crc32(text)}`;
 }

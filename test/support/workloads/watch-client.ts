@@ -1,9 +1,11 @@
 import { crc32 } from 'node:zlib';
-import type { Json } from '../differential/contract.js';
-import { decode, encode, method } from '../differential/contract.js';
-import { revisionOf } from '../differential/target.js';
-import type { OpenCall, PacedClient } from '../memory/paced-client.js';
-import { Fields, messageReader } from './messages.js';
+import { revisionOf } from '../differential/answers.js';
+import type { Json } from '../etcd-proto.js';
+import { decodeJson, encode, methodOf } from '../etcd-proto.js';
+import type { H2Client } from '../h2-client.js';
+import type { H2Stream } from '../h2-stream.js';
+import { endingOf, messageReader } from '../h2-stream.js';
+import { Fields } from './messages.js';
 import type { Action } from './workload.js';
 import { WATCH } from './workload.js';
 
@@ -21,7 +23,7 @@ export interface Watched {
 type Tally = { events: number; checksum: number; previousChecksum: number };
 
 const NOTHING: Tally = { events: 0, checksum: 0, previousChecksum: 0 };
-const RPC = method(WATCH);
+const RPC = methodOf(WATCH);
 const RESPONSE = { watchId: 2, fragment: 7, events: 11 };
 const EVENT = { kv: 2, previous: 3 };
 const MOD_REVISION = 3;
@@ -42,20 +44,20 @@ interface Watcher {
 /** One client's watch stream. Like etcd's Go client, it creates its watchers one after the other, and resumes them after a break. */
 export class WatchClient {
   readonly #action: Action;
-  readonly #connect: () => PacedClient;
+  readonly #connect: () => H2Client;
   readonly #onProgress: () => void;
   readonly #watchers: Watcher[];
   readonly #byId = new Map<number, Watcher>();
   /** Watchers that the current stream does not have yet. The first one has been asked for. */
   #uncreated: Watcher[] = [];
   #cancelling: Watcher | undefined;
-  #stream!: OpenCall;
+  #stream!: H2Stream;
   #hasBroken = false;
   #isQuiet = true;
   /** The server has said that all watchers have all events up to this revision. */
   #confirmed = 0;
 
-  constructor(action: Action, creations: readonly Json[], connect: () => PacedClient, onProgress: () => void) {
+  constructor(action: Action, creations: readonly Json[], connect: () => H2Client, onProgress: () => void) {
     this.#action = action;
     this.#connect = connect;
     this.#onProgress = onProgress;
@@ -112,8 +114,8 @@ export class WatchClient {
       this.#open();
       client.close();
     };
-    const stream = client.open(RPC.path, { staysOpen: true, gzip, onData });
-    void stream.ended.then(({ text }) => {
+    const stream = client.stream(RPC.path, {}, { gzip, onData });
+    void stream.ended.then(endingOf).then(({ text }) => {
       if (this.#stream !== stream) return;
       for (const watcher of this.#watchers) watcher.end ??= `the stream has ended: ${text}`;
       this.#uncreated = [];
@@ -134,7 +136,7 @@ export class WatchClient {
 
   #take(message: Buffer): void {
     if (new Fields(message).find(RESPONSE.events)) this.#takeEvents(message);
-    else this.#takeNotice(decode(RPC.response, message));
+    else this.#takeNotice(decodeJson(RPC.response, message));
   }
 
   #takeNotice(response: Json): void {

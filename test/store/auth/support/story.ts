@@ -19,16 +19,16 @@ import {
   WatchCreateRequest,
   WatchKind,
 } from '../../../../src/base/wire/index.js';
-import type { AuthCaller, Outcome } from './caller.js';
+import type { Outcome, RawClient } from '../../../support/raw-client.js';
 
 /** Makes calls, and writes a line for each with caller, request and result. Keel and etcd should give the same lines. */
 export class Story {
   readonly lines: string[] = [];
-  readonly caller: AuthCaller;
+  readonly caller: RawClient;
 
   readonly #settled: (() => Promise<void>) | null;
 
-  constructor(caller: AuthCaller, settled: (() => Promise<void>) | null = null) {
+  constructor(caller: RawClient, settled: (() => Promise<void>) | null = null) {
     this.caller = caller;
     this.#settled = settled;
   }
@@ -40,7 +40,7 @@ export class Story {
     what = plain(request),
   ): Promise<Outcome<Res>> {
     if (user === 'root') await this.#settled?.();
-    const outcome = await this.caller.call(rpc, request, user);
+    const outcome = await this.caller.ask(rpc, request, user);
     this.#line(`${user ?? '-'} ${rpc.name} ${what}`, outcome);
     return outcome;
   }
@@ -113,7 +113,7 @@ function make<M>(codec: Codec<M>, fields: Partial<M>): M {
  * @param settled between root's calls: etcd 3.5 refuses root now and then until the rows just written are committed
  */
 export async function runRuleCalls(
-  caller: AuthCaller,
+  caller: RawClient,
   settled: () => Promise<void> = async () => {},
 ): Promise<string[]> {
   const s = new Story(caller, settled);
@@ -290,7 +290,7 @@ const RANGES: readonly (readonly [string, string])[] = [
 ];
 
 /** The table of permissions: user x verb x range x alone or within a transaction, and what leases need. */
-export async function runPermissionTable(caller: AuthCaller): Promise<string[]> {
+export async function runPermissionTable(caller: RawClient): Promise<string[]> {
   const s = new Story(caller);
   const setup = new Story(caller);
   await setup.step(null, Auth.UserAdd, { name: 'root', password: 'r' });

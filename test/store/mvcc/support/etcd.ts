@@ -1,7 +1,8 @@
-import * as grpc from '@grpc/grpc-js';
 import type { Codec, WatchCreateRequest } from '../../../../src/base/wire/index.js';
 import { WatchKind, WatchRequest, WatchResponse } from '../../../../src/base/wire/index.js';
 import { Cluster } from '../../../support/cluster.js';
+import { methodOf } from '../../../support/etcd-proto.js';
+import { RawClient } from '../../../support/raw-client.js';
 
 /** A response, or the text of the error. */
 export type Answer<T> = T | string;
@@ -9,11 +10,11 @@ export type Answer<T> = T | string;
 /** A real etcd of one member, spoken to in our own codecs. */
 export class RealEtcd {
   readonly #cluster: Cluster;
-  readonly #client: grpc.Client;
+  readonly #client: RawClient;
 
   private constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#client = new grpc.Client(cluster.endpoints[0]!, grpc.credentials.createInsecure());
+    this.#client = new RawClient(cluster.endpoints[0]!);
   }
 
   static async start(): Promise<RealEtcd> {
@@ -25,12 +26,9 @@ export class RealEtcd {
     await this.#cluster.dispose();
   }
 
-  call<Req, Res>(method: string, request: Codec<Req>, response: Codec<Res>, req: Req): Promise<Answer<Res>> {
-    return new Promise((resolve) => {
-      this.#client.makeUnaryRequest(`/etcdserverpb.${method}`, raw, raw, request.encode(req as never), (err, body) =>
-        resolve(err === null ? response.decode(body as Buffer) : err.details),
-      );
-    });
+  async call<Req, Res>(method: string, request: Codec<Req>, response: Codec<Res>, req: Req): Promise<Answer<Res>> {
+    const { code, message, messages } = await this.#client.send(methodOf(method), request.encode(req as never));
+    return code === 0 ? response.decode(messages[0]!) : message;
   }
 
   /** The responses of one watcher, until `enough` says so or the time is over. */
@@ -41,21 +39,17 @@ export class RealEtcd {
   ): Promise<WatchResponse[]> {
     return new Promise((resolve) => {
       const responses: WatchResponse[] = [];
-      const stream = this.#client.makeBidiStreamRequest('/etcdserverpb.Watch/Watch', raw, raw);
       const end = (): void => {
         clearTimeout(timer);
-        stream.cancel();
+        stream.close();
         resolve(responses);
       };
       const timer = setTimeout(end, ms);
-      stream.on('error', () => {});
-      stream.on('data', (body: Buffer) => {
+      const stream = this.#client.open('/etcdserverpb.Watch/Watch', (body) => {
         responses.push(WatchResponse.decode(body));
         if (enough(responses)) end();
       });
-      stream.write(WatchRequest.encode({ kind: WatchKind.CREATE, request: create }));
+      stream.send(WatchRequest.encode({ kind: WatchKind.CREATE, request: create }));
     });
   }
 }
-
-const raw = (body: Buffer): Buffer => body;

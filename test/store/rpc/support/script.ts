@@ -2,10 +2,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../../../support/binaries.js';
-import type { Answer, H2Stream } from './h2-client.js';
-import { framed, H2Client } from './h2-client.js';
-import type { Method } from './proto.js';
-import { decode, encode, methodOf } from './proto.js';
+import type { Method } from '../../../support/etcd-proto.js';
+import { decodeJson, encode, methodOf, READABLE } from '../../../support/etcd-proto.js';
+import { H2Client } from '../../../support/h2-client.js';
+import type { Answer, H2Stream } from '../../../support/h2-stream.js';
+import { framed } from '../../../support/h2-stream.js';
 
 /**
  * Scripts of calls, in test/testdata/rpc. A step is a command, `----` and what it printed:
@@ -204,7 +205,7 @@ function show(answer: Answer, method: Method | null): string {
 
 function body(method: Method, message: Buffer): string {
   const isHash = method.path.endsWith('/Hash');
-  return JSON.stringify(decode(method.response, message), (key, value) =>
+  return JSON.stringify(decodeJson(method.response, message, READABLE), (key, value) =>
     (HIDDEN.has(key) && !(key === 'leader' && typeof value === 'object')) ||
     (isHash && key === 'hash') ||
     (key === 'version' && typeof value === 'string') ||
