@@ -3,7 +3,6 @@ import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { rest } from '../src/cli/bench/method/rest.js';
 import { etcdctlBinary, etcdutlBinary, KEEL_PROGRAM } from '../test/support/binaries.js';
-import { forget, newcomer } from '../test/support/newcomer.js';
 import { delay, newCall, withConnections } from './load/drive.js';
 import { WATCH, watchMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';
@@ -78,19 +77,16 @@ let newcomers = 0;
 /** Adds a member, and removes it again for the next slice. */
 async function addMember(system: System): Promise<Metrics> {
   const { cluster } = system;
-  const others = cluster.members.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`);
-  const member = await newcomer(cluster, `new-${++newcomers}`);
-  const { program } = cluster.members[0]!.process.spec;
-  if (program) member.process.spec.program = program;
+  const member = await cluster.newcomer(`new-${++newcomers}`);
   const added = await system.call('Cluster/MemberAdd', 'MemberAdd', { peerURLs: [member.peerUrl] });
   // In a cluster without writes, etcd 3.7 has the data but never gets ready: its own request is lost in the snapshot.
   if (cluster.kind === 'etcd') member.process.spec.ready = 'applied snapshot';
   const metrics = await system.cpuOf(async () => {
-    await member.join(others, ['--heartbeat-interval=100', '--election-timeout=1000']);
+    await cluster.join(member);
     if (cluster.kind === 'keel') await cluster.converged();
   });
   await system.call('Cluster/MemberRemove', 'MemberRemove', { ID: (added.member as { ID: string }).ID });
-  await forget(cluster, member.name);
+  await cluster.forget(member.name);
   rmSync(member.dataDir, { recursive: true, force: true });
   return metrics;
 }

@@ -1,5 +1,7 @@
 /** Rounds in which the disk of one member is slow, while every member has clients. */
+
 import { Histogram } from '../src/cli/bench/histogram.js';
+import type { SlowDisk } from './conditions.js';
 import { driveAtRate, driveClosed } from './load/drive.js';
 import { PUT, putMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';
@@ -7,7 +9,7 @@ import { toMetrics } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import type { Round, Stage } from './stage.js';
 import { SLOW_DISK } from './summary.js';
-import type { SlowDisk, System } from './system.js';
+import type { System } from './system.js';
 import { storeStage } from './system.js';
 
 const HOST = '127.0.0.1';

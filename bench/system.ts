@@ -1,13 +1,12 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { FLUSH_MS } from '../src/cli/bench/method/rest.js';
 import type { Target } from '../src/cli/bench/options.js';
-import { onPath } from '../test/support/binaries.js';
 import { Authority } from '../test/support/certificates.js';
 import { Cluster } from '../test/support/cluster.js';
 import { sleep } from '../test/support/member-process.js';
 import { RawClient } from '../test/support/raw-client.js';
+import type { Conditions } from './conditions.js';
+import { clusterOptions, PROBE_FILE } from './conditions.js';
 import type { Request } from './load/drive.js';
 import { newCall, withConnections } from './load/drive.js';
 import { GRANT, grantMessage, keepAliveMessage, REVOKE, TXN, txnPutsMessage } from './load/requests.js';
@@ -19,9 +18,6 @@ import type { ProcessMemory } from './proc.js';
 import { cpuMicros, generatorMicros, processMemory, residentBytes } from './proc.js';
 import type { Round, Stage } from './stage.js';
 
-const PROBE = new URL('./probe.mjs', import.meta.url).href;
-const PROBE_FILE = join(tmpdir(), `keel-bench-probe-${process.pid}`);
-
 /** Output of bench/probe.mjs. */
 interface Probed {
   over20: { raw: number; own: number };
@@ -29,44 +25,7 @@ interface Probed {
   gc: Record<string, { count: number; totalMs: number; maxMs: number }>;
 }
 
-/** So many members, from the first on, need `ms` longer for one sync in `every`. */
-export interface SlowDisk {
-  readonly members: number;
-  readonly ms: number;
-  readonly every: number;
-}
-
-/**
- * Delays syncs. Go makes its system calls itself, so a preloaded library would not reach etcd. strace stops a new
- * thread at every call until it has made a traced one, so those with which threads of Go and of glibc begin are traced too.
- */
-const withSlowDisk = ({ ms, every }: SlowDisk): string[] => [
-  ...'strace --daemonize --follow-forks --seccomp-bpf -qq --output=/dev/null'.split(' '),
-  '--trace=fsync,fdatasync,sigaltstack,set_robust_list',
-  `--inject=fsync,fdatasync:delay_exit=${ms * 1000}:when=1+${every}`,
-];
-
-/**
- * Shows a process a memory limit in stand-in cgroup files, in a mount namespace of its own. Nothing enforces the limit, and the
- * machine's cgroups stay as they are. The first argument is the limit in bytes.
- */
-const STAND_IN_LIMIT = `
-  mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup || exit
-  v1=./memory$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup) v2=.$(sed -n 's/^0:://p' /proc/self/cgroup)
-  mkdir -p "$v1" "$v2"
-  echo "$0" | tee "$v1/memory.limit_in_bytes" "$v1/memory.soft_limit_in_bytes" "$v2/memory.max" "$v2/memory.high" >/dev/null
-  cd "$OLDPWD" && exec "$@"`;
-
-export interface Setup {
-  /** Members. Default 3. */
-  readonly size?: number;
-  /** Bytes that each member is told to be its container's limit. */
-  readonly memoryLimit?: number;
-  /** Clients and peers use TLS, and both sides show a certificate. */
-  readonly hasTls?: boolean;
-  readonly slowDisk?: SlowDisk;
-  /** Members log errors only, so `Cluster.restart` cannot tell when they are ready. */
-  readonly isQuiet?: boolean;
+export interface Setup extends Conditions {
   readonly prepare?: (system: System) => Promise<unknown>;
 }
 
@@ -76,9 +35,23 @@ export function storeStage(options: BenchOptions, rounds: Round<System>[], setup
   return {
     labels: sides.map(({ label }) => label),
     rounds,
-    start: (label) => System.start(sides.find((side) => side.label === label)!, options, setup),
+    start: (label) => startSide(sides.find((side) => side.label === label)!, options, setup),
     prepare: async (system) => setup.prepare?.(system),
   };
+}
+
+async function startSide(side: Side, options: BenchOptions, setup: Setup): Promise<System> {
+  const ca = setup.hasTls ? Authority.make() : undefined;
+  const cluster = await Cluster.create(clusterOptions(side, options, setup, ca));
+  const system = new System(side.label, cluster, setup, ca);
+  try {
+    for (const member of cluster.members) member.process.start();
+    await system.settle();
+  } catch (err) {
+    await system.dispose();
+    throw err;
+  }
+  return system;
 }
 
 /** A three-member cluster under measurement. */
@@ -92,64 +65,11 @@ export class System {
   version = '';
   readonly #ca: Authority | undefined;
 
-  private constructor(label: string, cluster: Cluster, setup: Setup, ca: Authority | undefined) {
+  constructor(label: string, cluster: Cluster, setup: Setup, ca: Authority | undefined) {
     this.label = label;
     this.cluster = cluster;
     this.setup = setup;
     this.#ca = ca;
-  }
-
-  /** Starts it with the defaults that a user of `keel cluster` gets, time-outs included, but for the quota. */
-  static async start({ label, kind, program, flags = [] }: Side, options: BenchOptions, setup: Setup): Promise<System> {
-    const { dir, nodeArgs } = options;
-    if (setup.slowDisk && !onPath('strace')) throw new Error('no strace: put it on PATH');
-    const ca = setup.hasTls ? Authority.make() : undefined;
-    const certificate = ca?.issue('both', { commonName: 'bench', hosts: ['127.0.0.1'] });
-    const cluster = await Cluster.create({
-      kind,
-      program,
-      keelFlags: [...flags],
-      size: setup.size ?? 3,
-      heartbeatMs: 100,
-      electionMs: 1000,
-      // Five million keys come close to the default quota.
-      flags: [`--quota-backend-bytes=${8 * 2 ** 30}`, ...(setup.isQuiet ? ['--log-level=error'] : [])],
-      nodeArgs: [...nodeArgs, '--import', PROBE],
-      env: { KEEL_BENCH_PROBE: PROBE_FILE },
-      readyTimeoutMs: 120_000,
-      ...(certificate && { certificate }),
-      ...(dir === undefined ? {} : { baseDir: dir }),
-    });
-    const peerUrl = new RegExp(`http(?=://[\\d.]+:(${cluster.members.map((m) => m.peerPort).join('|')})\\b)`, 'g');
-    for (const [i, { process: member }] of cluster.members.entries()) {
-      if (setup.slowDisk && i < setup.slowDisk.members) member.spec.wrapper = withSlowDisk(setup.slowDisk);
-      if (setup.memoryLimit)
-        member.spec.wrapper = [
-          'unshare',
-          '--map-root-user',
-          '--mount',
-          'sh',
-          '-c',
-          STAND_IN_LIMIT,
-          `${setup.memoryLimit}`,
-        ];
-      if (ca && certificate) {
-        member.spec.flags = [
-          ...member.spec.flags.map((flag) => flag.replace(peerUrl, 'https')),
-          ...['--peer-cert-file', certificate.cert, '--peer-key-file', certificate.key],
-          ...['', 'peer-'].flatMap((of) => [`--${of}trusted-ca-file=${ca.caFile}`, `--${of}client-cert-auth`]),
-        ];
-      }
-      member.start();
-    }
-    const system = new System(label, cluster, setup, ca);
-    try {
-      await system.settle();
-    } catch (err) {
-      await system.dispose();
-      throw err;
-    }
-    return system;
   }
 
   /** Waits until the members agree, and finds the leader. */

@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import { createHmac, createSign, generateKeyPairSync } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,13 +25,14 @@ import {
 import { perm, READ } from '../store/auth/support/story.js';
 import type { CertFiles } from '../support/certificates.js';
 import { Authority } from '../support/certificates.js';
+import { Cluster } from '../support/cluster.js';
 import type { Access } from '../support/raw-client.js';
 import { RawClient } from '../support/raw-client.js';
 import { Honest } from './support/honest.js';
+import type { ResourceUsage } from './support/inspect.js';
+import { inspectable, logged, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';
 import { pause } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { ResourceUsage } from './support/victim.js';
-import { Victim } from './support/victim.js';
 
 // Clients with false credentials, or with requests beyond their permissions.
 
@@ -40,8 +42,8 @@ const READWRITE = 2;
 
 let ca: Authority;
 let strangers: Authority;
-let victim: Victim;
-let relaxed: Victim;
+let victim: Cluster;
+let relaxed: Cluster;
 let caller: RawClient;
 let byEtcdsRule: RawClient;
 let honest: Honest;
@@ -74,34 +76,36 @@ beforeAll(async () => {
   writeFileSync(join(ca.dir, 'jwt.key'), pair.privateKey);
   writeFileSync(join(ca.dir, 'jwt.pub'), pair.publicKey);
   [victim, relaxed] = await Promise.all([
-    Victim.start({
-      secure: true,
-      flags: [
-        `--cert-file=${server.cert}`,
-        `--key-file=${server.key}`,
-        `--trusted-ca-file=${ca.caFile}`,
-        '--client-cert-auth=true',
-        `--client-crl-file=${revokedNow}`,
-        '--client-cert-allowed-cn=honest,app',
-        `--auth-token=jwt,sign-method=RS256,priv-key=${join(ca.dir, 'jwt.key')},pub-key=${join(ca.dir, 'jwt.pub')},ttl=5m`,
-        '--auth-recheck-watches=true',
-      ],
-    }),
-    Victim.start({ flags: ['--auth-token-ttl=5'] }),
+    Cluster.start(
+      inspectable({
+        tls: 'clients',
+        flags: [
+          `--cert-file=${server.cert}`,
+          `--key-file=${server.key}`,
+          `--trusted-ca-file=${ca.caFile}`,
+          '--client-cert-auth=true',
+          `--client-crl-file=${revokedNow}`,
+          '--client-cert-allowed-cn=honest,app',
+          `--auth-token=jwt,sign-method=RS256,priv-key=${join(ca.dir, 'jwt.key')},pub-key=${join(ca.dir, 'jwt.pub')},ttl=5m`,
+          '--auth-recheck-watches=true',
+        ],
+      }),
+    ),
+    Cluster.start(inspectable({ flags: ['--auth-token-ttl=5'] })),
   ]);
-  caller = new RawClient(victim.endpoint, credentialsOf(certs.good));
-  byEtcdsRule = new RawClient(relaxed.endpoint);
+  caller = new RawClient(victim.first.endpoint, credentialsOf(certs.good));
+  byEtcdsRule = new RawClient(relaxed.first.endpoint);
   for (const one of [caller, byEtcdsRule]) await makeUsers(one);
   // The client authenticates by certificate, which no auth change invalidates.
-  honest = await Honest.start(victim.endpoint, credentialsOf(certs.honest));
+  honest = await Honest.start(victim.first.endpoint, credentialsOf(certs.honest));
   await pause(300);
-  before = await victim.resourceUsage();
+  before = await resourceUsage(victim);
   honest.latencies();
 });
 afterAll(async () => {
   await honest.stop();
   for (const one of [caller, byEtcdsRule]) one.close();
-  await Promise.all([victim.stop(), relaxed.stop()]);
+  await Promise.all([mustStopCleanly(victim), mustStopCleanly(relaxed)]);
   ca.remove();
   strangers.remove();
 });
@@ -137,7 +141,7 @@ function knock(files: CertFiles | null, alpn: string): Promise<string> {
   return new Promise((resolve) => {
     const socket = tls.connect({
       host: '127.0.0.1',
-      port: victim.clientPort,
+      port: victim.first.clientPort,
       ca: readFileSync(ca.caFile),
       ALPNProtocols: [alpn],
       ...(files === null ? {} : { cert: readFileSync(files.cert), key: readFileSync(files.key) }),
@@ -164,10 +168,10 @@ describe('client certificates under attack', () => {
       ['of another name', certs.otherName, /client certificate authentication failed/],
     ];
     for (const [what, files, why] of cases) {
-      const refused = victim.logged('rejected connection on client endpoint').length;
+      const refused = logged(victim, 'rejected connection on client endpoint').length;
       for (const alpn of ['http/1.1', 'h2']) expect(await knock(files, alpn), what).toBe('');
-      await expect.poll(() => victim.logged('rejected connection on client endpoint').length).toBe(refused + 2);
-      expect(victim.logged('rejected connection on client endpoint').at(-1)?.error, what).toMatch(why);
+      await expect.poll(() => logged(victim, 'rejected connection on client endpoint').length).toBe(refused + 2);
+      expect(logged(victim, 'rejected connection on client endpoint').at(-1)?.error, what).toMatch(why);
     }
   });
 
@@ -175,7 +179,7 @@ describe('client certificates under attack', () => {
     const bad = [null, certs.foreign, certs.expired, certs.revoked];
     await Promise.all(Array.from({ length: 80 }, (_, n) => knock(bad[n % bad.length] as CertFiles | null, 'h2')));
     const seen = honest.latencies();
-    const after = await victim.recovered(before);
+    const after = await recovered(victim, before);
     report('bad certificates', { written: 0, goaway: '', seen, before, after });
     expect(seen.worstMs).toBeLessThan(5000);
   });

@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Header } from '../base/h2/support/wire.js';
@@ -17,12 +18,13 @@ import {
   u32,
   windowUpdate,
 } from '../base/h2/support/wire.js';
+import { Cluster } from '../support/cluster.js';
 import { encode } from '../support/etcd-proto.js';
 import { Honest } from './support/honest.js';
+import type { ResourceUsage } from './support/inspect.js';
+import { inspectable, logged, metrics, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';
 import { pause, RawH2, times } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { ResourceUsage } from './support/victim.js';
-import { Victim } from './support/victim.js';
 
 // Floods over HTTP/2. A well-behaved client works throughout, and afterwards the member holds no more than before.
 
@@ -30,20 +32,20 @@ import { Victim } from './support/victim.js';
 const WORST_MS = 5000;
 const MEDIAN_MS = 1000;
 
-let victim: Victim;
+let victim: Cluster;
 let honest: Honest;
 let before: ResourceUsage;
 
 beforeAll(async () => {
-  victim = await Victim.start();
-  honest = await Honest.start(victim.endpoint);
+  victim = await Cluster.start(inspectable());
+  honest = await Honest.start(victim.first.endpoint);
   await pause(1000);
-  before = await victim.resourceUsage();
+  before = await resourceUsage(victim);
   honest.latencies();
 });
 afterAll(async () => {
   await honest.stop();
-  await victim.stop();
+  await mustStopCleanly(victim);
 });
 
 const call = (path: string, more: readonly Header[] = []): Header[] => [
@@ -199,7 +201,9 @@ function indexed(name: string, value: string): Buffer {
 }
 
 test.each(floods)('a member survives a flood: $name', async ({ name, bytes, code, first }) => {
-  const attackers = await Promise.all(Array.from({ length: 2 }, () => RawH2.open(victim.clientPort, [4, 65_535])));
+  const attackers = await Promise.all(
+    Array.from({ length: 2 }, () => RawH2.open(victim.first.clientPort, [4, 65_535])),
+  );
   for (const attacker of attackers) {
     if (first !== undefined) attacker.write(first);
     if (name === 'answers that are never read') attacker.stopReading();
@@ -214,8 +218,8 @@ test.each(floods)('a member survives a flood: $name', async ({ name, bytes, code
   }
   for (const attacker of attackers) attacker.destroy();
   const seen = honest.latencies();
-  if (code !== null) expect(victim.logged('closed a client connection').length).toBeGreaterThanOrEqual(2);
-  const after = await victim.recovered(before);
+  if (code !== null) expect(logged(victim, 'closed a client connection').length).toBeGreaterThanOrEqual(2);
+  const after = await recovered(victim, before);
   report(name, {
     written: written.reduce((a, b) => a + b),
     goaway: attackers[0]?.goaway?.[1] ?? '',
@@ -228,14 +232,14 @@ test.each(floods)('a member survives a flood: $name', async ({ name, bytes, code
 });
 
 test('a client that is cut off is logged with address, reason and remedy, and counted in a metric', async () => {
-  const count = async () => (await victim.metrics())('keel_client_connections_cut_off_total');
+  const count = async () => (await metrics(victim))('keel_client_connections_cut_off_total');
   const earlier = await count();
-  const attacker = await RawH2.open(victim.clientPort);
+  const attacker = await RawH2.open(victim.first.clientPort);
   const address = `127.0.0.1:${attacker.socket.localPort}`;
   await attacker.flood(() => times(100, settings()), 20_000);
   await attacker.until(() => attacker.closed);
   expect(await count()).toBe(earlier + 1);
-  const line = victim.logged('closed a client connection').find((one) => one['remote-addr'] === address);
+  const line = logged(victim, 'closed a client connection').find((one) => one['remote-addr'] === address);
   expect(line).toMatchObject({
     level: 'warn',
     reason: 'too many SETTINGS frames that no call asks for',
@@ -246,7 +250,7 @@ test('a client that is cut off is logged with address, reason and remedy, and co
 test('a member survives a flood of silent and half-open connections', async () => {
   const first = [Buffer.alloc(0), Buffer.from('PRI * HT'), Buffer.from('POST /v3/kv/range HTTP/1.1\r\nHo'), u32(1)];
   const sockets = Array.from({ length: 600 }, (_, n) => {
-    const socket = connect(victim.clientPort, '127.0.0.1');
+    const socket = connect(victim.first.clientPort, '127.0.0.1');
     socket.on('error', () => {});
     socket.on('connect', () => socket.write(first[n % first.length] as Buffer));
     return socket;
@@ -254,7 +258,7 @@ test('a member survives a flood of silent and half-open connections', async () =
   await pause(1500);
   const seen = honest.latencies();
   for (const socket of sockets) socket.destroy();
-  const after = await victim.recovered(before);
+  const after = await recovered(victim, before);
   report('connections', { written: 0, goaway: '', seen, before, after });
   expect(seen.worstMs).toBeLessThan(WORST_MS);
 });

@@ -1,26 +1,28 @@
 // @module-tag extended
+
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Auth, KV } from '../../src/base/wire/index.js';
 import { headers, PREFACE, request, settings, settingsAck } from '../base/h2/support/wire.js';
 import { perm, READ } from '../store/auth/support/story.js';
+import { Cluster } from '../support/cluster.js';
 import { RawClient } from '../support/raw-client.js';
 import { Honest } from './support/honest.js';
+import type { ResourceUsage } from './support/inspect.js';
+import { inspectable, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';
 import { pause, RawH2 } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { ResourceUsage } from './support/victim.js';
-import { Victim } from './support/victim.js';
 
 // HTTP/1.1 and JSON: who wants to be taken for another, or for two.
 
-let victim: Victim;
+let victim: Cluster;
 let caller: RawClient;
 let honest: Honest;
 let before: ResourceUsage;
 
 beforeAll(async () => {
-  victim = await Victim.start({ flags: ['--max-request-bytes=200000'] });
-  caller = new RawClient(victim.endpoint);
+  victim = await Cluster.start(inspectable({ flags: ['--max-request-bytes=200000'] }));
+  caller = new RawClient(victim.first.endpoint);
   const ok = async (outcome: Promise<{ ok: boolean }>): Promise<void> =>
     expect(await outcome).toMatchObject({ ok: true });
   for (const [name, password] of [
@@ -37,19 +39,19 @@ beforeAll(async () => {
   await caller.login('root', 'r');
   await caller.login('alice', 'a');
   for (const key of ['a', 'secret']) await ok(caller.ask(KV.Put, { key, value: Buffer.from('hidden') }, 'root'));
-  honest = await Honest.start(victim.endpoint, undefined, caller.tokenOf('root'));
+  honest = await Honest.start(victim.first.endpoint, undefined, caller.tokenOf('root'));
   await pause(300);
-  before = await victim.resourceUsage();
+  before = await resourceUsage(victim);
   honest.latencies();
 });
 afterAll(async () => {
   const seen = honest.latencies();
-  const after = await victim.recovered(before);
+  const after = await recovered(victim, before);
   report('the gateway', { written: 0, goaway: '', seen, before, after });
   expect(seen.worstMs).toBeLessThan(5000);
   await honest.stop();
   caller.close();
-  await victim.stop();
+  await mustStopCleanly(victim);
 });
 
 /** Wait for requests that may leave the connection open: no response is expected after it. */
@@ -58,7 +60,7 @@ const QUIET_MS = 700;
 /** Sends bytes, and returns all that arrives until the connection closes or `ms` have passed. */
 function say(bytes: string | Buffer, ms = 10_000): Promise<string> {
   return new Promise((resolve) => {
-    const socket = connect(victim.clientPort, '127.0.0.1');
+    const socket = connect(victim.first.clientPort, '127.0.0.1');
     let text = '';
     const timer = setTimeout(() => socket.destroy(), ms);
     socket.on('error', () => {});
@@ -206,7 +208,7 @@ describe('request smuggling at the gateway', () => {
     ['a pseudo header behind others', [[':method', 'POST']]],
     ['a length that is not so', [['content-length', '999']]],
   ])('over HTTP/2: %s', async (_, more) => {
-    const client = await RawH2.open(victim.clientPort);
+    const client = await RawH2.open(victim.first.clientPort);
     client.write(headers(1, [...request({ ':path': '/etcdserverpb.KV/Range' }), ...more], true));
     await client.until(() => client.log.of(3, 1).length > 0 || client.log.of(7).length > 0);
     expect(client.log.of(0, 1)).toEqual([]);
@@ -230,7 +232,7 @@ describe('oversized requests', () => {
   });
 
   test('an endless chunked body is refused', async () => {
-    const socket = connect(victim.clientPort, '127.0.0.1');
+    const socket = connect(victim.first.clientPort, '127.0.0.1');
     socket.on('error', () => {});
     let text = '';
     socket.on('data', (chunk: Buffer) => {
@@ -256,7 +258,7 @@ describe('oversized requests', () => {
     });
     const huge = await caller.ask(KV.Put, { key: 'a', value: Buffer.alloc(3_000_000) }, 'root');
     expect(huge).toMatchObject({ ok: false, text: expect.stringMatching(/^8 .*larger than max/) });
-    const client = await RawH2.open(victim.clientPort);
+    const client = await RawH2.open(victim.first.clientPort);
     client.write(headers(1, [...request(), ['x', 'y'.repeat(10_000)]], true));
     client.write(headers(3, request({ ':path': '/version' }), true));
     await client.until(() => client.log.of(1, 3).length > 0);

@@ -2,13 +2,14 @@ import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { Header } from '../base/h2/support/wire.js';
 import { data, headers, message, settings, windowUpdate } from '../base/h2/support/wire.js';
+import { Cluster } from '../support/cluster.js';
 import { encode } from '../support/etcd-proto.js';
 import { fill } from './support/fill.js';
 import { Honest } from './support/honest.js';
+import type { ResourceUsage } from './support/inspect.js';
+import { inspectable, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';
 import { pause, RawH2 } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { ResourceUsage } from './support/victim.js';
-import { Victim } from './support/victim.js';
 
 // Clients that ask for much and take nothing: answers and events must not pile up.
 
@@ -41,19 +42,19 @@ const kept = (resourceUsage: ResourceUsage): number => resourceUsage.heapBytes +
 
 /** @param keys of 430 bytes each */
 export function hogSuite(keys: number): void {
-  let victim: Victim;
+  let victim: Cluster;
   let honest: Honest;
   let before: ResourceUsage;
   let attacking: RawH2[] = [];
 
   beforeAll(async () => {
-    victim = await Victim.start();
-    await fill(victim.endpoint, keys, VALUE_BYTES);
-    honest = await Honest.start(victim.endpoint);
+    victim = await Cluster.start(inspectable());
+    await fill(victim.first.endpoint, keys, VALUE_BYTES);
+    honest = await Honest.start(victim.first.endpoint);
     // Fill the cache first.
     await readEverything();
     await pause(1000);
-    before = await victim.resourceUsage();
+    before = await resourceUsage(victim);
     honest.latencies();
   }, 60_000);
   // Clean up after a failed test too, or its connections would disturb the next one.
@@ -62,12 +63,12 @@ export function hogSuite(keys: number): void {
   });
   afterAll(async () => {
     await honest.stop();
-    await victim.stop();
+    await mustStopCleanly(victim);
   });
 
   /** Lists all keys as a client that takes its answer. @returns the bytes that it has received */
   async function readEverything(): Promise<number> {
-    const reader = await RawH2.open(victim.clientPort, [4, 0x7fffffff]);
+    const reader = await RawH2.open(victim.first.clientPort, [4, 0x7fffffff]);
     reader.onlyCount();
     reader.write(windowUpdate(0, 0x7fff0000 - 65_535), everything(1));
     await reader.until(() => reader.bytes > keys * VALUE_BYTES, 60_000);
@@ -77,14 +78,14 @@ export function hogSuite(keys: number): void {
 
   /** Connections whose streams have no window. */
   async function attack(count: number): Promise<RawH2[]> {
-    attacking = await Promise.all(Array.from({ length: count }, () => RawH2.open(victim.clientPort, [4, 0])));
+    attacking = await Promise.all(Array.from({ length: count }, () => RawH2.open(victim.first.clientPort, [4, 0])));
     return attacking;
   }
 
   async function finish(name: string, attackers: readonly RawH2[], worstMs: number): Promise<void> {
     for (const attacker of attackers) attacker.destroy();
     const seen = honest.latencies();
-    const after = await victim.recovered(before);
+    const after = await recovered(victim, before);
     report(name, { written: 0, goaway: attackers[0]?.goaway?.[1] ?? '', seen, before, after });
     expect(seen.worstMs).toBeLessThan(worstMs);
   }
@@ -94,7 +95,7 @@ export function hogSuite(keys: number): void {
     for (const attacker of attackers)
       for (let id = 1; id < 100; id += 2) attacker.write(everything(id, { sort_target: 3 }));
     await pause(4000);
-    const during = await victim.resourceUsage(false);
+    const during = await resourceUsage(victim, false);
     // The bound is for 600 answers of many MiB each.
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     await finish('ranges that nobody reads', attackers, 6000);
@@ -106,7 +107,7 @@ export function hogSuite(keys: number): void {
     for (const attacker of attackers) attacker.write(everything(1, { sort_target: 3 }), everything(3));
     await pause(4000);
     expect(await readEverything()).toBeGreaterThan(keys * VALUE_BYTES);
-    const during = await victim.resourceUsage(false);
+    const during = await resourceUsage(victim, false);
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     await finish('too many that read nothing', attackers, 6000);
   }, 90_000);
@@ -115,8 +116,8 @@ export function hogSuite(keys: number): void {
     const attackers = await attack(10);
     for (const attacker of attackers) for (let id = 1; id < 40; id += 2) attacker.write(watchAll(id, 1));
     await pause(3000);
-    await fill(victim.endpoint, 2000, VALUE_BYTES);
-    const during = await victim.resourceUsage(false);
+    await fill(victim.first.endpoint, 2000, VALUE_BYTES);
+    const during = await resourceUsage(victim, false);
     expect(during.watchers - before.watchers).toBe(200);
     // 200 watchers are behind by all of it, and keep a response or two.
     expect(kept(during) - kept(before)).toBeLessThan(300 * MIB);
@@ -137,14 +138,14 @@ export function hogSuite(keys: number): void {
     const body = '{"key":"aw==","range_end":"bA=="}';
     const request = `POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
     const sockets = Array.from({ length: 40 }, () => {
-      const socket = connect(victim.clientPort, '127.0.0.1');
+      const socket = connect(victim.first.clientPort, '127.0.0.1');
       socket.on('error', () => {});
       socket.write(request.repeat(3));
       socket.pause();
       return socket;
     });
     await pause(4000);
-    const during = await victim.resourceUsage(false);
+    const during = await resourceUsage(victim, false);
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     for (const socket of sockets) socket.destroy();
     await finish('JSON that nobody reads', [], 6000);

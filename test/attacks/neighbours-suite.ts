@@ -6,8 +6,8 @@ import { encode } from '../support/etcd-proto.js';
 import { RawClient } from '../support/raw-client.js';
 import { fill } from './support/fill.js';
 import { Honest } from './support/honest.js';
+import { inspectable, mustStopCleanly } from './support/inspect.js';
 import { pause, RawH2 } from './support/raw-h2.js';
-import { Victim } from './support/victim.js';
 
 const call = (path: string): Header[] => [
   [':method', 'POST'],
@@ -32,13 +32,13 @@ const told = process.env.KEEL_ATTACK_REPORT === '1';
 /** Tests of heavy but legitimate clients that share a member with light ones. */
 export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
   describe('a member that serves huge ranges', () => {
-    let victim: Victim;
+    let victim: Cluster;
 
     beforeAll(async () => {
-      victim = await Victim.start();
-      await fill(victim.endpoint, keys, 60);
+      victim = await Cluster.start(inspectable());
+      await fill(victim.first.endpoint, keys, 60);
     }, 120_000);
-    afterAll(() => victim.stop());
+    afterAll(() => mustStopCleanly(victim));
 
     test.each<[string, Record<string, unknown>]>([
       ['by key', {}],
@@ -46,10 +46,10 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
       ['by value', { sort_target: 4, sort_order: 1 }],
       ['keys alone', { keys_only: true }],
     ])(`of ${keys} keys keeps serving other clients: %s`, async (_, more) => {
-      const honest = await Honest.start(victim.endpoint);
+      const honest = await Honest.start(victim.first.endpoint);
       await pause(500);
       const alone = honest.latencies();
-      const reader = await RawH2.open(victim.clientPort, [4, 0x7fffffff]);
+      const reader = await RawH2.open(victim.first.clientPort, [4, 0x7fffffff]);
       reader.onlyCount();
       reader.write(windowUpdate(0, 0x7fff0000 - 65_535));
       const request = encode('RangeRequest', { key: Buffer.from('k'), range_end: Buffer.from('l'), ...more });

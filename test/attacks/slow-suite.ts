@@ -14,16 +14,17 @@ import {
   T,
 } from '../base/h2/support/wire.js';
 import { Authority } from '../support/certificates.js';
+import { Cluster } from '../support/cluster.js';
 import { Honest } from './support/honest.js';
+import type { ResourceUsage } from './support/inspect.js';
+import { inspectable, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';
 import { pause } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { ResourceUsage } from './support/victim.js';
-import { Victim } from './support/victim.js';
 
 // Clients that never finish a request. They run concurrently, since each waits for a timeout.
 
-let victim: Victim;
-let secure: Victim;
+let victim: Cluster;
+let secure: Cluster;
 let ca: Authority;
 let honest: Honest;
 let before: ResourceUsage;
@@ -92,7 +93,7 @@ interface End {
 
 function attack({ name, bytes, drip, overTls = false, silent = false }: Slow): Promise<End> {
   const began = Date.now();
-  const port = overTls ? secure.clientPort : victim.clientPort;
+  const port = overTls ? secure.first.clientPort : victim.first.clientPort;
   const socket =
     overTls && !silent
       ? tls.connect({ port, host: '127.0.0.1', rejectUnauthorized: false, ALPNProtocols: ['h2', 'http/1.1'] })
@@ -123,17 +124,17 @@ export function slowSuite(isLong: boolean): void {
     ca = Authority.make();
     const { cert, key } = ca.issue('server', { commonName: 'server', hosts: ['127.0.0.1'] });
     [victim, secure] = await Promise.all([
-      Victim.start(),
-      Victim.start({ secure: true, flags: [`--cert-file=${cert}`, `--key-file=${key}`] }),
+      Cluster.start(inspectable()),
+      Cluster.start(inspectable({ tls: 'clients', flags: [`--cert-file=${cert}`, `--key-file=${key}`] })),
     ]);
-    honest = await Honest.start(victim.endpoint);
+    honest = await Honest.start(victim.first.endpoint);
     await pause(500);
-    before = await victim.resourceUsage();
+    before = await resourceUsage(victim);
     honest.latencies();
   }, 60_000);
   afterAll(async () => {
     await honest.stop();
-    await Promise.all([victim.stop(), secure.stop()]);
+    await Promise.all([mustStopCleanly(victim), mustStopCleanly(secure)]);
     ca.remove();
   });
 
@@ -149,13 +150,13 @@ export function slowSuite(isLong: boolean): void {
         expect(end.told, name).not.toContain('200 OK');
       }
     }
-    const after = await victim.recovered(before);
+    const after = await recovered(victim, before);
     report('slow clients', { written: 0, goaway: '', seen, before, after });
     expect(seen.worstMs).toBeLessThan(5000);
   });
 
   test('an endless HTTP/2 message blocks no connection, and is freed when its own closes', async () => {
-    const sockets = Array.from({ length: 20 }, () => connect(victim.clientPort, '127.0.0.1'));
+    const sockets = Array.from({ length: 20 }, () => connect(victim.first.clientPort, '127.0.0.1'));
     const half = message(Buffer.alloc(1_000_000, 'x')).subarray(0, 16_000);
     for (const socket of sockets) {
       socket.on('error', () => {});
@@ -167,11 +168,11 @@ export function slowSuite(isLong: boolean): void {
       }
     }
     await pause(1500);
-    const during = await victim.resourceUsage();
+    const during = await resourceUsage(victim);
     expect(during.heapBytes + during.externalBytes - before.heapBytes - before.externalBytes).toBeGreaterThan(20 << 20);
     const seen = honest.latencies();
     for (const socket of sockets) socket.destroy();
-    const after = await victim.recovered(before);
+    const after = await recovered(victim, before);
     report('messages that never end', { written: 20 * 100 * 16_000, goaway: '', seen, before, after });
     expect(seen.worstMs).toBeLessThan(5000);
   });

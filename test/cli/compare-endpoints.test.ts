@@ -5,7 +5,6 @@ import { findProgram } from '../support/binaries.js';
 import type { ClusterOptions } from '../support/cluster.js';
 import { Cluster } from '../support/cluster.js';
 import { runKeelctl } from '../support/ctl.js';
-import { newcomer } from '../support/newcomer.js';
 import { needs } from '../support/tiers.js';
 import { until } from '../support/until.js';
 
@@ -28,11 +27,10 @@ function compare(endpoints: readonly string[], ...flags: string[]) {
 const hashesIn = (out: string): string[] => out.match(/\d+, \d+$/gm) ?? [];
 
 async function addLearner(cluster: Cluster, client: KeelClient, isStarted: boolean): Promise<void> {
-  const others = cluster.members.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`);
-  const learner = await newcomer(cluster, 'learner');
+  const learner = await cluster.newcomer('learner');
   // A cluster refuses new members in its first seconds.
   await until(() => client.cluster.memberAdd([learner.peerUrl], { isLearner: true }).catch(() => false));
-  if (isStarted) await learner.join(others);
+  if (isStarted) await cluster.join(learner);
 }
 
 for (const etcd of ['etcd', 'etcd-3.6', 'etcd-3.7'] as const) {

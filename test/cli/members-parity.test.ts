@@ -4,7 +4,6 @@ import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { sleep } from '../support/member-process.js';
-import { forget, newcomer } from '../support/newcomer.js';
 import { describeNewestEtcd, storesNamed } from '../support/stores.js';
 import { utf8 } from './parity/mask.js';
 
@@ -63,7 +62,7 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
   const founders = [...cluster.members];
   // Each has its own folder; masked, the names are one.
   const newName = `n-${program}`;
-  const fresh = await newcomer(cluster, newName);
+  const fresh = await cluster.newcomer(newName);
   const names: Record<string, string> = {};
   const ask = async (args: string, endpoints = founders): Promise<CtlResult> => {
     const words = args.split(' ').map((word) => word.replace(/^\{(\w+)\}$/, (_, name: string) => names[name]!));
@@ -92,7 +91,7 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
   names.URL = fresh.peerUrl;
   const added = await insist(`member add ${newName} --learner --peer-urls=${fresh.peerUrl}`);
   names.ID = /Member +(\w+) added/.exec(added.out)?.[1] ?? '';
-  await fresh.join(founders.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`));
+  await cluster.join(fresh);
   await say('member list');
   // etcd answers Unavailable here, and etcdctl retries a hundred times.
   if (cluster.kind === 'keel') await say(LEARNER_HEALTH);
@@ -110,7 +109,7 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
   await say(`member update {ID} --peer-urls=${fresh.peerUrl}`);
   await say('member remove {ID}');
   await fresh.process.exited();
-  await forget(cluster, newName);
+  await cluster.forget(newName);
   await cluster.leader();
   await say('member remove {ID}');
   await say('member list');

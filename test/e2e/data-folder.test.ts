@@ -5,17 +5,17 @@
  *
  * KEEL_TEST_REWRITE=1 makes those of the present format where there are none; it never touches one that is there.
  */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { crc32c } from '../../src/base/util/crc32c.js';
 import { KeelClient } from '../../src/client/index.js';
 import { KEEL_FORMAT } from '../../src/store/storage/backend/keel-file.js';
 import { REPO_ROOT, reportIfMissing } from '../support/binaries.js';
+import { DEFAULT_TIMING } from '../support/cluster/options.js';
+import { Cluster } from '../support/cluster.js';
 import { packFolder, unpackFolder } from '../support/data-folder.js';
-import { MemberProcess } from '../support/member-process.js';
-import { freePorts } from '../support/ports.js';
 
 const FOLDER = join(REPO_ROOT, 'test', 'testdata', 'data-folder');
 const ENDS = ['stopped', 'killed'] as const;
@@ -25,19 +25,24 @@ const fixture = (version: number, end: string) => join(FOLDER, `v${version}-${en
 /** Every format that a build has ever written. */
 const VERSIONS = Array.from({ length: KEEL_FORMAT }, (_, i) => i + 1);
 
-let dir: string;
-let member: MemberProcess | undefined;
+let cluster: Cluster;
 let client: KeelClient | undefined;
 
-beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'keel-data-folder-'));
+beforeEach(async () => {
+  cluster = await Cluster.create({
+    ...DEFAULT_TIMING,
+    names: ['fixture'],
+    // A member's id comes from its peer URL in --initial-cluster, and is stored in the folder.
+    place: () => ({ peerUrl: 'http://127.0.0.1:2380' }),
+    token: 'etcd-cluster',
+    snapshotCount: 60,
+    flags: ['--bcrypt-cost=4'],
+  });
 });
 afterEach(async () => {
   await client?.close();
   client = undefined;
-  await member?.kill9();
-  member = undefined;
-  rmSync(dir, { recursive: true, force: true });
+  await cluster.dispose();
 });
 
 if (process.env.KEEL_TEST_REWRITE === '1') {
@@ -47,10 +52,13 @@ if (process.env.KEEL_TEST_REWRITE === '1') {
     await start();
     await live(client!);
     const answers = await visibleContent(client!);
-    if (end === 'stopped') await member!.stop();
-    else await member!.kill9();
+    if (end === 'stopped') await cluster.stop('fixture');
+    else await cluster.kill9('fixture');
     mkdirSync(FOLDER, { recursive: true });
-    writeFileSync(path, `${JSON.stringify({ answers, files: JSON.parse(packFolder(join(dir, 'data'))) }, null, 1)}\n`);
+    writeFileSync(
+      path,
+      `${JSON.stringify({ answers, files: JSON.parse(packFolder(cluster.first.dataDir)) }, null, 1)}\n`,
+    );
   });
 }
 
@@ -58,14 +66,14 @@ test.skipIf(lacking).each(VERSIONS.flatMap((version) => ENDS.map((end) => [versi
   'a data folder of format %d, whose member was %s, opens with all its data',
   async (version, end) => {
     const { answers, files } = JSON.parse(readFileSync(fixture(version, end), 'utf8'));
-    unpackFolder(JSON.stringify(files), join(dir, 'data'));
+    unpackFolder(JSON.stringify(files), cluster.first.dataDir);
     await start(ROOT);
     expect(await visibleContent(client!)).toEqual(answers);
     // The member accepts new writes, and can reopen its own folder.
     const { header } = await client!.put('after', 'it goes on');
     expect(header.revision).toBe(answers.revision + 1);
     await client!.close();
-    await member!.stop();
+    await cluster.stop('fixture');
     await start(ROOT);
     expect((await client!.get('after')).kvs[0]?.value.toString()).toBe('it goes on');
     const after = await visibleContent(client!);
@@ -75,7 +83,7 @@ test.skipIf(lacking).each(VERSIONS.flatMap((version) => ENDS.map((end) => [versi
 
 test.skipIf(lacking)('a data folder of a later format is refused with the remedy', async () => {
   const { files } = JSON.parse(readFileSync(fixture(1, 'stopped'), 'utf8'));
-  const data = join(dir, 'data');
+  const data = cluster.first.dataDir;
   unpackFolder(JSON.stringify(files), data);
   const path = join(data, 'member', 'keel', 'KEEL');
   const later = readFileSync(path, 'latin1')
@@ -85,7 +93,7 @@ test.skipIf(lacking)('a data folder of a later format is refused with the remedy
   writeFileSync(path, line);
   const before = packFolder(data);
   await expect(start()).rejects.toThrow();
-  const log = readFileSync(join(dir, 'log'), 'utf8');
+  const log = cluster.first.process.log();
   expect(log).toContain(
     `was written in format ${KEEL_FORMAT + 1}; this version of keel reads up to format ${KEEL_FORMAT}`,
   );
@@ -94,23 +102,8 @@ test.skipIf(lacking)('a data folder of a later format is refused with the remedy
 });
 
 async function start(auth?: typeof ROOT): Promise<void> {
-  const [clientPort, peerPort] = await freePorts(2);
-  const url = `http://127.0.0.1:${clientPort}`;
-  // A member's id comes from its peer URL in --initial-cluster, and is stored in the folder.
-  const flags = ['--name', 'fixture', '--data-dir', join(dir, 'data'), '--snapshot-count', '60'];
-  flags.push('--listen-client-urls', url, '--advertise-client-urls', url);
-  flags.push('--listen-peer-urls', `http://127.0.0.1:${peerPort}`);
-  flags.push(
-    '--initial-advertise-peer-urls',
-    'http://127.0.0.1:2380',
-    '--initial-cluster',
-    'fixture=http://127.0.0.1:2380',
-  );
-  flags.push('--bcrypt-cost', '4');
-  member = new MemberProcess({ kind: 'keel', name: 'fixture', flags, logFile: join(dir, 'log') });
-  member.start();
-  await member.ready(10_000);
-  client = new KeelClient({ endpoints: url, ...(auth === undefined ? {} : { auth }) });
+  await cluster.restart('fixture');
+  client = new KeelClient({ endpoints: cluster.endpoints, ...(auth === undefined ? {} : { auth }) });
 }
 
 /** A life with something of everything: history, a compaction, leases, users, a log that was cut behind a flush. */
@@ -132,12 +125,8 @@ async function live(c: KeelClient): Promise<void> {
   await c.put('last', 'before authentication');
   await c.auth.enable();
   await c.close();
-  client = new KeelClient({ endpoints: `http://127.0.0.1:${portOf()}`, auth: ROOT });
+  client = new KeelClient({ endpoints: cluster.endpoints, auth: ROOT });
   await client.put('key/1', 'behind the last flush');
-}
-
-function portOf(): string {
-  return /http:\/\/127\.0\.0\.1:(\d+)/.exec(member!.spec.flags.join(' '))![1]!;
 }
 
 /** The store's content as a client sees it. */
@@ -169,5 +158,5 @@ async function visibleContent(given: KeelClient) {
 }
 
 function endpoint(): string {
-  return `http://127.0.0.1:${portOf()}`;
+  return cluster.endpoints;
 }

@@ -1,51 +1,56 @@
 /** --import-etcd-data on the directories of real etcds. import.long.test.ts has more of them. */
+
 import { describe, expect, test } from 'vitest';
+import { ctlLine } from '../support/cluster/etcdctl.js';
+import { ETCD_RELEASES } from '../support/cluster/options.js';
+import { Cluster } from '../support/cluster.js';
 import { importUnderLoad } from '../support/import/in-place.js';
-import { LoneEtcd, RELEASES } from '../support/import/lone-etcd.js';
+import { checksums, fetchJson, singleMember, visibleState } from '../support/import/single-member.js';
 import { sleep } from '../support/member-process.js';
 import { freePorts } from '../support/ports.js';
 import { needs } from '../support/tiers.js';
 
-describe.each(RELEASES)('the data directory of a killed %s', (release) => {
+describe.each(ETCD_RELEASES)('the data directory of a killed %s', (release) => {
   const options = { ...needs(release), timeout: 180_000 };
 
-  test('is served by Keel as by that etcd, which then refuses to start on it', options, () =>
-    LoneEtcd.with(release, release === 'etcd-3.6', async (lone) => {
-      // The database is committed only at a snapshot, so that the last entries are in the log alone.
-      const flags = ['--snapshot-count=12', '--backend-batch-interval=1h', '--strict-reconfig-check=false'];
-      await lone.start('etcd', flags);
-      while (!/^3\.[5-7]/.test((await lone.http('/version')).etcdcluster)) await sleep(50);
-      const [first, second, third, client] = (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`);
-      const addLearner = async (url?: string): Promise<string | undefined> =>
-        /Member +(\w+) added/.exec(await lone.ctl(`member add b --learner --peer-urls=${url}`))?.[1];
-      await lone.ctl(`member remove ${await addLearner(first)}`);
-      const lease = (await lone.ctl('lease grant 1000')).split(' ')[1];
-      const lines = ['put a 1', 'put a 2', 'put b 1', 'del b', 'compact 3 --physical', `put c 1 --lease=${lease}`];
-      for (const line of [...lines, 'user add root:pw', 'user grant-role root root']) await lone.ctl(line);
-      await lone.ctl(`member update ${await addLearner(second)} --peer-urls=${third}`);
-      await lone.ctl('put last 1');
-      await lone.http('/v3/maintenance/alarm', { action: 'ACTIVATE', memberID: '1', alarm: 'NOSPACE' });
-      await lone.ctl('auth enable');
-      lone.user = 'root:pw';
-      // etcd 3.5 lists a learner with new URLs as a voter, although raft does not count it as one.
-      const expected = (await lone.state()).map((line) => line.replace(`${third}, , false`, `${third}, , true`));
+  test('is served by Keel as by that etcd, which then refuses to start on it', options, async () => {
+    await using lone = await Cluster.create(singleMember(release, { hasWalDir: release === 'etcd-3.6' }));
+    // The database is committed only at a snapshot, so that the last entries are in the log alone.
+    const flags = ['--snapshot-count=12', '--backend-batch-interval=1h', '--strict-reconfig-check=false'];
+    const running = await lone.startAs('m1', 'etcd', { flags });
+    while (!/^3\.[5-7]/.test((await fetchJson(lone, '/version')).etcdcluster)) await sleep(50);
+    const [first, second, third, client] = (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`);
+    const addLearner = async (url?: string): Promise<string | undefined> =>
+      /Member +(\w+) added/.exec(await ctlLine(lone, `member add b --learner --peer-urls=${url}`))?.[1];
+    await ctlLine(lone, `member remove ${await addLearner(first)}`);
+    const lease = (await ctlLine(lone, 'lease grant 1000')).split(' ')[1];
+    const lines = ['put a 1', 'put a 2', 'put b 1', 'del b', 'compact 3 --physical', `put c 1 --lease=${lease}`];
+    for (const line of [...lines, 'user add root:pw', 'user grant-role root root']) await ctlLine(lone, line);
+    await ctlLine(lone, `member update ${await addLearner(second)} --peer-urls=${third}`);
+    await ctlLine(lone, 'put last 1');
+    await fetchJson(lone, '/v3/maintenance/alarm', { action: 'ACTIVATE', memberID: '1', alarm: 'NOSPACE' });
+    await ctlLine(lone, 'auth enable');
+    lone.user = 'root:pw';
+    // etcd 3.5 lists a learner with new URLs as a voter, although raft does not count it as one.
+    const expected = (await visibleState(lone)).map((line) => line.replace(`${third}, , false`, `${third}, , true`));
 
-      const beside = lone.spawn('keel', [`--listen-client-urls=${client}`, `--listen-peer-urls=${first}`]);
-      expect(await beside.exited()).toBe('exited with code 1');
-      expect(beside.log()).toContain('etcd is still running on it');
-      await lone.kill();
-      const files = lone.checksums();
+    const beside = lone.spawnAs('m1', 'keel', {
+      flags: [`--listen-client-urls=${client}`, `--listen-peer-urls=${first}`],
+    });
+    expect(await beside.exited()).toBe('exited with code 1');
+    expect(beside.log()).toContain('etcd is still running on it');
+    await running.kill9();
+    const files = checksums(lone);
 
-      await lone.start('keel', flags);
-      expect(await lone.state()).toEqual(expected);
-      await lone.kill();
-      expect(lone.checksums(/before-import/)).toEqual(files);
+    await lone.startAs('m1', 'keel', { flags });
+    expect(await visibleState(lone)).toEqual(expected);
+    await lone.kill9('m1');
+    expect(checksums(lone, /before-import/)).toEqual(files);
 
-      const etcd = lone.spawn('etcd');
-      expect(await etcd.exited()).toMatch(/exited with code [12]/);
-      expect(etcd.log()).toContain('failed to open database');
-    }),
-  );
+    const etcd = lone.spawnAs('m1', 'etcd');
+    expect(await etcd.exited()).toMatch(/exited with code [12]/);
+    expect(etcd.log()).toContain('failed to open database');
+  });
 });
 
 test(

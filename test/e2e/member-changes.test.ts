@@ -5,7 +5,6 @@ import { KeelClient } from '../../src/client/index.js';
 import { missing } from '../support/binaries.js';
 import { Cluster, withCluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
-import { newcomer } from '../support/newcomer.js';
 
 /** Answers of the Cluster calls and of MoveLeader, and the effect of flags on membership. */
 const reason = missing('keel');
@@ -145,9 +144,9 @@ describe.skipIf(reason)('membership changes in a cluster of one', () => {
       const client = new KeelClient({ endpoints: cluster.endpoints });
       const [m1] = cluster.members as [(typeof cluster.members)[0]];
       await client.put('a', '1');
-      const fresh = await newcomer(cluster, 'm2');
+      const fresh = await cluster.newcomer('m2');
       const { member } = await client.cluster.memberAdd([fresh.peerUrl], { isLearner: true });
-      await fresh.join([`m1=http://127.0.0.1:${m1.peerPort}`]);
+      await cluster.join(fresh);
       const isVoter = async (): Promise<boolean> => {
         const { members } = await client.cluster.memberList();
         return members.find(({ id }) => id === member.id)?.isLearner === false;

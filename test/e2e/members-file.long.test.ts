@@ -1,13 +1,18 @@
 /** Takes real processes through every change of --members-file, with TLS and a password, and prints the longest pause of each. */
+
 import { execFile, spawn } from 'node:child_process';
 import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { findProgram, KEEL_PROGRAM, REPO_ROOT } from '../support/binaries.js';
-import { Authority } from '../support/certificates.js';
-import { MemberProcess, sleep } from '../support/member-process.js';
+import { KEEL_PROGRAM, REPO_ROOT } from '../support/binaries.js';
+import { ctlAt } from '../support/cluster/etcdctl.js';
+import { peerTlsFlags } from '../support/cluster/layout.js';
+import { DEFAULT_TIMING } from '../support/cluster/options.js';
+import { Cluster } from '../support/cluster.js';
+import type { MemberProcess } from '../support/member-process.js';
+import { sleep } from '../support/member-process.js';
 import { freePorts } from '../support/ports.js';
 import { needs } from '../support/tiers.js';
 import { until } from '../support/until.js';
@@ -16,27 +21,22 @@ const run = promisify(execFile);
 const TIMEOUT_MS = 240_000;
 const PASSWORD = 'secret';
 
+/** Changes the list of a cluster's members, and starts and stops them as Kubernetes would. */
 class Machines {
-  readonly ca = Authority.make();
+  readonly cluster: Cluster;
   readonly clientUrls: string[];
   readonly peerUrls: string[];
-  readonly #certificate = this.ca.issue('member', { commonName: 'member', hosts: ['127.0.0.1'] });
-  readonly #processes = new Map<number, MemberProcess>();
   #listed: number[] = [];
 
-  constructor(ports: number[]) {
-    this.clientUrls = ports.slice(0, 5).map((port) => `https://127.0.0.1:${port}`);
-    this.peerUrls = ports.slice(5).map((port) => `http://127.0.0.1:${port}`);
+  constructor(cluster: Cluster) {
+    this.cluster = cluster;
+    this.clientUrls = cluster.members.map(({ clientUrl }) => clientUrl);
+    this.peerUrls = cluster.members.map(({ peerUrl }) => peerUrl);
     writeFileSync(this.path('password'), PASSWORD);
-    onTestFinished(async ({ task }) => {
-      await Promise.all([...this.#processes.values()].map((member) => member.kill9()));
-      if (task.result?.state === 'fail') console.log(`The logs are in ${this.ca.dir}.`);
-      else this.ca.remove();
-    });
   }
 
   path(name: string): string {
-    return join(this.ca.dir, name);
+    return join(this.cluster.dir, name);
   }
 
   /** Stops the machines beyond `size` first, and writes the file a little later, as Kubernetes does. */
@@ -55,25 +55,17 @@ class Machines {
   }
 
   start(i: number): MemberProcess {
-    const { cert, key } = this.#certificate;
-    const [name, client, peer] = [`m${i}`, this.clientUrls[i]!, this.peerUrls[i]!];
-    const peerTls = [`--peer-cert-file=${cert}`, `--peer-key-file=${key}`, `--peer-trusted-ca-file=${this.ca.caFile}`];
+    const peer = this.peerUrls[i]!;
     const flags = [
-      ...[`--name=${name}`, `--data-dir=${this.path(name)}`, `--members-file=${this.path('members')}`],
-      ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
       ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
-      ...[`--cert-file=${cert}`, `--key-file=${key}`],
       ...[`--initial-root-password-file=${this.path('password')}`, '--bcrypt-cost=4'],
-      ...(peer.startsWith('https:') ? [...peerTls, '--peer-client-cert-auth'] : []),
+      ...(peer.startsWith('https:') ? [...peerTlsFlags(this.cluster.pki), '--peer-client-cert-auth'] : []),
     ];
-    const member = new MemberProcess({ kind: 'keel', name, flags, logFile: this.path(`${name}.log`) });
-    this.#processes.set(i, member);
-    member.start();
-    return member;
+    return this.cluster.spawnAs(`m${i}`, 'keel', { flags });
   }
 
   async stop(i: number): Promise<void> {
-    expect(await this.#processes.get(i)?.stop(TIMEOUT_MS)).toBe('was ended by SIGTERM');
+    expect(await this.cluster.member(`m${i}`).process.stop(TIMEOUT_MS)).toBe('was ended by SIGTERM');
   }
 
   async restart(i: number): Promise<void> {
@@ -82,8 +74,7 @@ class Machines {
   }
 
   async etcdctl(i: number, ...args: string[]): Promise<string[]> {
-    const flags = [`--endpoints=${this.clientUrls[i]}`, `--cacert=${this.ca.caFile}`, `--user=root:${PASSWORD}`];
-    const { stdout } = await run(findProgram('etcdctl') as string, [...flags, '--dial-timeout=30s', ...args]);
+    const stdout = await ctlAt(this.cluster, this.cluster.member(`m${i}`), ...args);
     return stdout.split('\n').filter(Boolean);
   }
 
@@ -91,7 +82,7 @@ class Machines {
   async mustMatch(keys: readonly string[]): Promise<void> {
     const wanted = this.#listed.map((i) => `started, m${i}, ${this.peerUrls[i]}, ${this.clientUrls[i]}, false`);
     for (const i of this.#listed) {
-      await this.#processes.get(i)?.ready(TIMEOUT_MS);
+      await this.cluster.member(`m${i}`).process.ready(TIMEOUT_MS);
       const members = async () =>
         (await this.etcdctl(i, 'member', 'list')).map((line) => line.replace(/^\w+, /, '')).sort();
       await expect.poll(members, { timeout: TIMEOUT_MS, interval: 500 }).toEqual(wanted);
@@ -106,7 +97,7 @@ async function startWriter(machines: Machines): Promise<{ key: string; at: numbe
   const cwd = machines.path('writer');
   cpSync(join(REPO_ROOT, 'test/testdata/go-writer'), cwd, { recursive: true });
   await run('go', ['build', '-mod=mod', '-buildvcs=false', '-o', 'writer'], { cwd });
-  const args = [machines.clientUrls.join(), machines.ca.caFile, 'root', PASSWORD];
+  const args = [machines.clientUrls.join(), machines.cluster.caFile!, 'root', PASSWORD];
   const writer = spawn(join(cwd, 'writer'), args, { stdio: ['ignore', 'pipe', 'ignore'] });
   onTestFinished(() => void writer.kill('SIGKILL'));
   const writes: { key: string; at: number }[] = [];
@@ -121,7 +112,15 @@ test("no change of the list loses a write of Go's client", {
   ...needs('go', 'etcdctl'),
   timeout: 1_500_000,
 }, async () => {
-  const machines = new Machines(await freePorts(10));
+  const names = ['m0', 'm1', 'm2', 'm3', 'm4'];
+  const cluster = await Cluster.create({ ...DEFAULT_TIMING, names, tls: 'clients', membersFile: 'members' });
+  cluster.user = `root:${PASSWORD}`;
+  onTestFinished(({ task }) => {
+    const keep = task.result?.state === 'fail';
+    if (keep) console.log(`The logs are in ${cluster.dir}.`);
+    return cluster.dispose({ keep });
+  });
+  const machines = new Machines(cluster);
   await machines.scale(1);
   await machines.mustMatch([]);
   const writes = await startWriter(machines);
@@ -158,14 +157,14 @@ test("no change of the list loses a write of Go's client", {
   await change('new URLs for all at once', () => move([0, 1, 2]));
   await change('a lost volume', async () => {
     await machines.stop(1);
-    rmSync(machines.path('m1'), { recursive: true });
+    rmSync(cluster.member('m1').dataDir, { recursive: true });
     machines.start(1);
   });
   await machines.mustMatch(writes.map(({ key }) => key));
 
   // The data that a removed member has set aside is a whole data directory.
   const keelutl = join(KEEL_PROGRAM, '..', 'keelutl.js');
-  const [aside, snapshot] = [machines.path('m2/member/removed-1'), machines.path('old.db')];
+  const [aside, snapshot] = [join(cluster.member('m2').dataDir, 'member/removed-1'), machines.path('old.db')];
   await run(process.execPath, [keelutl, 'snapshot', 'save', snapshot, '--data-dir', aside]);
   const { stdout } = await run(process.execPath, [keelutl, 'snapshot', 'status', snapshot, '-w', 'json']);
   expect(JSON.parse(stdout).totalKey).toBeGreaterThan(40);

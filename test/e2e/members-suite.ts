@@ -2,11 +2,9 @@ import { expect, it } from 'vitest';
 import type { KeelError } from '../../src/client/index.js';
 import { KeelClient } from '../../src/client/index.js';
 import { kindUnderTest, missing } from '../support/binaries.js';
-import type { Cluster } from '../support/cluster.js';
+import type { Cluster, Member } from '../support/cluster.js';
 import { withCluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
-import type { Newcomer } from '../support/newcomer.js';
-import { forget, newcomer } from '../support/newcomer.js';
 
 /** Puts and linearizable reads without a pause, and what they saw. */
 class Load {
@@ -89,7 +87,7 @@ export function membersTest({ rounds, snapshotCount, timeoutMs }: MembersTestOpt
         async (cluster) => {
           const client = new KeelClient({ endpoints: cluster.endpoints });
           const load = new Load(client);
-          const turnover = new Turnover(cluster, client, snapshotCount);
+          const turnover = new Turnover(cluster, client);
           try {
             load.start();
             for (let i = 0; i < rounds; i++) await turnover.round();
@@ -119,14 +117,12 @@ class Turnover {
   readonly journal: string[] = [];
   readonly #cluster: Cluster;
   readonly #client: KeelClient;
-  readonly #flags: string[];
   readonly #began = Date.now();
   #next: number;
 
-  constructor(cluster: Cluster, client: KeelClient, snapshotCount: number | undefined) {
+  constructor(cluster: Cluster, client: KeelClient) {
     this.#cluster = cluster;
     this.#client = client;
-    this.#flags = snapshotCount === undefined ? [] : ['--snapshot-count', String(snapshotCount)];
     this.#next = cluster.members.length + 1;
   }
 
@@ -143,10 +139,9 @@ class Turnover {
 
   async #learner(): Promise<void> {
     const fresh = await this.#newcomer();
-    const others = await this.#initialCluster();
     const { member } = await this.#until(() => this.#client.cluster.memberAdd([fresh.peerUrl], { isLearner: true }));
     expect(member.isLearner).toBe(true);
-    await fresh.join(others, this.#flags);
+    await this.#cluster.join(fresh);
     this.#say(`${fresh.name} is a learner`);
     const { members } = await this.#until(() => this.#client.cluster.memberPromote(member.id));
     expect(members.find(({ id }) => id === member.id)?.isLearner).toBe(false);
@@ -161,7 +156,7 @@ class Turnover {
     expect(how).toBe('exited with code 0');
     expect(this.#cluster.member(name).process.log()).toContain('permanently removed from the cluster');
     this.#say(`${name}, the leader, is removed`);
-    await forget(this.#cluster, name);
+    await this.#cluster.forget(name);
     this.#endpoints();
   }
 
@@ -171,12 +166,11 @@ class Turnover {
     const name = this.#cluster.names.find((candidate) => candidate !== leader) as string;
     await this.#cluster.kill9(name);
     await this.#remove(name);
-    await forget(this.#cluster, name);
+    await this.#cluster.forget(name);
     this.#endpoints();
     const fresh = await this.#newcomer();
-    const others = await this.#initialCluster();
     await this.#until(() => this.#client.cluster.memberAdd([fresh.peerUrl]));
-    await fresh.join(others, this.#flags);
+    await this.#cluster.join(fresh);
     this.#say(`${fresh.name} is in ${name}'s place`);
     this.#endpoints();
   }
@@ -197,13 +191,8 @@ class Turnover {
     await this.#until(() => this.#client.cluster.memberRemove(id));
   }
 
-  async #newcomer(): Promise<Newcomer> {
-    return newcomer(this.#cluster, `m${this.#next++}`);
-  }
-
-  async #initialCluster(): Promise<string[]> {
-    const { members } = await this.#client.cluster.memberList();
-    return members.map((member) => `${member.name}=${member.peerUrls[0]}`);
+  async #newcomer(): Promise<Member> {
+    return this.#cluster.newcomer(`m${this.#next++}`);
   }
 
   #endpoints(): void {

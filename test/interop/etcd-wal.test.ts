@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { kindUnderTest } from '../support/binaries.js';
 import { Cluster, withCluster } from '../support/cluster.js';
-import { MemberProcess } from '../support/member-process.js';
 import type { RawClient } from '../support/raw-client.js';
 import { needs } from '../support/tiers.js';
 
@@ -58,14 +57,7 @@ describe(`a folder of ${kind} on which an etcd was started by mistake`, needs('e
       await must(cluster, 'm1', put('before'));
       await cluster.stop('m1');
       const { dataDir, process } = cluster.member('m1');
-      const flags = process.spec.flags.filter((flag, i, all) => ![flag, all[i - 1]].includes('--cluster-version-max'));
-      const stranger = new MemberProcess({
-        ...process.spec,
-        kind: 'etcd',
-        flags,
-        logFile: join(cluster.dir, 'etcd.log'),
-      });
-      stranger.start();
+      const stranger = cluster.spawnAs('m1', 'etcd');
       await stranger.exited();
       expect(stranger.log()).toContain('failed to open database');
 
@@ -80,8 +72,7 @@ describe(`a folder of ${kind} on which an etcd was started by mistake`, needs('e
       expect(process.log()).toContain('holds the data of both Keel and etcd');
 
       for (const name of ['keel', 'wal.synced']) renameSync(join(dataDir, 'member', name), join(cluster.dir, name));
-      process.spec.flags.push('--import-etcd-data');
-      await cluster.restart('m1');
+      await cluster.startAs('m1', 'keel', { flags: ['--import-etcd-data'] });
       const all = { key: Buffer.from('\0'), range_end: Buffer.from('\0') };
       const found = await cluster.client('m1').call('KV/Range', 'RangeRequest', 'RangeResponse', all, 5000);
       if (!found.ok) throw new Error(found.error.message);

@@ -57,10 +57,7 @@ async function restored(kind: StoreKind, size: number, file: string, ...flags: s
   const cluster = await Cluster.create({ kind, size });
   const run = kind === 'keel' ? runKeelutl : runEtcdutl;
   for (const member of cluster.members) {
-    const own = member.process.spec.flags;
-    const copied = ['--name', '--initial-cluster', '--initial-cluster-token', '--initial-advertise-peer-urls'];
-    const same = copied.flatMap((name) => [name, own[own.indexOf(name) + 1]!]);
-    await ok(run(['snapshot', 'restore', file, '--data-dir', member.dataDir, ...same, ...flags]));
+    await ok(run(['snapshot', 'restore', file, ...member.identity, ...flags]));
     member.process.start();
   }
   await cluster.allReady();

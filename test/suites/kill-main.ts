@@ -1,7 +1,9 @@
 /** `npm run suite -- kill`: cycles of kill -9 with real processes, see docs/internals/process-suites.md. */
+
 import { missing } from '../support/binaries.js';
-import type { CyclesOptions, CyclesReport } from '../support/cycles/cycles.js';
-import { runCycles } from '../support/cycles/cycles.js';
+import { summaryOf } from '../support/chaos/report.js';
+import { runScenario } from '../support/chaos/run.js';
+import { drawnKills } from '../support/chaos/scenarios/drawn-kills.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- kill [--cycles N] [--lossy half|all|none] [--seed S] [--clients N] [--dir FOLDER]
@@ -15,7 +17,7 @@ const USAGE = `usage: npm run suite -- kill [--cycles N] [--lossy half|all|none]
 `;
 
 async function main(): Promise<number> {
-  let options: CyclesOptions;
+  let options: ReturnType<typeof parse>;
   try {
     options = parse();
   } catch (err) {
@@ -28,25 +30,24 @@ async function main(): Promise<number> {
     return 1;
   }
   const began = performance.now();
-  const report = await runCycles({
-    ...options,
+  const { cycles, lossy, seed, clients, perEpoch, baseDir } = options;
+  const scenario = { ...drawnKills({ cluster: { baseDir }, lossy, clients }), cycles, cyclesPerEpoch: perEpoch };
+  const report = await runScenario(scenario, {
+    seed,
     progress: (line) => {
       const seconds = (performance.now() - began) / 1000;
       process.stdout.write(`${seconds.toFixed(0).padStart(5)} s  ${line}\n`);
     },
   });
-  process.stdout.write(`${summary(report)}\n`);
+  process.stdout.write(`${summaryOf(report)}\n`);
   if (report.violations.length === 0) return 0;
-  for (const violation of report.violations.slice(0, 5)) process.stdout.write(`\nVIOLATION ${violation}\n`);
-  process.stdout.write(`\ndata, logs and history: ${report.kept.join(' ')}\n`);
-  const { cycles, lossy, seed, clients = 6, perEpoch = 10 } = options;
   process.stdout.write(
     `reproduce: npm run suite -- kill --cycles ${cycles} --lossy ${lossy} --seed ${seed} --clients ${clients} --per-epoch ${perEpoch}\n`,
   );
   return 1;
 }
 
-function parse(): CyclesOptions {
+function parse() {
   const values = suiteArgs(USAGE, {
     cycles: { type: 'string', default: '100' },
     lossy: { type: 'string', default: 'half' },
@@ -63,24 +64,14 @@ function parse(): CyclesOptions {
     seed: count('seed', values.seed),
     clients: count('clients', values.clients),
     perEpoch: count('per-epoch', values['per-epoch']),
-    ...(dir === undefined ? {} : { baseDir: dir }),
-  };
+    baseDir: dir,
+  } as const;
 }
 
 function count(name: string, text: string): number {
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < 0 || text.trim() === '') throw new Error(`--${name} ${text}`);
   return value;
-}
-
-function summary(report: CyclesReport): string {
-  const { cycles, lossyCycles, kills, pauses, netFaults, acknowledged, unknown, resolved, revisions, seconds } = report;
-  return [
-    `${cycles} cycles (${lossyCycles} with the lossy disk), ${kills} kills, ${pauses} pauses, ${netFaults} faults of the network`,
-    `${acknowledged} acknowledged, ${unknown} unknown (${resolved} of them took place), ${revisions} revisions`,
-    `${report.checks} checks, ${report.keysSearched} keys searched, ${report.undecided} given up`,
-    `${seconds.toFixed(0)} s, ${(seconds / Math.max(1, cycles)).toFixed(2)} s a cycle; ${report.violations.length} violations`,
-  ].join('\n');
 }
 
 process.exitCode = await main();

@@ -1,9 +1,13 @@
 /** `npm run suite -- mixed`: clusters of Keel and etcd with real processes, see docs/internals/process-suites.md. */
+
 import type { StoreKind } from '../support/binaries.js';
 import { etcdctlBinary, missing } from '../support/binaries.js';
-import { runCycles } from '../support/cycles/cycles.js';
+import { summaryOf } from '../support/chaos/report.js';
+import { runScenario } from '../support/chaos/run.js';
+import { drawnKills } from '../support/chaos/scenarios/drawn-kills.js';
+import { move } from '../support/chaos/scenarios/move.js';
+import { corruptionChecks } from '../support/cluster/etcd-flags.js';
 import { runCatchUp } from '../support/mixed/away.js';
-import { corruptionChecks, runMove } from '../support/mixed/move.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- mixed [--only move|secure|kills|away] [--kinds K,K,K] [--minutes N] [--entries N] [--seed S]
@@ -55,8 +59,8 @@ async function main(): Promise<number> {
   say(`seed ${seed}`);
   let failures = 0;
   const parts: Record<string, () => Promise<void>> = {
-    move: async () => void (failures += await move(false, seed)),
-    secure: async () => void (failures += await move(true, seed)),
+    move: async () => void (failures += await moves(false, seed)),
+    secure: async () => void (failures += await moves(true, seed)),
     kills: async () => {
       for (const kinds of clusters) failures += await kills(kinds, 60 * Number(values.minutes), seed);
     },
@@ -74,33 +78,22 @@ async function main(): Promise<number> {
   return failures === 0 ? 0 : 1;
 }
 
-async function move(secure: boolean, seed: number): Promise<number> {
+async function moves(secure: boolean, seed: number): Promise<number> {
   say(secure ? 'the move over TLS, with users' : 'the move');
-  const steps = await runMove({ to: ['etcd', 'keel', 'etcd'], secure, seed, progress: say });
-  const violations = steps.flatMap((step) => step.violations);
-  for (const violation of violations.slice(0, 5)) process.stdout.write(`\nVIOLATION ${violation}\n`);
-  return violations.length;
+  const to = ['etcd', 'keel', 'etcd'] as const;
+  const report = await runScenario(move({ to, secure }), { seed, progress: say });
+  for (const [i, { errors }] of report.epochs.entries())
+    say(`errors while all became ${to[i]}: ${JSON.stringify(errors)}`);
+  say(summaryOf(report));
+  return report.violations.length;
 }
 
-async function kills(kinds: readonly StoreKind[], secondsMax: number, seed: number): Promise<number> {
+async function kills(kinds: readonly StoreKind[], seconds: number, seed: number): Promise<number> {
   say(`kills, pauses and cuts: ${kinds.join(', ')}`);
-  const report = await runCycles({
-    cycles: Number.MAX_SAFE_INTEGER,
-    secondsMax,
-    seed,
-    kinds,
-    flags: corruptionChecks(),
-    lossy: 'none',
-    proxied: true,
-    progress: say,
-  });
-  const { cycles, pauses, netFaults, acknowledged, violations, kept } = report;
-  say(
-    `${cycles} cycles, ${report.kills} kills, ${pauses} pauses, ${netFaults} faults of the network, ${acknowledged} acknowledged`,
-  );
-  for (const violation of violations.slice(0, 5)) process.stdout.write(`\nVIOLATION ${violation}\n`);
-  if (kept.length > 0) say(`data, logs and history: ${kept.join(' ')}`);
-  return violations.length;
+  const scenario = drawnKills({ cluster: { kinds, flags: corruptionChecks(), peerProxies: true }, lossy: 'none' });
+  const report = await runScenario({ ...scenario, seconds }, { seed, progress: say });
+  say(summaryOf(report));
+  return report.violations.length;
 }
 
 process.exitCode = await main();

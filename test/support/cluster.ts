@@ -1,62 +1,19 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PeerNet } from '../../src/testing/peer-net.js';
 import type { StoreKind } from './binaries.js';
-import type { CertFiles } from './certificates.js';
-import { MemberProcess, sleep } from './member-process.js';
-import { freePorts } from './ports.js';
+import type { Location, Member, Pki } from './cluster/layout.js';
+import { Layout } from './cluster/layout.js';
+import type { ClusterOptions, Kind, Launch } from './cluster/options.js';
+import { isEtcd } from './cluster/options.js';
+import { addUsers } from './cluster/users.js';
+import type { MemberProcess } from './member-process.js';
+import { sleep } from './member-process.js';
 import type { Status } from './raw-client.js';
 import { RawClient } from './raw-client.js';
 
-export interface ClusterOptions {
-  kind: StoreKind;
-  /** Kind of each member, for a mixed cluster. Default: all are of `kind`. */
-  kinds?: readonly StoreKind[];
-  /** Release of the members of kind etcd. Default: 3.5. */
-  etcd?: 'etcd' | 'etcd-3.7';
-  /** Another build of Keel. Default: `KEEL_PROGRAM`. */
-  program?: string | undefined;
-  /** The same for single members, in their order. */
-  programs?: readonly (string | undefined)[];
-  /** Members, named m1, m2, ... Default 3. */
-  size?: number;
-  /** Default 50. */
-  heartbeatMs?: number;
-  /** Default 2000, which outlasts a busy disk. A single member cannot lose its leadership, and gets 500 for short leases. */
-  electionMs?: number;
-  /** Log entries between snapshots; default: the server's own. */
-  snapshotCount?: number;
-  flags?: string[];
-  /** Flags for our own server only. */
-  keelFlags?: string[];
-  env?: Record<string, string>;
-  nodeArgs?: string[];
-  /** A command that replaces itself with the member of this name. */
-  wrapper?: (name: string) => string[];
-  /** Holds unsynced WAL bytes in memory, so that `kill -9` is a power cut (our own server only). */
-  lossyDisk?: boolean;
-  /** If set, each member also serves clients over TLS: see `Member.tlsEndpoint`. */
-  certificate?: CertFiles;
-  /** Puts a TCP proxy in front of each member's peer port: see `Cluster.net`. */
-  peerProxies?: boolean;
-  /** Where the temporary folder goes. Default: the system's. */
-  baseDir?: string;
-  /** Default 20,000. */
-  readyTimeoutMs?: number;
-}
-
-export interface Member {
-  name: string;
-  clientPort: number;
-  peerPort: number;
-  /** host:port of the client listener. */
-  endpoint: string;
-  /** The same over TLS, where a certificate was given. */
-  tlsEndpoint?: string | undefined;
-  dataDir: string;
-  process: MemberProcess;
-}
+export type { ClusterOptions, Member };
 
 /** A local cluster of child processes in a temporary folder, of either kind. */
 export class Cluster {
@@ -65,21 +22,23 @@ export class Cluster {
   readonly members: Member[];
   /** The network between the members, where it was asked for. */
   readonly net: PeerNet | undefined;
+  readonly options: ClusterOptions;
+  /** Name and password for the cluster's connections and for etcdctl, once authentication is on. */
+  user: string | undefined;
+  readonly #layout: Layout;
   readonly #readyTimeoutMs: number;
-  readonly #clients = new Map<string, RawClient>();
+  readonly #clients = new Map<string, { client: RawClient; user: string | undefined }>();
+  /** Processes that `spawnAs` has replaced, and that may still run. */
+  readonly #replaced: MemberProcess[] = [];
 
-  private constructor(
-    kind: StoreKind,
-    dir: string,
-    members: Member[],
-    net: PeerNet | undefined,
-    readyTimeoutMs: number,
-  ) {
-    this.kind = kind;
-    this.dir = dir;
+  private constructor(layout: Layout, members: Member[], net: PeerNet | undefined) {
+    this.options = layout.options;
+    this.kind = isEtcd(this.options.kind ?? 'keel') ? 'etcd' : 'keel';
+    this.dir = layout.dir;
     this.members = members;
     this.net = net;
-    this.#readyTimeoutMs = readyTimeoutMs;
+    this.#layout = layout;
+    this.#readyTimeoutMs = this.options.readyTimeoutMs ?? 60_000;
   }
 
   /** Starts all members and waits until each serves. On failure nothing is left running and the folder is kept. */
@@ -88,6 +47,7 @@ export class Cluster {
     try {
       for (const member of cluster.members) member.process.start();
       await cluster.allReady();
+      if (options.users) await addUsers(cluster);
     } catch (err) {
       await cluster.dispose({ keep: true });
       throw new Error(`cluster did not start, logs in ${cluster.dir}: ${(err as Error).message}`, { cause: err });
@@ -97,56 +57,16 @@ export class Cluster {
 
   /** Lays out folders, ports and flags; starts nothing. */
   static async create(options: ClusterOptions): Promise<Cluster> {
-    const size = options.kinds?.length ?? options.size ?? 3;
-    const dir = mkdtempSync(join(options.baseDir ?? tmpdir(), `keel-test-${options.kind}-`));
-    mkdirSync(join(dir, 'logs'));
-    const ports = await freePorts(size * 2);
-    const { certificate } = options;
-    const tlsPorts = certificate ? await freePorts(size) : [];
-    const names = Array.from({ length: size }, (_, i) => `m${i + 1}`);
-    const peerUrl = (i: number) => `http://127.0.0.1:${ports[i * 2 + 1]}`;
-    const net = options.peerProxies
-      ? await PeerNet.start(new Map(names.map((name, i) => [name, ports[i * 2 + 1]!])))
-      : undefined;
-    const advertised = (i: number) => (net ? `http://127.0.0.1:${net.port(names[i]!)}` : peerUrl(i));
-    const initialCluster = names.map((name, i) => `${name}=${advertised(i)}`).join(',');
-    const members = names.map((name, i): Member => {
-      const kind = options.kinds?.[i] ?? options.kind;
-      const endpoint = `127.0.0.1:${ports[i * 2]}`;
-      const tlsEndpoint = certificate ? `127.0.0.1:${tlsPorts[i]}` : undefined;
-      const urls = [`http://${endpoint}`, ...(tlsEndpoint ? [`https://${tlsEndpoint}`] : [])].join(',');
-      const dataDir = join(dir, `${name}.data`);
-      const flags = [
-        ...['--name', name, '--data-dir', dataDir],
-        ...['--listen-client-urls', urls, '--advertise-client-urls', urls],
-        ...(certificate ? ['--cert-file', certificate.cert, '--key-file', certificate.key] : []),
-        ...['--listen-peer-urls', peerUrl(i), '--initial-advertise-peer-urls', advertised(i)],
-        ...['--initial-cluster', initialCluster, '--initial-cluster-token', `test-${process.pid}-${ports[0]}`],
-        ...['--initial-cluster-state', 'new'],
-        ...['--heartbeat-interval', String(options.heartbeatMs ?? 50)],
-        ...['--election-timeout', String(options.electionMs ?? (size === 1 ? 500 : 2000))],
-        ...(options.snapshotCount ? ['--snapshot-count', String(options.snapshotCount)] : []),
-        ...(options.flags ?? []),
-        ...(kind === 'keel' ? (options.keelFlags ?? []) : []),
-      ];
-      const env = { ...options.env, ...(options.lossyDisk ? { KEEL_TEST_LOSSY_DISK: '1' } : {}) };
-      const logFile = join(dir, 'logs', `${name}.log`);
-      const program = options.programs?.[i] ?? options.program;
-      const child = new MemberProcess({
-        kind,
-        etcd: options.etcd,
-        name,
-        flags,
-        logFile,
-        env,
-        ...(program ? { program } : {}),
-        ...(options.nodeArgs ? { nodeArgs: options.nodeArgs } : {}),
-        ...(options.wrapper ? { wrapper: options.wrapper(name) } : {}),
-      });
-      const [clientPort, peerPort] = [ports[i * 2]!, ports[i * 2 + 1]!];
-      return { name, clientPort, peerPort, endpoint, tlsEndpoint, dataDir, process: child };
-    });
-    return new Cluster(options.kind, dir, members, net, options.readyTimeoutMs ?? 60_000);
+    const { kind = 'keel', kinds } = options;
+    const dir = options.dir ?? mkdtempSync(join(options.baseDir ?? tmpdir(), `keel-test-${kind}-`));
+    mkdirSync(join(dir, 'logs'), { recursive: true });
+    const layout = new Layout(options, dir);
+    const all: Location[] = [];
+    for (const name of layout.founders) all.push(await layout.locate(name));
+    const net = options.peerProxies ? await PeerNet.start(new Map(all.map((m) => [m.name, m.peerPort]))) : undefined;
+    if (net) for (const own of all) own.peerUrl = own.peerUrl.replace(/\d+$/, String(net.port(own.name)));
+    const members = all.map((own, i) => layout.member(own, kinds?.[i] ?? kind, all, 'new'));
+    return new Cluster(layout, members, net);
   }
 
   member(name: string): Member {
@@ -159,8 +79,26 @@ export class Cluster {
     return this.members.map((m) => m.name);
   }
 
+  get first(): Member {
+    return this.members[0]!;
+  }
+
+  /** The members that clients should call. */
+  get serving(): Member[] {
+    return this.members.filter((m) => m.isServing);
+  }
+
   get endpoints(): string[] {
-    return this.members.map((m) => m.endpoint);
+    return this.serving.map((m) => m.endpoint);
+  }
+
+  get pki(): Pki {
+    return this.#layout.pki;
+  }
+
+  /** The certificate that clients must trust, if they need TLS. */
+  get caFile(): string | undefined {
+    return this.#layout.hasTls('clients') ? this.pki.authority.caFile : undefined;
   }
 
   async allReady(): Promise<void> {
@@ -190,18 +128,62 @@ export class Cluster {
     await Promise.all(names.map((name) => this.member(name).process.ready(this.#readyTimeoutMs)));
   }
 
+  /** Starts a program of this kind on a member's folder and addresses, and does not wait. It becomes the member's process. */
+  spawnAs(name: string, kind: Kind, launch?: Launch): MemberProcess {
+    const member = this.member(name);
+    this.#replaced.push(member.process);
+    member.process = this.#layout.process(member, kind, launch);
+    member.process.start();
+    return member.process;
+  }
+
+  /** Does what `spawnAs` does, and waits until the member serves. */
+  async startAs(name: string, kind: Kind, launch?: Launch): Promise<MemberProcess> {
+    const started = this.spawnAs(name, kind, launch);
+    await started.ready(this.#readyTimeoutMs);
+    return started;
+  }
+
+  /** Lays out a member that can join the present ones. It is neither added nor started: `addMember` does all three. */
+  async newcomer(name: string, kind = this.options.kind ?? 'keel'): Promise<Member> {
+    const own = await this.#layout.locate(name);
+    return this.#layout.member(own, kind, [...this.members, own], 'existing');
+  }
+
+  /** Starts a newcomer that has been added, and waits until it serves. It counts as one of `members` from its start on. */
+  async join(newcomer: Member): Promise<void> {
+    this.members.push(newcomer);
+    await this.restart(newcomer.name);
+  }
+
+  /** Forgets a member that was removed, and ends what is left of its process. */
+  async forget(name: string): Promise<void> {
+    const gone = this.member(name);
+    this.members.splice(this.members.indexOf(gone), 1);
+    this.disconnect(name);
+    await gone.process.kill9();
+  }
+
   /** A connection to one member, made once and kept; it reconnects by itself after a restart. */
   client(name: string): RawClient {
-    let client = this.#clients.get(name);
-    if (!client) {
-      client = new RawClient(this.member(name).endpoint);
-      this.#clients.set(name, client);
-    }
+    const kept = this.#clients.get(name);
+    if (kept && kept.user === this.user) return kept.client;
+    this.disconnect(name);
+    const client = this.connect(this.member(name).endpoint);
+    this.#clients.set(name, { client, user: this.user });
     return client;
   }
 
-  connect(endpoint: string): RawClient {
-    return new RawClient(endpoint);
+  /** Closes the kept connection, so that `client` makes a new one. */
+  disconnect(name: string): void {
+    this.#clients.get(name)?.client.close();
+    this.#clients.delete(name);
+  }
+
+  /** A new connection, which the caller closes. */
+  connect(endpoint: string, user = this.user): RawClient {
+    const { caFile } = this;
+    return new RawClient(endpoint, { ...(caFile && { ca: readFileSync(caFile) }), ...(user && { user }) });
   }
 
   /** Status of each member that runs and is not paused. Members that do not answer are left out. */
@@ -257,11 +239,14 @@ export class Cluster {
 
   /** Ends every member and removes the folder, unless `keep` is set for debugging. */
   async dispose({ keep = false }: { keep?: boolean } = {}): Promise<void> {
-    for (const client of this.#clients.values()) client.close();
-    this.#clients.clear();
-    await Promise.all(this.members.map((m) => m.process.kill9()));
+    for (const name of this.#clients.keys()) this.disconnect(name);
+    await Promise.all([...this.#replaced, ...this.members.map((m) => m.process)].map((child) => child.kill9()));
     await this.net?.close();
     if (!keep) rmSync(this.dir, { recursive: true, force: true });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.dispose();
   }
 }
 

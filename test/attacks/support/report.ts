@@ -1,5 +1,5 @@
 import type { Latencies } from './honest.js';
-import type { ResourceUsage } from './victim.js';
+import type { ResourceUsage } from './inspect.js';
 
 export interface Seen {
   readonly written: number;

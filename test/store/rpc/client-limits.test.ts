@@ -328,11 +328,7 @@ test('a member refuses an invalid limit, in a request and at its start', async (
 });
 
 test('limit names the members that run etcd or an earlier Keel', needs('etcd', 'keel-0.4.0'), async () => {
-  const cluster = await Cluster.start({
-    kind: 'keel',
-    kinds: ['etcd', 'keel', 'keel'],
-    programs: [undefined, findProgram('keel-0.4.0')],
-  });
+  const cluster = await Cluster.start({ kinds: ['etcd', 'keel-0.4.0', 'keel'] });
   onTestFinished(() => cluster.dispose());
   for (const name of ['m1', 'm2']) {
     const { code, err } = await ctl(cluster.member(name).endpoint, 'limit', 'list');

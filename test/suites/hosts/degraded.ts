@@ -1,7 +1,9 @@
 /** Faults that leave a member running, but slow or half reachable. */
+import type { Member } from '../../support/cluster.js';
 import { sleep } from '../../support/member-process.js';
 import type { Fault, Scene } from './faults.js';
-import type { Member } from './member.js';
+import { hostOf } from './network.js';
+import { statusOf } from './observe.js';
 import { median } from './table.js';
 
 const SETTLE_MS = 20_000;
@@ -9,19 +11,21 @@ const MEASURE_MS = 15_000;
 const PUT_TIMEOUT_MS = 2000;
 
 /** Lets the cluster settle, and then sends 20 puts a second at random moments. */
-async function measurePuts({ leader }: Scene, at: Member) {
+async function measurePuts({ cluster, leader }: Scene, at: Member) {
   await sleep(SETTLE_MS);
   const times: number[] = [];
   const put = async (): Promise<void> => {
     const began = performance.now();
-    const { ok } = await at.client.run({ kind: 'put', key: 'k', value: 'v', lease: '0', prev: false }, PUT_TIMEOUT_MS);
+    const { ok } = await cluster
+      .client(at.name)
+      .run({ kind: 'put', key: 'k', value: 'v', lease: '0', prev: false }, PUT_TIMEOUT_MS);
     if (ok) times.push(performance.now() - began);
   };
   const puts: Promise<void>[] = [];
   for (const end = performance.now() + MEASURE_MS; performance.now() < end; await sleep(100 * Math.random()))
     puts.push(put());
   await Promise.all(puts);
-  const status = await leader.status();
+  const status = await statusOf(cluster, leader);
   return {
     calls: puts.length,
     failedCalls: puts.length - times.length,
@@ -36,7 +40,7 @@ export const DEGRADED_FAULTS: Record<string, Fault> = {
     title: "the leader's packets take 50 ms longer each way",
     elects: true,
     async run(scene) {
-      await scene.network.delay(scene.leader.host, 50);
+      await scene.network.delay(hostOf(scene.leader), 50);
       return measurePuts(scene, scene.sound);
     },
   },
@@ -44,7 +48,7 @@ export const DEGRADED_FAULTS: Record<string, Fault> = {
     title: "a tenth of the leader's packets are lost",
     elects: true,
     async run(scene) {
-      await scene.network.delay(scene.leader.host, 0, { lossPercent: 10 });
+      await scene.network.delay(hostOf(scene.leader), 0, { lossPercent: 10 });
       return measurePuts(scene, scene.sound);
     },
   },
@@ -65,8 +69,8 @@ export const DEGRADED_FAULTS: Record<string, Fault> = {
     elects: true,
     async run(scene) {
       const { network, leader, follower } = scene;
-      await network.separate(leader.host, follower.host);
-      return measurePuts(scene, follower).finally(() => network.reunite(leader.host, follower.host));
+      await network.separate(hostOf(leader), hostOf(follower));
+      return measurePuts(scene, follower).finally(() => network.reunite(hostOf(leader), hostOf(follower)));
     },
   },
 };

@@ -1,17 +1,19 @@
+import type { Cluster, Member } from '../../support/cluster.js';
 import { sleep } from '../../support/member-process.js';
 import { DEGRADED_FAULTS } from './degraded.js';
+import { setDisk } from './disk.js';
 import { cutOffUnderGoClient } from './go-calls.js';
 import type { Load } from './load.js';
 import { fill } from './load.js';
-import type { Member } from './member.js';
-import { timeUntil } from './member.js';
 import type { Network } from './network.js';
-import { hostName } from './network.js';
+import { hostName, hostOf } from './network.js';
+import { snapshotsOf, timeUntil } from './observe.js';
 import { median } from './table.js';
 import type { Round } from './trial.js';
 
 /** A healthy cluster, by the roles at the start of a round. */
 export interface Scene {
+  readonly cluster: Cluster;
   readonly network: Network;
   readonly leader: Member;
   readonly follower: Member;
@@ -68,11 +70,11 @@ async function catchUp({ level }: Scene, member: Member, limitMs?: number) {
     timeUntil(() => member.process.log() !== '', LIMIT_MS),
     level(member, limitMs),
   ]);
-  return { startMs, levelMs, snapshots: member.snapshots };
+  return { startMs, levelMs, snapshots: snapshotsOf(member) };
 }
 
 async function vanish({ network }: Scene, member: Member): Promise<void> {
-  await network.unplug(member.host);
+  await network.unplug(hostOf(member));
   await member.process.kill9();
 }
 
@@ -81,9 +83,9 @@ function diskHangs(role: 'leader' | 'follower', syncMs: number): Pick<Fault, 'sy
     syncMs,
     async run(scene) {
       const member = scene[role];
-      member.setDisk('hang');
+      setDisk(scene.cluster.dir, member.name, 'hang');
       await sleep(OUTAGE_MS);
-      member.setDisk(syncMs);
+      setDisk(scene.cluster.dir, member.name, syncMs);
       return { levelMs: await scene.level(member) };
     },
   };
@@ -109,7 +111,7 @@ export const FAULTS: Record<string, Fault> = {
       const { network, leader, load } = scene;
       await vanish(scene, leader);
       await timeUntil(load.nextWrite(), LIMIT_MS);
-      await network.plug(leader.host);
+      await network.plug(hostOf(leader));
       return catchUp(scene, leader);
     },
   },
@@ -127,9 +129,9 @@ export const FAULTS: Record<string, Fault> = {
   'follower-vanishes': {
     title: 'a follower is cut off for 8 s',
     async run({ network, follower, level }) {
-      await network.unplug(follower.host);
+      await network.unplug(hostOf(follower));
       await sleep(8000);
-      await network.plug(follower.host);
+      await network.plug(hostOf(follower));
       return { levelMs: await level(follower) };
     },
   },
@@ -145,13 +147,14 @@ export const FAULTS: Record<string, Fault> = {
     prepare: followerMisses(10, 10_000),
     async run(scene) {
       const { network, leader, follower, level } = scene;
-      await network.throttle(follower.host, 2);
+      await network.throttle(hostOf(follower), 2);
       follower.process.start();
-      if ((await timeUntil(() => follower.snapshots > 0, LIMIT_MS)) > LIMIT_MS) throw new Error('no snapshot was sent');
+      if ((await timeUntil(() => snapshotsOf(follower) > 0, LIMIT_MS)) > LIMIT_MS)
+        throw new Error('no snapshot was sent');
       await sleep(1000);
       await vanish(scene, leader);
-      await network.unthrottle(follower.host);
-      return { levelMs: await level(follower), snapshots: follower.snapshots };
+      await network.unthrottle(hostOf(follower));
+      return { levelMs: await level(follower), snapshots: snapshotsOf(follower) };
     },
   },
   'leader-disk': {
@@ -171,7 +174,7 @@ export const FAULTS: Record<string, Fault> = {
     title: 'a follower fetches 16 MB of log at 2 MB/s',
     prepare: followerMisses(16, 50_000),
     async run(scene) {
-      await scene.network.throttle(scene.follower.host, 2);
+      await scene.network.throttle(hostOf(scene.follower), 2);
       return catchUp(scene, scene.follower);
     },
   },
@@ -180,7 +183,7 @@ export const FAULTS: Record<string, Fault> = {
     flags: logOf(1000),
     prepare: followerMisses(60, 20_000),
     async run(scene) {
-      await scene.network.delay(scene.follower.host, 50);
+      await scene.network.delay(hostOf(scene.follower), 50);
       return catchUp(scene, scene.follower);
     },
   },
@@ -189,7 +192,7 @@ export const FAULTS: Record<string, Fault> = {
     flags: logOf(100),
     prepare: followerMisses(8, 10_000),
     async run(scene) {
-      await scene.network.throttle(scene.follower.host, 1);
+      await scene.network.throttle(hostOf(scene.follower), 1);
       return catchUp(scene, scene.follower);
     },
   },
@@ -198,16 +201,15 @@ export const FAULTS: Record<string, Fault> = {
     flags: ['--election-timeout', '3000'],
     async prepare({ network, leader, follower, sound }) {
       // A round trip passes the lines of two hosts twice.
-      for (const { host } of [leader, follower, sound]) await network.delay(host, 350 / 4);
+      for (const member of [leader, follower, sound]) await network.delay(hostOf(member), 350 / 4);
     },
-    async run({ follower, sound }) {
+    async run({ cluster, follower, sound }) {
       const times: number[] = [];
-      const read = async ({ client }: Member): Promise<void> => {
+      const read = async ({ name }: Member): Promise<void> => {
         const began = performance.now();
-        const { ok } = await client.run(
-          { kind: 'range', key: 'k', rangeEnd: '', revision: 0, serializable: false },
-          4000,
-        );
+        const { ok } = await cluster
+          .client(name)
+          .run({ kind: 'range', key: 'k', rangeEnd: '', revision: 0, serializable: false }, 4000);
         times.push(ok ? performance.now() - began : Number.POSITIVE_INFINITY);
       };
       const end = performance.now() + OUTAGE_MS;
@@ -222,7 +224,7 @@ export const FAULTS: Record<string, Fault> = {
     usesNames: true,
     async run(scene) {
       const { network, leader, follower } = scene;
-      network.silentNames.add(hostName(follower.host));
+      network.silentNames.add(hostName(hostOf(follower)));
       await follower.process.kill9();
       await sleep(10_000);
       await leader.process.kill9();
@@ -236,9 +238,10 @@ export const FAULTS: Record<string, Fault> = {
     // At least 20,000 entries, so that the log of a small database does not reach back to its start either.
     prepare: ({ leader, joinMegabytes }) => fill(leader, joinMegabytes, Math.min(10_000, joinMegabytes * 50)),
     async run(scene) {
-      const { leader, newcomer, joinMegabytes } = scene;
+      const { cluster, leader, newcomer, joinMegabytes } = scene;
       const request = { peerURLs: [newcomer.peerUrl], isLearner: true };
-      const add = () => leader.client.call('Cluster/MemberAdd', 'MemberAddRequest', 'MemberAddResponse', request, 5000);
+      const add = () =>
+        cluster.client(leader.name).call('Cluster/MemberAdd', 'MemberAddRequest', 'MemberAddResponse', request, 5000);
       // Members refuse a change until they have been connected for five seconds.
       if ((await timeUntil(async () => (await add()).ok, LIMIT_MS)) > LIMIT_MS)
         throw new Error('member add is refused');

@@ -1,8 +1,7 @@
 import { GoClient } from '../../support/go-client.js';
 import { sleep } from '../../support/member-process.js';
 import type { Scene } from './faults.js';
-import { CLIENT_PORT } from './member.js';
-import { clientAddress } from './network.js';
+import { hostOf } from './network.js';
 
 const SETTLE_MS = 6000;
 const CALLS = 150;
@@ -12,13 +11,13 @@ const WATCHES = 9;
 
 /** Cuts a follower off from its peers, and counts what fails for a Go client that has all three endpoints. */
 export async function cutOffUnderGoClient({ network, leader, follower, sound, level, goClient }: Scene) {
-  const endpoints = [leader, follower, sound].map(({ host }) => `${clientAddress(host)}:${CLIENT_PORT}`);
+  const endpoints = [leader, follower, sound].map(({ endpoint }) => endpoint);
   const client = new GoClient(goClient, endpoints);
   await client.connected();
   const watches: string[][] = [];
   for (let i = 0; i < WATCHES; i++) watches.push(await client.run({ op: 'watch', key: 'go' }));
 
-  await network.unplug(follower.host);
+  await network.unplug(hostOf(follower));
   await sleep(SETTLE_MS);
   const calls: Promise<string[]>[] = [];
   for (let i = 0; i < CALLS; i++) {
@@ -28,6 +27,6 @@ export async function cutOffUnderGoClient({ network, leader, follower, sound, le
   const failedCalls = (await Promise.all(calls)).filter(([result]) => result !== 'ok').length;
   const silentWatches = watches.filter((results) => !results.includes('new')).length;
   client.close();
-  await network.plug(follower.host);
+  await network.plug(hostOf(follower));
   return { calls: CALLS, failedCalls, silentWatches, levelMs: await level(follower) };
 }

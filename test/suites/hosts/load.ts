@@ -3,9 +3,9 @@ import { driveClosed, newCall } from '../../../bench/load/drive.js';
 import { PUT, putMessage, RANGE, rangeMessage } from '../../../bench/load/requests.js';
 import { LoadConnection } from '../../../src/cli/bench/connection.js';
 import type { Op, Response } from '../../../src/sim/checkers/index.js';
-import type { Member } from './member.js';
-import { CLIENT_PORT } from './member.js';
-import { clientAddress } from './network.js';
+import type { Cluster, Member } from '../../support/cluster.js';
+import type { RawClient } from '../../support/raw-client.js';
+import { clientAddress, hostOf } from './network.js';
 
 const WRITE_EVERY_MS = 20;
 const LEASES = 5;
@@ -24,6 +24,7 @@ export class Load {
   failedRenewals = 0;
   /** Numbers of the acknowledged writes. Each has a key of its own. */
   readonly acked: number[] = [];
+  readonly #cluster: Cluster;
   readonly #member: Member;
   readonly #round: number;
   readonly #timers: NodeJS.Timeout[] = [];
@@ -33,22 +34,23 @@ export class Load {
   #lastAckAt = 0;
   #pauseMs = 0;
 
-  constructor(member: Member, round: number) {
+  constructor(cluster: Cluster, member: Member, round: number) {
+    this.#cluster = cluster;
     this.#member = member;
     this.#round = round;
-    this.#connection = new LoadConnection(clientAddress(member.host), CLIENT_PORT);
+    this.#connection = new LoadConnection(clientAddress(hostOf(member)), member.clientPort);
   }
 
   async start(writesPerSecond: number): Promise<void> {
     const leases = Array.from({ length: LEASES }, (_, i) => String(1 + this.#round * LEASES + i));
     await Promise.all(
       leases.map(async (lease) => {
-        await must(this.#member, { kind: 'grant', lease, ttl: LEASE_TTL_US });
-        await must(this.#member, { kind: 'put', key: `lease/${this.#round}/${lease}`, value: '', lease, prev: false });
+        await must(this.#client, { kind: 'grant', lease, ttl: LEASE_TTL_US });
+        await must(this.#client, { kind: 'put', key: `lease/${this.#round}/${lease}`, value: '', lease, prev: false });
       }),
     );
     const renew = async (): Promise<void> => {
-      const result = await this.#member.client.keepAlive(leases[this.renewals++ % LEASES]!, RENEWAL_TIMEOUT_MS);
+      const result = await this.#client.keepAlive(leases[this.renewals++ % LEASES]!, RENEWAL_TIMEOUT_MS);
       if (!result.ok || (result.value.kind === 'lease' && result.value.ttl <= 0)) this.failedRenewals++;
     };
     this.#timers.push(setInterval(() => this.#pending.push(renew()), RENEW_EVERY_MS));
@@ -90,12 +92,16 @@ export class Load {
   }
 
   async leasesLost(): Promise<number> {
-    return LEASES - (await read(this.#member, `lease/${this.#round}`)).size;
+    return LEASES - (await read(this.#client, `lease/${this.#round}`)).size;
+  }
+
+  get #client(): RawClient {
+    return this.#cluster.client(this.#member.name);
   }
 
   /** @returns how many acknowledged writes the member does not have */
   async missingAt(member: Member): Promise<number> {
-    const stored = await read(member, `write/${this.#round}`);
+    const stored = await read(this.#cluster.client(member.name), `write/${this.#round}`);
     return this.acked.filter((n) => stored.get(this.#key(n)) !== valueOfWrite(n)).length;
   }
 
@@ -106,16 +112,16 @@ export class Load {
 
 const valueOfWrite = (n: number): string => String(n).padEnd(256, '.');
 
-async function must(member: Member, op: Op): Promise<Response> {
-  const result = await member.client.run(op, CALL_TIMEOUT_MS);
-  if (!result.ok) throw new Error(`${op.kind} at m${member.host} failed: ${result.error.message}`);
+async function must(client: RawClient, op: Op): Promise<Response> {
+  const result = await client.run(op, CALL_TIMEOUT_MS);
+  if (!result.ok) throw new Error(`${op.kind} at ${client.endpoint} failed: ${result.error.message}`);
   return result.value;
 }
 
 /** @returns the keys below `folder/` in the member's own store */
-async function read(member: Member, folder: string): Promise<Map<string, string>> {
+async function read(client: RawClient, folder: string): Promise<Map<string, string>> {
   const range = { key: `${folder}/`, rangeEnd: `${folder}0`, revision: 0, serializable: true };
-  const response = await must(member, { kind: 'range', ...range });
+  const response = await must(client, { kind: 'range', ...range });
   return new Map(response.kind === 'range' ? response.kvs.map(({ key, value }) => [key, value]) : []);
 }
 
@@ -126,8 +132,8 @@ export async function fill(member: Member, megabytes: number, valueBytes: number
   // The driver runs a little past its count, and both kinds must get the same amount.
   const idle = { path: RANGE, message: rangeMessage(Buffer.from('absent'), Buffer.alloc(0), true) };
   const { failed } = await driveClosed({
-    host: clientAddress(member.host),
-    port: CLIENT_PORT,
+    host: clientAddress(hostOf(member)),
+    port: member.clientPort,
     connections: 1,
     streams: 16,
     durationMs: 0,

@@ -15,6 +15,8 @@ export const HOSTS = [1, 2, 3, 4];
 /** The trial's own address: clients and name server. */
 const OWN_ADDRESS = '10.2.0.254';
 
+/** The member m1 runs on host 1, and so on. */
+export const hostOf = ({ name }: { name: string }): number => Number(name.slice(1));
 export const peerAddress = (host: number): string => `10.1.0.${host}`;
 export const clientAddress = (host: number): string => `10.2.0.${host}`;
 export const hostName = (host: number): string => `m${host}.test`;

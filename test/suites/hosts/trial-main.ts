@@ -1,13 +1,18 @@
 /** The first process in a trial's namespaces. The kernel ends all others when it ends. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { serialize } from 'node:v8';
+import { DEFAULT_TIMING } from '../../support/cluster/options.js';
+import type { Member } from '../../support/cluster.js';
+import { Cluster } from '../../support/cluster.js';
 import { sleep } from '../../support/member-process.js';
+import { diskFile, setDisk } from './disk.js';
 import type { Scene } from './faults.js';
 import { FAULTS, LIMIT_MS } from './faults.js';
 import { Load } from './load.js';
-import { Member, timeUntil } from './member.js';
-import { HOSTS, Network } from './network.js';
+import { clientAddress, hostName, hostOf, Network, peerAddress } from './network.js';
+import { statusOf, timeUntil } from './observe.js';
 import type { Round, Trial } from './trial.js';
 
 /** Lag that counts as level: under steady writes no member is ever quite there. */
@@ -18,14 +23,37 @@ const CALM_MS = 500;
 const trial: Trial = JSON.parse(process.argv[2]!);
 const fault = FAULTS[trial.fault]!;
 const network = new Network(trial.dir, trial.tools);
-const members = HOSTS.map((host) => new Member(host, network, trial, fault));
+const cluster = await Cluster.create({
+  ...DEFAULT_TIMING,
+  kind: trial.kind,
+  dir: trial.dir,
+  flags: fault.flags ?? [],
+  readyTimeoutMs: 2 * LIMIT_MS,
+  place(name) {
+    const host = hostOf({ name });
+    return {
+      clientHost: clientAddress(host),
+      clientPort: 2379,
+      peerHost: peerAddress(host),
+      peerPort: 2380,
+      ...(fault.usesNames && { peerUrl: `http://${hostName(host)}:2380` }),
+      dataDir: join(trial.dir, 'data', name),
+    };
+  },
+  wrapper: (name) => [
+    ...network.enter(hostOf({ name })),
+    ...(fault.syncMs === undefined ? [] : [join(trial.tools, 'disk'), diskFile(trial.dir, name)]),
+  ],
+});
+const { members } = cluster;
+members.push(await cluster.newcomer('m4'));
 const founders = members.slice(0, 3);
 
 /** Waits until all three agree on a leader. */
 async function findLeader(): Promise<Member> {
   let leader: Member | undefined;
   await timeUntil(async () => {
-    const all = await Promise.all(founders.map((member) => member.status()));
+    const all = await Promise.all(founders.map((member) => statusOf(cluster, member)));
     leader = founders.find((_, i) => all[i] && all.every((status) => status?.leader === all[i]!.memberId));
     return leader !== undefined;
   }, LIMIT_MS);
@@ -37,9 +65,9 @@ async function findLeader(): Promise<Member> {
 function level(member: Member, sound: Member, limitMs = LIMIT_MS): Promise<number> {
   const targets: { at: number; revision: number }[] = [];
   return timeUntil(async () => {
-    const ahead = await sound.status();
+    const ahead = await statusOf(cluster, sound);
     if (ahead) targets.push({ at: performance.now(), revision: ahead.revision });
-    const own = await member.status();
+    const own = await statusOf(cluster, member);
     while (targets[1] && targets[1].at < performance.now() - LEVEL_LAG_MS) targets.shift();
     return !!own && !!targets[0] && own.leader !== '0' && own.revision >= targets[0].revision;
   }, limitMs);
@@ -48,9 +76,9 @@ function level(member: Member, sound: Member, limitMs = LIMIT_MS): Promise<numbe
 async function runRound(round: number): Promise<Round> {
   const leader = await findLeader();
   const [follower, sound] = founders.filter((member) => member !== leader) as [Member, Member];
-  const load = new Load(sound, round);
+  const load = new Load(cluster, sound, round);
   const scene: Scene = {
-    ...{ network, leader, follower, sound, newcomer: members[3]!, load, joinMegabytes: trial.joinMegabytes },
+    ...{ cluster, network, leader, follower, sound, newcomer: members[3]!, load, joinMegabytes: trial.joinMegabytes },
     goClient: trial.goClient,
     level: (member, limitMs) => level(member, sound, limitMs),
   };
@@ -84,8 +112,8 @@ async function runRound(round: number): Promise<Round> {
 
 await network.create();
 if (fault.usesNames) await network.serveNames();
-for (const member of founders) member.process.start();
-await Promise.all(founders.map((member) => member.process.ready(2 * LIMIT_MS)));
+for (const { name } of members) setDisk(trial.dir, name, fault.syncMs ?? 0);
+await cluster.restart(...founders.map(({ name }) => name));
 const rounds: Round[] = [];
 do rounds.push(await runRound(rounds.length));
 while (rounds.length < (fault.rounds ?? 1) && rounds.at(-1)!.levelMs !== Number.POSITIVE_INFINITY);

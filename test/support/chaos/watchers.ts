@@ -1,7 +1,7 @@
 import type { WatchRecord } from '../../../src/sim/checkers/index.js';
+import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import type { RawClient } from '../raw-client.js';
-import type { Served } from './served.js';
 
 /**
  * A watcher per member over all keys from the beginning; cut, it resumes after the last revision it has seen, at another
@@ -9,7 +9,8 @@ import type { Served } from './served.js';
  */
 export class Watchers {
   readonly records: WatchRecord[] = [];
-  readonly #cluster: Pick<Served, 'members' | 'connect'>;
+  readonly #cluster: Cluster;
+  readonly #user: string | undefined;
   readonly #clients: RawClient[] = [];
   /** Cancels the open stream, by member: closing a channel does not end its streams. */
   readonly #stops = new Map<string, () => void>();
@@ -17,10 +18,11 @@ export class Watchers {
   #stopping = false;
 
   /** @param base the first revision that is of no interest any more */
-  constructor(cluster: Pick<Served, 'members' | 'connect'>, base = 1) {
+  constructor(cluster: Cluster, base: number, user?: string) {
     this.#cluster = cluster;
-    for (const { name, endpoint } of cluster.members) {
-      const client = cluster.connect(endpoint);
+    this.#user = user;
+    for (const { name, endpoint } of cluster.serving) {
+      const client = cluster.connect(endpoint, this.#user);
       this.#clients.push(client);
       this.#seen.set(name, base);
       this.#open(name, client, 0);
@@ -56,9 +58,9 @@ export class Watchers {
   }
 
   #next(client: RawClient): RawClient {
-    const { members } = this.#cluster;
+    const members = this.#cluster.serving;
     if (members.some(({ endpoint }) => endpoint === client.endpoint)) return client;
-    const next = this.#cluster.connect(members.at(-1)!.endpoint);
+    const next = this.#cluster.connect(members.at(-1)!.endpoint, this.#user);
     this.#clients.push(next);
     return next;
   }

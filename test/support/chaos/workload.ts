@@ -1,9 +1,9 @@
 import { status as Code } from '@grpc/grpc-js';
 import type { CompareOp, Kv, Op, OpRecord, Outcome, Response } from '../../../src/sim/checkers/index.js';
+import type { Cluster, Member } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import type { RawClient, WireError } from '../raw-client.js';
 import { randomFrom } from './random.js';
-import type { Served, ServingMember } from './served.js';
 
 /** Microseconds of the machine's monotonic clock: the unit of a history's times. */
 export function now(): number {
@@ -21,7 +21,9 @@ export interface WorkloadOptions {
   restMs?: number;
   /** Operations of a client begin so far apart, or further if answers take longer. Default: `restMs` decides. */
   intervalMs?: number;
-  /** Default 1500. */
+  /** Name and password of the clients. Default: the cluster's. */
+  user?: string;
+  /** Default 1000. */
   deadlineMs?: number;
 }
 
@@ -31,7 +33,8 @@ export interface WorkloadOptions {
  */
 export class Workload {
   readonly records: OpRecord[] = [];
-  readonly #cluster: Pick<Served, 'members' | 'connect'>;
+  readonly #cluster: Cluster;
+  readonly #user: string | undefined;
   #running: Promise<void>[] = [];
   #stopping = false;
   readonly #firstId: number;
@@ -42,10 +45,11 @@ export class Workload {
   #nextLease: number;
 
   constructor(
-    cluster: Pick<Served, 'members' | 'connect'>,
-    { firstId = 1, restMs = 9, intervalMs, deadlineMs = 1500 }: WorkloadOptions = {},
+    cluster: Cluster,
+    { firstId = 1, restMs = 9, intervalMs, user, deadlineMs = 1000 }: WorkloadOptions = {},
   ) {
     this.#cluster = cluster;
+    this.#user = user;
     this.#firstId = firstId;
     this.#restMs = restMs;
     this.#intervalMs = intervalMs;
@@ -57,7 +61,7 @@ export class Workload {
   /** Starts `count` clients, spread over the members. */
   start(count: number, seed: number): void {
     for (let i = 0; i < count; i++) {
-      const home = this.#cluster.members[i % this.#cluster.members.length]!;
+      const home = this.#cluster.serving[i % this.#cluster.serving.length]!;
       this.#running.push(this.#clientLoop(i, home, randomFrom(seed + i)));
     }
   }
@@ -101,17 +105,17 @@ export class Workload {
     return record;
   }
 
-  async #clientLoop(id: number, first: ServingMember, random: (n: number) => number): Promise<void> {
+  async #clientLoop(id: number, first: Member, random: (n: number) => number): Promise<void> {
     let home = first;
-    let client = this.#cluster.connect(home.endpoint);
+    let client = this.#cluster.connect(home.endpoint, this.#user);
     const known = new Map<string, Kv | null>();
     let lease: { id: string; until: number } | undefined;
     let serial = this.#firstId;
     while (!this.#stopping) {
-      if (!this.#cluster.members.some(({ name }) => name === home.name)) {
+      if (!this.#cluster.serving.some(({ name }) => name === home.name)) {
         client.close();
-        home = this.#cluster.members.at(-1)!;
-        client = this.#cluster.connect(home.endpoint);
+        home = this.#cluster.serving.at(-1)!;
+        client = this.#cluster.connect(home.endpoint, this.#user);
       }
       const key = KEYS[random(KEYS.length)]!;
       const value = `c${id}-${serial++}`;

@@ -1,5 +1,9 @@
 import type { StoreKind } from '../binaries.js';
-import { MixedCluster, shortLogFlags } from '../mixed-cluster.js';
+import { hashesAtRest, putKeys } from '../cluster/contents.js';
+import { shortLogFlags } from '../cluster/etcd-flags.js';
+import { makeLeader } from '../cluster/membership.js';
+import { DEFAULT_TIMING } from '../cluster/options.js';
+import { Cluster } from '../cluster.js';
 
 export interface CatchUpReport {
   readonly away: StoreKind;
@@ -20,7 +24,7 @@ export async function runCatchUp(
   const flags = entries < 10_000 ? shortLogFlags(count) : [`--snapshot-count=${count}`];
   // The chosen leader must stay. A Keel hands leadership over if its disk hangs for half of this time.
   flags.push('--election-timeout=6000');
-  const cluster = await MixedCluster.start(['etcd', 'etcd', 'keel'], { flags });
+  const cluster = await Cluster.start({ ...DEFAULT_TIMING, kinds: ['etcd', 'etcd', 'keel'], flags });
   const reports: CatchUpReport[] = [];
   let keep = true;
   try {
@@ -28,15 +32,15 @@ export async function runCatchUp(
       ['m1', 'm3'],
       ['m3', 'm2'],
     ] as const) {
-      await cluster.lead(leader);
+      await makeLeader(cluster, leader);
       const { kind, process } = cluster.member(name);
       await process.stop();
-      await cluster.fill(`${kind}/`, entries);
+      await putKeys(cluster, `${kind}/`, entries);
       const began = performance.now();
       process.start();
       await process.ready(120_000);
       const seconds = Math.round((performance.now() - began) / 100) / 10;
-      const hashes = await cluster.hashes();
+      const hashes = await hashesAtRest(cluster);
       const isBySnapshot = process.log().includes('applied snapshot');
       reports.push({ away: kind, leader: cluster.member(leader).kind, seconds, isBySnapshot, hashes });
       progress(

@@ -1,7 +1,7 @@
+import { APP } from '../cluster/users.js';
+import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import type { RawClient } from '../raw-client.js';
-import type { SecureEtcd } from './secure-etcd.js';
-import { WRITER } from './secure-etcd.js';
 
 const TIMEOUT_MS = 30_000;
 
@@ -14,8 +14,8 @@ export class Traffic {
   #loop: Promise<void> | null = null;
   #isPaused = false;
 
-  constructor(cluster: SecureEtcd) {
-    this.#writers = cluster.endpoints.map((endpoint) => cluster.connect(endpoint, WRITER));
+  constructor(cluster: Cluster) {
+    this.#writers = cluster.endpoints.map((endpoint) => cluster.connect(endpoint, APP));
     this.#root = cluster.connect(cluster.endpoints[0] as string);
     this.resume();
   }

@@ -8,7 +8,6 @@ import { Etcd } from '../../../../src/cli/keel/try/etcd.js';
 import { Guard } from '../../../../src/cli/keel/try/guard.js';
 import { KeelClient } from '../../../../src/client/index.js';
 import { withCluster } from '../../../support/cluster.js';
-import { MemberProcess } from '../../../support/member-process.js';
 import { needs } from '../../../support/tiers.js';
 import { AGREED } from '../../../support/trial/fixture.js';
 import { linkedEtcd, TOKEN_TTL_MS } from '../../../support/trial/linked-etcd.js';
@@ -107,14 +106,8 @@ describe('keel try', { ...needs('etcd', 'etcd-3.7'), timeout: 240_000 }, () => {
         '\n',
       ),
     );
-    const keel = new MemberProcess({
-      kind: 'keel',
-      name: 'm1',
-      flags: ['--config-file', file],
-      logFile: `${file}.log`,
-    });
-    onTestFinished(() => keel.kill9());
-    keel.start();
+    // With a configuration file, the other flags are ignored.
+    cluster.spawnAs('m1', 'keel', { flags: ['--config-file', file] });
     expect(await client.get('key')).toMatchObject({ count: 1 });
     expect(await servedWithoutLogin()).toEqual([]);
   });

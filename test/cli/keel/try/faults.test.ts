@@ -1,11 +1,14 @@
 /** `keel try` is killed, promoted, and given wrong settings. */
+
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Authority } from '../../../support/certificates.js';
+import { ctl } from '../../../support/cluster/etcdctl.js';
+import { changeMembers, listMembers } from '../../../support/cluster/membership.js';
 import { freePorts } from '../../../support/ports.js';
 import { needs } from '../../../support/tiers.js';
-import { AGREED, busyCluster, startTrial } from '../../../support/trial/fixture.js';
+import { AGREED, busyCluster, startTrial, trialDir } from '../../../support/trial/fixture.js';
 import { until } from '../../../support/until.js';
 
 const STEPS = [
@@ -32,7 +35,7 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
 
   test('finds its learner if it was killed before it knew the ID, and never removes another member', async () => {
     const { cluster, trial, expectNoTrace } = await busyCluster('etcd-3.7', 1);
-    const recordPath = join(cluster.trialDir, 'keel-try.json');
+    const recordPath = join(trialDir(cluster), 'keel-try.json');
     const [port] = await freePorts(1);
     // The learner cannot be reached, so it is still waiting for its peers when it is killed.
     const peerUrl = `https://127.0.0.1:${port}`;
@@ -47,20 +50,20 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
     expect(await trial('--for=0s').exited).toBe(0);
     await expectNoTrace();
 
-    await cluster.change(['remove', (await killAfterAdding()).memberId]);
-    await cluster.change(['add', 'other', '--learner', '--peer-urls', peerUrl]);
-    const members = await cluster.members();
+    await changeMembers(cluster, ['remove', (await killAfterAdding()).memberId]);
+    await changeMembers(cluster, ['add', 'other', '--learner', '--peer-urls', peerUrl]);
+    const members = await listMembers(cluster);
     const refused = trial();
     expect(await refused.exited).toBe(2);
     expect(refused.stderr).toContain('no room for a learner');
-    expect(await cluster.members()).toEqual(members);
+    expect(await listMembers(cluster)).toEqual(members);
   });
 
   test.for([1, 3])('votes until it is removed, if it is promoted beside %i members', async (size) => {
     const { cluster, trial, learnerId, expectNoTrace } = await busyCluster('etcd-3.6', size);
     const running = trial();
     await running.printed(AGREED);
-    await cluster.change(['promote', await learnerId()]);
+    await changeMembers(cluster, ['promote', await learnerId()]);
     await running.printed('Somebody has promoted');
     // An impatient user must not be able to end a voter.
     for (const signal of ['SIGINT', 'SIGHUP', 'SIGTERM'] as const) running.child.kill(signal);
@@ -75,14 +78,14 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
     const id = await learnerId();
     await traffic.pause();
     await killed.stop('SIGKILL');
-    await cluster.change(['promote', id]);
-    await until(() => cluster.processes[0]?.log().includes('stepped down to follower since quorum is not active'));
+    await changeMembers(cluster, ['promote', id]);
+    await until(() => cluster.first.process.log().includes('stepped down to follower since quorum is not active'));
 
     const second = trial('--for=0s');
     expect(await second.exited, second.output).toBe(0);
     expect(second.stdout).toContain("Restarting the trial's member");
     await expectNoTrace();
-    await cluster.etcdctl(['put', 'after', 'the trial']);
+    await ctl(cluster, 'put', 'after', 'the trial');
   });
 
   test('keeps its record if the next run is given another cluster', async () => {
@@ -91,13 +94,13 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
     await killed.printed(AGREED);
     await killed.stop('SIGKILL');
 
-    const astray = other.trial('--data-dir', first.cluster.trialDir);
+    const astray = other.trial('--data-dir', trialDir(first.cluster));
     expect(await astray.exited).toBe(2);
     expect(astray.stderr).toContain('is from a trial in cluster');
-    const elsewhere = first.trial('--data-dir', other.cluster.trialDir);
+    const elsewhere = first.trial('--data-dir', trialDir(other.cluster));
     expect(await elsewhere.exited).toBe(2);
     expect(elsewhere.stderr).toContain('belongs to another trial');
-    expect(existsSync(first.cluster.trialDir)).toBe(true);
+    expect(existsSync(trialDir(first.cluster))).toBe(true);
 
     expect(await first.trial('--for=0s').exited).toBe(0);
     await Promise.all([first.expectNoTrace(), other.expectNoTrace()]);
@@ -110,7 +113,7 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
       const { cert, key } = authority.issue(name, { commonName: name, hosts: [host] });
       return ['--peer-cert-file', cert, '--peer-key-file', key];
     };
-    const { cert, key } = cluster.certificate;
+    const { cert, key } = cluster.pki;
     const dialsAsMember = ['--peer-client-cert-file', cert, '--peer-client-key-file', key];
     const [closedPort] = await freePorts(1);
     const mistakes: [flags: string[], cause: RegExp][] = [
@@ -122,9 +125,9 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
       [['--peer-trusted-ca-file', foreign.caFile], /unknown authority.*--peer-trusted-ca-file/],
       [
         pair(foreign, 'foreign', '127.0.0.1'),
-        /cannot reach the peer port of member e1.*remote error: tls: .*refuses --peer-cert-file/,
+        /cannot reach the peer port of member m1.*remote error: tls: .*refuses --peer-cert-file/,
       ],
-      [[...pair(cluster.authority, 'elsewhere', '127.0.0.9'), ...dialsAsMember], /would refuse.*127\.0\.0\.9/],
+      [[...pair(cluster.pki.authority, 'elsewhere', '127.0.0.9'), ...dialsAsMember], /would refuse.*127\.0\.0\.9/],
       [['--listen-peer-urls', `https://${cluster.endpoints[0]}`], /address already in use/],
       [['--initial-advertise-peer-urls', `https://127.0.0.1:${closedPort}`], /cannot reach the learner's peer port/],
     ];

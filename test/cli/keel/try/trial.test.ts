@@ -1,14 +1,16 @@
 /** `keel try` on real etcd members with TLS and users, under writes and compactions. */
+
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { ctl, LONG_TIMEOUTS } from '../../../support/cluster/etcdctl.js';
+import { changeMembers, listMembers } from '../../../support/cluster/membership.js';
 import { Cluster } from '../../../support/cluster.js';
 import { needs } from '../../../support/tiers.js';
-import { AGREED, busyCluster, startTrial } from '../../../support/trial/fixture.js';
-import { LONG_TIMEOUTS } from '../../../support/trial/secure-etcd.js';
+import { AGREED, busyCluster, startTrial, trialDir, trialFlags } from '../../../support/trial/fixture.js';
 import { until } from '../../../support/until.js';
 
 /** The pause after a comparison is 50 times as long as that comparison, which a busy machine can delay by seconds. */
@@ -27,10 +29,11 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
     await until(() => traffic.writes > 120);
     const running = trial();
     await running.printed(AGREED);
-    expect((await cluster.members()).filter(({ isLearner }) => isLearner)).toMatchObject([{ name: 'keel-try' }]);
+    expect((await listMembers(cluster)).filter(({ isLearner }) => isLearner)).toMatchObject([{ name: 'keel-try' }]);
     await moveLeader();
     await running.printed(AGREED, running.stdout.split(AGREED).length + 1, NEXT_COMPARISONS_MS);
-    const wasAskedForHash = () => cluster.processes.some((member) => member.log().includes('keel try gives no hash'));
+    const wasAskedForHash = () =>
+      cluster.members.some(({ process }) => process.log().includes('keel try gives no hash'));
     await until(wasAskedForHash);
 
     expect(await running.stop('SIGINT'), running.output).toBe(0);
@@ -50,14 +53,14 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
   test('changes nothing without a confirmation, and prints its report as text after one', async () => {
     const { cluster, expectNoTrace } = await busyCluster('etcd-3.7', 1);
     for (const answer of ['', 'no\n']) {
-      const declined = startTrial(cluster.trialFlags, answer);
+      const declined = startTrial(trialFlags(cluster), answer);
       expect(await declined.exited).toBe(2);
       expect(declined.stdout).toContain('Beside one member the learner is then half the quorum');
       expect(declined.stderr).toContain('answer y, or give --yes');
     }
-    expect(cluster.processes[0]?.log()).not.toContain('"added-peer-is-learner":true');
+    expect(cluster.first.process.log()).not.toContain('"added-peer-is-learner":true');
 
-    const confirmed = startTrial([...cluster.trialFlags, '--for=1s'], 'y\n');
+    const confirmed = startTrial([...trialFlags(cluster), '--for=1s'], 'y\n');
     expect(await confirmed.exited, confirmed.output).toBe(0);
     expect(confirmed.stdout).toMatch(
       /All hashes agreed.*less work than a voter.*--memory-budget=256MiB.*--import-etcd-data/s,
@@ -67,28 +70,28 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
 
   test('deletes only its own files, and is inconclusive when somebody removes the learner', async () => {
     const { cluster, trial, learnerId } = await busyCluster('etcd-3.7', 1);
-    mkdirSync(join(cluster.trialDir, 'member'), { recursive: true });
+    mkdirSync(join(trialDir(cluster), 'member'), { recursive: true });
     const running = trial();
     await running.printed(AGREED);
     const second = trial();
     expect(await second.exited).toBe(2);
     expect(second.stderr).toContain('another trial is running');
 
-    await cluster.change(['remove', await learnerId()]);
+    await changeMembers(cluster, ['remove', await learnerId()]);
     expect(await running.exited, running.output).toBe(2);
     expect(running.report?.summary).toContain('Somebody has removed the learner');
-    expect(readdirSync(cluster.trialDir)).toEqual(['member']);
+    expect(readdirSync(trialDir(cluster))).toEqual(['member']);
   });
 
   test('reports a learner whose files were changed, and raises no alarm', async () => {
     const { cluster, trial, expectNoTrace } = await busyCluster('etcd-3.7', 1);
-    await cluster.etcdctl(['put', 'large', 'original'.repeat(1000)]);
+    await ctl(cluster, 'put', 'large', 'original'.repeat(1000));
     const running = trial();
     const file = await until(() => {
       const names = running.stdout.includes(AGREED)
-        ? readdirSync(cluster.trialDir, { recursive: true, encoding: 'utf8' })
+        ? readdirSync(trialDir(cluster), { recursive: true, encoding: 'utf8' })
         : [];
-      const values = names.filter((name) => name.endsWith('.val')).map((name) => join(cluster.trialDir, name));
+      const values = names.filter((name) => name.endsWith('.val')).map((name) => join(trialDir(cluster), name));
       return values.find((path) => readFileSync(path).includes('original'));
     });
     const start = readFileSync(file).subarray(0, readFileSync(file).indexOf('original'));

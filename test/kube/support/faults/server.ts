@@ -1,3 +1,4 @@
+import { Cluster } from '../../../support/cluster.js';
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
@@ -23,7 +24,7 @@ export class RestartableServer {
   readonly client: HttpApiClient;
   readonly #dir = mkdtempSync(join(tmpdir(), 'keel-kube-faults-'));
   #command: readonly string[] = [];
-  #store: ChildProcess | undefined;
+  #store: Cluster | undefined;
   #server: ChildProcess | undefined;
 
   private constructor(port: number) {
@@ -33,14 +34,14 @@ export class RestartableServer {
   }
 
   static async start(kind: ServerKind): Promise<RestartableServer> {
-    const [port, storePort, peerPort] = (await freePorts(3)) as [number, number, number];
+    const [port] = (await freePorts(1)) as [number];
     const server = new RestartableServer(port);
     const tokens = join(server.#dir, 'tokens.csv');
     writeFileSync(tokens, `${ADMIN_TOKEN},admin,1,system:masters\n`);
     const program =
       kind === 'keel'
         ? [process.execPath, KEEL_PROGRAM, 'kube', `--data-dir=${server.#dir}`, '--controllers=']
-        : server.#kubeApiserverOnEtcd(storePort, peerPort);
+        : await server.#kubeApiserverOnEtcd();
     server.#command = [...program, '--bind-address=127.0.0.1', `--secure-port=${port}`, `--token-auth-file=${tokens}`];
     process.once('exit', server.stop);
     await server.#serve();
@@ -58,18 +59,15 @@ export class RestartableServer {
   readonly stop = (): void => {
     process.off('exit', this.stop);
     this.client.close();
-    for (const child of [this.#server, this.#store]) child?.kill('SIGKILL');
+    this.#server?.kill('SIGKILL');
+    void this.#store?.kill9('m1');
     rmSync(this.#dir, { recursive: true, force: true, maxRetries: 5 });
   };
 
   /** Starts etcd. @returns the command of a kube-apiserver on it */
-  #kubeApiserverOnEtcd(storePort: number, peerPort: number): string[] {
-    const url = `http://127.0.0.1:${storePort}`;
-    this.#store = this.#spawn([
-      ...[findProgram('etcd')!, `--data-dir=${join(this.#dir, 'etcd')}`, '--unsafe-no-fsync'],
-      ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
-      `--listen-peer-urls=http://127.0.0.1:${peerPort}`,
-    ]);
+  async #kubeApiserverOnEtcd(): Promise<string[]> {
+    this.#store = await Cluster.start({ kind: 'etcd', size: 1, dir: this.#dir, flags: ['--unsafe-no-fsync'] });
+    const url = this.#store.first.clientUrl;
     const key = join(this.#dir, 'sa.key');
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     writeFileSync(key, privateKey.export({ type: 'sec1', format: 'pem' }));

@@ -2,12 +2,14 @@
  * Starts Keel on the files that the guest's kernel has recovered from crash states. This program runs outside the guest, where a start
  * is quick. Its members have the guest's ports, so it needs a network namespace of its own. It takes `Crashes` and prints verdicts, as JSON.
  */
+
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Cluster } from '../../../support/cluster.js';
 import { base64, call } from '../gateway.js';
 import { expectPrefix } from '../ledger.js';
-import { clientPort, startMember } from './members.js';
+import { clientPort, clusterOptions } from './cluster-options.js';
 import type { Records } from './recorder.js';
 import type { Scenario } from './scenarios.js';
 import { SCENARIOS } from './scenarios.js';
@@ -36,8 +38,10 @@ async function judge(
   { hasPeers, refusal }: Scenario,
   records: Records,
 ): Promise<Verdict> {
-  const member = startMember('recorded', { dataDir: join(dir, 'data'), logDir: dir, hasPeers });
-  const peer = hasPeers ? startMember('survivor', { dataDir: join(dir, 'survivor'), logDir: dir, hasPeers }) : null;
+  const dataDirOf = (name: string) => join(dir, name === 'recorded' ? 'data' : name);
+  const cluster = await Cluster.create({ ...clusterOptions('recorded', hasPeers, dataDirOf), dir });
+  const member = cluster.spawnAs('recorded', 'keel');
+  if (hasPeers) cluster.spawnAs('survivor', 'keel');
   try {
     try {
       await member.ready(READY_MS);
@@ -56,7 +60,7 @@ async function judge(
     await call(clientPort('recorded'), 'kv/put', { key: base64('afterwards') });
     return 'started';
   } finally {
-    await Promise.all([member.kill9(), peer?.kill9()]);
+    await cluster.dispose({ keep: true });
   }
 }
 

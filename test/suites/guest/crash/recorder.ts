@@ -1,15 +1,17 @@
 /** Runs members in the guest, and marks in the log of the disk's writes what their client has been told. */
+
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { StoreKind } from '../../../support/binaries.js';
+import { Cluster } from '../../../support/cluster.js';
 import type { MemberProcess } from '../../../support/member-process.js';
 import { sleep } from '../../../support/member-process.js';
 import { runProgram } from '../host.js';
 import type { Ledger } from '../ledger.js';
 import { lastRevision, newLedger, writeSomething } from '../ledger.js';
-import type { Layout, Name } from './members.js';
-import { clientPort, startMember } from './members.js';
+import type { Name } from './cluster-options.js';
+import { clientPort, clusterOptions } from './cluster-options.js';
 
 export interface Recording {
   readonly scenario: string;
@@ -26,6 +28,7 @@ export interface Records {
   revisionAtBegin: number;
 }
 
+export const RECORDED_DIR = '/mnt/data';
 const READY_MS = 300_000;
 const QUIET_MS = 1500;
 const NO_WAL_SYNC = new URL('./no-wal-sync.js', import.meta.url).href;
@@ -39,27 +42,28 @@ export class Recorder implements Records {
   readonly #rng: Rng;
   readonly #members: MemberProcess[] = [];
 
-  constructor(recording: Recording, { hasPeers }: Pick<Layout, 'hasPeers'>) {
+  constructor(recording: Recording, { hasPeers }: { readonly hasPeers?: boolean }) {
     this.#recording = recording;
     this.#hasPeers = hasPeers;
     this.#rng = new Rng(recording.seed).split(recording.scenario);
     mkdirSync(this.otherDisk);
   }
 
-  layoutOf(name: Name): Layout {
+  /** Lays out the cluster of this member. Its ports and folders are the same each time. */
+  clusterOf(name: Name): Promise<Cluster> {
     const { dir, withoutWalSync } = this.#recording;
-    return {
-      dataDir: name === 'recorded' ? '/mnt/data' : join(this.otherDisk, name),
-      logDir: dir,
-      hasPeers: this.#hasPeers,
+    const dataDirOf = (member: string) => (member === 'recorded' ? RECORDED_DIR : join(this.otherDisk, member));
+    return Cluster.create({
+      ...clusterOptions(name, this.#hasPeers, dataDirOf),
+      dir,
       nodeArgs: withoutWalSync ? ['--import', NO_WAL_SYNC] : [],
-    };
+      readyTimeoutMs: READY_MS,
+    });
   }
 
   async start(name: Name, kind: StoreKind = 'keel'): Promise<MemberProcess> {
-    const member = startMember(name, { ...this.layoutOf(name), kind });
+    const member = await (await this.clusterOf(name)).startAs(name, kind);
     this.#members.push(member);
-    await member.ready(READY_MS);
     return member;
   }
 

@@ -1,12 +1,14 @@
 /** What happens on the recorded disk. This code runs in the guest. */
+
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { KEEL_PROGRAM } from '../../../support/binaries.js';
 import { call } from '../gateway.js';
 import { runProgram } from '../host.js';
 import { compact } from '../ledger.js';
-import { clientPort, identity } from './members.js';
+import { clientPort } from './cluster-options.js';
 import type { Recorder } from './recorder.js';
+import { RECORDED_DIR } from './recorder.js';
 
 export interface Scenario {
   /** Power cuts are drawn from the call of `recorder.begin` to the end. */
@@ -92,7 +94,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       await program('keelctl', `--endpoints=127.0.0.1:${clientPort('survivor')}`, 'snapshot', 'save', file);
       await source.kill9();
       await recorder.begin({ isEmpty: true });
-      await program('keelutl', 'snapshot', 'restore', file, ...identity('recorded', recorder.layoutOf('recorded')));
+      const { identity } = (await recorder.clusterOf('recorded')).first;
+      await program('keelutl', 'snapshot', 'restore', file, ...identity);
       await recorder.mark();
       await recorder.start('recorded');
       await recorder.write(2);
@@ -105,7 +108,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       await recorder.fill(100);
       await etcd.stop();
       // etcd does not sync the folders that it creates.
-      await runProgram('sync', ['--file-system', recorder.layoutOf('recorded').dataDir]);
+      await runProgram('sync', ['--file-system', RECORDED_DIR]);
       await recorder.begin();
       const member = await recorder.start('recorded');
       assert.match(member.log(), /imported etcd's data/);

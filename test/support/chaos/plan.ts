@@ -7,7 +7,7 @@ export interface RoundPlan {
   readonly snapshotCount: number;
   readonly catchUpEntries: number;
   /** TCP proxies stand between the members. */
-  readonly proxied: boolean;
+  readonly peerProxies: boolean;
 }
 
 /** Network fault that is active while members die. */
@@ -45,7 +45,7 @@ export function drawRound(rng: Rng): RoundPlan {
     electionMs: Math.min(500, heartbeatMs * rng.between(8, 12)),
     snapshotCount: pick(rng, [50, 200, 1000, 10_000]),
     catchUpEntries: pick(rng, [5, 100, 5000]),
-    proxied: rng.below(2) === 0,
+    peerProxies: rng.below(2) === 0,
   };
 }
 

@@ -2,11 +2,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Kv, LogRevision, ModelState, OpRecord, Violation } from '../../../src/sim/checkers/index.js';
 import { applyEvents, checkHistory, checkSameLogs, checkWatch, emptyModel } from '../../../src/sim/checkers/index.js';
-import type { Served } from '../chaos/served.js';
-import { upTo } from '../chaos/up-to.js';
-import { Watchers } from '../chaos/watchers.js';
-import { now, Workload } from '../chaos/workload.js';
+import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
+import { upTo } from './up-to.js';
+import { Watchers } from './watchers.js';
+import type { WorkloadOptions } from './workload.js';
+import { now, Workload } from './workload.js';
 
 /** State that an epoch passes to the next one. */
 export interface EpochEnd {
@@ -22,6 +23,8 @@ export const BEGINNING: EpochEnd = { state: emptyModel(), open: [], nextId: 1 };
 export interface EpochReport {
   readonly end: EpochEnd;
   readonly violations: Violation[];
+  /** The duration of the traffic. */
+  readonly seconds: number;
   readonly acknowledged: number;
   readonly unknown: number;
   /** Counts of unanswered operations, by the client's error. */
@@ -32,30 +35,26 @@ export interface EpochReport {
   readonly undecided: number;
 }
 
-export interface EpochOptions {
+export interface Traffic extends Omit<WorkloadOptions, 'firstId'> {
   readonly clients: number;
-  readonly seed: number;
-  readonly restMs?: number;
-  readonly intervalMs?: number;
-  /** Default 1000. */
-  readonly deadlineMs?: number;
 }
 
 /** Members that are in the middle of something: how long they get to agree, ms. */
-const SETTLE_MS = 20_000;
+const SETTLE_MS = 40_000;
 
 /** A stretch of a cluster's life whose history is checked as one, from the state that the last one ended in. */
 export class Epoch {
-  readonly #cluster: Served;
+  readonly #cluster: Cluster;
   readonly #began: EpochEnd;
+  readonly #beganMs = performance.now();
   readonly #workload: Workload;
   readonly #watchers: Watchers;
 
-  constructor(cluster: Served, began: EpochEnd, { clients, seed, ...options }: EpochOptions) {
+  constructor(cluster: Cluster, began: EpochEnd, { clients, ...options }: Traffic, seed: number) {
     this.#cluster = cluster;
     this.#began = began;
-    this.#workload = new Workload(cluster, { firstId: began.nextId, deadlineMs: 1000, ...options });
-    this.#watchers = new Watchers(cluster, began.state.revision);
+    this.#workload = new Workload(cluster, { firstId: began.nextId, ...options });
+    this.#watchers = new Watchers(cluster, began.state.revision, options.user);
     this.#workload.start(clients, seed);
   }
 
@@ -69,6 +68,7 @@ export class Epoch {
   /** Lets the clients finish and holds what they saw against what every member has. All members are up. */
   async finish(): Promise<EpochReport> {
     const cluster = this.#cluster;
+    const seconds = (performance.now() - this.#beganMs) / 1000;
     await this.#workload.stop();
     // Last reads, through every member, as part of the history.
     for (const [i, { name }] of cluster.members.entries()) await this.#lastRead(1000 + i, name);
@@ -105,6 +105,7 @@ export class Epoch {
     for (const { events } of log) applyEvents(kvs, events);
     return {
       violations,
+      seconds,
       acknowledged: counts.ok,
       unknown: counts.unknown,
       errors: errorsOf(own),
