@@ -134,7 +134,7 @@ async function visibleContent(given: KeelClient) {
   const c = client ?? given;
   const { header, kvs } = await c.get('\0', { fromKey: true });
   const at = Math.max(header.revision - 2, 2);
-  const hash = await c.maintenance.hashKv(endpoint(), { revision: at });
+  const hash = await c.maintenance.hashKv(cluster.first.clientUrl, { revision: at });
   return {
     revision: header.revision,
     cluster: String(header.clusterId),
@@ -155,8 +155,4 @@ async function visibleContent(given: KeelClient) {
     roles: (await c.auth.roleList()).roles,
     permissions: (await c.auth.roleGet('reader')).permissions.map((p) => JSON.parse(JSON.stringify(p))),
   };
-}
-
-function endpoint(): string {
-  return cluster.endpoints;
 }

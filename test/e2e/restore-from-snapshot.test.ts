@@ -1,9 +1,11 @@
 // @module-tag extended
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { findProgram } from '../support/binaries.js';
+import type { Kind } from '../support/cluster/options.js';
 import type { ClusterOptions } from '../support/cluster.js';
 import { Cluster } from '../support/cluster.js';
 import { runProgram } from '../support/ctl.js';
@@ -23,7 +25,7 @@ async function etcdctl(endpoint: string, ...words: string[]): Promise<string> {
 }
 
 /** @returns the path of a snapshot with the key `k`, and with authentication on */
-async function snapshotOf(kind: ClusterOptions['kind']): Promise<string> {
+async function snapshotOf(kind: Kind): Promise<string> {
   const old = await create({ kind, size: 1 });
   await old.restart('m1');
   const file = join(old.dir, 'a snapshot');
