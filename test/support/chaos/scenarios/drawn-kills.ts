@@ -1,4 +1,5 @@
 import type { ClusterOptions } from '../../cluster.js';
+import { until } from '../../until.js';
 import { hasCleanLogs } from '../checks.js';
 import { drawCycle, drawRound } from '../plan.js';
 import type { Scenario, Scene, Step } from '../scenario.js';
@@ -39,7 +40,10 @@ function chooseDisks(lossy: DrawnKills['lossy']): Step {
 /** Faults of the network are between members, which are known to it by their ids. */
 async function registerMemberIds({ cluster }: Scene): Promise<void> {
   if (!cluster.net) return;
-  for (const [name, { memberId }] of await cluster.statuses(2000)) cluster.net.introduce(name, memberId);
+  for (const name of cluster.names) {
+    const { memberId } = await until(async () => (await cluster.statuses(2000)).get(name), `the status of ${name}`);
+    cluster.net.introduce(name, memberId);
+  }
 }
 
 async function maybeCompact({ cluster, nemesis, rng, checkedRevision: revision }: Scene): Promise<void> {
