@@ -1,4 +1,3 @@
-import { Cluster } from '../../../support/cluster.js';
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
@@ -9,6 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HttpApiClient } from '../../../../src/kube/kit/index.js';
 import { findProgram, KEEL_PROGRAM } from '../../../support/binaries.js';
+import { Cluster } from '../../../support/cluster.js';
 import { freePorts } from '../../../support/ports.js';
 import { until } from '../../../support/until.js';
 
