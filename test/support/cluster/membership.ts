@@ -4,7 +4,8 @@ import { sleep } from '../member-process.js';
 import { ctl, ctlAt, tryCtl } from './etcdctl.js';
 import type { Kind } from './options.js';
 
-const NOT_YET = /unhealthy cluster|not enough started|in sync with leader/;
+/** An ID is derived from the URLs and the second, so a member that is added again at once has a removed ID, and is "not found". */
+const NOT_YET = /unhealthy cluster|not enough started|in sync with leader|member not found/;
 const PATIENCE_MS = 60_000;
 
 export interface ListedMember {
