@@ -10,6 +10,8 @@ const SLOWEST = [
   'kube/node/process/network/pod-network',
   'e2e/backup',
   'e2e/cut-off',
+  'e2e/releases',
+  'cli/history/undo',
   'e2e/failpoints.long',
   'interop/mixed',
   'interop/workloads',
