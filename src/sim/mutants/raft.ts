@@ -84,8 +84,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/raft/replication.js',
-        from: 'r.olderLog?.termAt(p.id, prev) ?? -1',
-        to: 'Math.max(r.olderLog?.termAt(p.id, prev) ?? -1, withEntries ? -1 : 0)',
+        from: 'r.config.olderLog?.termAt(p.id, prev) ?? -1',
+        to: 'Math.max(r.config.olderLog?.termAt(p.id, prev) ?? -1, withEntries ? -1 : 0)',
       },
       { file: 'store/raft/replication.js', from: 'assert(prev === 0 || prevTerm > 0,', to: 'assert(true,' },
       { file: 'store/raft/log.js', from: 'this.term(index) === term;', to: 'Math.max(this.term(index), 0) === term;' },
@@ -104,7 +104,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
         to: 'false',
       },
       // With the log kept, only a change of leaders within the install would bring a second one.
-      { file: 'store/raft/replication.js', from: 'r.olderLog?.termAt(p.id, prev) ?? -1', to: '-1' },
+      { file: 'store/raft/replication.js', from: 'r.config.olderLog?.termAt(p.id, prev) ?? -1', to: '-1' },
     ],
   },
   {
