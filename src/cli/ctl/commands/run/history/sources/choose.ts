@@ -32,9 +32,11 @@ export function withSource(
   const { flags, io } = context;
   const { parts } = live;
   if (!flags.changed('snapshot') && !flags.changed('backup')) return work(live);
+  // Rebuilding a large backup can take longer than the cluster keeps its history.
+  const refreshed = (source: Source): Promise<void> => live.refresh().then(() => work(source));
   return withWorkFolder(io, async (dir) =>
     flags.changed('snapshot')
-      ? (await import('./snapshot.js')).withSnapshot({ io, path: flags.string('snapshot'), parts, dir }, work)
-      : (await import('./backup.js')).withRebuiltBackup(context, { revision, parts, dir }, work),
+      ? (await import('./snapshot.js')).withSnapshot({ io, path: flags.string('snapshot'), parts, dir }, refreshed)
+      : (await import('./backup.js')).withRebuiltBackup(context, { revision, parts, dir }, refreshed),
   );
 }

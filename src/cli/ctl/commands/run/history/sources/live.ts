@@ -17,15 +17,17 @@ const HAS_UNRELIABLE_PROGRESS = /^3\.([0-3]\.\d+|4\.([12]?\d|30)|5\.(\d|1[0-2]))
 /** With those releases, a silence of this length counts as the end of the history. */
 const SILENCE_MS = 3000;
 
-/** The running cluster, as far as the user may read the selected keys. `revision` is that at the start of the command. */
+/** The running cluster, as far as the user may read the selected keys. */
 export interface Live extends Source {
+  /** The cluster's revision at the start of the command, or at the last `refresh`. */
+  revision: number;
   readonly client: KeelClient;
   readonly clusterId: bigint;
   readonly parts: readonly KeyRange[];
   readonly isPartial: boolean;
   readonly keys: KeyReader;
   readonly history: EventReader;
-  newestRevision(): Promise<number>;
+  refresh(): Promise<void>;
 }
 
 /** Connects for `work`. If that reads a revision which is compacted meanwhile, the command fails. */
@@ -74,8 +76,10 @@ async function openLive(context: Context, client: KeelClient, range: KeyRange): 
   };
   const history = await eventReaderOf(context, client);
   const { clusterId, revision } = await headerAt(0);
-  const newestRevision = async (): Promise<number> => (await headerAt(0)).revision;
-  const live: Live = { client, clusterId, revision, parts, isPartial, keys, history, at, newestRevision };
+  const refresh = async (): Promise<void> => {
+    live.revision = (await headerAt(0)).revision;
+  };
+  const live: Live = { client, clusterId, revision, parts, isPartial, keys, history, at, refresh };
   return live;
 }
 

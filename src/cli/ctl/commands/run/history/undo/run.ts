@@ -129,7 +129,8 @@ class Undo {
     const { subject, journal } = plan;
     try {
       await this.#confirm();
-      const newest = await this.#live.newestRevision();
+      await this.#live.refresh();
+      const newest = this.#live.revision;
       if (newest < Math.max(subject.revision, journal.lastRevision)) {
         throw new Error(
           `the cluster is at revision ${newest}, which is older than the plan; it is another cluster, or was restored`,
