@@ -123,9 +123,10 @@ describe.skipIf(lacking)('the package, installed in a project', () => {
 
   test('has the licences of the packages that its web UI contains, and NOTICE names them', () => {
     const licences = readFileSync(join(keel, 'dist/ui/licenses.txt'), 'utf8');
-    expect(licences.match(/(?<=^== )\S+/gm)).toEqual(['@preact/signals', '@preact/signals-core', 'preact']);
+    expect(licences.match(/(?<=^== )\S+/gm)).toEqual(['@preact/signals', '@preact/signals-core', 'diff', 'preact']);
     expect(licences.match(/Permission is hereby granted/g)).toHaveLength(3);
-    expect(readFileSync(join(keel, 'NOTICE'), 'utf8')).toContain('Preact and Preact Signals');
+    expect(licences).toContain('Redistribution and use in source and binary forms');
+    expect(readFileSync(join(keel, 'NOTICE'), 'utf8')).toMatch(/Preact and Preact Signals.*jsdiff/s);
   });
 
   test.each([
