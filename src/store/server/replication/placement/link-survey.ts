@@ -7,7 +7,7 @@ import type { MemberParts } from '../parts.js';
 import { probeLink } from './probe.js';
 
 /** A member that sends more than this to its peers may fill a link of 10 Mbit/s. */
-const BULK_BYTES_PER_MS = 800;
+export const BULK_BYTES_PER_MS = 800;
 
 export interface LinkSurveyParts extends Pick<MemberParts, 'env' | 'raft' | 'hub'> {
   readonly mayLead: () => boolean;

@@ -108,6 +108,29 @@ test('a leader that sends in bulk stays until the load drops', () => {
   lab.mustMoveFrom([lab.leader], 45_000);
 });
 
+test('bursts of writes that fill the links cause no survey', () => {
+  const lab = labOf();
+  lab.run(10_000);
+  const kinds = refuseRequests(lab.followers[0]!);
+  for (let burst = 0; burst < 6; burst++) {
+    lab.valueBytes = 250_000;
+    lab.degrade(lab.leader, { delayUs: 20_000 }, 2000);
+    lab.run(2000);
+    lab.valueBytes = 10;
+    lab.run(6000);
+  }
+  expect(kinds).not.toContain('measure-links');
+});
+
+test('a slow link between two followers is named although the leader sends in bulk', () => {
+  const lab = labOf();
+  const { followers, scene } = lab;
+  lab.valueBytes = 120_000;
+  scene.shape(scene.pairs(followers.slice(0, 1), followers.slice(1)), { ...CLEAR_LINE, ...FAR }, LASTING_MS);
+  lab.mustRest(35_000);
+  expect(named(lab)).toEqual([followers.map(({ name }) => name)]);
+});
+
 test('members that report nothing get leadership only from a leader that stops', () => {
   const lab = labOf();
   const { leader, followers } = lab;
