@@ -142,6 +142,27 @@ describeStores('undo', (kind) => {
   });
 });
 
+describe('an unfinished undo', () => {
+  const store = new Store({ kind: 'keel' });
+
+  test('is continued or aborted only with one of its endpoints, and an abort leaves what was written', async () => {
+    await store.fill('/half/', 3000);
+    const revision = await store.deletePrefix('/half/');
+    const { child, exited } = store.spawn(`undo ${revision} --yes --max-txn-ops 1`);
+    await until(async () => (await store.count('/half/')) > 0);
+    child.kill('SIGKILL');
+    await exited;
+
+    const own = store.cluster.endpoints.join();
+    const other = own.replace('127.0.0.1', 'localhost');
+    for (const line of ['undo --continue --yes', 'undo --abort'])
+      expect(await store.ctl(line, { env: { ETCDCTL_ENDPOINTS: other } })).toMatchObject(failure(`add ${own} to`));
+    expect((await store.ctl('undo --abort', { env: { ETCDCTL_ENDPOINTS: `${other},${own}` } })).code).toBe(0);
+    expect(await store.count('/half/')).toSatisfy((count: number) => count > 0 && count < 3000);
+    expect(await store.ctl('undo --continue --yes')).toMatchObject(failure('has no unfinished undo'));
+  });
+});
+
 describe('undo at the quota', () => {
   const store = new Store({ kind: 'keel', flags: ['--quota-backend-bytes=12000000'] });
 

@@ -96,6 +96,17 @@ export class Plan {
       throw new Fail(Exit.ERROR, `another undo of this cluster is running or was interrupted; ${WAY_OUT}`);
   }
 
+  /** The cluster ID is not enough to find a plan's cluster: all etcds with the default name and peer URL have the same ID. */
+  mustBeFor(endpoints: readonly string[]): void {
+    const planned = this.subject.endpoints;
+    if (endpoints.some((endpoint) => planned.includes(endpoint))) return;
+    throw new Fail(
+      Exit.ERROR,
+      `the unfinished undo was begun at ${planned.join()}, which may be another cluster with the same ID; ` +
+        `if it is this cluster, add ${planned[0]} to --endpoints, and otherwise set XDG_STATE_HOME to another folder`,
+    );
+  }
+
   /** Number of keys that are written or still to be written. */
   get writes(): number {
     return WRITES.reduce((sum, action) => sum + this.journal.counts[action], 0);

@@ -54,6 +54,7 @@ class Undo {
     try {
       if (request.form === 'continue' || request.form === 'abort') {
         this.#plan = await Plan.open(this.#folders);
+        this.#plan.mustBeFor(this.#context.endpoints);
       } else {
         if (!this.#context.flags.bool('dry-run')) Plan.mustHaveNoUnfinished(this.#folders);
         await withSource(this.#context, this.#live, request.revision, (source) => this.#makePlan(request, source));

@@ -57,6 +57,9 @@ export class PlanWriter {
         await this.#send(batch);
         attempt = 0;
       } catch (err) {
+        // A slow link needs smaller transactions. A plan that was announced as atomic stays so, since the cause may be an election.
+        if (plan.isKept && hasCode(err, 'ERR_DEADLINE_EXCEEDED'))
+          this.#limits = { ...this.#limits, bytes: this.#limits.bytes / 2 };
         if (isTooLarge(err)) await this.#shrink(batch, err);
         else await backOff(err, attempt++);
       }
