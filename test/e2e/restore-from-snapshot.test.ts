@@ -58,13 +58,14 @@ describe('--restore-from with a snapshot file', { ...needs('etcd', 'etcdctl'), t
     const cluster = await restoring(file, 1);
     const { process: member, endpoint } = cluster.member('m1');
     for (const [bytes, reason] of [
+      [Buffer.alloc(0), 'does not end in a checksum'],
       [whole.subarray(0, -100), 'does not end in a checksum'],
       [Buffer.from(whole).fill(7, 9000, 9010), 'checksum differs'],
     ] as const) {
       writeFileSync(file, bytes);
       member.start();
       await until(() => !member.running, 'the member exits');
-      expect(readFileSync(join(cluster.dir, 'logs/m1.log'), 'utf8')).toContain(reason);
+      expect(readFileSync(join(cluster.dir, 'logs/m1.log'), 'utf8').split('cannot restore').at(-1)).toContain(reason);
     }
     writeFileSync(file, whole);
     await cluster.restart('m1');

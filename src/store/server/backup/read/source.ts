@@ -44,11 +44,13 @@ export class RestoreSource {
     const folder = this.#url.slice(0, this.#url.lastIndexOf('/') + 1);
     const last = this.#url.slice(folder.length);
     if (last === '' || folder === 's3://') return null;
-    const name = folder.startsWith('file:') ? decodeURIComponent(last) : last;
+    const isLocal = folder.startsWith('file:');
+    const name = isLocal ? decodeURIComponent(last) : last;
     const store = this.#open(folder);
     try {
       const start = yield* wait<Buffer>((done) => store.read(name, 0, 1, done));
-      return start.length === 0 ? null : { kind: 'file', store, name };
+      // Some S3 servers and tools mark a folder with an empty object.
+      return start.length === 0 && !isLocal ? null : { kind: 'file', store, name };
     } catch (err) {
       if (hasCode(err, 'ENOENT', 'EISDIR')) return null;
       throw err;
