@@ -133,12 +133,9 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     await release.underLoad('rollback', () => release.helm('rollback app'));
     expect(await imagesOf(release)).toEqual(Array(3).fill('keel:local'));
 
-    await release.underLoad('lost volume', async () => {
-      await release.kubectl('delete pvc data-app-etcd-1 --wait=false');
-      await release.kubectl('delete pod app-etcd-1');
-    });
+    await release.underLoad('lost volume', () => release.followRunbook('A member is dead'));
     const second = await release.members();
-    expect(Object.keys(first).filter((name) => first[name] !== second[name])).toEqual(['app-etcd-1']);
+    expect(Object.keys(first).filter((name) => first[name] !== second[name])).toEqual(['app-etcd-2']);
 
     await release.underLoad('uninstall and reinstall', async () => {
       await release.helm('uninstall app');
@@ -170,6 +167,29 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     expect([0, 1, 2].map((n) => after[podName(n)] === before[podName(n)])).toEqual([true, false, false]);
     expect(await release.etcdctl(2, 'get state --print-value-only')).toBe('kept');
     expect(await release.kubectl('exec app-etcd-0 -- ls')).toContain('before-');
+  });
+
+  test("rescues a single member, puts an old volume back, and resets root's password by the runbook's commands", async (context) => {
+    const release = await releaseIn('store', context);
+    await release.upgrade({ replicaCount: 1, auth: { rbac: { rootPassword: PASSWORD } } });
+    await release.settled();
+    await release.etcdctl(0, 'put state kept');
+    const state = (user?: string) => release.etcdctl(0, 'get state --print-value-only', user);
+
+    await release.followRunbook('A single member is damaged');
+    await release.upgrade({ restore: { enabled: true, url: 'file:///bitnami/etcd/rescued.db' } });
+    delete release.values.restore;
+    await release.settled();
+    expect(await state()).toBe('kept');
+
+    const volume = await release.kubectl('get pvc data-app-etcd-0 -o jsonpath={.spec.volumeName}');
+    await release.followRunbook('Undoing a restore', (step) => step.replace('VOLUMES', volume));
+    expect(await state()).toBe('kept');
+
+    await release.followRunbook('The root password is lost', (step) =>
+      step.replace('passwd root', '$& --interactive=false <<<changed'),
+    );
+    expect(await state('root:changed')).toBe('kept');
   });
 
   test('comes back from its encrypted backup after all volumes are deleted, to the newest state and to a time', async (context) => {

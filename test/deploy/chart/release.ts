@@ -103,8 +103,12 @@ export class Release {
     await this.kubectl('apply -f all.yaml');
   }
 
-  /** Gives the runbook's commands for one procedure. @returns what they have printed */
-  async followRunbook(heading: string): Promise<string> {
+  /**
+   * Gives the runbook's commands for one procedure.
+   * @param fillIn puts in what the runbook leaves to its reader
+   * @returns what they have printed
+   */
+  async followRunbook(heading: string, fillIn = (step: string) => step): Promise<string> {
     const [functions = '', ...steps] = runbookCommands(heading, 'Helm');
     const ours = functions
       .replaceAll('-n store', `-n ${this.#namespace}`)
@@ -112,7 +116,7 @@ export class Release {
       .replace('helm -n', `${findProgram('helm')} -n`)
       .replace('values.yaml', jsonFile(this.#cluster, this.values));
     let output = '';
-    for (const step of steps) output += await this.sh(`cat >step <<'STEP'\n${ours}\n${step}\nSTEP\nbash step`);
+    for (const step of steps) output += await this.sh(`cat >step <<'STEP'\n${ours}\n${fillIn(step)}\nSTEP\nbash step`);
     return output;
   }
 

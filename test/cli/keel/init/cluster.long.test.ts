@@ -33,6 +33,7 @@ describe('a cluster of keel init', OPTIONS, () => {
   const init = async (args: string) =>
     machines.run(commandsIn(await machines.run([`keel init 'our cluster' ${args}`])));
   const asRoot = (...commands: string[]) => machines.run(["cd 'our cluster'", '. operator/keelctl.env', ...commands]);
+  const untilHealthy = () => asRoot('until keelctl endpoint health; do sleep 1; done');
   const etcdctl = (args: string) => asRoot(`${etcdctlBinary()} --command-timeout 30s ${args}`);
 
   /** @returns the serial number of the server's certificate, if the server answers a caller with this one */
@@ -141,6 +142,9 @@ describe('a cluster of keel init', OPTIONS, () => {
       block
         .replace(/^HOSTS=.*/m, `HOSTS='${hosts.join(' ')}'`)
         .replace('10.0.0.1', HOSTS.a)
+        .replaceAll('10.0.0.3', HOSTS.d)
+        .replaceAll('member-c', 'member-d')
+        .replace('before-TIME', '$(ls -d before-* | head -1)')
         // The manual's absolute paths are below a machine's folder. The member runs in that folder, and ssh in its `root`.
         .replace('file: /etc/', 'file: etc/')
         .replace(/\/(etc|var\/lib)\//g, '..$&')
@@ -161,6 +165,21 @@ describe('a cluster of keel init', OPTIONS, () => {
     expect(existsSync(machines.pathOn(HOSTS.a, 'etc/keel/backup.key'))).toBe(false);
   });
 
+  test("undoes that restore by the manual's commands", async () => {
+    await etcdctl('put greeting restored');
+    await followRunbook('Undoing a restore', Object.values(HOSTS));
+    await untilHealthy();
+    expect(await etcdctl('get greeting')).toBe('greeting\nlast\n');
+  });
+
+  test("replaces a member by the manual's commands", async () => {
+    const idOfD = async () => /^\w+(?=, started, d, .*, false$)/m.exec(await etcdctl('member list'))![0];
+    const before = await idOfD();
+    await followRunbook('A member is dead', Object.values(HOSTS));
+    await untilHealthy();
+    expect(await idOfD()).not.toBe(before);
+  });
+
   test("gets its quorum back by the manual's commands, after two of four machines are lost", async () => {
     await etcdctl('put greeting survives');
     await asRoot(`ETCDCTL_ENDPOINTS=https://${HOSTS.a}:2379 keelctl get greeting`);
@@ -174,7 +193,7 @@ describe('a cluster of keel init', OPTIONS, () => {
         `scp -rp member-${name} root@${HOSTS[name]}:`,
         `ssh root@${HOSTS[name]} sh member-${name}/install.sh`,
       );
-    await asRoot('until keelctl endpoint health; do sleep 1; done');
+    await untilHealthy();
 
     expect(await etcdctl('get greeting')).toBe('greeting\nsurvives\n');
     expect((await etcdctl('member list')).match(/, started, .*, false$/gm)).toHaveLength(4);

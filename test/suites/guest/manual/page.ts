@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../../../support/binaries.js';
 
+const outdent = (text: string, indent: string): string => text.replace(new RegExp(`^${indent}`, 'gm'), '');
+
 /** The text below one heading of the manual, from which the suite takes its commands. */
 export class Section {
   readonly #name: string;
@@ -20,7 +22,13 @@ export class Section {
   get blocks(): string[] {
     const fences = [...this.#text.matchAll(/^( *)```\w+\n(.*?)\n\1```$/gms)];
     assert(fences.length > 0, `${this.#name} has no commands`);
-    return fences.map(([, indent, text = '']) => text.replace(new RegExp(`^${indent}`, 'gm'), ''));
+    return fences.map(([, indent, text]) => outdent(text!, indent!));
+  }
+
+  /** The blocks that begin with this label in a comment, and the commands of list items with this label, in their order. */
+  labelled(label: string): string[] {
+    const fenceOrItem = new RegExp(`^( *)\`{3}\\w+\n( *# .*${label}[^]*?)\n\\1\`{3}$|^ *- ${label}: \`(.*)\`$`, 'gm');
+    return [...this.#text.matchAll(fenceOrItem)].map(([, indent, block, item]) => item ?? outdent(block!, indent!));
   }
 
   /** Returns a command or an address that a sentence gives. @throws if the section no longer has it */
@@ -33,7 +41,6 @@ export class Section {
 /** The commands of one procedure in the runbook, after its functions. Settings are written to `restore.yaml`, as it says. */
 export function runbookCommands(heading: string, label: 'Machines' | 'Helm'): string[] {
   return ['Before you begin', heading]
-    .flatMap((title) => new Section('store/runbook.md', title).blocks)
-    .filter((block) => new RegExp(`^# .*${label}`).test(block))
+    .flatMap((title) => new Section('store/runbook.md', title).labelled(label))
     .map((block) => (/^restore(-from)?:/m.test(block) ? `cat >restore.yaml <<'END'\n${block}\nEND` : block));
 }
