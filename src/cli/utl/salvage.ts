@@ -39,6 +39,7 @@ export function withSalvagedStore(
     if (counted === null) lines.push('Rows may be missing that cannot be named: the store has lost count of them');
     else if (missing > 0) lines.push(`Rows that are missing from the store's files, named above or not: ${missing}`);
     io.out(lines.length === 0 ? 'Nothing was lost\n' : `${lines.join('\n')}\n`);
+    io.err('The log was not read. If the member has crashed, its last second of writes may be missing.\n');
   });
 }
 

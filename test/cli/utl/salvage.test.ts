@@ -47,7 +47,10 @@ test('commands that only read write nothing into the data directory', async () =
   await fill();
   const before = stamps(path('a'));
   expect((await save()).code).toBe(0);
-  expect((await save('--skip-damaged')).out).toContain('Nothing was lost');
+  expect(await save('--skip-damaged')).toMatchObject({
+    out: expect.stringContaining('Nothing was lost'),
+    err: expect.stringContaining('its last second of writes may be missing'),
+  });
   const hash = await runKeelutl(['hashkv', path('a')]);
   expect(hash.out).toBe((await runKeelutl(['hashkv', path('s.db')])).out);
   expect((await runKeelutl(['migrate', '--data-dir', path('a'), '--target-version', '3.7'])).code).toBe(0);

@@ -183,7 +183,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     expect(await state()).toBe('kept');
 
     const volume = await release.kubectl('get pvc data-app-etcd-0 -o jsonpath={.spec.volumeName}');
-    await release.followRunbook('Undoing a restore', (step) => step.replace('VOLUMES', volume));
+    await release.followRunbook('Undoing a recovery', (step) => step.replace('VOLUMES', volume));
     expect(await state()).toBe('kept');
 
     await release.followRunbook('The root password is lost', (step) =>

@@ -167,7 +167,7 @@ describe('a cluster of keel init', OPTIONS, () => {
 
   test("undoes that restore by the manual's commands", async () => {
     await etcdctl('put greeting restored');
-    await followRunbook('Undoing a restore', Object.values(HOSTS));
+    await followRunbook('Undoing a recovery', Object.values(HOSTS));
     await untilHealthy();
     expect(await etcdctl('get greeting')).toBe('greeting\nlast\n');
   });
