@@ -101,7 +101,9 @@ describeStores('client, three members, long failovers', (kind) => {
     await cluster.converged();
     const alive = cluster.members[1]!;
     await Promise.all(cluster.members.filter((m) => m !== alive).map((m) => cluster.kill9(m.name)));
-    expect((await client.get('quorum', { serializable: true })).kvs[0]?.value.toString()).toBe('v');
+    // Each connection gets a read, so that the write below is not the first call to find one of them broken.
+    for (let i = 0; i < 6; i++)
+      expect((await client.get('quorum', { serializable: true })).kvs[0]?.value.toString()).toBe('v');
     const start = performance.now();
     // The member knows the deadline as well, and may be the first to say so.
     const late = expect.stringMatching(/^ERR_(DEADLINE_EXCEEDED|TIMEOUT)$/);

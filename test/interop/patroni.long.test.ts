@@ -19,16 +19,17 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { kindUnderTest, onPath, reportIfMissing } from '../support/binaries.js';
+import { kindUnderTest, missing, onPath } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { freePorts } from '../support/ports.js';
+import { skipFor } from '../support/tiers.js';
 import { until } from '../support/until.js';
 
 const kind = kindUnderTest();
 const patroni = onPath('patroni');
 const postgres = postgresFolder();
 const account = postgresAccount();
-const lacking = sayWhatIsMissing();
+const lacking = whatIsMissing();
 /** Patroni's smallest: how long a dead leader keeps its key. */
 const TTL_S = 20;
 
@@ -60,36 +61,32 @@ afterAll(async () => {
   if (dir) rmSync(dir, { recursive: true, force: true });
 });
 
-test.skipIf(lacking)(
-  `${kind}: Patroni's leader race, failover and switchover`,
-  async () => {
-    for (const node of nodes) start(node);
-    const first = await primary();
-    const [leader, standby] = first === nodes[0]?.name ? [nodes[0]!, nodes[1]!] : [nodes[1]!, nodes[0]!];
-    expect(await waitFor('the other one replicates', async () => (await role(standby)) === 'replica')).toBe(true);
-    expect(await leaderKey()).toBe(leader.name);
+test(`${kind}: Patroni's leader race, failover and switchover`, { ...skipFor(lacking), timeout: 240_000 }, async () => {
+  for (const node of nodes) start(node);
+  const first = await primary();
+  const [leader, standby] = first === nodes[0]?.name ? [nodes[0]!, nodes[1]!] : [nodes[1]!, nodes[0]!];
+  expect(await waitFor('the other one replicates', async () => (await role(standby)) === 'replica')).toBe(true);
+  expect(await leaderKey()).toBe(leader.name);
 
-    // The store loses its own leader, then Patroni's leader dies: the standby takes over once the key's lease is gone.
-    await cluster.kill9(await cluster.leader());
-    const killed = Date.now();
-    await kill(leader);
-    expect(await waitFor('the standby is promoted', async () => (await role(standby)) === 'primary')).toBe(true);
-    console.log(`promoted ${((Date.now() - killed) / 1000).toFixed(1)} s after the kill, ttl ${TTL_S} s`);
-    expect(await leaderKey()).toBe(standby.name);
+  // The store loses its own leader, then Patroni's leader dies: the standby takes over once the key's lease is gone.
+  await cluster.kill9(await cluster.leader());
+  const killed = Date.now();
+  await kill(leader);
+  expect(await waitFor('the standby is promoted', async () => (await role(standby)) === 'primary')).toBe(true);
+  console.log(`promoted ${((Date.now() - killed) / 1000).toFixed(1)} s after the kill, ttl ${TTL_S} s`);
+  expect(await leaderKey()).toBe(standby.name);
 
-    // The dead one comes back as a replica; the roles are exchanged on request.
-    start(leader);
-    expect(await waitFor('the old leader follows', async () => (await role(leader)) === 'replica')).toBe(true);
-    const switched = await fetch(`http://127.0.0.1:${standby.restPort}/switchover`, {
-      method: 'POST',
-      body: JSON.stringify({ leader: standby.name, candidate: leader.name }),
-    });
-    expect([switched.status, await switched.text()]).toEqual([200, expect.stringContaining('Successfully')]);
-    expect(await waitFor('roles are exchanged', async () => (await role(leader)) === 'primary')).toBe(true);
-    expect(await leaderKey()).toBe(leader.name);
-  },
-  240_000,
-);
+  // The dead one comes back as a replica; the roles are exchanged on request.
+  start(leader);
+  expect(await waitFor('the old leader follows', async () => (await role(leader)) === 'replica')).toBe(true);
+  const switched = await fetch(`http://127.0.0.1:${standby.restPort}/switchover`, {
+    method: 'POST',
+    body: JSON.stringify({ leader: standby.name, candidate: leader.name }),
+  });
+  expect([switched.status, await switched.text()]).toEqual([200, expect.stringContaining('Successfully')]);
+  expect(await waitFor('roles are exchanged', async () => (await role(leader)) === 'primary')).toBe(true);
+  expect(await leaderKey()).toBe(leader.name);
+});
 
 function layOut(name: string, restPort: number, port: number): Node {
   const home = join(dir, name);
@@ -219,17 +216,9 @@ function postgresFolder(): string | undefined {
   return debian ?? (found === undefined ? undefined : join(found, '..'));
 }
 
-function sayWhatIsMissing(): boolean {
-  const what = "Patroni's leader race";
-  if (reportIfMissing(what, kind)) return true;
-  const reason =
-    patroni === undefined
-      ? 'no patroni on PATH (Debian: patroni)'
-      : postgres === undefined
-        ? 'no PostgreSQL (Debian: postgresql)'
-        : account === 'none'
-          ? 'PostgreSQL does not run as root, and there is no account named postgres'
-          : undefined;
-  if (reason !== undefined) console.warn(`SKIPPED ${what}: ${reason}`);
-  return reason !== undefined;
+function whatIsMissing(): string | undefined {
+  if (patroni === undefined) return 'no patroni on PATH (Debian: patroni)';
+  if (postgres === undefined) return 'no PostgreSQL (Debian: postgresql)';
+  if (account === 'none') return 'PostgreSQL does not run as root, and there is no account named postgres';
+  return missing(kind);
 }
