@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findProgram } from '../support/binaries.js';
+import { skipFor } from '../support/tiers.js';
 import { runConformance } from './support/conformance/run.js';
 
 const program = process.env.KEEL_TEST_E2E_BIN;
 const isReady = program !== undefined && findProgram('kubectl') !== undefined;
-if (!isReady)
-  console.warn('SKIPPED conformance tests: set KEEL_TEST_E2E_BIN to their program, and put kubectl on PATH');
+const ifReady = skipFor(!isReady && 'set KEEL_TEST_E2E_BIN to their program, and put kubectl on PATH');
 
 /** Quick ones of each area; `npm run suite -- conformance` runs all. */
 const CHOICE = [
@@ -25,7 +25,7 @@ const CHOICE = [
   'EndpointSliceMirroring',
 ];
 
-test.skipIf(!isReady)("a selection of Kubernetes' conformance tests passes", { timeout: 600_000 }, async () => {
+test("a selection of Kubernetes' conformance tests passes", { ...ifReady, timeout: 600_000 }, async () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-conformance-'));
   const outcomes = await runConformance({ program: program!, dir, focus: CHOICE.join('|') });
   expect(outcomes.filter(({ failure }) => failure !== undefined)).toEqual([]);

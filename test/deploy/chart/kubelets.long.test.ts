@@ -285,7 +285,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     expect(await release.helm('test app --logs')).toMatch(/^written$/m);
     await release.helm(`upgrade app ${CHART} --reuse-values --set auth.rbac.rootPassword=wrong`);
     await expect(release.helm('test app')).rejects.toThrow();
-    expect(await release.kubectl('logs app-etcd-test')).toContain('authentication failed');
+    expect(await release.kubectl('logs app-etcd-test')).toContain('The password of root in the values differs');
   });
 
   test('is installed, scaled and given TLS between its members by helm template and kubectl apply', async (context) => {
