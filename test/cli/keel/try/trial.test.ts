@@ -87,15 +87,13 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
     const { cluster, trial, expectNoTrace } = await busyCluster('etcd-3.7', 1);
     await ctl(cluster, 'put', 'large', 'original'.repeat(1000));
     const running = trial();
-    const file = await until(() => {
-      const names = running.stdout.includes(AGREED)
-        ? readdirSync(trialDir(cluster), { recursive: true, encoding: 'utf8' })
-        : [];
-      const values = names.filter((name) => name.endsWith('.val')).map((name) => join(trialDir(cluster), name));
-      return values.find((path) => readFileSync(path).includes('original'));
-    });
-    const start = readFileSync(file).subarray(0, readFileSync(file).indexOf('original'));
-    writeFileSync(file, Buffer.concat([start, Buffer.from('tampered')]), { flag: 'r+' });
+    await running.printed(AGREED);
+    // Compactions keep moving the value to new files, so a single change may hit a copy that is already obsolete.
+    const tamperUntilExit = (): boolean => {
+      tamperWithValueFiles(trialDir(cluster));
+      return running.child.exitCode !== null;
+    };
+    await until(tamperUntilExit, () => `the end of the trial:\n${running.output}`, NEXT_COMPARISONS_MS);
 
     expect(await running.exited, running.output).toBe(2);
     expect(running.report).toMatchObject({
@@ -139,6 +137,21 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
     expect(await cluster.client('m1').status(30_000)).toMatchObject({ value: { errors: [] } });
   });
 });
+
+/** Changes a word in every value file that has it. The learner may delete any of the files meanwhile. */
+function tamperWithValueFiles(dir: string): void {
+  try {
+    for (const name of readdirSync(dir, { recursive: true, encoding: 'utf8' })) {
+      if (!name.endsWith('.val')) continue;
+      const path = join(dir, name);
+      const bytes = readFileSync(path);
+      const at = bytes.indexOf('original');
+      if (at >= 0) writeFileSync(path, Buffer.concat([bytes.subarray(0, at), Buffer.from('tampered')]), { flag: 'r+' });
+    }
+  } catch (err) {
+    if ((err as NodeJS.ErrnoException).code !== 'ENOENT') throw err;
+  }
+}
 
 /** Forwards connections to a port, and changes a word in what comes back. @returns its own port */
 async function tamperingProxy(port: number): Promise<number> {
