@@ -15,7 +15,7 @@ describe.each(ETCD_RELEASES)('the data directory of a killed %s', (release) => {
 
   test('is served by Keel as by that etcd, which then refuses to start on it', options, async () => {
     await using lone = await Cluster.create(singleMember(release, { hasWalDir: release === 'etcd-3.6' }));
-    // The database is committed only at a snapshot, so that the last entries are in the log alone.
+    // `auth enable` commits the database despite the interval. import.long.test.ts has entries that are in the log alone.
     const flags = ['--snapshot-count=12', '--backend-batch-interval=1h', '--strict-reconfig-check=false'];
     const running = await lone.startAs('m1', 'etcd', { flags });
     while (!/^3\.[5-7]/.test((await fetchJson(lone, '/version')).etcdcluster)) await sleep(50);
