@@ -63,6 +63,7 @@ function memberConfig(parsed: Parsed, get: <T>(name: string) => T): Partial<Memb
     initialCluster: initialCluster(get('initial-cluster'), name, get('initial-advertise-peer-urls')),
     ...autoCompaction(get('auto-compaction-mode'), get('auto-compaction-retention')),
     ...(isAdaptive(parsed) && { autoCompactionRetention: HOUR_MS, compactNearQuota: true }),
+    ...(parsed.given.has('allow-peer-tls-change') && { allowPeerTlsChange: get<boolean>('allow-peer-tls-change') }),
     // etcd treats 0 as the default.
     snapshotCount: get<number>('snapshot-count') || defaults.snapshotCount,
     snapshotCatchUpEntries: get<number>('snapshot-catchup-entries') || defaults.snapshotCatchUpEntries,

@@ -22,7 +22,7 @@ export class StatefulSet {
 
   constructor(lab: ListLab) {
     this.#lab = lab;
-    for (const node of lab.nodes) node.configure({ statefulSet: true, allowPeerTlsChange: true });
+    for (const node of lab.nodes) node.configure({ statefulSet: true });
   }
 
   /** Rolls a change out, and checks that the wanted members then have all keys. */

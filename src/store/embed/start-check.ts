@@ -17,7 +17,7 @@ const TLS = { ...tlsDefaults, auto: false, autoYears: 1 };
 
 /** A value of the right type for each option. */
 const SAMPLE: Required<StartOptions> = {
-  config: memberDefaults(),
+  config: { ...memberDefaults(), allowPeerTlsChange: false },
   listenPeerUrls: [],
   listenClientUrls: [],
   listenClientHttpUrls: [],

@@ -71,7 +71,7 @@ export interface MemberConfig {
   readonly membersFile?: string;
   /** The members are the pods of a StatefulSet, and allow for the order in which Kubernetes replaces them; default false */
   readonly statefulSet?: boolean;
-  /** Members may join and leave while `membersFile` turns peer TLS on or off; default false */
+  /** Members may join and leave while `membersFile` turns peer TLS on or off; default: with `statefulSet`, as far as that trusts no stranger */
   readonly allowPeerTlsChange?: boolean;
   /** Destination of continuous backups, `file:///DIR` or `s3://BUCKET/PREFIX`; default '': none */
   readonly backupUrl: string;
@@ -268,7 +268,6 @@ export function memberDefaults(name = 'default'): MemberConfig {
     autoRejoin: false,
     membersFile: '',
     statefulSet: false,
-    allowPeerTlsChange: false,
     backupUrl: '',
     backupRetentionMs: 7 * 24 * 3_600_000,
     backupEncryptTo: '',
@@ -376,4 +375,9 @@ export function leaseTtlMin(config: MemberConfig): number {
 /** Timeout for one peer's response, including the DNS lookup, in ms. etcd waits 10 s. */
 export function joinTimeoutMs(config: MemberConfig): number {
   return Math.max(10_000, 5 * config.electionMs);
+}
+
+/** Whether those rules of --allow-peer-tls-change apply that trust no stranger. A StatefulSet has them unless the flag is false. */
+export function followsTlsChange({ allowPeerTlsChange, statefulSet }: MemberConfig): boolean {
+  return allowPeerTlsChange ?? statefulSet ?? false;
 }

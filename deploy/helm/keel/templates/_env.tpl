@@ -6,7 +6,6 @@ ETCD_NAME: $(MY_POD_NAME)
 ETCD_DATA_DIR: {{ include "keel.dataDir" list }}
 ETCD_IMPORT_ETCD_DATA: "true"
 ETCD_STATEFUL_SET: "true"
-ETCD_ALLOW_PEER_TLS_CHANGE: "true"
 ETCD_INITIAL_CLUSTER_TOKEN: {{ include "keel.literal" .Values.initialClusterToken }}
 ETCD_LISTEN_CLIENT_URLS: {{ include "keel.scheme" .Values.auth.client }}://0.0.0.0:{{ $ports.client }}
 ETCD_LISTEN_PEER_URLS: {{ include "keel.scheme" .Values.auth.peer }}://0.0.0.0:{{ $ports.peer }}
@@ -79,7 +78,6 @@ ETCD_RESTORE_IDENTITY_FILE: /etc/keel/restore/{{ .identitySecretKey }}
 {{/* The variables that values.yaml leads to and that a user may replace. Names, paths and URLs are not among them: the pod depends on those. */}}
 {{- define "keel.defaultEnv" -}}
 ETCD_STATEFUL_SET: "true"
-ETCD_ALLOW_PEER_TLS_CHANGE: "true"
 ETCD_IMPORT_ETCD_DATA: "true"
 ETCD_INITIAL_CLUSTER_TOKEN: etcd-cluster-k8s
 ETCD_LOG_LEVEL: info

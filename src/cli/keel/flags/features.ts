@@ -107,8 +107,8 @@ export const OWN = group('Keel', [
   [
     'allow-peer-tls-change',
     'bool',
-    { config: 'allowPeerTlsChange' },
-    'With --members-file: let members join and leave while peer TLS is turned on or off. A starting member that finds no cluster over TLS then also asks its peers without TLS.',
+    'false',
+    'With --members-file: let members join and leave while peer TLS is turned on or off. A starting member whose data gives it no https URL then believes peers without TLS. If the flag is not given, --stateful-set allows the changes that need no such trust.',
   ],
   [
     'backup-url',

@@ -158,6 +158,10 @@ export function decideAdmission(facts: Facts, peerUrls: readonly string[], known
   const { members } = facts;
   const admission = findSeat(facts, urlsKey(peerUrls), knownSeat);
   if (typeof admission === 'string') return admission;
+  // The empty member may belong to a new installation, and would be left alone in a cluster that has ended.
+  if (!members.some((member) => !member.isLearner && stays(member))) {
+    return 'all connected voters are stopping; start one of them again, or wait until they are gone to found a new cluster';
+  }
   const { old } = admission;
   if (old?.isConnected)
     return `member ${hex(old.id)} has these peer URLs or this name, and is still connected to the leader`;

@@ -3,7 +3,7 @@ import type { Task } from '../../../base/util/task.js';
 import { begin, wait } from '../../../base/util/task.js';
 import type { ListReport } from '../../peer/index.js';
 import { hasTls, isMembersResponse } from '../../peer/index.js';
-import { requestTimeoutMs } from '../config.js';
+import { followsTlsChange, requestTimeoutMs } from '../config.js';
 import { readFounders, readNote } from '../data-dir/markers.js';
 import { awaitsPromotion } from '../ids.js';
 import type { MemberParts } from '../replication/parts.js';
@@ -43,7 +43,7 @@ export class Inspector {
     for (const { peerUrls } of config.initialCluster) this.#seats.set(urlsKey(peerUrls), { peerUrls, isVoter: true });
     // The start has put the file's entries into `initialCluster`.
     this.#file = config.membersFile ? new MembersFile(env, config.membersFile, config.initialCluster) : null;
-    const revealsProof = config.allowPeerTlsChange && !hasTls(config.advertisePeerUrls);
+    const revealsProof = followsTlsChange(config) && !hasTls(config.advertisePeerUrls);
     this.#tlsProof = revealsProof ? readNote(env.disk, config.dataDir, 'tls.proof') : null;
     this.#startedAt = env.clock.now();
   }

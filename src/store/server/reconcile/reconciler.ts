@@ -5,7 +5,7 @@ import { runTask, wait } from '../../../base/util/task.js';
 import type { PeerResponder } from '../../peer/index.js';
 import { hasTls, withoutTls } from '../../peer/index.js';
 import type { Completion } from '../api.js';
-import { requestTimeoutMs } from '../config.js';
+import { followsTlsChange, requestTimeoutMs } from '../config.js';
 import type { ServerError } from '../errors.js';
 import { rejoinIdOf } from '../ids.js';
 import type { Mismatch } from '../metrics.js';
@@ -170,7 +170,7 @@ export class Reconciler {
   #askSeat({ name, peerUrls }: Seat, oldId: bigint): Task<number | string> {
     const { hub, config, clusterId } = this.#parts;
     const question = { clusterId: hex(clusterId), id: hex(oldId), ...(name !== undefined && { name }) };
-    const lacksCertificates = config.allowPeerTlsChange && !hasTls(config.advertisePeerUrls);
+    const lacksCertificates = followsTlsChange(config) && !hasTls(config.advertisePeerUrls);
     const urls = [...peerUrls, ...(lacksCertificates ? withoutTls(peerUrls) : [])];
     return wait((done) =>
       hub.requestAt(urls, 'give-up-id', question, requestTimeoutMs(config), (err, nonce) => {

@@ -3,9 +3,9 @@ import type { Env } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
 import { sha256 } from '../../../base/util/sha.js';
 import type { MembersResponse } from '../../peer/index.js';
-import { hasTls, isMembersResponse, withoutTls } from '../../peer/index.js';
-import type { MemberConfig } from '../config.js';
-import { requestTimeoutMs } from '../config.js';
+import { hasTls, isGiven, isMembersResponse, withoutTls } from '../../peer/index.js';
+import type { InitialMember, MemberConfig } from '../config.js';
+import { followsTlsChange, requestTimeoutMs } from '../config.js';
 import { bestEffort } from '../data-dir/damage.js';
 import { readNote, setNote } from '../data-dir/markers.js';
 import type { MemberParts } from '../replication/parts.js';
@@ -19,8 +19,18 @@ export interface TlsChangeParts extends MemberParts {
 }
 
 /** Whether this member has TLS, and may have peers that do not. */
-export function expectsPlaintextPeers(config: Pick<MemberConfig, 'allowPeerTlsChange' | 'advertisePeerUrls'>): boolean {
-  return config.allowPeerTlsChange === true && hasTls(config.advertisePeerUrls);
+function expectsPlaintextPeers(config: MemberConfig): boolean {
+  return followsTlsChange(config) && hasTls(config.advertisePeerUrls);
+}
+
+/**
+ * Whether this member, which has TLS, believes an answer for which nothing vouches.
+ * @param record its stored members. If they no longer include it, the others tell whether its cluster had TLS.
+ */
+export function trustsPlaintext(config: MemberConfig, record: readonly InitialMember[] = []): boolean {
+  const own = record.find(({ name, peerUrls }) => name === config.name || isGiven(peerUrls, config.advertisePeerUrls));
+  const recordedUrls = own?.peerUrls ?? record.flatMap(({ peerUrls }) => peerUrls);
+  return config.allowPeerTlsChange === true && hasTls(config.advertisePeerUrls) && !hasTls(recordedUrls);
 }
 
 /** Draws the incarnation of a start. If it is the hash of a stored secret, a later start without TLS can prove to be the same member. */
@@ -42,20 +52,21 @@ export class TlsChange {
 
   constructor(parts: TlsChangeParts) {
     this.#parts = parts;
-    const { env, config, peers } = parts;
-    if (expectsPlaintextPeers(config))
+    const { env, config, peers, membership } = parts;
+    if (trustsPlaintext(config, membership.all()))
       peers.joinedAt = readNote(env.disk, config.dataDir, 'joined.urls')?.split(',') ?? [];
   }
 
   /** Called in each round of the reconciler. */
   check(): void {
-    const { env, config, peers, inspector } = this.#parts;
+    const { env, config, peers, inspector, membership } = this.#parts;
     if (!expectsPlaintextPeers(config)) return;
     const own = peers.listed?.find(({ name }) => name === config.name);
     env.net.acceptPlaintext?.(own !== undefined && !hasTls(own.peerUrls));
+    const isTrusting = inspector.state === 'starting' && trustsPlaintext(config, membership.all());
     if (inspector.state === 'stopping') this.#findRestartedPeers();
-    else if (inspector.isStranded) this.#askWhetherRemoved();
-    else if (inspector.state === 'serving' && peers.joinedAt.length > 0) {
+    if (isTrusting && inspector.isStranded) this.#askWhetherRemoved();
+    if (!isTrusting && peers.joinedAt.length > 0) {
       peers.joinedAt = [];
       bestEffort(() => setNote(env.disk, config.dataDir, 'joined.urls', null));
     }

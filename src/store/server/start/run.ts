@@ -116,6 +116,7 @@ class Start {
     const files = inspect(disk, config);
     const list = this.#membersFile?.list ?? null;
     this.#config = withList(config, { list, files });
+    this.#forgetStoppedClusters();
     // End the survey if the list has changed. That withdraws this volume's offer for the old list, and the next survey listens again.
     if (listKey(this.#config.initialCluster) !== listKey(config.initialCluster)) {
       this.#heardEarlier = this.#survey?.heard() ?? this.#heardEarlier;
@@ -257,7 +258,7 @@ class Start {
     const survey = new Survey(env, config, this.#heardEarlier);
     this.#survey = survey;
     if (log?.isAlone) return survey.askAllOthers(initialCluster, 2 * electionMs);
-    const listed = [...initialCluster, ...(files.wasRemoved ? plaintextPeers(config) : [])];
+    const listed = [...initialCluster, ...(files.wasRemoved ? plaintextPeers(config, store?.members) : [])];
     if (log !== null) return survey.askOnce([...(store?.members ?? []), ...listed], 2 * electionMs);
     const isNew = config.initialClusterState === 'new';
     // Wrong flags are reported before any wait.
@@ -270,6 +271,18 @@ class Start {
     const volume = !isNew ? null : /^[0-9a-f]{16}$/.test(noted) ? noted : env.crypto.randomBytes(8).toString('hex');
     setNote(env.disk, dataDir, 'volume.id', volume);
     yield* survey.keepAsking(this.#peerAddresses, volume);
+  }
+
+  /** The next survey knows nothing and listens again, as after a restart of this process. */
+  #forgetStoppedClusters(): void {
+    if (!this.#survey?.hasOutlivedClusters) return;
+    this.#log.warn(
+      'the members that had data have stopped, and this empty member forgets their cluster; ' +
+        'unless one of them comes back with its data, a new cluster starts when all listed members answer and are empty',
+      { 'cluster-ids': this.#survey.heard().clusters },
+    );
+    this.#heardEarlier = null;
+    this.#endSurvey();
   }
 
   #endSurvey(): void {

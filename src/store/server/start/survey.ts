@@ -13,15 +13,17 @@ import {
   WaitingPort,
   withoutTls,
 } from '../../peer/index.js';
+import type { InitialMember } from '../config.js';
 import { joinTimeoutMs, requestTimeoutMs } from '../config.js';
 import { rejoinIdsOf } from '../ids.js';
 import { READ_MS } from '../reconcile/members-file.js';
 import { ID_USED } from '../reconcile/reconciler.js';
-import { expectsPlaintextPeers } from '../reconcile/tls-change.js';
+import { trustsPlaintext } from '../reconcile/tls-change.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
 import type { Flags, Heard, Peer } from './facts.js';
 import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './identity.js';
 import { listFlag } from './listed.js';
+import { Witnesses } from './witnesses.js';
 
 /** Time for which a member listens before it may found a cluster, ms. Members of a live cluster dial it twice a second. */
 const LISTEN_MS = 2000;
@@ -32,16 +34,16 @@ const REPORT_MS = 10_000;
 /** The maximum number of peers that are asked in addition to --initial-cluster, and the maximum number of clusters that are remembered. */
 const LEARNED_MAX = 16;
 
-/** Returns the other listed members with http URLs, if this member has TLS and they may not. */
-export function plaintextPeers(flags: Flags): { readonly peerUrls: readonly string[] }[] {
-  if (!expectsPlaintextPeers(flags)) return [];
+/** Returns the other listed members with http URLs, if a member with TLS and this stored record may believe them. */
+export function plaintextPeers(flags: Flags, record: readonly InitialMember[] = []): Pick<InitialMember, 'peerUrls'>[] {
+  if (!trustsPlaintext(flags, record)) return [];
   const others = flags.initialCluster.filter(({ name, peerUrls }) => name !== flags.name && hasTls(peerUrls));
   return others.map(({ peerUrls }) => ({ peerUrls: withoutTls(peerUrls) }));
 }
 
 /** Returns the http URLs at which a member with TLS has found its cluster. */
 export function answeredWithoutTls(flags: Flags, peers: readonly Peer[]): string[] {
-  if (!expectsPlaintextPeers(flags)) return [];
+  if (!trustsPlaintext(flags)) return [];
   return peers.flatMap(({ urls, response }) => (response?.members.length && !hasTls(urls) ? urls : []));
 }
 
@@ -55,6 +57,9 @@ export class Survey implements WaitingHandlers {
   readonly #peers = new Map<string, Peer>();
   /** The peer URLs that dialers have announced, with the IDs of their clusters. They serve only for the log. */
   readonly #dialers = new Map<string, string>();
+  readonly #witnesses = new Witnesses();
+  /** The dialers that are asked only whether they are stopping, by urlsKey. */
+  readonly #followed = new Set<string>();
   readonly #timers = new Set<TimerHandle>();
   readonly #clusters: Set<string>;
   readonly #givenUp: Set<string>;
@@ -143,6 +148,11 @@ export class Survey implements WaitingHandlers {
     };
   }
 
+  /** Whether this member has seen clusters, and all of them have stopped and are gone. */
+  get hasOutlivedClusters(): boolean {
+    return this.#clusters.size > 0 && [...this.#clusters].every((id) => this.#witnesses.hasStopped(id));
+  }
+
   /** Sets the reason in the log lines that say what the member waits for. */
   explain(reason: string): void {
     this.#reason = reason;
@@ -189,6 +199,20 @@ export class Survey implements WaitingHandlers {
     if (peerUrls.length > 0 && this.#dialers.size < LEARNED_MAX) this.#dialers.set(peerUrls.join(), hex(clusterId));
     // The first member of a grown cluster still names only itself in --initial-cluster, and has nobody else to ask.
     if (!this.#flags.membersFile && this.#flags.initialCluster.length === 1) this.#watch(peerUrls);
+    if (this.#flags.membersFile) this.#follow(peerUrls);
+  }
+
+  /** A new installation may list fewer members than the one that is stopping, and then hears of that one only by its dials. */
+  #follow(urls: readonly string[]): void {
+    const key = urlsKey(urls);
+    if (this.#peers.has(key) || this.#followed.has(key) || this.#followed.size >= LEARNED_MAX) return;
+    this.#followed.add(key);
+    const poll = (): void =>
+      this.#ask(urls, joinTimeoutMs(this.#flags), ({ response }) => {
+        if (response === null) this.#followed.delete(key);
+        else this.#after(POLL_MS, poll);
+      });
+    poll();
   }
 
   #giveUp({ clusterId, id, name = this.#flags.name }: RequestOf<'give-up-id'>, reply: PeerResponder): void {
@@ -256,6 +280,7 @@ export class Survey implements WaitingHandlers {
     ask(this.#env, ANONYMOUS, urls, { kind: 'members', body: {}, timeoutMs }, (err, body) => {
       if (this.#isClosed) return;
       const response = err === null && isMembersResponse(body) ? body : null;
+      this.#witnesses.note(urls, response);
       const own = response?.members.find(({ peerUrls }) => this.#own.includes(urlsKey(peerUrls)));
       cb({
         urls,

@@ -1,9 +1,12 @@
 /** The limits of --stateful-set and --allow-peer-tls-change. test/sim/lists.test.ts draws the updates that they make possible. */
 import { beforeEach, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
-import { giveFile } from '../../../../src/sim/lists/fleet.js';
+import type { List } from '../../../../src/sim/lists/fleet.js';
+import { giveFile, listOf, NAMES } from '../../../../src/sim/lists/fleet.js';
 import { first, ListLab } from '../../../../src/sim/lists/list-lab.js';
 import { StatefulSet } from '../../../../src/sim/lists/stateful-set.js';
+import type { SimNode } from '../../../../src/sim/node.js';
+import { send } from '../../../../src/sim/workload/requests.js';
 import { setNote } from '../../../../src/store/server/data-dir/markers.js';
 
 let lab: ListLab;
@@ -61,6 +64,73 @@ test('a member with TLS ignores an empty member without it, until its own list t
   giveFile(old, first(2));
   lab.wait(15_000);
   expect(added.ready).toBe(true);
+});
+
+const withTls = (count: number): List => listOf(NAMES.slice(0, count), (name) => `https://${name}:2380`);
+
+test.each([undefined, true, false])(
+  'members with TLS keep their data beside a forced copy without it at a listed address (the flag is %s)',
+  (flag) => {
+    if (flag !== undefined) for (const node of lab.nodes) node.configure({ allowPeerTlsChange: flag });
+    set.update({ size: 3, hasTls: true, image: 0 });
+    const [early, , copy] = lab.nodes as [SimNode, SimNode, SimNode];
+    for (const node of lab.nodes) node.crash('process');
+    copy.configure({ forceNewCluster: true, membersFile: '', advertisePeerUrls: ['http://m3:2380'] });
+    lab.serveAll([copy]);
+    for (let i = 0; i < 20; i++) lab.ask(copy, (member, done) => send(member, lab.nextPut(), done));
+    early.start();
+    lab.cluster.run(20_000);
+    expect(lab.files(early).filter((path) => path.includes('/removed-'))).toEqual([]);
+    lab.mustHaveAll(lab.nodes.slice(0, 2));
+  },
+);
+
+test.each([
+  [undefined, false],
+  [false, false],
+  [true, true],
+])('an empty member with TLS joins a cluster without it only if the flag is true (%s)', (flag, joins) => {
+  if (flag !== undefined) for (const node of lab.nodes) node.configure({ allowPeerTlsChange: flag });
+  set.update({ size: 1, hasTls: false, image: 0 });
+  lab.apply(withTls(2));
+  lab.wait(15_000);
+  expect(lab.cluster.node('m2').member !== null).toBe(joins);
+});
+
+test.each([
+  [3, 3],
+  [3, 1],
+  [5, 3],
+  [3, 5],
+])('%i pods are uninstalled, and %i with empty volumes found a new cluster once those are gone', (before, after) => {
+  set.update({ size: before, hasTls: false, image: 0 });
+  const old = new Set(lab.fleet.nodes);
+  const { clusterId } = lab.leader().member!;
+  lab.fleet.run(first(0));
+  for (let seconds = 0; old.size > 0; seconds++) {
+    lab.wait(1000);
+    // The old pods are killed one by one, instead of waiting for three minutes.
+    if (seconds >= 8 && seconds % 2 === 0) [...old][0]?.crash('process');
+    for (const node of lab.nodes.filter(({ up }) => !up)) {
+      old.delete(node);
+      node.loseVolume();
+      giveFile(node, first(after));
+    }
+    lab.fleet.run(listOf(NAMES.slice(0, after).filter((name) => !old.has(lab.cluster.node(name)))));
+  }
+  lab.acked = [];
+  lab.reach(first(after));
+  expect(lab.leader().member!.clusterId).not.toBe(clusterId);
+});
+
+test('an empty member founds no cluster after the members with data have vanished without stopping', () => {
+  set.update({ size: 2, hasTls: false, image: 0 });
+  for (const node of lab.fleet.nodes) {
+    node.loseVolume();
+    node.start();
+    lab.wait(5000);
+  }
+  lab.mustNotServe(lab.nodes);
 });
 
 test('a member that starts with a list too short for a quorum waits, and reports the reason', () => {
