@@ -45,6 +45,7 @@ const PROGRAMS = {
   'keel-0.4.0': { tool: 'keel-0.4.0', names: [] },
   'keel-0.5.0': { tool: 'keel-0.5.0', names: [] },
   'keel-0.6.0': { tool: 'keel-0.6.0', names: [] },
+  'keel-0.7.0': { tool: 'keel-0.7.0', names: [] },
   'node-20': { tool: 'node-20', names: [] },
   'node-22': { tool: 'node-22', names: [] },
   'node-24': { tool: 'node-24', names: [] },

@@ -69,6 +69,7 @@ class Shell {
       'keel-0.4.0',
       'keel-0.5.0',
       'keel-0.6.0',
+      'keel-0.7.0',
     ] as const) {
       const program = findProgram(release);
       if (program === undefined) continue;

@@ -13,7 +13,15 @@ import { Cluster } from '../../support/cluster.js';
 import { TESTS_ALL } from '../../support/slow.js';
 import { needs } from '../../support/tiers.js';
 
-const NEWEST_FIRST = ['keel-0.6.0', 'keel-0.5.0', 'keel-0.4.0', 'keel-0.3.0', 'keel-0.2.0', 'keel-0.1.0'] as const;
+const NEWEST_FIRST = [
+  'keel-0.7.0',
+  'keel-0.6.0',
+  'keel-0.5.0',
+  'keel-0.4.0',
+  'keel-0.3.0',
+  'keel-0.2.0',
+  'keel-0.1.0',
+] as const;
 
 interface Probe {
   readonly call: string;
