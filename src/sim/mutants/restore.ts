@@ -25,8 +25,8 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/server/start/run.js',
-        from: 'this.#hasDownload = true;',
-        to: 'this.#endSurvey(); yield* this.#act(decide({ ...facts, hasDownload: true }, config), facts);',
+        from: 'yield* downloadBackup(this.#env, this.#config, views);',
+        to: 'yield* downloadBackup(this.#env, this.#config, views); this.#endSurvey(); yield* this.#act(decide({ ...facts, hasDownload: true }, this.#config), facts);',
       },
     ],
   },

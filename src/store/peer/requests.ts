@@ -16,6 +16,14 @@ export interface PeerRequests {
   rejoin: { request: { peerUrls: readonly string[] }; response: null };
   /** Asks an empty member for the nonce of its new ID. The IDs are hexadecimal. Only a leader with --members-file sends a name. */
   'give-up-id': { request: { clusterId: string; id: string; name?: string }; response: number };
+  /**
+   * Asks an empty member what it sees at --restore-from: a description of the snapshot file, or else the end of each history of the backup.
+   * The response is null if the member cannot read the source.
+   */
+  'restore-source': {
+    request: Empty;
+    response: { file: string; histories: readonly { history: string; index: number; revision: number }[] } | null;
+  };
   /** Asks the leader to append a configuration change. Older releases send no `rule`. */
   'conf-change': {
     request: { id: string; type: number; nodeId: string; context: Uint8Array; rule?: string };
@@ -63,6 +71,7 @@ const CHECKS: { readonly [K in RequestKind]: { readonly [Field in keyof RequestO
   members: {},
   rejoin: { peerUrls: isTexts },
   'give-up-id': { clusterId: isHexId, id: isHexId },
+  'restore-source': {},
   'conf-change': {
     id: isId,
     nodeId: isId,

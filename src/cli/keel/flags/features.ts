@@ -67,7 +67,7 @@ export const UNSAFE = group('Unsafe feature', [
     'force-new-cluster',
     'bool',
     { config: 'forceNewCluster' },
-    'Force to create a new one-member cluster. Ignored if the last start had this flag too, or if the cluster has a leader.',
+    'Force to create a new one-member cluster. Ignored if the last start had this flag too, or if the cluster has a leader. With it, an empty member that lists peers can only join.',
   ],
   ['unsafe-no-fsync', 'bool', 'false', 'Disables fsync.', { inert: 'the log is synced all the same' }],
 ]);

@@ -68,7 +68,10 @@ export class MissedRestore {
     const { config, clusterId, mvcc, backup } = this.#parts;
     // A restored cluster begins above REVISION_BUMP.
     if (config.restoreFrom && mvcc.currentRev < REVISION_BUMP) {
-      const found = yield* this.#findData(config.restoreFrom, (history) => history.includes(`-${hex(clusterId)}-`));
+      // The cluster has the newest state of its own history, but a time or a name asks for another state.
+      const wantsNewest = !config.restoreTime && !config.restoreHistory;
+      const isPresent = (history: string): boolean => wantsNewest && history.includes(`-${hex(clusterId)}-`);
+      const found = yield* this.#findData(config.restoreFrom, isPresent);
       this.#isRestoreIgnored = found !== null;
       if (found !== null) {
         const text = `--restore-from has had no effect, because a cluster was founded here without it; remove the flag, or, ${WAY_OUT}`;

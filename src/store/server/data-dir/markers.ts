@@ -1,6 +1,7 @@
 /** The lock of a data directory, its notes, and the marker that says that Keel ran on it last. */
 import { dirname, resolve } from 'node:path';
-import type { Disk, Unlock } from '../../../base/util/env.js';
+import type { Disk, Env, Unlock } from '../../../base/util/env.js';
+import { isoTime } from '../../../base/util/iso-time.js';
 import { BackendError } from '../../storage/backend/index.js';
 import { fsyncIfAllowed } from '../../storage/wal/index.js';
 import type { Folders, Note } from './paths.js';
@@ -84,6 +85,11 @@ export function setNote(disk: Disk, dataDir: string, note: Note, text: string | 
   if (text !== null) return writeFile(disk, notePath(dataDir, note), `${text}\n`);
   disk.unlink(notePath(dataDir, note));
   disk.fsyncDir(memberFolder(dataDir));
+}
+
+/** Notes for the operator where a recovery has taken the data from. The runbook shows this note, and Keel never reads it. */
+export function noteSource({ disk, clock }: Pick<Env, 'disk' | 'clock'>, dataDir: string, what: string): void {
+  setNote(disk, dataDir, 'source', `${isoTime(clock.wall())}: ${what}`);
 }
 
 /** Notes where the log is, so that a start without --wal-dir, or without its disk, is refused. */

@@ -55,6 +55,7 @@ export type Note =
   | 'founded'
   | 'root.hash'
   | 'restored'
+  | 'source'
   | 'stamps'
   | 'unlisted'
   | 'removed'

@@ -55,8 +55,9 @@ export class PeerQuestions {
       members: (_request, reply) => reply(null, this.#members()),
       rejoin: ({ peerUrls }, reply) =>
         config.autoRejoin ? reconciler.onRequest(peerUrls, reply) : reply(NO_REJOIN, null),
-      // Only a member without data answers this request (start/survey.ts).
+      // Only a member without data answers these two requests (start/survey.ts).
       'give-up-id': (_request, reply) => reply(unknownRequest('give-up-id'), null),
+      'restore-source': (_request, reply) => reply(unknownRequest('restore-source'), null),
       'conf-change': (request, reply) => changes.onRequest(request, reply),
       'member-promote': ({ id }, reply) =>
         changes.promote(BigInt(id), {

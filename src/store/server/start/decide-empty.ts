@@ -4,7 +4,7 @@ import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../bas
 import { storeFolder } from '../data-dir/paths.js';
 import { decideRejoin } from './decide-rejoin.js';
 import type { Answered, Decision, Facts, Flags, Heard } from './facts.js';
-import { foundingOf, hasRun, joinAs } from './identity.js';
+import { expectsSurvivor, foundingOf, hasRun, joinAs, mayFound } from './identity.js';
 import { awaitListing } from './listed.js';
 import * as refuse from './refusals.js';
 
@@ -17,7 +17,11 @@ export function decideEmpty({ files, store, list, heard, hasDownload }: Facts, f
   if (waiting !== null) return waiting;
   if (heard === null) return { kind: 'ask' };
   const answered = heard.peers.filter((peer): peer is Answered => peer.response !== null);
-  if (flags.initialClusterState === 'new' && !flags.autoRejoin) return decideFounding(heard, answered, flags);
+  if (expectsSurvivor(flags) && !answered.some(({ response }) => response.members.some(hasRun))) {
+    const reason = refuse.noSurvivor(flags);
+    return flags.autoRejoin || heard.peers.some(({ isPending }) => isPending) ? { kind: 'ask', reason } : reason;
+  }
+  if (mayFound(flags) && !flags.autoRejoin) return decideFounding(heard, answered, flags);
   const why = answered.map(({ response }) => incompatible(response.clusterVersion)).find((text) => text !== null);
   if (why) return refuse.incompatibleCluster(why);
   return flags.autoRejoin ? decideRejoin({ heard, answered, flags, hasDownload }) : decideJoin(heard, answered, flags);

@@ -24,10 +24,13 @@ import { rowsOf } from '../state/load.js';
 import type { Bootstrap } from './bootstrap.js';
 import { buildFromSnapshot } from './from-snapshot.js';
 import { bumpRevisionTo, CLUSTER_BUCKETS, membersOf, putMembers } from './restore.js';
+import type { PeerView } from './source-views.js';
+import { mustCoverViews } from './source-views.js';
 
 /** Interval between log lines about the progress, ms. */
 const REPORT_MS = 10_000;
 const IDENTITY_FILE_BYTES_MAX = 1 << 16;
+const UNUSED_IDENTITY = '--restore-identity-file has no effect, because the source is not encrypted';
 const FLAG_NAMES: FlagNames = {
   identity: '--restore-identity-file',
   target: '--restore-time',
@@ -36,9 +39,11 @@ const FLAG_NAMES: FlagNames = {
 
 /**
  * Builds the chosen state of the backup as a store that belongs to no cluster. The data directory still counts as empty.
+ * @param views what the peers see at the same URL
+ * @returns a description of that state
  * @throws ConfigError with the reason and the remedy
  */
-export function* downloadBackup(env: Env, config: MemberConfig): Task<void> {
+export function* downloadBackup(env: Env, config: MemberConfig, views: readonly PeerView[]): Task<string> {
   const { dataDir, restoreFrom: url = '', restoreIdentityFile } = config;
   const log = env.log.with({ caller: 'store/server/start/from-backup.ts' });
   log.info('all members are empty; restoring the cluster from its backup', { url });
@@ -49,9 +54,13 @@ export function* downloadBackup(env: Env, config: MemberConfig): Task<void> {
   try {
     const content = yield* source.find();
     const { store } = content;
-    if (content.kind === 'file') return yield* buildFromSnapshot(env, config, store, content.name);
+    yield* mustCoverViews(content, views);
+    if (content.kind === 'file') {
+      if (restoreIdentityFile) log.warn(UNUSED_IDENTITY);
+      return yield* buildFromSnapshot(env, config, store, content.name);
+    }
     const identities = restoreIdentityFile ? readIdentities(env.disk, restoreIdentityFile) : [];
-    yield* buildState(env, log, config, { store, packer: env.packer, identities, flagNames: FLAG_NAMES });
+    return yield* buildState(env, log, config, { store, packer: env.packer, identities, flagNames: FLAG_NAMES });
   } catch (err) {
     if (err instanceof AssertionError) throw err;
     bestEffort(() => discardDownload(env.disk, dataDir));
@@ -61,9 +70,11 @@ export function* downloadBackup(env: Env, config: MemberConfig): Task<void> {
   }
 }
 
-function* buildState(env: Env, log: Logger, config: MemberConfig, archive: Archive): Task<void> {
+function* buildState(env: Env, log: Logger, config: MemberConfig, archive: Archive): Task<string> {
   const catalogs = yield* readCatalogs(archive.store);
   const catalog = chooseHistory(catalogs, config.restoreHistory);
+  const isUnencrypted = catalog.unencryptedFiles === catalog.snapshots.length + catalog.logFiles;
+  if (isUnencrypted && config.restoreIdentityFile) log.warn(UNUSED_IDENTITY);
   const replica = yield* Replica.create(env, downloadedStore(config.dataDir));
   const { backend } = replica;
   try {
@@ -79,6 +90,7 @@ function* buildState(env: Env, log: Logger, config: MemberConfig, archive: Archi
       'backup-time': isoTime(reached.time),
       'new-revision': bumped,
     });
+    return `revision ${reached.revision} of ${isoTime(reached.time)} in the history ${catalog.history}`;
   } finally {
     yield* replica.close();
   }

@@ -14,8 +14,11 @@ import { bumpRevisionTo, CLUSTER_BUCKETS, checkSnapshot } from './restore.js';
 const DOWNLOAD_BYTES = 4 << 20;
 const BLOCK_BYTES = 64 << 10;
 
-/** Builds the downloaded store. The file is copied to the volume first, since its pages are not read in their order. */
-export function* buildFromSnapshot(env: Env, config: MemberConfig, store: ObjectStore, name: string): Task<void> {
+/**
+ * Builds the downloaded store. The file is copied to the volume first, since its pages are not read in their order.
+ * @returns a description of the file's state
+ */
+export function* buildFromSnapshot(env: Env, config: MemberConfig, store: ObjectStore, name: string): Task<string> {
   const { disk } = env;
   if (config.restoreTime || config.restoreHistory) {
     throw new Error('a snapshot file has only one state; remove --restore-time and --restore-history');
@@ -41,6 +44,7 @@ export function* buildFromSnapshot(env: Env, config: MemberConfig, store: Object
     'snapshot-revision': revision - REVISION_BUMP,
     'new-revision': revision,
   });
+  return `a snapshot of revision ${revision - REVISION_BUMP}`;
 }
 
 /** Copies the object to `path`, and checks the SHA-256 at its end. */

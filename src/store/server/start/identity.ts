@@ -29,6 +29,16 @@ export function restoreDigest({ restoreFrom, restoreTime = '', restoreHistory = 
   return sha256(Buffer.from(JSON.stringify([restoreFrom, restoreTime, restoreHistory]))).toString('hex');
 }
 
+/** --force-new-cluster says that some member has data. So an empty member that has the flag and lists peers can only join. */
+export function expectsSurvivor({ forceNewCluster, initialCluster }: Flags): boolean {
+  return forceNewCluster && initialCluster.length > 1;
+}
+
+/** Whether the flags allow an empty member to found a cluster. */
+export function mayFound(flags: Flags): boolean {
+  return flags.initialClusterState === 'new' && !expectsSurvivor(flags);
+}
+
 /** Returns this member's peer URLs as --initial-cluster spells them. Member IDs are hashes of that text. */
 export function listedUrls({ initialCluster, name, advertisePeerUrls }: Flags): readonly string[] {
   return initialCluster.find((member) => member.name === name)?.peerUrls ?? advertisePeerUrls;

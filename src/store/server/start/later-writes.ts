@@ -5,11 +5,11 @@ import { hex } from '../../../base/util/hex.js';
 import { isoTime } from '../../../base/util/iso-time.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { Task } from '../../../base/util/task.js';
-import { runTask, wait } from '../../../base/util/task.js';
 import type { Entry } from '../../raft/index.js';
 import type { BackupFile } from '../backup/layout/layout.js';
 import { linkOf, linksDiffer } from '../backup/layout/layout.js';
 import { LogListing, listHistories, listSnapshots } from '../backup/layout/listing.js';
+import { withListTimeout } from './list-timeout.js';
 
 /** The member's state before --force-new-cluster. */
 export interface Survivor {
@@ -30,8 +30,6 @@ interface Comparison {
   later: BackupFile | null;
 }
 
-/** Longest time that listing the backup may delay the start. The cluster is down, and a hanging destination must not keep it down. */
-const LIST_TIMEOUT_MS = 10_000;
 /** The listing begins this many entries before the survivor's applied index, so that it includes a file with the survivor's revision. */
 const LOOK_BACK_ENTRIES = 500;
 const WAY_OUT = 'see "The quorum is lost" in the runbook';
@@ -42,7 +40,7 @@ export function* reportLaterWrites(env: Env, url: string, survivor: Survivor): T
   const store = env.openObjects(url);
   const comparisons: Comparison[] = [];
   try {
-    yield* withTimeout(env, compareHistories(store, survivor, comparisons));
+    yield* withListTimeout(env, compareHistories(store, survivor, comparisons));
   } catch (err) {
     if (err instanceof AssertionError) throw err;
     log.warn(`cannot tell whether the backup has writes that this member lacks; ${WAY_OUT}`, {
@@ -63,19 +61,6 @@ export function* reportLaterWrites(env: Env, url: string, survivor: Survivor): T
       command: `keelutl backup export ${url} backup.db --history ${history}`,
     });
   }
-}
-
-function withTimeout({ timers }: Env, task: Task<void>): Task<void> {
-  return wait((done) => {
-    const timer = timers.set(LIST_TIMEOUT_MS, () => {
-      cancel();
-      done(new Error(`the backup was not listed within ${LIST_TIMEOUT_MS / 1000} s`));
-    });
-    const cancel = runTask(task, (err) => {
-      timers.clear(timer);
-      done(err);
-    });
-  });
 }
 
 /** Fills `comparisons` as it goes, so that a listing that is cut short still tells what it has found. */

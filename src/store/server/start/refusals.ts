@@ -124,6 +124,14 @@ export function nothingToForce({ dataDir }: Flags): string {
   );
 }
 
+export function noSurvivor({ dataDir }: Flags): string {
+  return (
+    `--force-new-cluster has nothing to force: ${dataDir} is empty, and no member with data answers; ` +
+    'start the surviving member, and put its data back if you have set it aside ("The quorum is lost" in the runbook). ' +
+    'For a restore or a new, empty cluster, remove the flag'
+  );
+}
+
 export function flagsOfAnother(own: KnownMember, { clusterId }: Metadata, { dataDir, name }: Flags): string {
   return (
     `${dataDir} belongs to member "${own.name}" (${hex(own.id)} of cluster ${hex(clusterId)}), not "${name}"; ` +

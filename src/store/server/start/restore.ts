@@ -16,7 +16,15 @@ import type { InitialMember } from '../config.js';
 import { ConfigError, memberDefaults } from '../config.js';
 import { bestEffort } from '../data-dir/damage.js';
 import { unfinishedTask } from '../data-dir/inspect.js';
-import { lockDataDir, makeMemberFolder, noteLogFolder, readMarker, setNote, writeMarker } from '../data-dir/markers.js';
+import {
+  lockDataDir,
+  makeMemberFolder,
+  noteLogFolder,
+  noteSource,
+  readMarker,
+  setNote,
+  writeMarker,
+} from '../data-dir/markers.js';
 import * as paths from '../data-dir/paths.js';
 import { stampAnew } from '../data-dir/stamps.js';
 import { clusterIdOf } from '../ids.js';
@@ -101,6 +109,7 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
     disk.removeTree(mark);
     setNote(disk, dataDir, 'wal.path', null);
     setNote(disk, dataDir, 'stamps', null);
+    setNote(disk, dataDir, 'source', null);
   };
   try {
     // Another restore may have finished before this one got the lock.
@@ -110,6 +119,7 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
     yield* writeLog(Wal.create(disk, log, { nodeId: plan.memberId, clusterId }, { markFile: mark }), plan);
     noteLogFolder(disk, options);
     stampAnew(env, dataDir, plan.memberId);
+    noteSource(env, dataDir, `restored by keelutl from a snapshot of revision ${plan.revision - plan.bump}`);
     disk.rename(`${making}/keel`, paths.storeFolder(dataDir));
     disk.fsyncDir(paths.memberFolder(dataDir));
     disk.removeTree(making);

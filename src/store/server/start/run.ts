@@ -13,7 +13,15 @@ import { ConfigError, joinTimeoutMs, validate } from '../config.js';
 import type { Damage, DamagedPart } from '../data-dir/damage.js';
 import { acceptCopy, DamageError, damageOf, setAside } from '../data-dir/damage.js';
 import { inspect, inspectRemains } from '../data-dir/inspect.js';
-import { lockDataDir, noteLogFolder, readMarker, readNote, setNote, writeMarker } from '../data-dir/markers.js';
+import {
+  lockDataDir,
+  noteLogFolder,
+  noteSource,
+  readMarker,
+  readNote,
+  setNote,
+  writeMarker,
+} from '../data-dir/markers.js';
 import { logFolder, memberFolder, snapFolder } from '../data-dir/paths.js';
 import { setRemovedAside } from '../data-dir/removed.js';
 import { stampAnew } from '../data-dir/stamps.js';
@@ -24,13 +32,21 @@ import { asListed, bootstrapNew, findOwn, forceNewCluster } from './bootstrap.js
 import { decide, followsAnother, keepsPeerUrl } from './decide.js';
 import type { Action, Facts, Heard } from './facts.js';
 import { discardDownload, downloadBackup, installDownload } from './from-backup.js';
-import { foundingOf, hasMember, listedUrls, restoredClusterId } from './identity.js';
+import { foundingOf, hasMember, listedUrls, mayFound, restoredClusterId } from './identity.js';
 import { importEtcdData } from './import/index.js';
 import { reportLaterWrites } from './later-writes.js';
 import { awaitListing, withList } from './listed.js';
 import { initialRootHash } from './root-password.js';
+import { askForViews } from './source-views.js';
 import { Storage } from './storage.js';
 import { answeredWithoutTls, plaintextPeers, Survey } from './survey.js';
+
+const FORCED_EMPTY =
+  '--force-new-cluster has nothing to force, so this member starts an empty cluster; ' +
+  'if it should have data, stop it, and correct --data-dir or put the data back';
+const NOT_RESTORED =
+  '--restore-from has no effect at this start, because this member or a peer has data; ' +
+  'to restore, stop all members and set the data of all aside, and otherwise remove the --restore-* settings';
 
 /**
  * Opens or creates a data directory, and makes the member, whose `start` must then be called. After an error nothing is left open.
@@ -61,7 +77,10 @@ class Start {
   #heardEarlier: Heard | null = null;
   /** The last reason for waiting that was logged. */
   #awaited = '';
-  #hasDownload = false;
+  /** Describes the state that this start has built for --restore-from; null if it has built none. */
+  #download: string | null = null;
+  /** Whether this start has joined a cluster that --restore-from has just made with this volume. */
+  #hasJoinedRestore = false;
   /** Damage that the last action has met. */
   #damage: Damage | null = null;
 
@@ -138,7 +157,7 @@ class Start {
       log,
       damage,
       repaired: this.#repaired,
-      hasDownload: this.#hasDownload,
+      hasDownload: this.#download !== null,
       heard,
     };
   }
@@ -178,17 +197,16 @@ class Start {
       case 'ask':
         return yield* this.#survey?.next(action.reason, action.leader) ?? this.#beginSurvey(facts);
       case 'download':
-        this.#survey?.explain('it is reading the backup');
-        yield* downloadBackup(env, config);
-        this.#hasDownload = true;
-        return;
+        return yield* this.#readBackup(facts);
       case 'restore': {
         const first = bootstrapNew({ ...config, advertisePeerUrls: listedUrls(config) });
         const clusterId = restoredClusterId(foundingOf(config).ids, action.founders);
         yield* storage.close();
+        noteSource(env, config.dataDir, `restored from ${config.restoreFrom}, ${this.#download}`);
         return yield* installDownload(env, config.dataDir, { ...first, clusterId }, action.founders);
       }
       case 'join':
+        this.#hasJoinedRestore = action.founders !== undefined;
         setNote(
           env.disk,
           config.dataDir,
@@ -211,6 +229,7 @@ class Start {
         const { nodeId, clusterId } = foundingOf(config, action.founders);
         const rootHash = yield* initialRootHash(env, config, { nodeId, clusterId }, facts.heard);
         this.#warnOfStrangers({ nodeId, clusterId }, facts.heard);
+        if (config.forceNewCluster && config.initialCluster.length === 1) this.#log.warn(FORCED_EMPTY);
         // After a crash before the first entries, the log exists already.
         if (facts.log === null)
           yield* this.#create({ nodeId, clusterId }, action.founders, 'starting as a member of a new cluster');
@@ -223,6 +242,16 @@ class Start {
       default:
         unreachable(action);
     }
+  }
+
+  *#readBackup(facts: Facts): Task<void> {
+    const survey = this.#survey;
+    assert(survey !== null && facts.heard !== null, () => 'a member must not restore without asking its peers');
+    survey.explain('it is asking its peers what they see at --restore-from');
+    const views = yield* askForViews(this.#env, facts.heard.peers);
+    if (views === null) return yield* wait((done) => this.#env.timers.set(READ_MS, () => done(null)));
+    survey.explain('it is reading the backup');
+    this.#download = yield* downloadBackup(this.#env, this.#config, views);
   }
 
   #warnOfStrangers(founder: Metadata, heard: Heard | null): void {
@@ -248,6 +277,7 @@ class Start {
     }
     yield* forceNewCluster(env, this.#config, storage);
     stampAnew(env, dataDir, metadata.nodeId);
+    noteSource(env, dataDir, `forced from the data of member ${name}`);
     setNote(env.disk, dataDir, 'forced', name);
   }
 
@@ -260,7 +290,7 @@ class Start {
     if (log?.isAlone) return survey.askAllOthers(initialCluster, 2 * electionMs);
     const listed = [...initialCluster, ...(files.wasRemoved ? plaintextPeers(config, store?.members) : [])];
     if (log !== null) return survey.askOnce([...(store?.members ?? []), ...listed], 2 * electionMs);
-    const isNew = config.initialClusterState === 'new';
+    const isNew = mayFound(config);
     // Wrong flags are reported before any wait.
     if (isNew)
       findOwn(yield* wait<MemberConfig>((done) => asListed(env.net, config, (listed, err) => done(err, listed), env)));
@@ -298,6 +328,9 @@ class Start {
     this.#env.disk.fsyncDir(memberFolder(this.#config.dataDir));
     setNote(this.#env.disk, this.#config.dataDir, 'founders', founders.join(' ') || null);
     setNote(this.#env.disk, this.#config.dataDir, 'stamps', null);
+    // An interrupted restore may have left its note, and this member now joins another cluster.
+    if (readNote(this.#env.disk, this.#config.dataDir, 'restored') !== hex(owner.clusterId))
+      setNote(this.#env.disk, this.#config.dataDir, 'source', null);
     this.#mark();
     this.#storage.createLog(owner);
   }
@@ -323,6 +356,8 @@ class Start {
     discardDownload(disk, config.dataDir);
     setNote(disk, config.dataDir, 'removed', null);
     if (ignoresForce !== undefined) this.#log.warn('--force-new-cluster is ignored', { reason: ignoresForce });
+    const isRestored = this.#hasJoinedRestore || files.restoredAs === hex(log.metadata.clusterId);
+    if (config.restoreFrom && !isRestored) this.#log.warn(NOT_RESTORED, { url: config.restoreFrom });
     const own = store?.members.find(({ id }) => id === log.metadata.nodeId);
     const isListedAsAdvertised = list !== null && awaitListing(list, config) === null;
     if (own !== undefined && !keepsPeerUrl(own, config) && !isListedAsAdvertised) {

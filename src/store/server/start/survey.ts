@@ -23,6 +23,7 @@ import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
 import type { Flags, Heard, Peer } from './facts.js';
 import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './identity.js';
 import { listFlag } from './listed.js';
+import { SourceViewer } from './source-views.js';
 import { Witnesses } from './witnesses.js';
 
 /** Time for which a member listens before it may found a cluster, ms. Members of a live cluster dial it twice a second. */
@@ -52,6 +53,7 @@ export class Survey implements WaitingHandlers {
   readonly #env: Env;
   readonly #flags: Flags;
   readonly #port: WaitingPort;
+  readonly #source: SourceViewer;
   /** This member's peer URLs in the form of `urlsKey`, both as --initial-cluster spells them and as they are advertised. */
   #own: readonly string[];
   readonly #peers = new Map<string, Peer>();
@@ -81,6 +83,7 @@ export class Survey implements WaitingHandlers {
     this.#env = env;
     this.#flags = flags;
     this.#port = new WaitingPort(env, this);
+    this.#source = new SourceViewer(env, flags.restoreFrom ?? '');
     this.#own = [urlsKey(listedUrls(flags)), urlsKey(flags.advertisePeerUrls)];
     this.#nonce = env.rng.u32();
   }
@@ -171,6 +174,7 @@ export class Survey implements WaitingHandlers {
     this.#isClosed = true;
     for (const timer of this.#timers) this.#env.timers.clear(timer);
     this.#port.close();
+    this.#source.close();
     this.#env.net.acceptPlaintext?.(false);
   }
 
@@ -178,6 +182,7 @@ export class Survey implements WaitingHandlers {
     const error = requestError(kind, body);
     if (error !== null) return reply({ code: 'ERR_BAD_REQUEST', message: error }, null);
     if (kind === 'give-up-id') return this.#giveUp(body as RequestOf<'give-up-id'>, reply);
+    if (kind === 'restore-source') return this.#source.onRequest(reply);
     if (kind !== 'members') return reply({ code: 'ERR_STOPPED', message: 'this member has no data yet' }, null);
     const volume = offeredVolume(this.heard());
     const restore = restoreDigest(this.#flags);

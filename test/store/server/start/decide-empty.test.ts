@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Flags, Peer } from '../../../../src/store/server/start/facts.js';
+import type { Flags, Listed, Peer } from '../../../../src/store/server/start/facts.js';
 import { answered, decideOn, failed, heardFrom, NO_FILES, pending, STORE } from './fixed-facts.js';
 import { answerWith, HAS_RUN, listed, OWN } from './members.js';
 
@@ -43,6 +43,26 @@ describe('a member of a new cluster', () => {
     const refusal = decideAfter([pending('b'), answered('c', answerWith({ ...own, ...HAS_RUN }))]);
     expect(refusal).toContain(wiped(listed('a', own).id));
     expect(refusal).toContain('keelctl member remove, member add');
+  });
+});
+
+describe('an empty member with --force-new-cluster and peers', () => {
+  const FORCED = { forceNewCluster: true };
+  const NOTHING = '--force-new-cluster has nothing to force';
+
+  test('founds no cluster, and helps none that has never served', () => {
+    expect(decideAfter([failed('b'), pending('c')], FORCED)).toMatchObject({ kind: 'ask' });
+    expect(decideAfter([failed('b'), failed('c')], FORCED)).toContain(NOTHING);
+    const members = [listed('a'), listed('b'), listed('c')];
+    expect(decideAfter([answered('b', answerWith({}, { members })), failed('c')], FORCED)).toContain(NOTHING);
+  });
+
+  test('joins a forced member only once that member has added it', () => {
+    const survivor = (...added: Listed[]) => [
+      answered('b', answerWith(null, { members: [listed('b', HAS_RUN), ...added] })),
+    ];
+    expect(decideAfter(survivor(), FORCED)).toContain('add it first');
+    expect(decideAfter(survivor(listed('a', { id: 'add', name: '' })), FORCED)).toMatchObject({ kind: 'join' });
   });
 });
 

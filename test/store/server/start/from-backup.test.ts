@@ -64,6 +64,13 @@ describe('a missed restore', () => {
     expect(reportsMissedRestore(lab)).toBe(false);
     expect(reportsMissedRestore(restart(lab, { backupUrl: URL, restoreFrom: URL }))).toBe(false);
   });
+
+  test("is reported if a time in the cluster's own history was asked for", () => {
+    const lab = labOf('one', { backupUrl: URL });
+    lab.begin();
+    lab.cluster.run(5000);
+    expect(reportsMissedRestore(restart(lab, { restoreFrom: URL, restoreTime: '2023-11-14T22:13:22Z' }))).toBe(true);
+  });
 });
 
 describe('--restore-from', () => {

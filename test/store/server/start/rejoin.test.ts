@@ -315,6 +315,18 @@ describe('--force-new-cluster on all members', () => {
     cluster.expectWhole();
   });
 
+  test.each([[0], [1], [2], [0, 1, 2]].map((flagged) => [flagged]))(
+    'founds nothing if the members %j have it, and all are empty',
+    (flagged) => {
+      const cluster = new Rejoining();
+      for (const node of cluster.nodes) node.loseVolume();
+      for (const i of flagged) cluster.nodes[i]!.configure({ forceNewCluster: true });
+      cluster.startAll();
+      for (const i of flagged) expect(cluster.waitOf(cluster.nodes[i]!)).toContain('has nothing to force');
+      expect(cluster.nodes.filter(({ member }) => member !== null)).toEqual([]);
+    },
+  );
+
   test('acts again after a start without it', () => {
     const cluster = new Rejoining();
     const [survivor, ...others] = cluster.nodes as [SimNode, SimNode, SimNode];
@@ -334,6 +346,20 @@ describe('--force-new-cluster on all members', () => {
     cluster.run(10_000);
     for (const { failure } of cluster.nodes)
       expect(failure?.message).toMatch(/new, restored or being repaired; remove the flag/);
+  });
+});
+
+describe('--restore-from beside data', () => {
+  test('warns on the members that have data, and on an empty member that joins them', () => {
+    const cluster = new Rejoining();
+    cluster.nodes[0]!.loseVolume();
+    for (const node of cluster.nodes) {
+      node.crash('process');
+      node.configure({ restoreFrom: 'file:///backup' });
+    }
+    cluster.startAll();
+    cluster.expectWhole();
+    for (const node of cluster.nodes) expect(cluster.warnings(node, '--restore-from has no effect')).toHaveLength(1);
   });
 });
 

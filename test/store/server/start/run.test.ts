@@ -210,9 +210,18 @@ describe('--force-new-cluster', () => {
     expect(peers.map(({ asked }) => asked.length)).toEqual([1, 1]);
     expect(Math.floor((host.ms - began) / 100)).toBe(20);
     expect(host.read('/d/member/forced')).toBe('a\n');
+    expect(host.read('/d/member/source')).toContain('Z: forced from the data of member a');
     host.restart('process');
     open(host);
     expect(host.read('/d/member/forced')).toBeNull();
+  });
+
+  test('lets an empty member without peers start, with a warning', () => {
+    const host = new Host();
+    open(host, { ...flags, initialCluster: clusterOf('a') });
+    expect(host.lines.filter(({ level }) => level === 'warn')).toMatchObject([
+      { msg: expect.stringContaining('--force-new-cluster has nothing to force') },
+    ]);
   });
 
   test('is ignored with a warning if the cluster has a leader', () => {
