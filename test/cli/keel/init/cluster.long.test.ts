@@ -13,7 +13,7 @@ import { takeAddresses } from '../../../support/fixed-addresses.js';
 import { needsSystem } from '../../../support/systems.js';
 import { needs } from '../../../support/tiers.js';
 import { until } from '../../../support/until.js';
-import { commandsIn, Machines } from './machines.js';
+import { commandsIn, Machines, withMachinePaths } from './machines.js';
 
 const HOSTS = { a: '127.75.0.1', no: '127.75.0.2', root: '127.75.0.3', d: '127.75.0.4' };
 const OPTIONS = { ...needsSystem('loopback'), ...needs('etcdctl', 'chromium'), timeout: 300_000 };
@@ -139,15 +139,12 @@ describe('a cluster of keel init', OPTIONS, () => {
 
   function followRunbook(heading: string, hosts: readonly string[]): Promise<string> {
     const commands = runbookCommands(heading, 'Machines').map((block) =>
-      block
+      withMachinePaths(block)
         .replace(/^HOSTS=.*/m, `HOSTS='${hosts.join(' ')}'`)
         .replace('10.0.0.1', HOSTS.a)
         .replaceAll('10.0.0.3', HOSTS.d)
         .replaceAll('member-c', 'member-d')
         .replace('before-TIME', '$(ls -d before-* | head -1)')
-        // The manual's absolute paths are below a machine's folder. The member runs in that folder, and ssh in its `root`.
-        .replace('file: /etc/', 'file: etc/')
-        .replace(/\/(etc|var\/lib)\//g, '..$&')
         .replace('s3://backups/prod', backupUrl()),
     );
     return asRoot(...commands);
@@ -156,8 +153,13 @@ describe('a cluster of keel init', OPTIONS, () => {
   test("is restored from its backup by the manual's commands, with its users", async () => {
     await etcdctl('put greeting last');
     await asRoot('keelctl backup now --command-timeout 60s');
-    await followRunbook('Restoring a backup', Object.values(HOSTS));
+    const output = await followRunbook('Restoring a backup', Object.values(HOSTS));
 
+    expect(output.match(/_current_revision 1\d{9}$/gm)).toHaveLength(4);
+    expect(output.match(/_keys_total \d+$/gm)).toHaveLength(4);
+    expect(output).toMatch(/Z: restored from file:.*, revision \d+ of .* in the history /);
+    for (const host of Object.values(HOSTS))
+      expect(readFileSync(machines.pathOn(host, 'log'), 'utf8')).not.toContain('no effect');
     expect(await etcdctl('get greeting')).toBe('greeting\nlast\n');
     expect(await etcdctl('user list')).toBe('root\nshop\n');
     const { header } = JSON.parse(await etcdctl('get greeting -w json'));
@@ -188,6 +190,7 @@ describe('a cluster of keel init', OPTIONS, () => {
 
     const output = await followRunbook('The quorum is lost', [HOSTS.a, HOSTS.no]);
     expect(output.match(/^keel_raft_last_(term|index) /gm)).toHaveLength(4);
+    expect(output).toContain('forced from the data of member a');
     for (const name of lost)
       await asRoot(
         `scp -rp member-${name} root@${HOSTS[name]}:`,

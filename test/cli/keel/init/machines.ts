@@ -62,6 +62,11 @@ export function commandsIn(printed: string): string[] {
   return printed.split('\n').flatMap((line) => (line.startsWith('    ') ? [line.trim()] : []));
 }
 
+/** Moves the absolute paths of the manual's commands below a machine's folder. The member runs in that folder, and ssh in its `root`. */
+export function withMachinePaths(commands: string): string {
+  return commands.replace('file: /etc/', 'file: etc/').replace(/\/(etc|var\/lib)\//g, '..$&');
+}
+
 export class Machines {
   readonly dir = mkdtempSync(join(tmpdir(), 'keel-init-'));
 
