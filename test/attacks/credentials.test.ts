@@ -224,7 +224,7 @@ describe('auth tokens under attack', () => {
       'another algorithm of the same kind': `${encoded({ alg: 'RS384' })}.${root}.${signature}`,
       'a key of its own in the header': `${encoded({ alg: 'RS256', jwk: { kty: 'RSA' }, kid: '../../x' })}.${root}.${signature}`,
       expired: made({ ...claims, exp: Math.floor(Date.now() / 1000) - 1 }),
-      'without an end': made(endless),
+      'valid from tomorrow': made({ ...endless, nbf: Math.floor(Date.now() / 1000) + 86_400 }),
       'no name': made({ exp: claims.exp, revision: claims.revision }),
       'two parts': `${head}.${body}`,
       'five parts': `${head}.${body}.${signature}.a.b`,

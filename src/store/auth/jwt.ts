@@ -2,7 +2,9 @@ import type { Clock, TokenSigner } from '../../base/util/env.js';
 import type { Identity, TokenProvider } from './types.js';
 
 interface Verified extends Identity {
-  /** Unix seconds. */
+  /** The token is valid from this Unix second on. */
+  readonly nbf: number;
+  /** The token is valid before this Unix second. */
   readonly exp: number;
 }
 
@@ -11,7 +13,8 @@ const REMEMBERED_MAX = 1000;
 
 /**
  * JSON Web Tokens (RFC 7519) with etcd's claims: `username`, `revision` (the auth revision at login) and `exp`. Every member
- * with the key can verify them, so they need no replicated state.
+ * with the key can verify them, so they need no replicated state. Another program may sign them too. As in etcd, `exp` and `nbf`
+ * are optional, and the other registered claims are ignored.
  */
 export class JwtTokens implements TokenProvider {
   readonly #signer: TokenSigner;
@@ -51,7 +54,8 @@ export class JwtTokens implements TokenProvider {
       if (this.#verified.size >= REMEMBERED_MAX) this.#verified.clear();
       this.#verified.set(token, verified);
     }
-    if (this.#clock.wall() / 1000 < verified.exp) return verified;
+    const now = this.#clock.wall() / 1000;
+    if (verified.nbf <= now && now < verified.exp) return verified;
     this.#verified.delete(token);
     return null;
   }
@@ -71,12 +75,23 @@ export class JwtTokens implements TokenProvider {
     // Never use the method named by the header: attackers send `none`, or HMAC with the public key as its secret.
     if (decode(head)?.alg !== this.#signer.method) return null;
     if (!this.#signer.verify(Buffer.from(`${head}.${body}`), Buffer.from(signature, 'base64url'))) return null;
-    const claims = decode(body);
-    const { username, revision, exp } = claims ?? {};
+    const claims = decode(body) ?? {};
+    const { username, revision } = claims;
     if (typeof username !== 'string' || username === '') return null;
-    if (typeof revision !== 'number' || !(revision >= 0) || typeof exp !== 'number') return null;
-    return { username, revision: Math.floor(revision), exp };
+    if (typeof revision !== 'number' || !(revision >= 0)) return null;
+    const nbf = secondOf(claims.nbf, -Infinity);
+    const exp = secondOf(claims.exp, Infinity);
+    return nbf === null || exp === null ? null : { username, revision: Math.floor(revision), nbf, exp };
   }
+}
+
+/**
+ * Reads a time claim as etcd does: 0 is the same as no claim, and a fraction of a second is dropped.
+ * @returns null if the claim is not a number
+ */
+function secondOf(claim: unknown, ifAbsent: number): number | null {
+  if (claim === undefined || claim === 0) return ifAbsent;
+  return typeof claim === 'number' ? Math.floor(claim) : null;
 }
 
 const BASE64URL = /^[A-Za-z0-9_-]+$/;

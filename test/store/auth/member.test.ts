@@ -155,7 +155,7 @@ describe('JSON Web Tokens', () => {
         const ask = async (claim: object) => (await caller.ask(KV.Range, range('a'), `token:${sign(claim)}`)).ok;
         expect(await ask(claims)).toBe(true);
         expect(await ask({ ...claims, exp: Math.floor(Date.now() / 1000) - 1 })).toBe(false);
-        expect(await ask({ username: 'alice', revision: 7 })).toBe(false);
+        expect(await ask({ username: 'alice', revision: 7 })).toBe(true);
         expect(await ask({ exp: claims.exp, revision: 7 })).toBe(false);
         expect(await ask({ exp: claims.exp, username: 'alice' })).toBe(false);
       }
