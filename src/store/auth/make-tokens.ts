@@ -1,7 +1,7 @@
-import type { Clock, Disk, SlowCrypto } from '../../base/util/env.js';
+import type { Env } from '../../base/util/env.js';
 import { JwtTokens } from './jwt.js';
 import { SimpleTokens } from './simple-tokens.js';
-import { parseTokenOptions } from './token-options.js';
+import { parseTokenOptions, unknownTokenOptions } from './token-options.js';
 import type { TokenProvider } from './types.js';
 
 const JWT_TTL_MS = 300_000;
@@ -14,11 +14,13 @@ const JWT_TTL_MS = 300_000;
 export function makeTokens(
   text: string,
   ttlMs: number,
-  env: { readonly clock: Clock; readonly crypto: SlowCrypto; readonly disk: Pick<Disk, 'read' | 'size'> },
+  env: Pick<Env, 'clock' | 'crypto' | 'disk' | 'log'>,
 ): TokenProvider {
   const options = parseTokenOptions(text);
   if (typeof options === 'string') throw new Error(options);
   if (options.kind === 'simple') return new SimpleTokens(ttlMs, env.clock, env.crypto);
+  const keys = unknownTokenOptions(text);
+  if (keys.length > 0) env.log.warn('unknown JWT options in --auth-token; they have no effect', { keys });
   const read = (path: string): Buffer | null => {
     if (path === '') return null;
     const size = env.disk.size(path);

@@ -42,9 +42,6 @@ export function parseTokenOptions(text: string): TokenOptions | string {
     const eq = option.indexOf('=');
     const name = option.slice(0, eq);
     if (eq < 0 || given.has(name)) return `auth: invalid auth options: "${option}"`;
-    if (!['pub-key', 'priv-key', 'sign-method', 'ttl'].includes(name)) {
-      return `auth: invalid auth options: unknown option "${name}"`;
-    }
     given.set(name, option.slice(eq + 1));
   }
   const method = given.get('sign-method') ?? '';
@@ -54,8 +51,14 @@ export function parseTokenOptions(text: string): TokenOptions | string {
   if (method.startsWith('HS') ? privateKey === '' : publicKey === '' && privateKey === '') {
     return `auth: invalid auth options: ${method} needs a key`;
   }
-  const ttl = given.get('ttl');
-  const ttlMs = ttl === undefined ? null : parseDurationMs(ttl);
+  const ttl = given.get('ttl') ?? '';
+  const ttlMs = ttl === '' ? null : parseDurationMs(ttl);
   if (typeof ttlMs === 'string' || (ttlMs !== null && ttlMs <= 0)) return `auth: invalid auth options: ttl "${ttl}"`;
   return { kind: 'jwt', method, publicKey, privateKey, ttlMs };
+}
+
+/** Lists the names of the options that have no effect. As in etcd, they are no error. */
+export function unknownTokenOptions(text: string): string[] {
+  const [, ...names] = text.split(',').map((option) => option.replace(/=.*/s, ''));
+  return names.filter((name) => !['pub-key', 'priv-key', 'sign-method', 'ttl'].includes(name));
 }

@@ -4,7 +4,7 @@ import type { Permission } from '../../../src/base/wire/index.js';
 import { AuthUserAddRequest, AuthUserChangePasswordRequest } from '../../../src/base/wire/index.js';
 import { AuthStore, LoginLimiter, SimpleTokens } from '../../../src/store/auth/index.js';
 import { KeyRanges, rangeOf } from '../../../src/store/auth/key-ranges.js';
-import { parseTokenOptions } from '../../../src/store/auth/token-options.js';
+import { parseTokenOptions, unknownTokenOptions } from '../../../src/store/auth/token-options.js';
 import { Lessor } from '../../../src/store/lease/index.js';
 import { checkLeaseRead, checkLeaseWrite } from '../../../src/store/server/state/auth-checks.js';
 import { MemoryBackend } from '../../../src/store/storage/backend/index.js';
@@ -203,6 +203,10 @@ describe('--auth-token', () => {
       { kind: 'jwt', method: 'RS256', publicKey: 'a', privateKey: 'b', ttlMs: 5_400_000 },
     ],
     ['jwt,sign-method=HS256,priv-key=s', { kind: 'jwt', method: 'HS256', publicKey: '', privateKey: 's', ttlMs: null }],
+    [
+      'jwt,sign-method=HS256,priv-key=s,ttl=,issuer=a',
+      { kind: 'jwt', method: 'HS256', publicKey: '', privateKey: 's', ttlMs: null },
+    ],
   ])('accepts %s', (text, expected) => expect(parseTokenOptions(text)).toEqual(expected));
 
   it.each([
@@ -213,6 +217,10 @@ describe('--auth-token', () => {
     'jwt,sign-method=RS256,priv-key=a,ttl=x',
     'jwt,x=y',
   ])('refuses %s', (text) => expect(parseTokenOptions(text)).toMatch(/^auth: invalid auth options/));
+
+  it('names the options that have no effect', () => {
+    expect(unknownTokenOptions('jwt,sign-method=HS256,priv-key=s,tll=1h')).toEqual(['tll']);
+  });
 });
 
 describe('LoginLimiter', () => {
