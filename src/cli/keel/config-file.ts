@@ -2,8 +2,10 @@ import { nearest } from '../../base/util/did-you-mean.js';
 import { own } from '../../base/util/own.js';
 import { readText } from '../../base/util/text-file.js';
 import { settingOf, wrongValue } from './config-value.js';
+import type { Yaml } from './config-yaml.js';
 import type { Flag, Note, Parsed } from './flag-set.js';
 import { defaults, FlagError, variable } from './flag-set.js';
+import { PAST_FLAGS } from './flags/features.js';
 
 const LOADED =
   'loaded server configuration, other configuration command line flags and environment variables will be ignored if provided';
@@ -22,30 +24,55 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   'experimental-snapshot-catch-up-entries': 'experimental-snapshot-catchup-entries',
 };
 
+/** etcd 3.7 has these settings only in a section, only as flags, or no longer. At the top of its file they may have any value. */
+const UNREAD_PREFIXES = /^(?:experimental|proxy|raft|socket|peer|discovery(?!-srv))-[^.]+$/;
+const UNREAD_KEYS = new Set([
+  'auto-tls',
+  'cert-file',
+  'client-cert-allowed-hostname',
+  'client-cert-auth',
+  'client-cert-file',
+  'client-crl-file',
+  'client-key-file',
+  'enable-v2',
+  'key-file',
+  'trusted-ca-file',
+  'v2-deprecation',
+  ...PAST_FLAGS.map(({ name }) => name),
+]);
+/** In a section, etcd knows the flag --peer-cert-allowed-cn only as `allowed-cn`, and has no key for a revocation list. */
+const UNREAD_IN_SECTION = /-transport-security\.(?:client-)?(?:cert-allowed-|crl-file)/;
+
 /**
  * Reads a configuration file in YAML, which includes JSON. Keys are the flags' names; unknown keys only cause a
  * warning.
  * @throws FlagError
  */
 export async function readConfigFile(flags: readonly Flag[], path: string): Promise<Parsed> {
-  const { parse } = await import('yaml');
-  // YAML 1.1, as in etcd: `yes` and `on` are true.
-  const parseYaml = (text: string): unknown => parse(text, { version: '1.1', merge: true, logLevel: 'error' });
-  const fields = load(path, parseYaml);
+  // Imported here, since a start without a file does not need the YAML library.
+  const { parseYaml, unquoted } = await import('./config-yaml.js');
+  const { fields, warnings } = load(path, parseYaml);
   const byName = new Map(flags.map((flag) => [flag.name, flag]));
   const values = defaults(flags);
   const given = new Set<string>();
   const notes: Note[] = [{ level: 'info', msg: LOADED, fields: { path } }];
+  const warn = (msg: string): void => void notes.push({ level: 'warn', msg, fields: { path } });
+  for (const warning of warnings) warn(warning);
   const take = (key: string, name: string, value: unknown, place = key): void => {
     const flag = byName.get(name);
     if (flag === undefined) notes.push(unknownKey(path, key, byName.keys()));
     if (flag === undefined || value === null || name === 'config-file' || name === 'version') return;
     // Templates write '' for URLs and choices that they leave at the default.
     if (value === '' && (flag.kind === 'urls' || flag.choices !== undefined)) return;
-    const setting = settingOf(flag, place, value, parseYaml);
-    if (setting === 0 && name === 'self-signed-cert-validity') return;
-    values.set(name, setting);
-    given.add(name);
+    try {
+      const setting = settingOf(flag, place, value, unquoted);
+      if (setting === 0 && name === 'self-signed-cert-validity') return;
+      values.set(name, setting);
+      given.add(name);
+    } catch (err) {
+      if (!(err instanceof FlagError) || !mayIgnore(flag, place, value)) throw err;
+      warn(`${err.message}; it is ignored, as in etcd`);
+    }
   };
   for (const [written, value] of Object.entries(fields)) {
     const key = written.toLowerCase();
@@ -76,6 +103,14 @@ export function overriddenByFile(flags: readonly Flag[], line: Parsed, env: Node
   });
 }
 
+/** Whether a wrong value causes only a warning, since etcd starts with it. A feature that Keel lacks is never ignored. */
+function mayIgnore(flag: Flag, place: string, value: unknown): boolean {
+  // A section or a lone dash is no spelling of a value, but a sign of lines that are out of place.
+  if (isObject(value) || value === '-') return false;
+  const isUnread = UNREAD_PREFIXES.test(place) || UNREAD_KEYS.has(place) || UNREAD_IN_SECTION.test(place);
+  return isUnread && flag.unbuilt === undefined;
+}
+
 /** Lists the settings of a section that has sections of its own, such as `client` and `secure`. */
 function leaves(section: Record<string, unknown>): [string, unknown][] {
   return Object.entries(section).flatMap(([key, value]) => (isObject(value) ? leaves(value) : [[key, value]]));
@@ -87,7 +122,10 @@ function unknownKey(path: string, key: string, names: Iterable<string>): Note {
   return { level: 'warn', msg: 'unknown key in the configuration file; it has no effect', fields };
 }
 
-function load(path: string, parseYaml: (text: string) => unknown): Record<string, unknown> {
+function load(
+  path: string,
+  parseYaml: (text: string) => Yaml,
+): { fields: Record<string, unknown>; warnings: readonly string[] } {
   let text: string;
   try {
     text = readText(path);
@@ -104,19 +142,19 @@ function load(path: string, parseYaml: (text: string) => unknown): Record<string
             : code;
     throw new FlagError(`open ${path}: ${why}`);
   }
-  let fields: unknown;
+  let yaml: Yaml;
   try {
-    fields = parseYaml(text);
+    yaml = parseYaml(text);
   } catch (err) {
     throw new FlagError(`error converting YAML to JSON: yaml: ${(err as Error).message.split('\n')[0]}`);
   }
-  if (fields === null || fields === undefined) return {};
+  const fields = yaml.value ?? {};
   if (!isObject(fields)) {
     throw new FlagError(
       `${path} takes lines of "name: value", not ${Array.isArray(fields) ? 'a list' : 'a single value'}`,
     );
   }
-  return fields;
+  return { fields, warnings: yaml.warnings };
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

@@ -26,15 +26,17 @@ interface Form {
 
 /**
  * @param key as the file has it, with its section
- * @param parseYaml gives the value that a word has without quotes
+ * @param unquoted gives the value that a word has without quotes
  * @throws FlagError
  */
-export function settingOf(flag: Flag, key: string, value: unknown, parseYaml: (text: string) => unknown): FlagValue {
+export function settingOf(flag: Flag, key: string, value: unknown, unquoted: (word: string) => unknown): FlagValue {
   const form = formOf(flag, key);
   // Templates often put numbers and booleans in quotes.
-  const mayBeQuoted = isText(value) && /^[+-]?\w[\w.+-]*$/.test(value);
-  const setting = form.read(value) ?? (mayBeQuoted ? form.read(parseYaml(value)) : null);
+  const bare = isText(value) && /^[+-]?\w(?:[\w.+-]|:\d)*$/.test(value) ? unquoted(value) : value;
+  const setting = form.read(value) ?? form.read(bare);
   if (setting !== null) return setting;
+  // This asks for no feature that Keel lacks. YAML reads the value of `proxy: off` as false.
+  if (flag.unbuilt !== undefined && !bare) return parseValue(flag, flag.initial);
   if (flag.name.endsWith('password')) throw new FlagError(`${key} takes ${form.takes}`);
   throw wrongValue(key, form.takes, value);
 }
@@ -46,7 +48,6 @@ export function wrongValue(key: string, takes: string, value: unknown): FlagErro
 function described(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (Array.isArray(value)) return value.every(isText) ? 'a list' : 'a list with other things than text';
-  if (value instanceof Date) return 'a date';
   return typeof value === 'object' ? 'a section' : String(value);
 }
 
@@ -75,7 +76,8 @@ function formOf(flag: Flag, key: string): Form {
 
 const LIST: Form = {
   takes: 'a list such as [one, two]',
-  read: (value) => (Array.isArray(value) && value.every(isText) ? value.join(',') : null),
+  // An item without a value is empty text, as in etcd.
+  read: (value) => (Array.isArray(value) && value.every((item) => isText(item ?? '')) ? value.join(',') : null),
 };
 
 function choice(choices: readonly string[]): Form {

@@ -2,6 +2,7 @@ import { JsonLogger, toStream } from '../../base/env/logs/json-logger.js';
 import type { Rotation } from '../../base/env/logs/rotating-file.js';
 import type { LogLevel } from '../../base/util/log.js';
 import { LOG_LEVELS } from '../../base/util/log.js';
+import { own } from '../../base/util/own.js';
 import { FlagError } from './flag-set.js';
 import { journal } from './journal.js';
 
@@ -13,6 +14,9 @@ export interface LogConfig {
   readonly rotation: Rotation | null;
 }
 
+/** Other names that etcd's logger takes for a level. */
+const OTHER_LEVELS: Readonly<Record<string, LogLevel>> = { '': 'info', warning: 'warn', dpanic: 'panic' };
+
 const JOURNAL = 'systemd/journal';
 const STREAMS = ['default', 'stderr', 'stdout', JOURNAL];
 
@@ -20,7 +24,8 @@ const STREAMS = ['default', 'stderr', 'stdout', JOURNAL];
 export function logConfig(get: <T>(name: string) => T): LogConfig {
   const logger = get<string>('logger');
   if (logger !== 'zap') throw new FlagError(`unknown logger option ${JSON.stringify(logger)}`);
-  const level = get<string>('log-level').toLowerCase() || 'info';
+  const written = get<string>('log-level').toLowerCase();
+  const level = own(OTHER_LEVELS, written) ?? written;
   if (!(LOG_LEVELS as readonly string[]).includes(level)) {
     throw new FlagError(`unrecognized level: ${JSON.stringify(level)}; --log-level takes ${LOG_LEVELS.join(', ')}`);
   }

@@ -193,7 +193,7 @@ function autoCompaction(
   retention: string,
 ): Pick<MemberConfig, 'autoCompactionMode' | 'autoCompactionRetention'> {
   if (mode !== 'periodic' && mode !== 'revision') throw new FlagError(`unknown auto-compaction-mode "${mode}"`);
-  if (/^\d*$/.test(retention)) {
+  if (/^(?:\+?\d+)?$/.test(retention)) {
     const unit = mode === 'revision' ? 1 : HOUR_MS;
     return { autoCompactionMode: mode, autoCompactionRetention: Number(retention) * unit };
   }

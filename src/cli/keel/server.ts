@@ -100,7 +100,7 @@ function logSettings(log: Logger, { given, notes, values }: Parsed): void {
     if (flag.inert !== undefined) log.warn(`--${flag.name} has no effect here: ${flag.inert}`);
   }
   const retention = values.get('auto-compaction-retention') as string;
-  if (values.get('auto-compaction-mode') === 'revision' && /\D/.test(retention)) {
+  if (values.get('auto-compaction-mode') === 'revision' && /[^\d+]/.test(retention)) {
     log.warn(
       `--auto-compaction-retention=${retention} keeps one revision for each nanosecond, so that nothing is compacted; use --auto-compaction-mode=periodic`,
     );

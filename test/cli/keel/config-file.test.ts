@@ -151,6 +151,35 @@ discovery-config: { token: '', client: { dial-timeout: 1000, secure: { cert: '' 
     });
   });
 
+  test.each([
+    ['name: a\nname: b', 'name: b', 'name is repeated on line 2'],
+    ['socket-options: {reuse-port: true}\nsocket-options: {}', '', 'socket-options is repeated on line 2'],
+    ['name: a\n---\n# The end.\n...\n', 'name: a', null],
+    ['name: a\n---\n\nname: [b', 'name: a', 'ignored from line 4 on'],
+    [' name: a\ndata-dir: b', 'name: a', 'ignored from line 2 on'],
+    ['{"name": "a"}\n}', 'name: a', 'ignored from line 2 on'],
+    ['name: "a"# b', 'name: a', null],
+    ['name: "a\\\'b"', `name: a'b`, null],
+    ['log-outputs: [\nstderr,\n"a\nb"\n]\nname: "c\nd"', 'log-outputs: [stderr, a b]\nname: c d', null],
+    ['data-dir: .\nname: e1', 'data-dir: "."\nname: "e1"', null],
+    ['initial-cluster-token: 2024-01-01\nname: 12:30', 'initial-cluster-token: "2024-01-01"\nname: "12:30"', null],
+    ['name: !!binary YQ==', 'name: a', null],
+    ['snapshot-count: 0o17\nmax-wals: 0X1_F', 'snapshot-count: 15\nmax-wals: 31', null],
+    ['snapshot-count: 1:30\nname: 0o17', 'snapshot-count: 90\nname: "0o17"', null],
+    ['auto-compaction-retention: "+2"', 'auto-compaction-retention: 2h', null],
+    ['peer-transport-security:\n  allowed-cn:\n  -', '', null],
+    ['proxy: off\ndiscovery-endpoints: ""', '', null],
+    ['log-level: Warning', 'log-level: warn', null],
+    ['log-level: dpanic', 'log-level: panic', null],
+    ['peer-transport-security: {cert-allowed-cn: a}', '', 'not "a"; it is ignored'],
+    ['experimental-initial-corrupt-check: 1', '', 'takes true or false, not 1; it is ignored'],
+  ])('%j means the same as %j', async (text, plain, warning) => {
+    const parsed = await read(text);
+    expect(serverConfig(parsed)).toEqual(serverConfig(await read(plain)));
+    const warnings = parsed.notes.filter(({ level }) => level === 'warn').map(({ msg }) => msg);
+    expect(warnings).toEqual(warning === null ? [] : [expect.stringContaining(warning)]);
+  });
+
   test('gets an error that names the key and what it takes, for every key', async () => {
     for (const { name } of serverFlags.filter(({ name }) => name !== 'config-file' && name !== 'version'))
       await expect(read(`${name}: {a: b}`)).rejects.toThrow(new RegExp(`^${name} takes \\S`));
@@ -179,6 +208,13 @@ discovery-config: { token: '', client: { dial-timeout: 1000, secure: { cert: '' 
     ['initial-cluster-state: old', 'initial-cluster-state takes "new" or "existing", not "old"'],
     ['listen-client-urls: ftp://a:1', 'unexpected error setting up listen-client-urls: URL scheme must be http'],
     ['log-outputs: [default, stderr]', 'multi logoutput for "default" is not supported yet'],
+    ['name: "a\ndata-dir: b', 'Missing closing "quote'],
+    ['name: "a\n---\nb"', 'error converting YAML to JSON: yaml: '],
+    [' name: ]a\n data-dir: b', 'error converting YAML to JSON: yaml: '],
+    ['...\nname: a', 'error converting YAML to JSON: yaml: '],
+    ['proxy: on', 'proxy takes "off" or "readonly" or "on", not true'],
+    ['experimental-enable-distributed-tracing: 1', 'takes true or false, not 1'],
+    ['backup-url: 5', 'backup-url takes text'],
     ['proxy: "on"', '--proxy: there is no v2 proxy'],
   ])('%j is refused', async (text, why) => {
     await expect(read(text).then(serverConfig)).rejects.toThrow(why);
