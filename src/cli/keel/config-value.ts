@@ -35,8 +35,9 @@ export function settingOf(flag: Flag, key: string, value: unknown, unquoted: (wo
   const bare = isText(value) && /^[+-]?\w(?:[\w.+-]|:\d)*$/.test(value) ? unquoted(value) : value;
   const setting = form.read(value) ?? form.read(bare);
   if (setting !== null) return setting;
-  // This asks for no feature that Keel lacks. YAML reads the value of `proxy: off` as false.
-  if (flag.unbuilt !== undefined && !bare) return parseValue(flag, flag.initial);
+  // YAML reads the value of `proxy: off` as false.
+  const isOff = bare === false || bare === 0 || bare === '';
+  if (flag.unbuilt !== undefined && isOff) return parseValue(flag, flag.initial);
   if (flag.name.endsWith('password')) throw new FlagError(`${key} takes ${form.takes}`);
   throw wrongValue(key, form.takes, value);
 }

@@ -212,6 +212,7 @@ discovery-config: { token: '', client: { dial-timeout: 1000, secure: { cert: '' 
     ['name: "a\n---\nb"', 'error converting YAML to JSON: yaml: '],
     [' name: ]a\n data-dir: b', 'error converting YAML to JSON: yaml: '],
     ['...\nname: a', 'error converting YAML to JSON: yaml: '],
+    ['proxy: e1', 'proxy takes'],
     ['proxy: on', 'proxy takes "off" or "readonly" or "on", not true'],
     ['experimental-enable-distributed-tracing: 1', 'takes true or false, not 1'],
     ['backup-url: 5', 'backup-url takes text'],

@@ -1,7 +1,7 @@
 /** A member's keel.yaml. */
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { parse } from 'yaml';
+import { parseYaml } from '../config-yaml.js';
 import { FALLBACK_RETENTION } from '../fallback-retention.js';
 import type { Cluster, Member } from './cluster.js';
 import { bracketed, CLIENT_PORT, clientUrl, METRICS_PORT, PEER_PORT, peerUrl } from './cluster.js';
@@ -132,7 +132,7 @@ export function hasSetting(text: string, line: string): boolean {
 
 function settingsIn(text: string): Record<string, unknown> {
   try {
-    const settings = parse(text, { version: '1.1', merge: true, logLevel: 'error' });
+    const settings = parseYaml(text).value;
     return typeof settings === 'object' ? { ...settings } : {};
   } catch {
     // The member reports the mistake when it starts.
