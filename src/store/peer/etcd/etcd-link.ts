@@ -12,7 +12,7 @@ import { CONNECTED, GONE, logFailure } from '../peer-link.js';
 import { peerError } from '../pending-requests.js';
 import type { RequestKind } from '../requests.js';
 import { askEtcd } from './ask-etcd.js';
-import { identityHeaders } from './headers.js';
+import { identityHeaders, UNCONFIRMED } from './headers.js';
 import { HttpClient } from './http-client.js';
 import type { RaftCodec, Received } from './raft-codec.js';
 import type { StreamEnd } from './stream-in.js';
@@ -162,7 +162,7 @@ export class EtcdLink implements PeerLink {
     this.#in.delete(type);
     if (this.#closed) return;
     if (type === 'msgapp') return this.#retry(type);
-    this.#isStranger = status === 404;
+    this.#isStranger = status === 404 || status === UNCONFIRMED;
     this.#nextUrl++;
     const wasUp = this.#activeSince >= 0;
     this.#activeSince = -1;

@@ -9,6 +9,11 @@ export const KEEL = 'x-keel-version';
 export const FRAMES_REFUSED = 'x-keel-frames-refused';
 /** Header with the incarnation of a Keel member. A response has it only if the member has the IDs that the caller expects. */
 export const INCARNATION = 'x-keel-incarnation';
+/**
+ * The status with which a Keel member refuses a stream to a Keel that it has not yet reached by its own dial. etcd's status is 404, but
+ * a proxy may replace an error with a page of its own. Two new processes would then never learn each other's incarnation.
+ */
+export const UNCONFIRMED = 202;
 
 /** Headers by which an etcd member decides whether we belong to its cluster. */
 export function identityHeaders(identity: PeerIdentity): Record<string, string> {

@@ -9,7 +9,7 @@ import { SNAPSHOT_STALL_MS } from '../snapshot-stream.js';
 import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from '../strangers.js';
 import { Watchdog } from '../watchdog.js';
 import type { Caller } from './headers.js';
-import { callerOf, FRAMES_REFUSED, INCARNATION, KEEL, refusalOf } from './headers.js';
+import { callerOf, FRAMES_REFUSED, INCARNATION, KEEL, refusalOf, UNCONFIRMED } from './headers.js';
 import type { HttpHead } from './http.js';
 import { HttpReader, httpMessage } from './http.js';
 import type { RaftCodec, Received } from './raft-codec.js';
@@ -42,6 +42,7 @@ const BODY_BYTES_MAX = 512 << 20;
 
 const REASONS: Readonly<Record<number, string>> = {
   200: 'OK',
+  202: 'Accepted',
   204: 'No Content',
   400: 'Bad Request',
   403: 'Forbidden',
@@ -189,7 +190,8 @@ export class InboundHttp {
     }
     const own = { ...this.#ownHeaders(), [INCARNATION]: identity.incarnation ?? '' };
     const stranger = this.#owner.admit({ ...caller, from }, this.#conn.remote);
-    if (stranger !== null) return this.#respond(text(404, stranger.message), own);
+    if (stranger !== null)
+      return this.#respond(text(caller.incarnation === '' ? 404 : UNCONFIRMED, stranger.message), own);
     this.#owner.onEtcdMember(from);
     this.#isStream = true;
     // The body has no length, so it lasts as long as the connection. X-Accel-Buffering stops nginx from buffering it.
