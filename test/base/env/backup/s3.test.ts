@@ -266,6 +266,36 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     expect(conditions).toEqual(expected);
   });
 
+  test.each([
+    [1, ['1 *', '2 *']],
+    [Number.POSITIVE_INFINITY, ['1 *', '2 *', '3 *', '4 *', '4 undefined']],
+  ])(
+    'an upload whose completion meets a conflict fails, and a new one is stored after %d',
+    async (conflicts, expected) => {
+      let uploads = 0;
+      const completions: string[] = [];
+      const url = await serve(async (req, res) => {
+        await buffer(req);
+        const query = new URLSearchParams(req.url!.split('?')[1]);
+        if (query.has('uploads')) return res.end(`<Result><UploadId>${++uploads}</UploadId></Result>`);
+        if (req.method !== 'POST') return res.end();
+        const condition = req.headers['if-none-match'];
+        const isConflict = completions.push(`${query.get('uploadId')} ${condition}`) <= conflicts && condition;
+        return isConflict ? refuse(res, 409, 'ConditionalRequestConflict') : res.end('<Result></Result>');
+      });
+      vi.stubEnv('AWS_ENDPOINT_URL', url);
+      const store = open('conflict');
+      const uploadOnce = async (): Promise<void> => {
+        const upload = store.upload('a');
+        await upload.write(Buffer.alloc(8 * MIB));
+        await upload.finish();
+      };
+      for (let i = 0; i < Math.min(conflicts, 3); i++) await expect(uploadOnce()).rejects.toThrow('Conflict');
+      await uploadOnce();
+      expect(completions).toEqual(expected);
+    },
+  );
+
   test('a SOCKS address in ALL_PROXY is ignored with one warning, which has no password', async () => {
     let proxied = 0;
     const proxyUrl = await serve((_, res) => res.end(void proxied++));

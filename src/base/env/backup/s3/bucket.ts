@@ -11,7 +11,7 @@ const DOWNLOAD_ATTEMPTS = 8;
 /** The wait before the second attempt. It doubles each time, to some 13 s in all. */
 const DOWNLOAD_BACKOFF_MS = 100;
 
-/** S3 answers 409 to a conditional write that meets another request for its name, and expects it to be sent again. */
+/** S3 answers 409 to a conditional write that meets another request for its name. After this many, the server is taken to lack conditions. */
 const CONFLICT_ATTEMPTS = 4;
 const CONFLICT_BACKOFF_MS = 100;
 
@@ -44,6 +44,8 @@ export class S3Bucket {
   #hasAnswered = false;
   /** False once the server has refused a write with If-None-Match, and has taken it without. */
   #takesConditions = true;
+  /** The attempts to complete an upload since the last one that succeeded. */
+  #completionAttempts = 0;
   #refreshed = { at: Number.NEGATIVE_INFINITY, done: Promise.resolve() };
 
   constructor(name: string, sdk: Sdk, client: S3Client, options: ObjectStoreOptions) {
@@ -56,9 +58,16 @@ export class S3Bucket {
 
   async put(key: string, bytes: Buffer): Promise<void> {
     const object = { ...this.#toCreate(key), ...bodyOf(bytes) };
-    await this.#create((client, condition) =>
-      client.send(new this.#sdk.PutObjectCommand({ ...object, ...condition }), this.#untilClosed),
-    );
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#create(attempt, (client, condition) =>
+          client.send(new this.#sdk.PutObjectCommand({ ...object, ...condition }), this.#untilClosed),
+        );
+      } catch (error) {
+        if ((error as S3Error).$metadata?.httpStatusCode !== 409 || attempt === CONFLICT_ATTEMPTS) throw error;
+        await sleep(CONFLICT_BACKOFF_MS * 2 ** (attempt - 1), undefined, { signal: this.#closed.signal });
+      }
+    }
   }
 
   async begin(key: string): Promise<Multipart> {
@@ -79,16 +88,21 @@ export class S3Bucket {
     upload.parts.push({ PartNumber, ETag });
   }
 
+  /** Fails at a conflict, after which S3 wants a new upload with all its parts. Only the caller can produce those again. */
   async complete({ key, id, parts }: Multipart): Promise<void> {
     const whole = { ...this.#at(key), UploadId: id, MultipartUpload: { Parts: parts } };
-    await this.#create((client, condition) =>
+    await this.#create(++this.#completionAttempts, (client, condition) =>
       client.send(new this.#sdk.CompleteMultipartUploadCommand({ ...whole, ...condition }), this.#untilClosed),
     );
+    this.#completionAttempts = 0;
   }
 
   /** Sends a request that makes an object, on the condition that its name is free. A bucket's policy may demand that condition. */
-  async #create(request: (client: S3Client, condition: { IfNoneMatch?: string }) => Promise<unknown>): Promise<void> {
-    for (let attempt = 1; this.#takesConditions; attempt++) {
+  async #create(
+    attempt: number,
+    request: (client: S3Client, condition: { IfNoneMatch?: string }) => Promise<unknown>,
+  ): Promise<void> {
+    if (this.#takesConditions) {
       try {
         await this.#send((client) => request(client, { IfNoneMatch: '*' }));
         return;
@@ -96,9 +110,7 @@ export class S3Bucket {
         const status = (error as S3Error).$metadata?.httpStatusCode;
         // The object exists, as when the SDK has repeated a request whose response was lost.
         if (status === 412) return;
-        if (!mayLackConditions(error as S3Error)) throw error;
-        if (status !== 409 || attempt === CONFLICT_ATTEMPTS) break;
-        await sleep(CONFLICT_BACKOFF_MS * 2 ** (attempt - 1), undefined, { signal: this.#closed.signal });
+        if (!mayLackConditions(error as S3Error) || (status === 409 && attempt < CONFLICT_ATTEMPTS)) throw error;
       }
     }
     await this.#send((client) => request(client, {}));
