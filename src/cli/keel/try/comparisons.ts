@@ -5,6 +5,7 @@ import type { Etcd } from './etcd.js';
 import type { Comparison, Coverage } from './events.js';
 import type { Guard } from './guard.js';
 import { pause } from './pause.js';
+import { RollbackDetector } from './rollback.js';
 import { messageOf } from './trial-error.js';
 
 /** The pause is at least this many times as long as etcd has hashed, which limits the hashes to 2 % of a member's time. */
@@ -29,6 +30,7 @@ export class Comparisons {
   longestMs = 0;
   /** Set if the learner cannot read its own data. */
   failure: Error | null = null;
+  readonly rollback: RollbackDetector;
   readonly #etcd: Etcd;
   readonly #member: RunningMember['member'];
   readonly #guard: Guard;
@@ -41,6 +43,7 @@ export class Comparisons {
     this.#guard = guard;
     this.#etcd = etcd;
     this.#member = member;
+    this.rollback = new RollbackDetector(etcd, member);
   }
 
   /** Compares at once, after each pause, and a last time after `stop`. @returns the last result */
@@ -61,6 +64,8 @@ export class Comparisons {
     try {
       const time = new Date().toISOString();
       this.#guard.signal.throwIfAborted();
+      await this.rollback.check();
+      this.#mustShareHistory();
       // Without these waits, a learner that has stopped following would agree at its old revision for ever.
       const current = await this.#etcd.revision();
       await this.#awaitLearner('revision', current, () => this.#member.revision);
@@ -73,6 +78,9 @@ export class Comparisons {
       const sources = [this.#learnerSource(), this.#etcdSource(endpoint)];
       const { verdict, revision, hashes } = await compareHashes(sources, { attempts });
       this.longestMs = Math.max(this.longestMs, performance.now() - began);
+      // A rollback during the comparison would explain a difference. If etcd does not answer now, the difference stands.
+      if (verdict === 'different') await this.rollback.check().catch(() => {});
+      this.#mustShareHistory();
       const [keel, etcd] = hashes.map(({ hash }) => hash?.hash ?? 0) as [number, number];
       if (verdict === 'incomparable') return { verdict, reason: 'a compaction came in between' };
       this.coverage = { fromRevision: revision, fromTime: time, ...this.coverage, toRevision: revision, toTime: time };
@@ -80,6 +88,10 @@ export class Comparisons {
     } catch (err) {
       return { verdict: 'incomparable', reason: messageOf(err) };
     }
+  }
+
+  #mustShareHistory(): void {
+    if (this.rollback.evidence !== null) throw new Error("the learner no longer shares etcd's history");
   }
 
   async #awaitLearner(unit: string, target: number, position: () => number): Promise<void> {

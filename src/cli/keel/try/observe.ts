@@ -67,7 +67,8 @@ export async function observe(parts: ObserveParts, { referenceEndpoint }: Facts)
   const snapshotsAtStart = snapshotsOf(running);
   const doubt = (): string | null => {
     learner.failure ??= comparisons.failure;
-    return abortOf(parts) ?? (snapshotsOf(running) > snapshotsAtStart ? SKIPPED_WRITES : null);
+    const hasSkippedWrites = snapshotsOf(running) > snapshotsAtStart;
+    return comparisons.rollback.evidence ?? abortOf(parts) ?? (hasSkippedWrites ? SKIPPED_WRITES : null);
   };
   const end = new AbortController();
   const deadline = performance.now() + options.durationMs;
@@ -80,6 +81,7 @@ export async function observe(parts: ObserveParts, { referenceEndpoint }: Facts)
       status = await meter.sample();
     }
   };
+  void comparisons.rollback.watch(end.signal);
   let isOver = false;
   let hasCompared = false;
   const comparing = comparisons.run(options.compareIntervalMs, end.signal, (result) => {

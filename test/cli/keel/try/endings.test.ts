@@ -1,5 +1,5 @@
 /** Trials that end early, and what follows a trial. */
-import { writeFileSync } from 'node:fs';
+import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -24,6 +24,29 @@ describe('keel try', { ...needs('etcd', 'etcd-3.7'), timeout: 240_000 }, () => {
     expect(await running.exited, running.output).toBe(2);
     expect(running.report?.summary).toContain('got a snapshot instead of the writes');
   });
+
+  test.for([
+    [0, 'restored etcd'],
+    [3, 'etcd has gone back from revision 4 to 1'],
+  ] as const)(
+    'is inconclusive if etcd gets its data directory of before the trial, which lacks %d writes',
+    async ([writes, why]) => {
+      const { cluster, client, trial } = await linkedEtcd('etcd-3.7');
+      const { dataDir } = cluster.member('m1');
+      await cluster.stop('m1');
+      cpSync(dataDir, `${dataDir}.copy`, { recursive: true });
+      await cluster.restart('m1');
+      for (let n = 0; n < writes; n++) await client.put('key', `${n}`);
+      const running = trial();
+      await running.printed(AGREED);
+      await cluster.kill9('m1');
+      rmSync(dataDir, { recursive: true });
+      renameSync(`${dataDir}.copy`, dataDir);
+      await cluster.restart('m1');
+      expect(await running.exited, running.output).toBe(2);
+      expect(running.report?.summary).toContain(why);
+    },
+  );
 
   test.for([
     ['etcd', AGREED],
