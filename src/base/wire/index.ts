@@ -21,6 +21,7 @@ export * from './raft.js';
 export * from './range.js';
 export { DEPTH_MAX, EMPTY, type Known, Reader } from './reader.js';
 export * from './response-header.js';
+export * from './restart.js';
 export * from './services.js';
 export { Slab } from './slab.js';
 export * from './top.js';

@@ -11,6 +11,7 @@ import * as lock from './lock.js';
 import * as maintenance from './maintenance.js';
 import { PutRequest, PutResponse } from './put.js';
 import { RangeRequest, RangeResponse, RangeStreamResponse } from './range.js';
+import { CheckRestartRequest, CheckRestartResponse } from './restart.js';
 import { LimitRequest, LimitResponse, TopRequest, TopResponse } from './top.js';
 import { TxnRequest, TxnResponse } from './txn.js';
 import { WatchRequest, WatchResponse } from './watch.js';
@@ -168,6 +169,7 @@ export const Keel = service('keelpb.Keel', {
   Top: unary(TopRequest, TopResponse, '/v3/keel/top'),
   BackupNow: unary(BackupNowRequest, BackupNowResponse),
   Limit: unary(LimitRequest, LimitResponse, '/v3/keel/limit'),
+  CheckRestart: unary(CheckRestartRequest, CheckRestartResponse),
 });
 
 /** Every rpc, in the order of the .proto files. */

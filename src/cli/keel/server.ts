@@ -1,8 +1,9 @@
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
+import { prefetch } from '../../base/env/reread/file-reader.js';
 import type { Logger } from '../../base/util/log.js';
 import { redactedArgs } from '../../base/util/redact.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
-import type { RunningMember } from '../../index.js';
+import type { RunningMember, StartOptions } from '../../index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
 import { outliveReaders } from '../closed-pipes.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
@@ -56,6 +57,15 @@ async function settings(line: Parsed, { ETCD_IMPORT_ETCD_DATA, ...env }: NodeJS.
 async function fromFile(path: string, line: Parsed, env: NodeJS.ProcessEnv): Promise<Parsed> {
   const parsed = await readConfigFile(serverFlags, path);
   return { ...parsed, notes: [...parsed.notes, ...overriddenByFile(serverFlags, line, env, path)] };
+}
+
+function optionsOf({ options, member }: ServerConfig): StartOptions {
+  return { ...options, config: member };
+}
+
+async function rereadOptions(file: string): Promise<StartOptions> {
+  await prefetch([file]);
+  return optionsOf(serverConfig(await readConfigFile(serverFlags, file)));
 }
 
 /** Prints etcd's four lines; test suites for etcd parse the first. */
@@ -120,9 +130,11 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   try {
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
     const followBudgetOf = sizeHeapFor(config.member);
+    const { file } = parsed;
+    const options = { ...optionsOf(config), logger, ...(file && { rereadOptions: () => rereadOptions(file) }) };
     // With --members-file a removed member starts again, and joins once it is listed.
     do {
-      const member = await startMember({ ...config.options, config: config.member, logger });
+      const member = await startMember(options);
       followBudgetOf(member);
       if ((await serve(member, log)) === 'stopped') return;
     } while (config.member.membersFile);

@@ -46,6 +46,7 @@ const SAMPLE: Required<StartOptions> = {
   inlineSync: false,
   auditLogPath: '',
   auditLogRotation: { maxBytes: 0, maxAgeMs: 0, maxBackups: 0, localTime: false, compress: false },
+  rereadOptions: async () => ({}),
   onFatal: () => {},
 };
 

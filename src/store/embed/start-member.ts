@@ -34,6 +34,7 @@ import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
 import { openClientPorts, reservePeerPorts } from './listeners.js';
 import { LocalDialer } from './local-dialer.js';
 import { memoryBudgetOf } from './memory-budget.js';
+import { restartCheckOf } from './restart-check.js';
 import { checkedOptions, configuredLimitsOf } from './start-check.js';
 import type { StartOptions } from './start-options.js';
 import { moved, withLegacyOptions } from './start-options.js';
@@ -190,6 +191,7 @@ class Running implements RunningMember {
       recheckWatches: options.authRecheckWatches ?? moved.authRecheckWatches,
       clientFailover: member.config.clientFailover ?? true,
       configuredLimits,
+      checkRestart: restartCheckOf(env, member, options),
       timeCalls: options.extensiveMetrics ?? false,
       ...(options.reflection === false ? {} : { reflection: loadSchema }),
       slowCalls: new SlowCalls(warningUnaryMs, env.log, env.clock),

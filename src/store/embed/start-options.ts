@@ -71,6 +71,8 @@ export interface StartOptions {
   readonly auditLogPath?: string;
   /** Rotation of the audit log. Default: none. */
   readonly auditLogRotation?: Rotation;
+  /** Returns the options that the next start would have, for the rpc Keel.CheckRestart. Default: those of this start. */
+  readonly rereadOptions?: () => Promise<StartOptions>;
   /**
    * Called after a failed fsync or a broken invariant. The member's state on disk is then safe, but its state in memory is not. The
    * default logs the error and ends the process with code 1. Any other handler must stop using the member.

@@ -13,4 +13,5 @@ export { CallMetrics, ClientVersions } from './interceptors/call-metrics.js';
 export { SlowCalls } from './interceptors/slow-calls.js';
 export { Router, type RouterOptions } from './router.js';
 export type { Reflector } from './services/reflection.js';
+export type { RestartFindings } from './services/restart.js';
 export type { Route, StreamRoute, UnaryRoute } from './services/route.js';

@@ -32,6 +32,8 @@ import { lockRoutes } from './services/lock.js';
 import { maintenanceRoutes } from './services/maintenance.js';
 import type { Reflector } from './services/reflection.js';
 import { reflectionRoutes } from './services/reflection.js';
+import type { RestartFindings } from './services/restart.js';
+import { restartRoutes } from './services/restart.js';
 import type { Route, StreamContext, StreamRoute, UnaryRoute } from './services/route.js';
 import { topRoutes } from './services/top.js';
 import { watchRoutes } from './services/watch.js';
@@ -53,6 +55,8 @@ export interface RouterOptions {
   readonly slowCalls?: SlowCalls;
   /** Loads the schema for gRPC reflection; default: no reflection */
   readonly reflection?: () => Promise<Reflector>;
+  /** Serves Keel.CheckRestart; default: the rpc is unimplemented */
+  readonly checkRestart?: () => Promise<RestartFindings>;
 }
 
 type RouterEnv = Pick<Env, 'rng' | 'timers' | 'fatal' | 'clock'> & Partial<Pick<Env, 'log'>>;
@@ -120,6 +124,7 @@ export class Router implements StreamContext {
       electionRoutes,
       topRoutes,
       limitRoutes,
+      restartRoutes(options.checkRestart),
       options.reflection === undefined ? [] : reflectionRoutes(options.reflection),
     ].flat();
     for (const route of built) {

@@ -83,6 +83,7 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Election/Observe': [KEYS, { name: 'held' }],
   'Election/Resign': [KEYS, { leader }],
   'Keel/BackupNow': ['root'],
+  'Keel/CheckRestart': ['root'],
   'Health/Check': ['anybody'],
   'Health/Watch': ['anybody'],
   'Health/List': ['anybody'],

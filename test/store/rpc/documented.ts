@@ -173,6 +173,7 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Health/Check': { errors: ['unknown service'] },
   'Health/Watch': { errors: [] },
   'Health/List': { errors: [] },
+  'Keel/CheckRestart': { errors: [], elsewhere: { OK: 'test/cli/keel/init/restart.test.ts' } },
   'Keel/Top': { errors: [], elsewhere: { OK: 'test/store/rpc/top.test.ts' } },
   'Keel/Limit': { errors: [], elsewhere: { OK: 'test/store/rpc/client-limits.test.ts' } },
 };

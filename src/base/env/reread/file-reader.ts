@@ -108,6 +108,17 @@ function killProcess(): void {
 /** The whole process shares one reader, since a thread takes several megabytes. */
 export const fileReader = new FileReader();
 
+/**
+ * Resolves once the main thread can read these files without being blocked by a hung mount. That read reports a missing file.
+ * @param paths '' is skipped
+ * @throws Error for a pipe
+ */
+export async function prefetch(paths: readonly string[]): Promise<void> {
+  const { files } = await fileReader.read({ paths: paths.filter((path) => path !== '') });
+  for (const [path, content] of files)
+    if ('code' in content && content.code === 'ESPIPE') throw new Error(`${path}: ${content.message}`);
+}
+
 /** @throws Error with the code of the failed system call */
 export function bytesOf({ files }: ReadResponse, path: string): Buffer {
   const content = files.get(path)!;

@@ -181,7 +181,7 @@ describe('keel init --check', OPTIONS, () => {
       await etcdctl('auth status'),
     ];
     const before = await state();
-    expect(await judge()).toMatch(/^unknown backup: m1 does not report.*$/);
+    expect(await judge()).toMatch(/^unknown restart: m1 .* needs Keel 0.8.0.\nunknown backup: m1 does not report.*$/);
     expect(await state()).toEqual(before);
     await asRoot(`ssh root@${host(1)} systemctl restart keel`);
     await change([]);

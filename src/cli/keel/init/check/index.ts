@@ -8,6 +8,7 @@ import type { Finding, Status } from './finding.js';
 import { ok } from './finding.js';
 import { checkAuthentication, checkMembers } from './members.js';
 import { observe } from './observe.js';
+import { checkRestarts } from './restart.js';
 
 /** This is also the JSON output. */
 export interface CheckReport {
@@ -30,6 +31,7 @@ export async function check(dir: string): Promise<CheckReport> {
     certificates: ofCertificates.every(({ status }) => status === 'ok')
       ? [...ofCertificates, ...nextRound(cluster).map(ok)]
       : ofCertificates,
+    restart: await checkRestarts(folder, observed.members),
     authentication: checkAuthentication(observed),
     backup: await checkBackup(folder, cluster, observed),
   };

@@ -2,6 +2,8 @@
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
+import type { CheckRestartResponse } from '../../../../base/wire/index.js';
+import { Keel } from '../../../../base/wire/index.js';
 import type { MembersResult, StatusResult, TlsOptions } from '../../../../client/index.js';
 import { KeelClient } from '../../../../client/index.js';
 import { requestMember } from '../../../member-request.js';
@@ -13,6 +15,8 @@ import { listIn } from '../member-config.js';
 import { rootPassword } from '../root-password.js';
 
 const TIMEOUT_MS = 10_000;
+/** A member waits up to 10 s for each of its peers, for all of them at once. */
+const RESTART_TIMEOUT_MS = 30_000;
 /** How long the members may take to follow a new list, and to upload the newest write. */
 const SETTLE_MS = 15_000;
 
@@ -134,6 +138,16 @@ async function stateAt(url: string, folder: Folder): Promise<MemberState> {
       status: await client.maintenance.status(),
       hasAuthentication: (await client.auth.status()).enabled,
     };
+  } finally {
+    await client.close();
+  }
+}
+
+export async function askAboutRestart(url: string, folder: Folder): Promise<CheckRestartResponse> {
+  const client = new KeelClient(optionsFor(url, folder));
+  const { path, request, response } = Keel.CheckRestart;
+  try {
+    return await client.caller.call(path, request.encode({}), response, 'read', { timeoutMs: RESTART_TIMEOUT_MS });
   } finally {
     await client.close();
   }

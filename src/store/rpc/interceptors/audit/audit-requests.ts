@@ -241,6 +241,7 @@ export const DESCRIBERS: ReadonlyMap<unknown, Describe<never>> = new Map([
   ...service(Keel, {
     Top: { limit: plain, sort: plain },
     BackupNow: {},
+    CheckRestart: {},
     Limit: { set: plain, remove: plain, seconds: plain },
   }),
 ]);
