@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import { PASSWORD_BYTES_MAX } from '../../util/env.js';
+import { packageThreadOptions } from '../../util/thread-options.js';
 import { threadProgram } from '../thread-program.js';
 import type { BcryptJob, BcryptResult } from './bcrypt-worker.js';
 import { bcryptWorker } from './bcrypt-worker.js';
@@ -46,9 +47,9 @@ export class BcryptThread {
       eval: true,
       // A bundle in CommonJS has no import.meta.url.
       workerData: { module: createRequire(import.meta.url ?? __filename).resolve('bcryptjs') },
-      execArgv: [],
-      env: {},
-      resourceLimits: { maxYoungGenerationSizeMb: 8, maxOldGenerationSizeMb: 64, stackSizeMb: 1 },
+      ...packageThreadOptions(),
+      // The old generation has no limit of its own, because Yarn's list of a large project's packages must fit.
+      resourceLimits: { maxYoungGenerationSizeMb: 8, stackSizeMb: 1 },
     });
     worker.unref();
     worker.on('message', (result: BcryptResult) => {
