@@ -13,7 +13,7 @@ const dist = process.argv[2];
 const cli = join(dist, 'cli');
 /** Small modules that commands share in many combinations. Each combination would be a file to load. */
 const HELPERS =
-  /[\\/](go[\\/][\w-]+|own|did-you-mean|page-file|start-options|stop-signals|addresses|failpoints|assert|versions|node-request|thread-program)\.js$/;
+  /[\\/](go[\\/][\w-]+|own|did-you-mean|page-file|start-options|stop-signals|addresses|failpoints|assert|versions|node-request|node-version|system-error|thread-options|thread-program)\.js$/;
 const small = { minify: { mangle: false, compress: false, codegen: { removeWhitespace: true } } };
 
 /** Loads `node:http` with `require`. An `import` reads all its getters, and one of them loads Node's whole client for fetch. */
@@ -36,6 +36,7 @@ await packPrograms(['keel', 'keel/kube-controllers'], {
   comments: false,
   codeSplitting: { groups: [{ name: 'helpers', test: HELPERS }] },
 });
+await packLaunchers(['keel', 'keelctl', 'keelutl']);
 // Found beside the code that names it, and loaded by pods.
 copyFileSync(join(dist, 'kube', 'node', 'process', 'network', 'pod-net.cjs'), join(cli, 'packed', 'pod-net.cjs'));
 // Likewise; it is the program of a thread.
@@ -50,7 +51,7 @@ finishDeclarations(dist, ['.', 'client', 'kube/kit', 'testing']);
 async function packPrograms(names, to) {
   await pack(
     {
-      input: Object.fromEntries(names.map((name) => [name.replace(/^.+\//, 'packed/'), join(cli, `${name}.js`)])),
+      input: Object.fromEntries(names.map((name) => [packedName(name), join(cli, `${name}.js`)])),
       external: (id) => id !== 'node:http' && id !== '\0http' && isPackage(id),
       plugins: [requiredHttp],
       makeAbsoluteExternalsRelative: false,
@@ -61,6 +62,20 @@ async function packPrograms(names, to) {
   );
   // These files belonged to the compiler's unbundled output.
   for (const name of names) rmSync(join(cli, `${name}.js.map`), { force: true });
+}
+
+function packedName(name) {
+  return name.includes('/') ? name.replace(/^.+\//, 'packed/') : `${name}-main`;
+}
+
+/** The launcher takes the name of each program, because a very old Node can still parse it. */
+async function packLaunchers(names) {
+  for (const name of names) {
+    await pack(
+      { input: join(cli, 'launcher.js') },
+      { ...small, file: join(cli, `${name}.js`), format: 'esm', banner: '#!/usr/bin/env node' },
+    );
+  }
 }
 
 /** Shared chunks would be named after DIST, which may be a temporary folder of the build. */

@@ -56,7 +56,7 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
   await kubeCommand(rest);
 } else if (command === 'bench') {
   const [{ benchCommand }, { fileURLToPath }] = await Promise.all([import('./bench/main.js'), import('node:url')]);
-  await benchCommand(rest, fileURLToPath(import.meta.url));
+  await benchCommand(rest, fileURLToPath(new URL('keel.js', import.meta.url)));
 } else if (command === 'ui') {
   const { uiCommand } = await import('./keel/ui.js');
   await uiCommand(rest);

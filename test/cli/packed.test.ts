@@ -25,7 +25,7 @@ function packagesAtStart(entry: string): string[] {
 
 describe.skipIf(!keelBuilt())('packed programs', () => {
   test.each(['keelctl', 'keelutl'])('load no packages for %s', (name) => {
-    expect(packagesAtStart(join(cli, `${name}.js`))).toEqual([]);
+    expect(packagesAtStart(join(cli, `${name}-main.js`))).toEqual([]);
   });
 
   test('load only classic-level, msgpackr and the registry of prom-client for keel server', () => {

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { didYouMean } from '../../base/util/did-you-mean.js';
+import { requireNode } from '../../base/util/node-version.js';
 import type { ClusterConfig } from '../../cluster/index.js';
 import { ClusterConfigError, loadClusterConfig, readRunFile, Supervisor, sendControl } from '../../cluster/index.js';
 import { outliveReaders } from '../closed-pipes.js';
@@ -64,6 +65,7 @@ export async function clusterCommand(args: readonly string[]): Promise<void> {
   if (rest.length > 0 || (!named && name !== undefined)) return fail(`keel cluster ${command}: too many arguments`, 2);
   if (kube !== null && command !== 'up') return fail('--kube goes with "keel cluster up"', 2);
   if (tls && command !== 'up') return fail('--tls goes with "keel cluster up"', 2);
+  if (command === 'up') requireNode();
   let config: ClusterConfig;
   let notes: string[] = [];
   try {

@@ -1,6 +1,7 @@
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
 import { prefetch } from '../../base/env/reread/file-reader.js';
 import type { Logger } from '../../base/util/log.js';
+import { requireNode } from '../../base/util/node-version.js';
 import { redactedArgs } from '../../base/util/redact.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import type { RunningMember, StartOptions } from '../../index.js';
@@ -39,6 +40,7 @@ export async function serverCommand(args: readonly string[]): Promise<void> {
     reportFlagError(err);
     return;
   }
+  requireNode();
   await run(config, parsed, logger);
 }
 

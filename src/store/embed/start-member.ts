@@ -9,6 +9,7 @@ import { poolsOf } from '../../base/memory/index.js';
 import type { LimitRule } from '../../base/util/client-limits.js';
 import { unknownUsersOf, unknownUserWarning } from '../../base/util/client-limits.js';
 import type { Logger } from '../../base/util/log.js';
+import { requireNode } from '../../base/util/node-version.js';
 import type { Dialer } from '../../client/index.js';
 import type { PortServers, SiteOptions } from '../gateway/index.js';
 import {
@@ -78,6 +79,7 @@ const LEVEL_BUFFER_BYTES_MAX = 8 << 20;
  * certificate of --auto-tls.
  */
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
+  requireNode();
   const options = withLegacyOptions(checkedOptions(given));
   const configuredLimits = configuredLimitsOf(options);
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);

@@ -8,6 +8,7 @@ import type { Trust } from '../../pki/x509/trust.js';
 import { presentedBy } from '../../pki/x509/trust.js';
 import { canonicalHost, remoteOf } from '../../util/addresses.js';
 import type { Logger } from '../../util/log.js';
+import { needsContextPerConnection } from '../../util/node-version.js';
 import { checkAllowed, checkOrigin } from './check.js';
 import { tlsErrorText } from './error-texts.js';
 import type { FileSource } from './files.js';
@@ -76,7 +77,8 @@ export class TlsServer {
     const credentials = this.#credentials.get();
     if (credentials !== this.#current) this.#log.info('reloaded TLS files', { 'cert-file': this.#settings.certFile });
     this.#current = credentials;
-    const { secureContext, trust } = credentials;
+    const { trust } = credentials;
+    const secureContext = needsContextPerConnection() ? credentials.newContext() : credentials.secureContext;
     const remote = remoteOf(plain);
     // A tls.Server would apply OpenSSL's verdict. Here `rejectUnauthorized` only tells a client that it lacks a certificate.
     const options = {
@@ -84,8 +86,7 @@ export class TlsServer {
       secureContext,
       requestCert: trust !== null,
       rejectUnauthorized: trust !== null,
-      ALPNCallback: (offer: { protocols: string[] }) =>
-        this.#options.protocols.find((protocol) => offer.protocols.includes(protocol)),
+      ALPNProtocols: [...this.#options.protocols],
     };
     const socket = new TLSSocket(plain, options);
     this.#pending.add(socket);

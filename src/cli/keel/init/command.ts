@@ -1,5 +1,7 @@
 /** `keel init`: writes the files of a cluster for production, and prints the commands that start it. */
+
 import { didYouMean } from '../../../base/util/did-you-mean.js';
+import { requireNode } from '../../../base/util/node-version.js';
 import { UsageError } from '../flag-set.js';
 import type { Round } from './cluster.js';
 import { ROUNDS } from './cluster.js';
@@ -50,6 +52,7 @@ interface Arguments {
 
 export async function initCommand(args: readonly string[]): Promise<void> {
   if (args.includes('-h') || args.includes('--help')) return void process.stdout.write(USAGE);
+  requireNode();
   try {
     const { dir, checks, format } = parseArguments(args);
     if (!checks) return void process.stdout.write(await init(args));

@@ -1,5 +1,7 @@
 /** `keel try`: a learner that runs beside a real etcd for a while, and compares its data with etcd's. */
+
 import { resolve } from 'node:path';
+import { requireNode } from '../../../base/util/node-version.js';
 import { outliveReaders } from '../../closed-pipes.js';
 import { Context } from '../../ctl/context.js';
 import type { FlagSpec } from '../../ctl/flags.js';
@@ -86,6 +88,7 @@ export async function tryCommand(args: readonly string[]): Promise<never> {
   let status: number = EXIT.unknown;
   try {
     const flags = parse(args, io);
+    requireNode();
     const context = new Context(flags, io, -1, args);
     await context.discover();
     await context.askCredentials();

@@ -1,4 +1,5 @@
 /** HTTPS listener for HTTP/1.1 and HTTP/2: connections, client certificates and shutdown. */
+
 import { constants } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { ServerResponse } from 'node:http';
@@ -7,6 +8,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { readAsStream } from '../../../base/util/http-over-tls.js';
+import { needsContextPerConnection } from '../../../base/util/node-version.js';
 import { containExceptions } from '../../util/contain-errors.js';
 import type { CertificateAuthorities } from '../authn/index.js';
 import type { ApiServer, Peer } from './api-server.js';
@@ -62,18 +64,21 @@ export class Listener {
     this.#options = options;
     this.#http2 = new Http2((request, response, socket) => void api.handle(request, response, this.#peerOf(socket)));
     const headersMs = options.headersMs ?? HEADERS_MS;
+    const context = {
+      cert: options.cert,
+      key: options.key,
+      // Sent to clients as accepted authorities. A certificate of another one gets a 401, not a broken connection.
+      ca: options.clientCa,
+      // A resumed session has lost the client's intermediate certificates, and a renegotiation could change its user.
+      secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
+      minVersion: 'TLSv1.2',
+    } as const;
     this.#server = createServer(
       {
-        cert: options.cert,
-        key: options.key,
-        // Sent to clients as accepted authorities. A certificate of another one gets a 401, not a broken connection.
-        ca: options.clientCa,
+        ...context,
         requestCert: true,
         rejectUnauthorized: false,
-        // A resumed session has lost the client's intermediate certificates, and a renegotiation could change its user.
-        secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
         ALPNProtocols: ['h2', 'http/1.1'],
-        minVersion: 'TLSv1.2',
         handshakeTimeout: headersMs,
         headersTimeout: headersMs,
         connectionsCheckingInterval: Math.ceil(headersMs / 8),
@@ -84,6 +89,7 @@ export class Listener {
       },
       (request, response) => void api.handle(request, response, this.#peerOf(request.socket)),
     );
+    if (needsContextPerConnection()) this.#server.on('connection', () => this.#server.setSecureContext(context));
     this.#server.keepAliveTimeout = IDLE_MS;
     this.#server.timeout = 0;
     this.#server.maxConnections = options.maxConnections;

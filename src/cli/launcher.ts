@@ -1,0 +1,37 @@
+/**
+ * The file that users start as keel.js, keelctl.js or keelutl.js (scripts/bundle.mjs). It runs the program beside it, such as
+ * keel-main.js. An old Node cannot parse or link that program, so this file must run on Node 12, which has no top-level await.
+ *
+ * Many commands work on Node 18, so none is refused here. A program that fails on such a Node says which Node it needs.
+ */
+import { nodeProblem } from '../base/util/node-version.js';
+
+/** Node's exit status for a top-level await that never ends. */
+const UNFINISHED = 13;
+
+const problem = nodeProblem();
+if (problem !== null) {
+  process.on('exit', (status) => {
+    if (status !== 0) process.stderr.write(`Error: ${problem}\n`);
+  });
+}
+
+let hasFinished = false;
+process.on('beforeExit', () => {
+  if (hasFinished || process.exitCode !== undefined) return;
+  process.stderr.write('Error: the program ended before its work was done\n');
+  process.exitCode = UNFINISHED;
+});
+
+import(import.meta.url.replace(/\.js$/, '-main.js')).then(
+  () => {
+    hasFinished = true;
+  },
+  (err) => {
+    if (problem !== null) process.exit(1);
+    // Outside of the promise it ends the process, whatever --unhandled-rejections says.
+    process.nextTick(() => {
+      throw err;
+    });
+  },
+);
