@@ -2,6 +2,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32c } from '../util/crc32c.js';
+import { withFile } from '../util/system-error.js';
 import { liveTables, masked, Varints } from './manifest.js';
 import { unsnappy } from './snappy.js';
 
@@ -87,6 +88,8 @@ async function verifyTable(path: string, bytes: number): Promise<void> {
     }
     if (at !== end) throw new Damaged(`${path} at byte ${at}: blocks end before the footer`);
     await verifyBlocks(file, path, named);
+  } catch (err) {
+    throw withFile(err, path);
   } finally {
     await file.close();
   }

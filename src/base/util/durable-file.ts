@@ -2,9 +2,11 @@
  * Writes the files outside the store that a later start needs: keys, certificates, kubeconfigs and saved snapshots.
  * After a power cut such a file is whole, or is as it was before. All functions throw errors of the file system.
  */
+
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fileNames } from './file-names.js';
+import { onFile, withFile } from './system-error.js';
 
 /** A folder that may only be written to, and some network file systems, cannot be synced. */
 const CANNOT_SYNC = new Set(['EACCES', 'EPERM', 'EINVAL', 'ENOTSUP', 'EBADF']);
@@ -12,7 +14,7 @@ const CANNOT_SYNC = new Set(['EACCES', 'EPERM', 'EINVAL', 'ENOTSUP', 'EBADF']);
 /** Writes under a temporary name, syncs, renames, and syncs the folder. By default only the owner can read the file. */
 export function writeDurably(path: string, content: string | Uint8Array, { mode = 0o600 } = {}): void {
   const temporary = `${path}.${process.pid}.new`;
-  const fd = fs.openSync(temporary, 'w', mode);
+  const fd = onFile(temporary, () => fs.openSync(temporary, 'w', mode));
   try {
     try {
       fs.writeFileSync(fd, content);
@@ -23,13 +25,13 @@ export function writeDurably(path: string, content: string | Uint8Array, { mode 
     renameDurably(temporary, path);
   } catch (err) {
     fs.rmSync(temporary, { force: true });
-    throw err;
+    throw withFile(err, temporary);
   }
 }
 
 /** Gives a file or folder its final name. Its content must have been synced. */
 export function renameDurably(from: string, to: string): void {
-  fileNames(fs).rename(from, to);
+  onFile(from, () => fileNames(fs).rename(from, to));
   syncFolder(dirname(to));
 }
 
@@ -38,7 +40,7 @@ export function makeFolderDurably(dir: string): void {
   const missing: string[] = [];
   for (let path = resolve(dir); path !== dirname(path) && !fs.existsSync(path); path = dirname(path))
     missing.push(path);
-  fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
+  onFile(dir, () => fs.mkdirSync(dir, { recursive: true, mode: 0o700 }));
   for (const path of missing) syncFolder(dirname(path));
 }
 
@@ -46,6 +48,6 @@ function syncFolder(dir: string): void {
   try {
     fileNames(fs).syncFolder(dir);
   } catch (err) {
-    if (!CANNOT_SYNC.has((err as NodeJS.ErrnoException).code ?? '')) throw err;
+    if (!CANNOT_SYNC.has((err as NodeJS.ErrnoException).code ?? '')) throw withFile(err, dir);
   }
 }

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
+import { onFile } from './system-error.js';
 
 /**
  * Reads a text file written by a user: UTF-8, or UTF-16 as saved by Windows, with or without a byte-order mark. Line ends
@@ -7,7 +8,7 @@ import { readFileSync } from 'node:fs';
  * @throws Error naming the file and line, for another encoding or a no-break space that would confuse a parser
  */
 export function readText(path: string): string {
-  const bytes = utf8Of(readFileSync(path));
+  const bytes = readUtf8(path);
   const text = new TextDecoder().decode(bytes).replace(/\r\n?/g, '\n');
   if (!isUtf8(bytes)) {
     throw new Error(`${path} is not UTF-8 (see line ${lineOf(text, /\ufffd/)}): save it in this encoding`);
@@ -23,7 +24,11 @@ const ODD_BLANK = /^[ \t]*(?:\u00a0|(?:- +)?["'\w./-]+:\u00a0)/m;
 
 /** Reads a PEM file in UTF-8 or UTF-16, with or without a byte-order mark. */
 export function readPem(path: string): Buffer {
-  return Buffer.from(utf8Of(readFileSync(path)));
+  return Buffer.from(readUtf8(path));
+}
+
+function readUtf8(path: string): Uint8Array {
+  return utf8Of(onFile(path, () => readFileSync(path)));
 }
 
 /** Converts text to UTF-8 without a byte-order mark. Binary data, such as a DER certificate, stays as it is. */

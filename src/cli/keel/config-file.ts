@@ -1,5 +1,6 @@
 import { nearest } from '../../base/util/did-you-mean.js';
 import { own } from '../../base/util/own.js';
+import { causeOf } from '../../base/util/system-error.js';
 import { readText } from '../../base/util/text-file.js';
 import { settingOf, wrongValue } from './config-value.js';
 import type { Yaml } from './config-yaml.js';
@@ -132,15 +133,7 @@ function load(
   } catch (err) {
     const code = (err as NodeJS.ErrnoException).code;
     if (code === undefined) throw new FlagError((err as Error).message);
-    const why =
-      code === 'ENOENT'
-        ? 'no such file or directory'
-        : code === 'EACCES'
-          ? 'permission denied'
-          : code === 'EISDIR'
-            ? 'is a directory'
-            : code;
-    throw new FlagError(`open ${path}: ${why}`);
+    throw new FlagError(`open ${path}: ${causeOf(err)}`);
   }
   let yaml: Yaml;
   try {

@@ -3,6 +3,7 @@ import type { Rotation } from '../../base/env/logs/rotating-file.js';
 import type { LogLevel } from '../../base/util/log.js';
 import { LOG_LEVELS } from '../../base/util/log.js';
 import { own } from '../../base/util/own.js';
+import { causeOf } from '../../base/util/system-error.js';
 import { FlagError } from './flag-set.js';
 import { journal } from './journal.js';
 
@@ -87,14 +88,8 @@ export function createLogger(config: LogConfig): JsonLogger {
     return new JsonLogger(rotation === null ? options : { ...options, rotation });
   } catch (err) {
     if (err instanceof FlagError) throw err;
-    const { code, path = config.outputs.join(',') } = err as NodeJS.ErrnoException;
-    const why =
-      code === 'ENOENT'
-        ? 'no such file or directory'
-        : code === 'EACCES'
-          ? 'permission denied'
-          : (err as Error).message;
-    throw new FlagError(`open sink ${JSON.stringify(path)}: open ${path}: ${why}`);
+    const { path = config.outputs.join(',') } = err as NodeJS.ErrnoException;
+    throw new FlagError(`open sink ${JSON.stringify(path)}: open ${path}: ${causeOf(err)}`);
   }
 }
 

@@ -1,6 +1,7 @@
 import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { renameDurably } from '../../base/util/durable-file.js';
 import { Sha256 } from '../../base/util/sha.js';
+import { causeOf, withFile } from '../../base/util/system-error.js';
 import type { SnapshotFile } from '../../index.js';
 import { openPinSnapshot } from '../../store/embed/offline.js';
 import type { ReadOnlyStore } from '../../store/storage/backend/index.js';
@@ -8,7 +9,6 @@ import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
 import { done, withEnv } from '../ctl/offline/env.js';
-import { reason } from '../ctl/offline/file.js';
 import { Progress } from '../ctl/progress.js';
 import { log } from './log.js';
 import { withReadOnlyStore } from './read-store.js';
@@ -54,7 +54,7 @@ export async function writeSnapshotFile(path: string, file: SnapshotFile, progre
   try {
     fd = openSync(part, 'w', 0o600);
   } catch (err) {
-    throw new Fail(Exit.INTERRUPTED, `could not open ${part} (open ${part}: ${reason(err)})`);
+    throw new Fail(Exit.INTERRUPTED, `could not open ${part} (open ${part}: ${causeOf(err)})`);
   }
   try {
     const hash = new Sha256();
@@ -73,7 +73,7 @@ export async function writeSnapshotFile(path: string, file: SnapshotFile, progre
     closeSync(fd);
   } catch (err) {
     unlinkSync(part);
-    throw err;
+    throw withFile(err, part);
   }
   renameDurably(part, path);
 }

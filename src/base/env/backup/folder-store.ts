@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
 import type { IoCallback } from '../../util/env.js';
 import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/object-store.js';
+import { errorFrom } from '../../util/system-error.js';
 import { threadProgram } from '../thread-program.js';
 import type { FolderCall, FolderResponse } from './folder-worker.js';
 import { folderWorker } from './folder-worker.js';
@@ -135,10 +136,7 @@ export class FolderStore implements ObjectStore {
       const done = this.#waiting.shift();
       this.#hangs = false;
       this.#watch();
-      done?.(
-        response.error && Object.assign(new Error(response.error.message), { code: response.error.code }),
-        response.value,
-      );
+      done?.(response.error && errorFrom(response.error, response.file ?? this.#root), response.value);
     });
     // The next call starts a new thread.
     worker.on('error', (err: Error) => {

@@ -2,6 +2,7 @@ import type * as Fs from 'node:fs';
 import type * as Path from 'node:path';
 import type * as Threads from 'node:worker_threads';
 import type { ListPage, StoredObject } from '../../util/object-store.js';
+import type { ErrorFields } from '../../util/system-error.js';
 
 /** `part` is the name under which an object is written until it is complete. */
 export type FolderCall =
@@ -19,7 +20,9 @@ export type FolderCall =
 
 /** Responses come in the order of the calls. */
 export interface FolderResponse {
-  readonly error: { readonly code: string; readonly message: string } | null;
+  readonly error: ErrorFields | null;
+  /** The file of a call that has failed. */
+  readonly file?: string;
   readonly value: Uint8Array | StoredObject[] | null;
 }
 
@@ -195,8 +198,8 @@ export function folderWorker(load: (name: string) => unknown): void {
       const value = run(call);
       port.postMessage({ error: null, value }, value instanceof Uint8Array ? [value.buffer as ArrayBuffer] : []);
     } catch (err) {
-      const { code = 'EIO', message } = err as NodeJS.ErrnoException;
-      port.postMessage({ error: { code, message }, value: null });
+      const error = { code: 'EIO', ...(err as ErrorFields), message: (err as Error).message };
+      port.postMessage({ error, file: 'name' in call ? join(root, call.name) : root, value: null });
     }
   });
 }

@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import type { BulkFile, SyncCallback } from '../../util/env.js';
+import { withFile } from '../../util/system-error.js';
 import { syncFolderLater } from './open-folder.js';
 import { timePoolWork } from './pool-timer.js';
 
@@ -19,7 +20,7 @@ export class RealBulkFile implements BulkFile {
   append(offset: number, chunks: readonly Buffer[], cb: SyncCallback): void {
     this.#append(offset, chunks).then(
       (syncMs) => process.nextTick(cb, null, syncMs),
-      (err) => process.nextTick(cb, err),
+      (err) => process.nextTick(cb, withFile(err, this.#path)),
     );
   }
 
@@ -47,14 +48,14 @@ export class RealBulkFile implements BulkFile {
   read(offset: number, into: Buffer, cb: (err: Error | null, bytes: number) => void): void {
     const more = (at: number): void =>
       fs.read(this.#fd, into, at, into.length - at, offset + at, (err, count) => {
-        if (err !== null) cb(err, 0);
+        if (err !== null) cb(withFile(err, this.#path), 0);
         else if (count > 0 && at + count < into.length) more(at + count);
         else cb(null, at + count);
       });
     try {
       if (this.#fd < 0) this.#fd = fs.openSync(this.#path, 'r');
     } catch (err) {
-      return process.nextTick(cb, err as Error, 0);
+      return process.nextTick(cb, withFile(err as Error, this.#path), 0);
     }
     more(0);
   }

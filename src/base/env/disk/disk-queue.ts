@@ -2,6 +2,7 @@ import { Worker } from 'node:worker_threads';
 import type { SyncCallback } from '../../util/env.js';
 import { fileNames } from '../../util/file-names.js';
 import { RingBuffer } from '../../util/ring-buffer.js';
+import { errorFrom } from '../../util/system-error.js';
 import { threadProgram } from '../thread-program.js';
 import type { DiskReport, DiskShared } from './disk-runner.js';
 import { diskRunner, HEAD, OP_STOP, OP_WRITE, SLOT_COUNT, SLOT_WIDTH, TAIL, WANT } from './disk-runner.js';
@@ -220,8 +221,7 @@ export class DiskQueue {
     } else if (typeof report === 'number') {
       for (let i = 0; i < report; i++) this.#callBack(null);
     } else {
-      const err = Object.assign(new Error(report.message), { code: report.code, syscall: report.syscall });
-      this.#callBack(err);
+      this.#callBack(errorFrom(report.error, report.path));
     }
   }
 

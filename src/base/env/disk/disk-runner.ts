@@ -1,5 +1,6 @@
 import type * as Fs from 'node:fs';
 import type { FileNames } from '../../util/file-names.js';
+import type { ErrorFields } from '../../util/system-error.js';
 
 /**
  * Memory shared by the main thread and the disk's worker. `slots` is a ring of SLOT_COUNT operations of SLOT_WIDTH numbers,
@@ -25,9 +26,9 @@ export interface DiskShared {
  */
 export type DiskReport = number | DiskFailure;
 export interface DiskFailure {
-  readonly message: string;
-  readonly code: string;
-  readonly syscall: string;
+  readonly error: ErrorFields;
+  /** The file or folder on which the call has failed. */
+  readonly path: string;
 }
 
 export const TAIL = 0;
@@ -36,6 +37,8 @@ export const WANT = 2;
 export const SLOT_COUNT = 512;
 export const SLOT_WIDTH = 6;
 
+/** data = JSON of the file's path, which its errors name */
+export const OP_NAME = 1;
 /** a = offset in the file */
 export const OP_WRITE = 2;
 /** a = length */
@@ -69,6 +72,7 @@ export interface DiskRunner {
  */
 export function diskRunner(fs: typeof Fs, names: FileNames, { slots, data, lossy }: DiskShared): DiskRunner {
   const slotCount = slots.length / 6;
+  const paths = new Map<number, string>();
   /** First error of each open file that has one. */
   const failures = new Map<number, DiskFailure>();
   /** Changes of each file that a lossy disk keeps until its sync. */
@@ -91,13 +95,13 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { slots, data, lossy
     else reports.push(1);
   };
   /** Runs `body` unless the file has failed; keeps its first error. */
-  const guarded = (fd: number, body: () => void): void => {
+  const guarded = (fd: number, body: () => void, folder?: string): void => {
     if (failures.has(fd)) return;
     try {
       body();
     } catch (err) {
-      const { message, code = 'EIO', syscall = '' } = err as Partial<DiskFailure>;
-      failures.set(fd, { message: String(message), code, syscall });
+      const error = { code: 'EIO', ...(err as ErrorFields), message: String((err as Error).message) };
+      failures.set(fd, { error, path: folder ?? paths.get(fd)! });
     }
   };
   const change = (fd: number, body: () => void): void => {
@@ -140,6 +144,9 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { slots, data, lossy
     // Only writes, truncations and syncs of the same file can share its fdatasync.
     if (fd !== waitingFile || op < 2 || op > 4) settle();
     switch (op) {
+      case 1:
+        paths.set(fd, json(start, length) as string);
+        return true;
       case 2:
         write(fd, a, data, start, length);
         return true;
@@ -159,17 +166,23 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { slots, data, lossy
       case 5:
         report(fd);
         return true;
-      case 6:
-        guarded(fd, () => names.rename(...(json(start, length) as [string, string])));
+      case 6: {
+        const [from, to] = json(start, length) as [string, string];
+        guarded(fd, () => names.rename(from, to));
+        paths.set(fd, to);
         return true;
-      case 7:
-        guarded(fd, () => names.syncFolder(json(start, length) as string));
+      }
+      case 7: {
+        const folder = json(start, length) as string;
+        guarded(fd, () => names.syncFolder(folder), folder);
         return true;
+      }
       case 8:
         // A closed file keeps its writes, also on a lossy disk, as after a normal exit.
         release(fd);
         report(fd);
         failures.delete(fd);
+        paths.delete(fd);
         return true;
       case 9:
         if (failures.has(a) && !failures.has(fd)) failures.set(fd, failures.get(a)!);

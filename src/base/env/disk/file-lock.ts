@@ -2,10 +2,12 @@
  * Locks that belong to an open file, as etcd's do. The usual lock of fcntl belongs to the process, which loses it when it closes the
  * file anywhere, for example after copying it.
  */
+
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
 import type { LockMode, Unlock } from '../../util/env.js';
+import { causeOf, withFile } from '../../util/system-error.js';
 
 interface Addon {
   tryLock(fd: number, options: { shared: boolean }): boolean;
@@ -37,7 +39,7 @@ export function lockFile(path: string, mode: LockMode): Unlock | null {
   };
   try {
     fd = fs.openSync(path, shared ? 'r' : fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
-    const isTaken = addon()?.tryLock(fd, { shared }) ?? flock(fd, path, mode);
+    const isTaken = tryLock(fd, path, mode);
     // A file that its last holder has deleted keeps nobody out.
     if (isTaken && fs.fstatSync(fd).nlink > 0) return unlock;
   } catch (err) {
@@ -45,20 +47,38 @@ export function lockFile(path: string, mode: LockMode): Unlock | null {
     unlock();
     if (code === 'ENOENT' && shared) return unlock;
     // Windows reports the lock of another process as EBUSY.
-    if (code !== 'EBUSY') throw err;
+    if (code !== 'EBUSY') throw withFile(err, path);
   }
   unlock();
   return null;
 }
 
+function tryLock(fd: number, path: string, mode: LockMode): boolean {
+  const native = addon();
+  if (native === null) return flock(fd, path, mode);
+  try {
+    return native.tryLock(fd, { shared: mode === 'shared' });
+  } catch (err) {
+    throw Object.assign(cannotLock(path, causeOf(err)), { code: (err as NodeJS.ErrnoException).code });
+  }
+}
+
+function cannotLock(path: string, cause: string): Error {
+  return new Error(`cannot lock ${path}: ${cause}; the data directory needs a file system with working locks`);
+}
+
 /** Lets the program `flock` lock the open file. The lock stays when that program has ended. */
 function flock(fd: number, path: string, mode: LockMode): boolean {
-  const { status, error } = spawnSync('flock', ['-n', mode === 'shared' ? '-s' : '-x', '3'], {
-    stdio: ['ignore', 'ignore', 'ignore', fd],
+  const { status, signal, error, stderr } = spawnSync('flock', ['-n', mode === 'shared' ? '-s' : '-x', '3'], {
+    stdio: ['ignore', 'ignore', 'pipe', fd],
+    encoding: 'utf8',
   });
-  if (status === 0 || status === 1) return status === 0;
+  if (status === 0) return true;
+  // The flock of BusyBox ends with 1 after any error, but is silent only if another process has the lock.
+  if (stderr) throw cannotLock(path, stderr.trim());
+  if (status === 1) return false;
   throw new Error(
-    `cannot lock ${path}: the package fs-native-extensions does not load on this system, and the program flock failed (${error?.message ?? status}); install either`,
+    `cannot lock ${path}: the package fs-native-extensions does not load on this system, and the program flock failed (${error?.message ?? signal ?? `status ${status}`}); install either`,
   );
 }
 
@@ -73,7 +93,7 @@ export function secureLevelLock(dir: string): Unlock {
     if (unlock !== null) fs.renameSync(`${dir}/LOCK.new`, `${dir}/LOCK`);
   } catch (err) {
     unlock?.();
-    throw err;
+    throw withFile(err, `${dir}/LOCK.new`);
   }
   return unlock ?? (() => {});
 }

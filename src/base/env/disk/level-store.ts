@@ -23,6 +23,7 @@ import type {
 } from '../../util/env.js';
 import type { Logger } from '../../util/log.js';
 import { nullLogger } from '../../util/log.js';
+import { withFile } from '../../util/system-error.js';
 import { usesTrick } from '../../util/tricks.js';
 import { lockFile, secureLevelLock } from './file-lock.js';
 import { GatheredReads } from './gathered-reads.js';
@@ -78,7 +79,7 @@ export class LevelStores implements KvStores {
   open(dir: string, options: KvOpenOptions, cb: (err: Error | null, store: KvStore | null) => void): void {
     this.#open(dir, options).then(
       (store) => later(() => cb(null, store)),
-      (err: unknown) => later(() => cb(ioError(err, `open ${dir}`), null)),
+      (err: unknown) => later(() => cb(ioError(withFile(err, dir), `open ${dir}`), null)),
     );
   }
 
@@ -340,15 +341,17 @@ function later(fn: () => void): void {
   process.nextTick(fn);
 }
 
-/** Codes by the text of glibc or of an English Windows, as LevelDB reports a system error without its code. */
+/** Codes by the text of glibc, of musl or of an English Windows, as LevelDB reports a system error without its code. */
 const TEXTS: readonly (readonly [text: string, code: string])[] = [
   ['No space left on device', 'ENOSPC'],
   ['not enough space on the disk', 'ENOSPC'],
   ['Access is denied', 'EACCES'],
   ['Disk quota exceeded', 'EDQUOT'],
+  ['Quota exceeded', 'EDQUOT'],
   ['Read-only file system', 'EROFS'],
   ['Permission denied', 'EACCES'],
   ['Too many open files', 'EMFILE'],
+  ['No file descriptors available', 'EMFILE'],
   ['No such file or directory', 'ENOENT'],
 ];
 

@@ -1,18 +1,21 @@
 import * as fs from 'node:fs';
 import type { IoCallback } from '../../util/env.js';
 import { fileNames } from '../../util/file-names.js';
+import { onFile, withFile } from '../../util/system-error.js';
 
 /** A folder that is kept open, so that its syncs need no new descriptor. */
 export class OpenFolder {
+  readonly #dir: string;
   readonly #fd: number;
 
   constructor(dir: string) {
-    this.#fd = fileNames(fs).openFolder(dir);
+    this.#dir = dir;
+    this.#fd = onFile(dir, () => fileNames(fs).openFolder(dir));
   }
 
   sync(cb: IoCallback): void {
     if (this.#fd < 0) process.nextTick(cb, null);
-    else fs.fsync(this.#fd, cb);
+    else fs.fsync(this.#fd, (err) => cb(withFile(err, this.#dir)));
   }
 
   close(): void {

@@ -3,6 +3,7 @@ import { hostname, uptime } from 'node:os';
 import { dirname } from 'node:path';
 import type { BulkFile, Disk, DiskFile, FileIdentity, IoCallback, LockMode, Unlock } from '../../util/env.js';
 import { fileNames } from '../../util/file-names.js';
+import { onFile, withFile } from '../../util/system-error.js';
 import { bytesOf, fileReader } from '../reread/file-reader.js';
 import { RealBulkFile } from './bulk-file.js';
 import { DiskQueue } from './disk-queue.js';
@@ -31,14 +32,13 @@ export class RealDisk implements Disk {
 
   mkdirp(dir: string): void {
     // Node's recursive mkdir reports ENOENT on a read-only disk, and never ends under /proc.
-    const isThere = (): boolean => fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
-    if (isThere()) return;
+    if (this.isDirectory(dir)) return;
     if (dirname(dir) !== dir) this.mkdirp(dirname(dir));
     try {
       fs.mkdirSync(dir, { mode: 0o700 });
     } catch (err) {
       // Another process may have created it.
-      if (!isThere()) throw err;
+      if (!this.isDirectory(dir)) throw withFile(err, dir);
     }
   }
 
@@ -47,26 +47,25 @@ export class RealDisk implements Disk {
       return fs.readdirSync(dir).sort();
     } catch (err) {
       if ((err as NodeJS.ErrnoException).code === 'ENOENT') return [];
-      throw err;
+      throw withFile(err, dir);
     }
   }
 
   size(path: string): number {
-    const stat = fs.statSync(path, { throwIfNoEntry: false });
-    return stat === undefined ? -1 : stat.size;
+    return statOf(path)?.size ?? -1;
   }
 
   identify(path: string): FileIdentity {
-    const { ino, birthtimeNs, dev } = fs.statSync(path, { bigint: true });
+    const { ino, birthtimeNs, dev } = onFile(path, () => fs.statSync(path, { bigint: true }));
     return { inode: String(ino), createdAt: birthtimeNs > 0n ? String(birthtimeNs) : '', mount: `${bootId()} ${dev}` };
   }
 
   isDirectory(path: string): boolean {
-    return fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
+    return statOf(path)?.isDirectory() ?? false;
   }
 
   read(path: string, offset: number, length: number): Buffer {
-    const fd = fs.openSync(path, 'r');
+    const fd = onFile(path, () => fs.openSync(path, 'r'));
     try {
       const buf = Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, fs.fstatSync(fd).size - offset)));
       let at = 0;
@@ -76,39 +75,42 @@ export class RealDisk implements Disk {
         at += n;
       }
       return buf.subarray(0, at);
+    } catch (err) {
+      throw withFile(err, path);
     } finally {
       fs.closeSync(fd);
     }
   }
 
   rename(from: string, to: string): void {
-    names.rename(from, to);
+    onFile(from, () => names.rename(from, to));
   }
 
   unlink(path: string): void {
-    fs.unlinkSync(path);
+    onFile(path, () => fs.unlinkSync(path));
   }
 
   discard(path: string, cb: IoCallback): void {
-    fs.unlink(path, (err) => cb(err?.code === 'ENOENT' ? null : err));
+    fs.unlink(path, (err) => cb(err?.code === 'ENOENT' ? null : withFile(err, path)));
   }
 
   shorten(path: string, length: number, cb: IoCallback): void {
-    fs.truncate(path, length, cb);
+    fs.truncate(path, length, (err) => cb(withFile(err, path)));
   }
 
   removeTree(dir: string): void {
     // Windows keeps a deleted file's name until its last reader has closed it.
-    fs.rmSync(dir, { recursive: true, force: true, maxRetries: process.platform === 'win32' ? 5 : 0 });
+    const maxRetries = process.platform === 'win32' ? 5 : 0;
+    onFile(dir, () => fs.rmSync(dir, { recursive: true, force: true, maxRetries }));
   }
 
   fsyncDir(dir: string): void {
-    names.syncFolder(dir);
+    onFile(dir, () => names.syncFolder(dir));
   }
 
   open(path: string, options: { create: boolean }): DiskFile {
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
-    return new RealFile(this.#queue, fs.openSync(path, flags, 0o600), path, this.#lossy);
+    return onFile(path, () => new RealFile(this.#queue, fs.openSync(path, flags, 0o600), path, this.#lossy));
   }
 
   openBulk(path: string): BulkFile {
@@ -118,7 +120,7 @@ export class RealDisk implements Disk {
   free(dir: string): number {
     let at = dir;
     while (!fs.existsSync(at) && dirname(at) !== at) at = dirname(at);
-    const stat = fs.statfsSync(at);
+    const stat = onFile(at, () => fs.statfsSync(at));
     return stat.bavail * stat.bsize;
   }
 
@@ -137,6 +139,10 @@ export class RealDisk implements Disk {
   stop(cb: () => void = () => {}): void {
     this.#queue.stop(cb);
   }
+}
+
+function statOf(path: string): fs.Stats | undefined {
+  return onFile(path, () => fs.statSync(path, { throwIfNoEntry: false }));
 }
 
 /** Returns a text that changes with each boot. Outside of Linux it may also change when the clock is set. */

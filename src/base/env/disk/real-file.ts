@@ -2,8 +2,18 @@ import { close, closeSync, fdatasyncSync, fstatSync, ftruncateSync, openSync, wr
 import { dirname } from 'node:path';
 import { assert } from '../../util/assert.js';
 import type { DiskFile, IoCallback, SyncCallback, SyncNote } from '../../util/env.js';
+import { onFile } from '../../util/system-error.js';
 import type { DiskQueue } from './disk-queue.js';
-import { OP_AFTER, OP_CLOSE, OP_FLUSHED, OP_RENAME, OP_SYNC, OP_SYNC_DIR, OP_TRUNCATE } from './disk-runner.js';
+import {
+  OP_AFTER,
+  OP_CLOSE,
+  OP_FLUSHED,
+  OP_NAME,
+  OP_RENAME,
+  OP_SYNC,
+  OP_SYNC_DIR,
+  OP_TRUNCATE,
+} from './disk-runner.js';
 
 /** An operation kept until the sync of a lossy disk. `bytes` is null for a truncation to `offset`. */
 interface Held {
@@ -98,12 +108,13 @@ export class RealFile implements DiskFile {
 
   close(cb?: IoCallback): void {
     const isDone = cb === undefined && !this.#wasQueued;
-    this.#ready();
+    if (isDone) this.#release();
+    else this.#ready();
     this.#closed = true;
     // Closed at once if nothing is pending: Windows neither replaces an open file nor renames its folder.
-    if (isDone) return closeSync(this.#fd);
+    if (isDone) return this.#call(closeSync);
     this.#queue.push(OP_CLOSE, this.#fd, 0, 0, null, (err) => {
-      closeSync(this.#fd);
+      this.#call(closeSync);
       cb?.(err);
     });
     this.#queue.publish();
@@ -119,33 +130,40 @@ export class RealFile implements DiskFile {
   truncateSync(length: number): void {
     assert(!this.#closed, () => `${this.#path} is closed`);
     if (this.#lossy) this.#held.push({ offset: length, bytes: null });
-    else ftruncateSync(this.#fd, length);
+    else this.#call((fd) => ftruncateSync(fd, length));
     this.#size = length;
   }
 
   syncSync(): void {
-    assert(!this.#closed, () => `${this.#path} is closed`);
     this.#release();
-    fdatasyncSync(this.#fd);
+    this.#call(fdatasyncSync);
   }
 
   /** Prepares for a queued operation, which must follow the synchronous ones. */
   #ready(): void {
-    assert(!this.#closed, () => `${this.#path} is closed`);
+    this.#release();
+    if (!this.#wasQueued) this.#queue.pushJson(OP_NAME, this.#fd, this.#path);
     this.#wasQueued = true;
-    if (this.#held.length > 0) this.#release();
   }
 
   #release(): void {
+    assert(!this.#closed, () => `${this.#path} is closed`);
+    if (this.#held.length === 0) return;
     for (const op of this.#held) {
-      if (op.bytes === null) ftruncateSync(this.#fd, op.offset);
+      if (op.bytes === null) this.#call((fd) => ftruncateSync(fd, op.offset));
       else this.#writeAll(op.offset, op.bytes);
     }
     this.#held = [];
   }
 
   #writeAll(offset: number, chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) at += writeSync(this.#fd, chunk, at, chunk.length - at, offset + at);
+    this.#call((fd) => {
+      for (let at = 0; at < chunk.length; ) at += writeSync(fd, chunk, at, chunk.length - at, offset + at);
+    });
+  }
+
+  #call(work: (fd: number) => void): void {
+    onFile(this.#path, () => work(this.#fd));
   }
 }
 

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import type { Logger } from '../../util/log.js';
+import { withFile } from '../../util/system-error.js';
 import type { Rotation } from './rotating-file.js';
 import { NO_ROTATION, RotatingFile } from './rotating-file.js';
 
@@ -96,7 +97,7 @@ export class AuditFile {
       }
     } catch (err) {
       this.failedWrites++;
-      const error = (err as Error).message;
+      const error = withFile(err as Error, this.#path).message;
       if (!this.#isFailing) this.#log.error('failed to write the audit log; its lines wait in memory', { error });
       this.#isFailing = true;
       // Opening a named pipe would block this thread until the pipe has a reader again.

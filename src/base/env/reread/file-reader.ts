@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
+import { errorFrom } from '../../util/system-error.js';
 import { threadProgram } from '../thread-program.js';
 import type { ReadRequest, ReadResponse } from './reader-worker.js';
 import { readContent, readerWorker, stateOfFiles } from './reader-worker.js';
@@ -123,5 +124,5 @@ export async function prefetch(paths: readonly string[]): Promise<void> {
 export function bytesOf({ files }: ReadResponse, path: string): Buffer {
   const content = files.get(path)!;
   if ('bytes' in content) return Buffer.from(content.bytes);
-  throw Object.assign(new Error(content.message), { code: content.code });
+  throw errorFrom(content, path);
 }

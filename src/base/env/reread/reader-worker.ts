@@ -1,6 +1,7 @@
 /** The thread of FileReader. Its functions are turned into text, so each may use nothing from outside itself. */
 import type * as Fs from 'node:fs';
 import type * as Threads from 'node:worker_threads';
+import type { ErrorFields } from '../../util/system-error.js';
 
 export interface ReadRequest {
   readonly paths: readonly string[];
@@ -9,9 +10,7 @@ export interface ReadRequest {
   readonly bytesMax?: number;
 }
 
-export type FileContent =
-  | { readonly bytes: Uint8Array }
-  | { readonly code: string | undefined; readonly message: string };
+export type FileContent = { readonly bytes: Uint8Array } | ErrorFields;
 
 export interface ReadResponse {
   readonly state: string;
@@ -52,8 +51,7 @@ export function readContent(fs: typeof Fs, path: string, bytesMax: number): File
       fs.closeSync(fd);
     }
   } catch (err) {
-    const { code, message } = err as NodeJS.ErrnoException;
-    return { code, message };
+    return { ...(err as ErrorFields), message: (err as Error).message };
   }
 }
 

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import { createSecureContext } from 'node:tls';
+import { causeOf } from '../../util/system-error.js';
 import { utf8Of } from '../../util/text-file.js';
 import { tlsErrorText } from './error-texts.js';
 import { TlsError } from './settings.js';
@@ -14,16 +15,10 @@ export function read(path: string, source: FileSource = readFileSync): Buffer {
   try {
     return Buffer.from(utf8Of(source(path)));
   } catch (err) {
-    const { code, message } = err as NodeJS.ErrnoException;
-    if (code === 'EISDIR') throw new TlsError(`read ${path}: is a directory`, { cause: err });
-    throw new TlsError(`open ${path}: ${REASONS[code ?? ''] ?? message}`, { cause: err });
+    const call = (err as NodeJS.ErrnoException).code === 'EISDIR' ? 'read' : 'open';
+    throw new TlsError(`${call} ${path}: ${causeOf(err)}`, { cause: err });
   }
 }
-
-const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: 'no such file or directory',
-  EACCES: 'permission denied',
-};
 
 const CERTIFICATE = /^-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----/m;
 const CERTIFICATES = /^-----BEGIN ([A-Z\d ]*CERTIFICATE)-----[^-]*(?:-----END \1-----)?/gm;

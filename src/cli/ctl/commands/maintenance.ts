@@ -2,6 +2,7 @@ import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { formatDurationMs } from '../../../base/go/duration.js';
 import { parseInteger } from '../../../base/go/strconv.js';
 import { renameDurably } from '../../../base/util/durable-file.js';
+import { causeOf, withFile } from '../../../base/util/system-error.js';
 import { setLongTimeout } from '../../../base/util/timeout.js';
 import * as wire from '../../../base/wire/index.js';
 import type { Command } from '../command.js';
@@ -112,7 +113,10 @@ async function runSnapshotSave(context: Context, args: string[]): Promise<void> 
     closeSync(fd);
     unlinkSync(part);
     if (err instanceof Fail) throw err;
-    throw new Fail(Exit.INTERRUPTED, timeout.signal.aborted ? 'context deadline exceeded' : errorText(err));
+    throw new Fail(
+      Exit.INTERRUPTED,
+      timeout.signal.aborted ? 'context deadline exceeded' : errorText(withFile(err, part)),
+    );
   } finally {
     clearTimeout(timer);
     progress.clear();
@@ -158,7 +162,7 @@ function rename(part: string, path: string): void {
   } catch (err) {
     const code = (err as NodeJS.ErrnoException).code;
     // Go checks for a folder before it calls the system, and reports another error.
-    const why = code === 'EISDIR' ? 'file exists' : code === 'ENOENT' ? 'no such file or directory' : String(code);
+    const why = code === 'EISDIR' ? 'file exists' : causeOf(err);
     throw new Fail(Exit.INTERRUPTED, `could not rename ${part} to ${path} (rename ${part} ${path}: ${why})`);
   }
 }
@@ -167,10 +171,7 @@ function open(part: string): number {
   try {
     return openSync(part, 'w', 0o600);
   } catch (err) {
-    const code = (err as NodeJS.ErrnoException).code;
-    const why =
-      code === 'ENOENT' ? 'no such file or directory' : code === 'EACCES' ? 'permission denied' : String(code);
-    throw new Fail(Exit.INTERRUPTED, `could not open ${part} (open ${part}: ${why})`);
+    throw new Fail(Exit.INTERRUPTED, `could not open ${part} (open ${part}: ${causeOf(err)})`);
   }
 }
 

@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseZonedTime } from '../../../base/util/iso-time.js';
+import { causeOf } from '../../../base/util/system-error.js';
 import { KeyValue, makeRangeRequest } from '../../../base/wire/index.js';
 import type { Catalog, HistoryMark, Target } from '../../../store/embed/offline.js';
 import { Replica, rebuild } from '../../../store/embed/offline.js';
@@ -13,7 +14,6 @@ import type { Io } from '../io.js';
 import type { KeyRange } from '../keys/ranges.js';
 import { onWire } from '../keys/ranges.js';
 import { Progress } from '../progress.js';
-import { reason } from './file.js';
 import type { OpenBackup } from './open-backup.js';
 import { finish, listText } from './open-backup.js';
 
@@ -79,7 +79,7 @@ function makeFolder(prefix: string): string {
   try {
     return mkdtempSync(prefix);
   } catch (err) {
-    throw new Fail(Exit.ERROR, `cannot write to ${dirname(prefix)}: ${reason(err)}`);
+    throw new Fail(Exit.ERROR, `cannot write to ${dirname(prefix)}: ${causeOf(err)}`);
   }
 }
 

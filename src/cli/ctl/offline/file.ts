@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { Sha256 } from '../../../base/util/sha.js';
+import { causeOf, onFile } from '../../../base/util/system-error.js';
 import type { RandomRead } from '../../../store/storage/bbolt/index.js';
 import { BboltError, hasTrailer, TRAILER_BYTES } from '../../../store/storage/bbolt/index.js';
 import { formatBytes } from '../format-bytes.js';
@@ -11,12 +12,14 @@ const GAP_BYTES_MAX = 1 << 20;
 
 /** An open database or snapshot file. */
 export class DatabaseFile implements RandomRead {
+  readonly #path: string;
   readonly #fd: number;
   /** File size, including a trailer. */
   readonly bytes: number;
 
   /** @throws Error with Go's text */
   constructor(path: string) {
+    this.#path = path;
     this.#fd = opened(path);
     this.bytes = fstatSync(this.#fd).size;
   }
@@ -35,7 +38,7 @@ export class DatabaseFile implements RandomRead {
     const buf = memory ?? Buffer.allocUnsafe(wanted);
     let at = 0;
     while (at < wanted) {
-      const got = readSync(this.#fd, buf, at, wanted - at, offset + at);
+      const got = onFile(this.#path, () => readSync(this.#fd, buf, at, wanted - at, offset + at));
       if (got === 0) break;
       at += got;
     }
@@ -110,19 +113,8 @@ function opened(path: string): number {
     closeSync(fd);
     throw Object.assign(new Error(), { code: 'EISDIR' });
   } catch (err) {
-    throw new Error(`open ${path}: ${reason(err)}`);
+    throw new Error(`open ${path}: ${causeOf(err)}`);
   }
-}
-
-const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: 'no such file or directory',
-  EACCES: 'permission denied',
-  EISDIR: 'is a directory',
-};
-
-export function reason(err: unknown): string {
-  const { code, message } = err as NodeJS.ErrnoException;
-  return REASONS[code ?? ''] ?? message;
 }
 
 /** @throws BboltError with etcdutl's text */

@@ -4,6 +4,7 @@ import type { RealEnv } from '../../../base/env/real-env.js';
 import { backupUrlError } from '../../../base/util/backup-url.js';
 import { isoTime } from '../../../base/util/iso-time.js';
 import { identitiesIn } from '../../../base/util/packer.js';
+import { causeOf } from '../../../base/util/system-error.js';
 import type { Archive, Catalog, Task } from '../../../store/embed/offline.js';
 import { rangeText, readCatalogs, runTask } from '../../../store/embed/offline.js';
 import type { Context } from '../context.js';
@@ -11,7 +12,6 @@ import { badArgs, Exit, Fail } from '../fail.js';
 import { formatBytes } from '../format-bytes.js';
 import type { Io } from '../io.js';
 import { done, withEnv } from './env.js';
-import { reason } from './file.js';
 
 export function finish<T>(task: Task<T>): Promise<T> {
   return done<T>((cb) => runTask(task, cb));
@@ -67,7 +67,7 @@ async function readIdentities(path: string, io: Io): Promise<string[]> {
   try {
     text = String(path === '-' ? await io.readAll() : readFileSync(path));
   } catch (err) {
-    throw badArgs(`--identity must name a file with a secret key, and that file cannot be read: ${reason(err)}`);
+    throw badArgs(`--identity must name a file with a secret key, and that file cannot be read: ${causeOf(err)}`);
   }
   const keys = identitiesIn(text);
   if (keys.length > 0 && (await findBadIdentity(keys)) < 0) return keys;

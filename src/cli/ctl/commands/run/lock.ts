@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { quote } from '../../../../base/go/quote.js';
+import { causeOf } from '../../../../base/util/system-error.js';
 import * as wire from '../../../../base/wire/index.js';
 import type { Mutex as MutexType } from '../../../../client/index.js';
 import { Mutex, Session } from '../../../../client/index.js';
@@ -65,10 +66,9 @@ function runProgram(context: Context, command: readonly string[], lock: Record<s
 }
 
 /** @returns Go's text for the error */
-function spawnText(program: string, { code }: NodeJS.ErrnoException): string {
+function spawnText(program: string, err: Error): string {
   if (!program.includes('/')) return `exec: ${quote(program)}: executable file not found in $PATH`;
-  const why = code === 'EACCES' ? 'permission denied' : code === 'ENOENT' ? 'no such file or directory' : code;
-  return `fork/exec ${program}: ${why}`;
+  return `fork/exec ${program}: ${causeOf(err)}`;
 }
 
 const SIGNALS: Readonly<Record<string, string>> = {

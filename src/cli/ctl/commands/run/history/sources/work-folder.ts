@@ -1,9 +1,9 @@
 import { accessSync, constants, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { causeOf } from '../../../../../../base/util/system-error.js';
 import { Exit, Fail } from '../../../../fail.js';
 import type { Io } from '../../../../io.js';
-import { reason } from '../../../../offline/file.js';
 
 /**
  * Returns the folder for plans and old states. The temporary folder would not do: it may be in memory, a reboot empties it, and
@@ -22,7 +22,7 @@ function stateFolder({ env }: Io): string {
       accessSync(dir, constants.W_OK);
       return dir;
     } catch (err) {
-      failures.push(`${dir}: ${reason(err)}`);
+      failures.push(`${dir}: ${causeOf(err)}`);
     }
   }
   throw new Fail(Exit.ERROR, `cannot write to ${failures.join(', nor to ')}; set XDG_STATE_HOME to a writable folder`);
