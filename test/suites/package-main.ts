@@ -9,13 +9,15 @@ import type { Program } from '../support/binaries.js';
 import { findProgram, missingProgram, REPO_ROOT } from '../support/binaries.js';
 import { checkAlone, checkBesideKeel, checkUnderJest } from '../support/client-package/checks.js';
 import type { Runtime } from '../support/client-package/page.js';
+import { checkSize, checkUnderYarn } from '../support/installation.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--bun] [--deno] [--jest] [--git] [--tutorial]
+const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--bun] [--deno] [--jest] [--yarn] [--git] [--tutorial]
 
   --nodes A,B   run on these releases of Node, from \`npm run tools\`; default: the Node that runs this
   --bun, --deno run the small package of the client on these too, from \`npm run tools\`
   --jest        run the small package under Jest too, from \`npm run tools\`
+  --yarn        also install the package with Yarn 4, from \`npm run tools\`, and use its worker threads
   --git         install the last commit by its git URL, and not the file that \`npm pack\` makes
   --tutorial    run docs/tutorial.md too, on the first of these Nodes; it needs bash and kubectl
 `;
@@ -24,6 +26,7 @@ const flags = suiteArgs(USAGE, {
   bun: { type: 'boolean' },
   deno: { type: 'boolean' },
   jest: { type: 'boolean' },
+  yarn: { type: 'boolean' },
   git: { type: 'boolean' },
   tutorial: { type: 'boolean' },
 });
@@ -34,7 +37,7 @@ function fail(problem: string): never {
 }
 
 function nodeOf(major: string): string {
-  if (!['20', '22', '24', '26'].includes(major)) fail('--nodes takes 20, 22, 24 and 26');
+  if (!['20.0', '20', '22', '24', '26'].includes(major)) fail('--nodes takes 20.0, 20, 22, 24 and 26');
   return pathOf(`node-${major}` as Program);
 }
 
@@ -77,7 +80,11 @@ if (flags.jest) await checkUnderJest(clientProject, pathOf('jest'), nodes);
 const project = newProject({});
 // The scripts would build, which is done.
 const pack = () => npm(REPO_ROOT, 'pack', '--ignore-scripts', '--silent', '--pack-destination', project).trim();
-install(project, flags.git ? `git+${pathToFileURL(REPO_ROOT)}` : `./${pack()}`);
+const file = join(project, pack());
+install(project, flags.git ? `git+${pathToFileURL(REPO_ROOT)}` : file);
+checkSize(project);
+if (flags.yarn)
+  await checkUnderYarn(newProject({}), file, pathOf('yarn'), npm(project, 'config', 'get', 'registry').trim());
 install(project, smallPackage);
 await checkBesideKeel(project);
 

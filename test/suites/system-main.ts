@@ -8,8 +8,9 @@ import type { ChildProcess } from 'node:child_process';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { get } from 'node:http';
+import { createServer, get } from 'node:http';
 import { createRequire } from 'node:module';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -177,6 +178,26 @@ async function library(): Promise<void> {
   rmSync(join(dir, 'library'), { recursive: true });
 }
 
+/** The AWS SDK is installed in its newest versions, which may have left this Node behind. */
+async function s3(): Promise<void> {
+  const signatures: unknown[] = [];
+  const server = createServer((request, response) => {
+    signatures.push(request.headers.authorization);
+    response.writeHead(404).end('<Error><Code>NoSuchBucket</Code><Message>there is no such bucket</Message></Error>');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const env = {
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^AWS_|_PROXY$/i.test(name))),
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    AWS_ACCESS_KEY_ID: 'key',
+    AWS_SECRET_ACCESS_KEY: 'secret',
+    AWS_EC2_METADATA_DISABLED: 'true',
+  };
+  const list = promisify(execFile)(process.execPath, [cli('keelutl'), 'backup', 'list', 's3://bucket/keel'], { env });
+  await assert.rejects(list, /no such bucket|NoSuchBucket/).finally(() => server.close());
+  assert.match(String(signatures[0]), /^AWS4-HMAC-SHA256 Credential=key\//);
+}
+
 async function kube(): Promise<void> {
   await start(/KUBECONFIG/, 'kube', '--nodes=2', '--data-dir=kube', `--secure-port=${new URL(urls[8]!).port}`);
   const api = new HttpApiClient(fromKubeconfig(join(dir, 'kube', 'admin.kubeconfig')));
@@ -196,6 +217,7 @@ console.log(`${process.platform} ${process.arch}, Node ${process.version}`);
 try {
   await programs();
   await step('the library cuts logs, writes checkpoints and catches up from a snapshot', library);
+  await step('the S3 client signs a request and reads the response', s3);
   await step('keel kube runs a pod on simulated nodes', kube);
   if (process.argv.includes('--tutorial')) await step('the tutorial works', () => runPage(stepsOf('docs/tutorial.md')));
 } catch (err) {
