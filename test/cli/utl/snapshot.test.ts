@@ -188,7 +188,7 @@ describe('keelutl snapshot restore', () => {
     mkdirSync(at('d/member'), { recursive: true });
     symlinkSync(at('disk'), at('d/member/wal'));
     expect((await restore('s.db', 'd')).code).toBe(0);
-    expect(readdirSync(at('d/member'))).toEqual(['keel', 'lock', 'snap', 'stamps', 'wal', 'wal.synced']);
+    expect(readdirSync(at('d/member'))).toEqual(['keel', 'lock', 'snap', 'source', 'stamps', 'wal', 'wal.synced']);
     expect(readdirSync(at('disk')).join()).toMatch(/\.wal,lost\+found$/);
     expect((await restore('s.db', 'd')).err).toMatch(/not empty/);
   });
