@@ -14,6 +14,7 @@ describe('the second world', () => {
     ['peer-dials-plain-copy', /does not serve|has keys of the/],
     ['start-serves-clone', /the clone .* has acknowledged a write/],
     ['rejoin-asks-dialers', /has lost its seat|has keys of the/],
+    ['tls-believes-plaintext', /takes itself for removed[\s\S]*a forced copy without TLS/],
   ])('finds the known bug %s', extended, async (name, harm) => {
     const broken = await mutated<{ worldsDrill: typeof worldsDrill }>(name, 'sim/worlds/worlds-drill.js');
     const seeds = Array.from({ length: 100 }, (_, i) => i + 1);

@@ -1,6 +1,8 @@
-/** How Keel 0.6.0 treated copies and strangers. */
+/** How Keel 0.6.0 and 0.7.0 treated copies and strangers. */
 import type { Edit, Mutant } from './mutant.js';
 import { focus } from './mutant.js';
+
+const TLS_CHANGE = 'store/server/reconcile/tls-change.js';
 
 const settings = focus([], { secondWorld: true, members: 1, loadMs: 1 });
 
@@ -45,6 +47,15 @@ export const WORLD_MUTANTS: readonly Mutant[] = [
         from: 'this.#clusters.add(hex(clusterId));',
         to: 'this.#clusters.add(hex(clusterId)); this.#watch(peerUrls);',
       },
+    ],
+  },
+  {
+    name: 'tls-believes-plaintext',
+    breaks: 'a process without a certificate makes a member with TLS set its data aside, or join a false cluster',
+    settings,
+    edits: [
+      { file: TLS_CHANGE, from: 'config.allowPeerTlsChange === true', to: 'followsTlsChange(config)' },
+      { file: TLS_CHANGE, from: '&& !hasTls(recordedUrls)', to: '' },
     ],
   },
 ];

@@ -20,6 +20,7 @@ export function possibleChanges({ members, present, absent, mode, scheme }: Firs
   else if (canSpareOne) changes.push(takeDown, takeDown);
   if (absent === null && mode === '--members-file') changes.push(moveAll);
   if (absent === null && scheme === 'http') changes.push(moveToHttps);
+  if (present.length > 1 && scheme === 'https') changes.push(restartBesidePlainCopy, restartBesidePlainCopy);
   return changes;
 }
 
@@ -47,6 +48,23 @@ function restartAll(first: FirstWorld, second: SecondWorld): void {
   first.note(`${describe(early)} starts before the others`);
   early.start();
   second.act(first.rng.pick(first.members));
+}
+
+/** All members stop. One comes back early, perhaps on an empty disk, and finds a copy without TLS at a peer's address. */
+function restartBesidePlainCopy(first: FirstWorld, second: SecondWorld): void {
+  const { rng, mode, present, members } = first;
+  const [down, returning] = rng.shuffle([...present]) as [SimNode, SimNode];
+  for (const node of present) stop(first, node);
+  // An operator who has set --allow-peer-tls-change has told empty members to believe such a copy.
+  const mayBeEmpty = mode === '--members-file' && !first.allowsTlsChange && present.length - 1 > members.length / 2;
+  const isEmpty = mayBeEmpty && rng.chance(1, 2);
+  if (isEmpty) first.members = members.filter((node) => node !== returning);
+  const early = isEmpty ? first.addMachine(returning.config.name, urlOf(returning)) : returning;
+  const url = second.answerWithoutTls(down, early);
+  first.note(`${describe(early)} starts before the others${isEmpty ? ', on an empty disk' : ''}`);
+  early.start();
+  first.wait(9000);
+  second.evict(url);
 }
 
 /** Cuts a member off from its cluster, but not from the second world. */

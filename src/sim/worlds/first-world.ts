@@ -20,7 +20,9 @@ export class FirstWorld extends DataDirLab {
   absent: SimNode | null = null;
   /** Peer URLs whose members have died or moved away, each with that member's name. */
   readonly vacated = new Map<string, string>();
-  scheme = 'http';
+  scheme = this.rng.pick(['http', 'http', 'https']);
+  /** With a members file, the flags are those of the Helm chart, in which the operator may have asked for --allow-peer-tls-change. */
+  readonly allowsTlsChange = this.mode === '--members-file' && this.rng.chance(1, 3);
   /** What has happened in both worlds, for the report of a failure. */
   readonly story: string[] = [];
   readonly #ids = new Map<SimNode, bigint>();
@@ -29,6 +31,8 @@ export class FirstWorld extends DataDirLab {
 
   constructor(rng: Rng) {
     super({ members: rng.chance(1, 4) ? 'one' : 'three', hasWalDir: rng.chance(1, 4) }, rng);
+    for (const node of this.members)
+      node.configure({ advertisePeerUrls: [`${this.scheme}://${new URL(urlOf(node)).host}`] });
     for (const node of this.members) this.#adopt(node);
     this.note(`a cluster of ${this.members.length} starts with ${this.mode}`);
   }
@@ -76,6 +80,10 @@ export class FirstWorld extends DataDirLab {
 
   #adopt(node: SimNode): void {
     giveList(node, this.mode, this.members.map(entryOf));
+    node.configure({
+      statefulSet: this.mode === '--members-file',
+      ...(this.allowsTlsChange && { allowPeerTlsChange: true }),
+    });
     node.onRemoved = () => this.report(`${describe(node)} takes itself for removed`);
     node.onFailure = (err) => {
       // A new member may have asked before its peers knew of it. It is started again.

@@ -88,6 +88,21 @@ export class SecondWorld {
     this.evict(url);
   }
 
+  /**
+   * Runs a forced copy without certificates at the address of a member that is down.
+   * @param invited a member to which the copy's list offers a seat
+   * @returns the copy's URL
+   */
+  answerWithoutTls(original: SimNode, invited: SimNode): string {
+    const url = urlOf(original).replace('https:', 'http:');
+    const copy = this.#machine(original.config.name, url, original.config);
+    copyDisk(original, copy, 'disks');
+    copy.configure({ forceNewCluster: true });
+    giveList(copy, '--members-file', [copy, invited].map(entryOf));
+    this.#start({ nodes: [copy], mode: '--members-file', keys: [...this.#first.acked] }, 'a forced copy without TLS');
+    return url;
+  }
+
   /** Deletes the machine at a URL that the first cluster needs. The rest of its group runs on. */
   evict(url: string): void {
     const node = this.#machineAt(url);
