@@ -144,3 +144,25 @@ ETCDCTL_KEY: {{ .key | quote }}
 {{- define "keel.extraEnv" -}}
 {{- include "keel.render" (list . (.Values.extraEnvVars | default list)) -}}
 {{- end -}}
+
+{{/* Returns the port at which the kubelet finds the probes. That is containerPorts.metrics, unless a variable in extraEnvVars moves them. */}}
+{{- define "keel.probePort" -}}
+{{- $port := int .Values.containerPorts.metrics | toString -}}
+{{- $variables := dict -}}
+{{- range include "keel.extraEnv" . | fromYamlArray }}{{ $_ := set $variables .name . }}{{ end -}}
+{{- $variable := get $variables "KEEL_LISTEN_METRICS_URLS" | default (get $variables "ETCD_LISTEN_METRICS_URLS") -}}
+{{- /* Only the kubelet knows what valueFrom gives, or a $(NAME) in place of a port or a URL. */ -}}
+{{- if and $variable (not $variable.valueFrom) (not (regexMatch `\$\(\w+\)/?(,|$)` (toString $variable.value))) -}}
+  {{- $ports := list -}}
+  {{- range toString $variable.value | nospace | splitList "," -}}
+    {{- if and (regexMatch `^http://.*:\d+/?$` .) (not (regexMatch `^http://(localhost|127\.[\d.]+|\[::1\]):` .)) -}}
+      {{- $ports = regexReplaceAll `^.*:(\d+)/?$` . "${1}" | append $ports -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if not $ports -}}
+    {{- fail (printf "%s in extraEnvVars leaves the probes no port that the kubelet can reach. Add http://0.0.0.0:%s to it." $variable.name $port) -}}
+  {{- end -}}
+  {{- if not (has $port $ports) }}{{ $port = first $ports }}{{ end -}}
+{{- end -}}
+{{- $port -}}
+{{- end -}}

@@ -52,6 +52,8 @@
 {{- if and (eq (toString $values.autoCompactionMode) "revision") (not (regexMatch "^[0-9]+$" $retention)) -}}
   {{- fail (printf "autoCompactionRetention is %s, but autoCompactionMode revision needs a number of revisions." $retention) -}}
 {{- end -}}
+{{- /* The Service, the monitor and the network policy follow the probes. */ -}}
+{{- $_ := include "keel.probePort" . | int | set $values.containerPorts "metrics" -}}
 {{- with $values.containerPorts -}}
   {{- if lt (list .client .peer .metrics | toStrings | uniq | len) 3 }}{{ fail "containerPorts needs three different ports." }}{{ end -}}
 {{- end -}}
