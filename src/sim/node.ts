@@ -3,7 +3,7 @@ import type { Logger } from '../base/util/log.js';
 import { nullLogger } from '../base/util/log.js';
 import type { Rng } from '../base/util/rng.js';
 import type { InitialMember, Member, MemberConfig } from '../store/server/index.js';
-import { openMember, restoreMember } from '../store/server/index.js';
+import { openMember, restoreMember, TlsWait } from '../store/server/index.js';
 import { parseConfState } from '../store/server/state/conf-changes.js';
 import type { BboltReader } from '../store/storage/bbolt/index.js';
 import { simCrypto } from './crypto.js';
@@ -59,6 +59,7 @@ export class SimNode {
   #options: NodeOptions;
   #opened = false;
   readonly #logger: Logger;
+  #tlsWait: TlsWait | null = null;
   #life: Incarnation | null = null;
   #lives = 0;
   /** The process that has got SIGTERM. */
@@ -190,6 +191,10 @@ export class SimNode {
     return this.paused || this.diskHangs || Math.max(this.#resumedAt, this.#stalledUntil) > us;
   }
 
+  get waitsForTls(): boolean {
+    return this.#tlsWait?.isWaiting === true;
+  }
+
   get paused(): boolean {
     return this.#life?.paused === true;
   }
@@ -203,6 +208,7 @@ export class SimNode {
     this.#life = life;
     this.busy();
     const env = this.#env(life);
+    life.run(() => (this.#tlsWait = new TlsWait(env, this.#options.config)));
     life.run(() =>
       openMember(
         env,
@@ -265,6 +271,7 @@ export class SimNode {
       this.start();
     };
     member.onReady = () => {
+      this.#tlsWait?.close();
       if (this.#terminated === life) return;
       this.ready = true;
       this.#openClientPort = () => this.#clientPort?.(member, env);
@@ -328,6 +335,7 @@ export class SimNode {
     this.#stalledUntil = 0;
     this.#life = null;
     this.member = null;
+    this.#tlsWait = null;
     this.ready = false;
     this.watcher?.ended(this);
     this.#net.down(this.name);

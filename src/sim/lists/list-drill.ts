@@ -199,7 +199,7 @@ function toHttps(lab: ListLab): void {
 
 function drawnUpdates(lab: ListLab): void {
   const set = new StatefulSet(lab);
-  for (const node of lab.nodes) node.configure({ allowPeerTlsChange: true });
+  if (lab.rng.chance(1, 4)) for (const node of lab.nodes) node.configure({ allowPeerTlsChange: true });
   for (let left = 4; left > 0; left--)
     set.update({ size: lab.rng.pick([1, 1, 2, 3, 3, 4, 5]), hasTls: lab.rng.chance(1, 2), image: lab.rng.below(3) });
 }

@@ -50,7 +50,8 @@ export class StatefulSet {
     }
     for (const node of nodes.slice(0, list.size).reverse()) {
       if (this.#pods.get(node)?.template !== template) this.#delete(node);
-      if (this.#pods.get(node)?.isDeleted || !node.ready || node.member?.isLearner) return false;
+      const isReady = node.waitsForTls || (node.ready && !node.member?.isLearner);
+      if (this.#pods.get(node)?.isDeleted || !isReady) return false;
     }
     return this.#pods.size === list.size;
   }
@@ -66,6 +67,7 @@ export class StatefulSet {
     const pod = this.#pods.get(node);
     if (pod === undefined || pod.isDeleted) return;
     pod.isDeleted = true;
-    cluster.engine.schedule(1000 * rng.pick([1000, 1000, 1300, 3000]), () => fleet.stop(node));
+    // As with the chart's preStop, the delay is longer than the differences between the kubelets.
+    cluster.engine.schedule(1000 * rng.pick([4000, 4000, 4300, 6000]), () => fleet.stop(node));
   }
 }

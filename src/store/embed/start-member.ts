@@ -21,12 +21,21 @@ import {
   observeCollections,
   Site,
   SocketWindows,
+  waitingPodPagesOf,
 } from '../gateway/index.js';
 import type { Reflector } from '../rpc/index.js';
 import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from '../rpc/index.js';
 import { DEFAULT_CLIENT_URL } from '../server/config.js';
 import type { Member, MemberConfig } from '../server/index.js';
-import { ConfigError, ETCD_VERSION, inspect, KEEL_VERSION, memberDefaults, openMember } from '../server/index.js';
+import {
+  ConfigError,
+  ETCD_VERSION,
+  inspect,
+  KEEL_VERSION,
+  memberDefaults,
+  openMember,
+  TlsWait,
+} from '../server/index.js';
 import { warnOfBackupMemory } from './backup-budget.js';
 import { checkBackup } from './backup-check.js';
 import { discoverCluster } from './discovery.js';
@@ -92,6 +101,7 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
   });
   const ports: OpenPort[] = [];
   const expiries = new CertificateExpiries(env.log);
+  let tlsWait: TlsWait | undefined;
   try {
     const defaults = memberDefaults(options.config?.name);
     const dataDir = options.config?.dataDir ?? defaults.dataDir;
@@ -115,6 +125,8 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     await checkBackup(env.log, config);
     warnOfBackupMemory(env.log, config);
     logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
+    tlsWait = new TlsWait(env, config);
+    answerProbesWhile(tlsWait, ports);
     const openDiscovered = async (): Promise<Member> =>
       open(env, { ...config, initialCluster: await discoverCluster(env, config, domain, discoverySrvName) }, peers);
     const member = await (discovers ? openDiscovered() : open(env, config, peers)).catch((err) => {
@@ -127,17 +139,28 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
       const { voters, learners } = member.configuration;
       if (taken !== null && voters.length + learners.length > 1) throw taken;
       for (const address of peers.addresses) await listenPeers(member, address);
-      return new Running(env, member, ports, { clientUrls, peers, options, expiries, configuredLimits });
+      return new Running(env, member, ports, { clientUrls, peers, options, expiries, configuredLimits, tlsWait });
     } catch (err) {
       await new Promise<void>((done) => member.stop(done));
       throw err;
     }
   } catch (err) {
+    tlsWait?.close();
     expiries.close();
     for (const { port } of ports) port.destroy();
     await new Promise<void>((done) => env.close(done));
     throw err;
   }
+}
+
+/** A pod that waits for TLS counts as ready, and so gets clients. Closing their connections sends them on to another member. */
+function answerProbesWhile(tlsWait: TlsWait, ports: readonly OpenPort[]): void {
+  tlsWait.onWaiting = () => {
+    tlsWait.onWaiting = () => {};
+    const probes = httpServerOf(waitingPodPagesOf(tlsWait, null));
+    for (const { serves, port } of ports)
+      port.serve({ acceptHttp2: null, http1: serves === 'metrics' ? probes : null });
+  };
 }
 
 /** Whether no member has written to the directory, so that the start needs to know the initial cluster. */
@@ -151,6 +174,7 @@ interface Opened {
   readonly peers: PeerAddresses;
   readonly options: StartOptions;
   readonly expiries: CertificateExpiries;
+  readonly tlsWait: TlsWait;
 }
 
 class Running implements RunningMember {
@@ -168,6 +192,7 @@ class Running implements RunningMember {
   readonly #auditFile: AuditFile | null;
   readonly #grpc: readonly H2GrpcServer[];
   readonly #site: Site;
+  readonly #tlsWait: TlsWait;
   #stopping: Promise<void> | null = null;
   #end!: () => void;
   #failReady!: (err: Error) => void;
@@ -176,11 +201,12 @@ class Running implements RunningMember {
     env: RealEnv,
     member: Member,
     ports: readonly OpenPort[],
-    { clientUrls, peers, options, expiries, configuredLimits }: Opened,
+    { clientUrls, peers, options, expiries, configuredLimits, tlsWait }: Opened,
   ) {
     this.#env = env;
     this.member = member;
     this.#ports = ports;
+    this.#tlsWait = tlsWait;
     this.clientUrls = clientUrls;
     this.clientHttpUrls = ports.filter(({ serves }) => serves === 'http').map(({ url }) => url);
     this.metricsUrls = ports.filter(({ serves }) => serves === 'metrics').map(({ url }) => url);
@@ -227,7 +253,13 @@ class Running implements RunningMember {
     const lobby = new Lobby(site, this.#router.failed);
     const windows = new SocketWindows(clients, process.platform === 'linux' ? readSendQueues : null);
     const http1 = httpServerOf(lobby, undefined, this.#router.failed, windows);
-    const metrics = httpServerOf(metricsPagesOf(site), undefined, this.#router.failed, windows);
+    tlsWait.onWaiting = () => {};
+    const metrics = httpServerOf(
+      waitingPodPagesOf(tlsWait, metricsPagesOf(site)),
+      undefined,
+      this.#router.failed,
+      windows,
+    );
     const serversOf = (port: OpenPort): PortServers => {
       const grpc = isMixed(port) ? mixedGrpc : plainGrpc;
       const { serves } = port;
@@ -257,6 +289,7 @@ class Running implements RunningMember {
       this.#failReady = reject;
       member.onReady = () => {
         clearTimeout(lobbyTimer);
+        tlsWait.close();
         this.#serve(serversOf);
         lobby.open();
         for (const user of unknownUsersOf(configuredLimits, member.guard))
@@ -310,6 +343,7 @@ class Running implements RunningMember {
   /** Stops in etcd's order, except that it does not wait for streams. */
   async #stop(): Promise<void> {
     this.#failReady(new Error('the member was stopped before it was ready'));
+    this.#tlsWait.close();
     for (const { port } of this.#ports) port.stopAccepting();
     this.#router.stop();
     await Promise.all([

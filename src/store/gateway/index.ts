@@ -8,3 +8,4 @@ export { metricsPagesOf } from './metrics-site.js';
 export { httpServerOf } from './node-http.js';
 export { type Pages, Site, type SiteOptions } from './site.js';
 export { SocketWindows } from './socket-windows.js';
+export { waitingPodPagesOf } from './waiting-pod.js';

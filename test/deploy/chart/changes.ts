@@ -9,8 +9,12 @@ export const SEED = Number(
   process.env.KEEL_FC_SEED || (process.env.KEEL_TEST_ALL === '1' ? Date.now() % 1_000_000 : 1),
 );
 
-/** Returns the built tree of the first release that had the chart. */
-export const releasedTree = (): string => join(dirname(findProgram('keel-0.6.0') as string), '..');
+/** The releases that had the chart. */
+export const RELEASES = ['0.6.0', '0.7.0'] as const;
+
+/** Returns the built tree of a release. */
+export const releasedTree = (version: (typeof RELEASES)[number] = '0.6.0'): string =>
+  join(dirname(findProgram(`keel-${version}`) as string), '..');
 
 export type Values = Record<string, any>;
 /** Each row has the choices for one feature. The first one is the most usual. */

@@ -290,8 +290,41 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     ['startFromSnapshot.enabled=true', 'use restore.enabled'],
     ['existingConfigmap=mine', 'existingConfigmap is not supported'],
     ['extraEnvVars[0].name=ETCD_CONFIG_FILE', 'must not set ETCD_CONFIG_FILE'],
+    [
+      'extraEnvVars[0].name=ETCD_LISTEN_METRICS_URLS,extraEnvVars[0].value=http://127.0.0.1:2381',
+      'Add http://0.0.0.0:2381',
+    ],
+    [
+      'extraEnvVars[0].name=KEEL_LISTEN_METRICS_URLS,extraEnvVars[0].value=https://0.0.0.0:9379',
+      'Add http://0.0.0.0:2381',
+    ],
   ])('refuses %s', async (values, reason) => {
     await expect(render({}, '--set', values)).rejects.toMatchObject({ stderr: expect.stringContaining(reason) });
+  });
+
+  test.each([
+    ['http://0.0.0.0:9379', 9379],
+    ['https://0.0.0.0:9378,http://localhost:9377,http://$(MY_POD_IP):9379', 9379],
+    ['http://0.0.0.0:9379,http://[::]:2381', 2381],
+    ['http://0.0.0.0:$(PORT)', 2381],
+  ])('with the metrics at %s in extraEnvVars, probes and scrapes the port %i', async (value, port) => {
+    const { container, find } = await render({ extraEnvVars: [{ name: 'ETCD_LISTEN_METRICS_URLS', value }] });
+    expect(container.ports).toContainEqual({ name: 'metrics', containerPort: port });
+    expect(find('Service', 'app-etcd-headless').spec.ports).toContainEqual({
+      name: 'metrics',
+      port,
+      targetPort: 'metrics',
+    });
+  });
+
+  test.each([
+    [true, '/readyz?allow=tls-wait'],
+    [false, '/readyz'],
+  ])('with peer TLS and persistence.enabled=%s, trusts no peer without TLS and probes %s', async (enabled, path) => {
+    const auth = { peer: { secureTransport: true, useAutoTLS: true } };
+    const { container, env } = await render({ auth, persistence: { enabled } });
+    expect(env.ETCD_ALLOW_PEER_TLS_CHANGE).toBeUndefined();
+    expect(container.readinessProbe.httpGet.path).toBe(path);
   });
 
   test('asks cert-manager for every name by which clients and peers call a member', async () => {

@@ -11,12 +11,13 @@ import { missingProgram, REPO_ROOT } from '../../support/binaries.js';
 import { skipFor } from '../../support/tiers.js';
 import { addVolumes, startKubelets } from '../kubelets.js';
 import type { Choices, Values } from './changes.js';
-import { CHANGEABLE, drawChange, drawChoices, merged, releasedTree, SEED, valuesOf } from './changes.js';
+import { CHANGEABLE, drawChange, drawChoices, merged, RELEASES, releasedTree, SEED, valuesOf } from './changes.js';
 import { CHART } from './helm.js';
 import { PASSWORD, Release, SLOWLY } from './release.js';
 import { imageOfTree } from './tree-image.js';
 
-const problem = clusterProblem() ?? (['helm', 'etcd-3.7', 'keel-0.6.0'] as const).map(missingProgram).find(Boolean);
+const problem =
+  clusterProblem() ?? (['helm', 'etcd-3.7', 'keel-0.6.0', 'keel-0.7.0'] as const).map(missingProgram).find(Boolean);
 
 /** An upgrade to these values, or a rollback to the revision with this number. */
 type Step = Values | number;
@@ -64,7 +65,8 @@ describe('changes of the chart on real kubelets', { ...skipFor(problem), concurr
   beforeAll(async () => {
     cluster = await HostCluster.boot(['one', 'two', 'three']);
     const keelImage = imageOfTree(cluster.dir, REPO_ROOT, ['local', 'local-next']);
-    await startKubelets(cluster, [imageOfTree(cluster.dir, releasedTree(), ['0.6.0'])], { keelImage, cachesDns: true });
+    const released = RELEASES.map((version) => imageOfTree(cluster.dir, releasedTree(version), [version]));
+    await startKubelets(cluster, released, { keelImage, cachesDns: true });
     for (const host of cluster.nodes) await addVolumes(cluster, host, 20);
   }, 1_200_000);
 
@@ -106,8 +108,9 @@ describe('changes of the chart on real kubelets', { ...skipFor(problem), concurr
     ]);
   });
 
-  test('a release of the chart of 0.6.0 is upgraded with its values, and goes back', (context) => {
+  test.for(RELEASES)('a release of the chart of %s is upgraded with its values, and goes back', (version, context) => {
     const withTag = (tag: string) => valuesWith({ peerTls: 1, clientTls: 1 }, { replicaCount: 3, keelImage: { tag } });
-    return run('released', context, [withTag('0.6.0'), withTag('local'), 1], join(releasedTree(), 'deploy/helm/keel'));
+    const chart = join(releasedTree(version), 'deploy/helm/keel');
+    return run(`released-${version.replaceAll('.', '-')}`, context, [withTag(version), withTag('local'), 1], chart);
   });
 });

@@ -77,11 +77,14 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: {{ .Values.restore.enabled | ternary 43200 900 }}
-          {{- range $name, $path := dict "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
+          {{- /* A new pod that waits for peer TLS lets the update go on to the old pods, unless those would lose their data by it. */}}
+          {{- $readyz := "/readyz" }}
+          {{- if and .Values.auth.peer.secureTransport .Values.persistence.enabled }}{{ $readyz = "/readyz?allow=tls-wait" }}{{ end }}
+          {{- range $name, $path := dict "livenessProbe" "/livez" "readinessProbe" $readyz }}
           {{- $probe := get $.Values $name }}
           {{- if $probe.enabled }}
           {{ $name }}:
-            httpGet: { path: {{ $path }}, port: metrics }
+            httpGet: { path: {{ quote $path }}, port: metrics }
             {{- range $field := list "initialDelaySeconds" "periodSeconds" "timeoutSeconds" "successThreshold" "failureThreshold" }}
             {{- with get $probe $field }}
             {{ $field }}: {{ int . }}

@@ -19,7 +19,7 @@ export interface TlsChangeParts extends MemberParts {
 }
 
 /** Whether this member has TLS, and may have peers that do not. */
-function expectsPlaintextPeers(config: MemberConfig): boolean {
+export function expectsPlaintextPeers(config: MemberConfig): boolean {
   return followsTlsChange(config) && hasTls(config.advertisePeerUrls);
 }
 

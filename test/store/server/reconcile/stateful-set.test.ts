@@ -97,6 +97,23 @@ test.each([
   expect(lab.cluster.node('m2').member !== null).toBe(joins);
 });
 
+test('a cluster grows and gets TLS in one update, also with the old volumes of a time with TLS', () => {
+  for (const size of [1, 3, 1, 3]) set.update({ size, hasTls: size === 3, image: 0 });
+  expect(lab.fleet.difference()).toBeNull();
+});
+
+test('a pod with TLS lets the update go on only if the cluster without TLS is whole, and does not count on it', () => {
+  set.update({ size: 3, hasTls: false, image: 0 });
+  const [replaced, added] = [lab.cluster.node('m3'), lab.cluster.node('m4')];
+  lab.apply(withTls(4));
+  lab.wait(4000);
+  expect(added.waitsForTls).toBe(true);
+  replaced.loseVolume();
+  lab.fleet.start(replaced, 'https://m3:2380');
+  lab.wait(6000);
+  expect([replaced.waitsForTls, added.waitsForTls]).toEqual([false, false]);
+});
+
 test.each([
   [3, 3],
   [3, 1],
