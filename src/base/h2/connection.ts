@@ -93,6 +93,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   partialBytes = 0;
   requestBytes = 0;
   recvWindow: number;
+  lateBytes = 0;
   sentBytes = 0;
   /** Whether anything was sent between the last two ticks. */
   isServed = false;
@@ -121,10 +122,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #drainAt = 0;
   /** Last stream id of the final GOAWAY; -1: not sent yet. */
   #finalStreamId = -1;
-  #peerGone = false;
   #closingAt = 0;
-  /** The client has asked to close the connection, and its last responses may still be in transit. */
-  #isFinishing = false;
   #heard = false;
   #heardAt: number;
   #pingedAt = -1;
@@ -179,7 +177,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   /** Memory of this connection's requests and streams. */
   get inboundBytes(): number {
-    return this.partialBytes + this.requestBytes + this.streams.size * STREAM_BYTES;
+    return this.#receiver.partialFrameBytes + this.partialBytes + this.requestBytes + this.streams.size * STREAM_BYTES;
   }
 
   /** Above the connection's bound each stream keeps an equal part of it, so that an unread stream stops no other. */
@@ -249,7 +247,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
       // The system had to wait for room, so the client lives, even if our ping is still behind the data.
       this.#heard = true;
     }
-    if (this.#isFinishing) this.#closingAt = now;
     this.schedule();
   }
 
@@ -298,7 +295,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   streamEnded(stream: Stream): void {
     this.resets.give(1);
-    if (!stream.remoteEnded) this.history.reset(stream.id);
     this.#forget(stream);
   }
 
@@ -316,7 +312,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   resetStream(id: number, code: ErrorCode): void {
     const stream = this.streams.get(id);
-    if (stream === undefined || !stream.remoteEnded) this.history.reset(id);
     this.sender.reset(id, code);
     this.schedule();
     if (stream === undefined) return;
@@ -332,6 +327,9 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   #forget(stream: Stream): void {
     if (stream.closed) return;
+    if (!stream.remoteEnded) {
+      this.lateBytes = Math.min(this.lateBytes + stream.recvWindow, this.limits.connectionWindowBytes);
+    }
     this.streams.delete(stream.id);
     this.wheel.remove(stream);
     stream.dispose();
@@ -341,7 +339,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   #streamless(): void {
     this.#idleSince = this.clock.now();
-    if (this.#goaways === 2 || this.#peerGone) this.schedule();
+    if (this.#goaways === 2) this.schedule();
   }
 
   // --- windows ---
@@ -395,11 +393,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.#host.onError(err, this.remote);
     this.#socket.destroy();
     if (this.#state === 'open') this.#close();
-  }
-
-  peerGoesAway(): void {
-    this.#peerGone = true;
-    if (this.streams.size === 0) this.schedule();
   }
 
   /** Sends GOAWAY, lets calls finish, and closes. Idempotent. */
@@ -507,16 +500,13 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   /** Closes once the last call is over and no new one can come. */
   #maybeFinish(): void {
     if (this.streams.size > 0 || this.sender.hasWork || this.#state !== 'open') return;
-    if (this.#goaways < 2 && !this.#peerGone) return;
-    this.#isFinishing = this.#peerGone;
-    this.#close();
+    if (this.#goaways === 2) this.#close();
   }
 
   /** Called by the server about once a second. */
   tick(now: number): void {
     const { limits } = this;
-    const lingerMs = this.#isFinishing ? limits.lingerMs : LINGER_MS;
-    if (this.#state === 'closing' && now - this.#closingAt >= lingerMs) return this.#socket.destroy();
+    if (this.#state === 'closing' && now - this.#closingAt >= LINGER_MS) return this.#socket.destroy();
     if (this.#state !== 'open') return;
     if (this.#goaways === 1 && now - this.#drainAt >= DRAIN_PING_MS) this.#sayLast();
     if (this.#lateBeginning(now)) return;
@@ -529,9 +519,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   #lateBeginning(now: number): boolean {
     const { limits } = this;
-    // The acknowledgement may be behind a large request.
-    const since = this.partialBytes > 0 ? (this.#heard ? now : this.#heardAt) : this.#openedAt;
-    if (!this.#settingsAcked && now - since >= limits.settingsTimeoutMs) {
+    // etcd never waits for the acknowledgement, so a call ends the handshake too.
+    if (!this.#settingsAcked && this.history.lastId === 0 && now - this.#openedAt >= limits.settingsTimeoutMs) {
       this.fail(Code.SETTINGS_TIMEOUT, 'SETTINGS were not acknowledged', 'silence');
       return true;
     }

@@ -24,6 +24,11 @@ export class FrameReader {
     this.#payloadBytesMax = payloadBytesMax;
   }
 
+  /** Memory of the frame that is incomplete. */
+  get partialBytes(): number {
+    return this.#partial?.length ?? 0;
+  }
+
   /** @returns false: the sink stopped reading */
   feed(chunk: Buffer): boolean {
     let pos = 0;

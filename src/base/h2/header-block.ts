@@ -3,6 +3,8 @@ export class HeaderBlock {
   /** Stream of the open block; 0: none is open. */
   streamId = 0;
   endStream = false;
+  /** The block is read to its end, but not decoded. */
+  isDiscarded = false;
   #parts: Buffer = EMPTY;
   #length = 0;
   #frames = 0;
@@ -19,9 +21,10 @@ export class HeaderBlock {
     return this.#frames;
   }
 
-  begin(streamId: number, endStream: boolean): void {
+  begin(streamId: number, endStream: boolean, isDiscarded = false): void {
     this.streamId = streamId;
     this.endStream = endStream;
+    this.isDiscarded = isDiscarded;
     this.#length = 0;
     this.#frames = 0;
   }

@@ -10,7 +10,7 @@ export type {
   StreamListener,
   UnaryCall,
 } from './handlers.js';
-export { LIMITS, type Limits } from './limits.js';
+export { LIMITS, type Limits, NO_PING_RULE } from './limits.js';
 export { NodeSocket } from './node-socket.js';
 export { H2Server, type H2ServerOptions } from './server.js';
 export type { Socket, SocketListener } from './socket.js';

@@ -21,13 +21,11 @@ export interface Limits {
   readonly connectionPendingBytesMax: number;
   /** Bytes of unary responses queued on a connection above which its next unary calls wait. */
   readonly holdCallsBytes: number;
-  /** Time for a client that has sent GOAWAY to receive its last responses. */
-  readonly lingerMs: number;
   /** Memory for the requests of all connections. A server with no monitor of its owner has as much for unsent responses. */
   readonly serverBytesMax: number;
   /** Bytes of control frames queued for a client that does not read. Beyond it the connection ends. */
   readonly controlBytesMax: number;
-  /** Time for SETTINGS to be acknowledged; and for the first SETTINGS, a frame or a header block to be complete. */
+  /** Time for a client to acknowledge SETTINGS or to make a call; and for the first SETTINGS or a header block to be complete. */
   readonly settingsTimeoutMs: number;
   readonly headerTimeoutMs: number;
   /** Time after which a connection without calls is closed; 0: never. */
@@ -62,7 +60,6 @@ export const LIMITS: Limits = {
   streamPendingBytesMax: 256 << 10,
   connectionPendingBytesMax: 8 << 20,
   holdCallsBytes: 16 << 20,
-  lingerMs: 60_000,
   serverBytesMax: 512 << 20,
   controlBytesMax: 64 << 10,
   settingsTimeoutMs: 10_000,
@@ -78,6 +75,9 @@ export const LIMITS: Limits = {
   resetsPerSecond: 200,
 };
 
+/** Turns off gRPC's rule for pings, which Go's HTTP/2 server does not have. The budget for control frames still bounds them. */
+export const NO_PING_RULE = { pingMinMs: 0, pingMinIdleMs: 0 } as const;
+
 /**
  * The number of control frames that a client earns with each request, and with each DATA frame that it receives. gRPC's C
  * library, which sends the most, needs five: two updates of the stream's window, two of the connection's, and a ping.
@@ -87,6 +87,11 @@ export const CONTROL_FRAMES_PER_CALL = 8;
 export const CREDITED_FRAME_BYTES_MIN = 1 << 10;
 /** Age from which a call may be cancelled at no charge. */
 export const RAPID_MS = 50;
+
+/** Largest frame that is accepted, as in Go's HTTP/2 server. Clients are told the default of 16 KiB. */
+export const RECEIVED_FRAME_BYTES_MAX = 1 << 20;
+/** gRPC for Go lets a client open the connection's window beyond 2^31-1. Hundreds of such updates are a flood. */
+export const SEND_WINDOW_MAX = 2 ** 40;
 
 /** Approximate memory of an open call beside its messages. */
 export const STREAM_BYTES = 1 << 10;

@@ -1,19 +1,19 @@
 import { ErrorCode as Code } from './error-code.js';
-import { Flag, FRAME_BYTES_DEFAULT, FrameType, INT31_MAX, PREFACE, uint31 } from './frame.js';
+import { Flag, FrameType, PREFACE, uint31 } from './frame.js';
 import type { FrameSink } from './frame-reader.js';
 import { FrameReader } from './frame-reader.js';
 import { HeaderBlock } from './header-block.js';
 import type { HpackEncoder } from './hpack/encoder.js';
+import { RECEIVED_FRAME_BYTES_MAX, SEND_WINDOW_MAX } from './limits.js';
 import type { PingRule } from './ping-rule.js';
 import type { RequestsOwner } from './requests.js';
 import { Requests } from './requests.js';
 import type { Sender } from './sender.js';
-import { SETTING_BYTES, SETTINGS_ACK, SETTINGS_MAX } from './settings.js';
+import { SETTING_BYTES, SETTINGS_ACK } from './settings.js';
 import type { Stream } from './stream.js';
-import { PastState } from './stream-history.js';
 
-/** Streams whose windows change at the cost of one control frame. */
-const STREAMS_A_FRAME = 64;
+/** Values in SETTINGS, or streams whose windows they change, that cost as much as one control frame. */
+const CHANGES_A_FRAME = 64;
 /** Smallest free DATA frame on a closed stream, such as the rest of a refused request. Smaller ones count as flood. */
 const LATE_BYTES_MIN = 1 << 10;
 
@@ -25,6 +25,8 @@ export interface ReceiverOwner extends RequestsOwner {
   readonly pings: PingRule;
   /** Bytes that the client may still send on this connection. */
   recvWindow: number;
+  /** Bytes that may still be in flight on streams that were closed before the client had ended them. */
+  lateBytes: number;
   /** Writes at the end of this turn. */
   schedule(): void;
   /** Gives body bytes back to the connection at once, so that one unread stream does not stop the others. */
@@ -33,17 +35,15 @@ export interface ReceiverOwner extends RequestsOwner {
   streamCancelled(stream: Stream): void;
   settingsAcked(): void;
   pingAcked(opaque: Buffer): void;
-  /** Called on GOAWAY from the client. Its open calls may finish. */
-  peerGoesAway(): void;
 }
 
 /**
- * Rules for a client's frames (RFC 9113 sections 5 and 6). Each frame changes the connection's state, or ends the
- * stream or the connection with the code that the RFC names.
+ * Rules for a client's frames (RFC 9113 sections 5 and 6). Clients are written against the servers of Go, which tolerate more than
+ * the RFC. So a frame ends the connection only if it does so in both of etcd's servers. An ignored frame counts against the flood limit.
  */
 export class Receiver implements FrameSink {
   readonly #connection: ReceiverOwner;
-  readonly #reader = new FrameReader(this, FRAME_BYTES_DEFAULT);
+  readonly #reader = new FrameReader(this, RECEIVED_FRAME_BYTES_MAX);
   readonly #block = new HeaderBlock();
   readonly #requests: Requests;
   /** Bytes of the preface received so far. */
@@ -58,6 +58,11 @@ export class Receiver implements FrameSink {
   /** Whether a header block or the start of the connection is incomplete. */
   get isHeaderUnfinished(): boolean {
     return this.#block.isOpen || !this.#settingsSeen;
+  }
+
+  /** Memory of the frame that is incomplete. */
+  get partialFrameBytes(): number {
+    return this.#reader.partialBytes;
   }
 
   feed(chunk: Buffer): void {
@@ -105,7 +110,7 @@ export class Receiver implements FrameSink {
       case FrameType.SETTINGS:
         return this.#onSettings(flags, id, buf, start, end);
       case FrameType.PUSH_PROMISE:
-        return this.#error('PUSH_PROMISE of a client');
+        return this.#connection.idleFrame('PUSH_PROMISE');
       case FrameType.PING:
         return this.#onPing(flags, id, buf, start, end);
       case FrameType.GOAWAY:
@@ -143,15 +148,16 @@ export class Receiver implements FrameSink {
     }
     // Padding counts as data (section 6.9.1).
     const bytes = end - start;
+    const stream = connection.streams.get(id);
     if (bytes > connection.recvWindow) {
-      return connection.fail(Code.FLOW_CONTROL_ERROR, "more than the connection's window");
+      if (stream !== undefined) connection.resetStream(id, Code.FLOW_CONTROL_ERROR);
+      return connection.idleFrame('excess DATA');
     }
     connection.recvWindow -= bytes;
     const endStream = (flags & Flag.END_STREAM) !== 0;
     if (from === to && !endStream) this.#connection.idleFrame('empty DATA');
-    const stream = connection.streams.get(id);
     if (stream === undefined || stream.remoteEnded) {
-      if (stream === undefined) this.#lateData(id, bytes);
+      if (stream === undefined) this.#lateData(bytes);
       else connection.resetStream(id, Code.STREAM_CLOSED);
       return connection.creditConnection(bytes);
     }
@@ -178,6 +184,13 @@ export class Receiver implements FrameSink {
     connection.creditConnection(bytes);
   }
 
+  /** Ignores DATA on a stream that is not open. gRPC for Java sends the request of a cancelled call after its RST_STREAM. */
+  #lateData(bytes: number): void {
+    const connection = this.#connection;
+    if (bytes >= LATE_BYTES_MIN && bytes <= connection.lateBytes) connection.lateBytes -= bytes;
+    else connection.idleFrame('late DATA');
+  }
+
   // --- HEADERS and CONTINUATION, sections 6.2 and 6.10 ---
 
   #onHeaders(flags: number, id: number, buf: Buffer, start: number, end: number): void {
@@ -190,7 +203,8 @@ export class Receiver implements FrameSink {
         to -= buf[from++]!;
       }
       if ((flags & Flag.PRIORITY) !== 0) from += 5;
-      if (to < from) return from > end ? this.#sizeError('HEADERS too short') : this.#error('padding too long');
+      if (from > end) return this.#sizeError('HEADERS too short');
+      if (to < from) return this.#discardBlock(flags, id);
     }
     const endStream = (flags & Flag.END_STREAM) !== 0;
     if ((flags & Flag.END_HEADERS) !== 0) return this.#requests.onBlock(id, endStream, buf, from, to);
@@ -198,14 +212,21 @@ export class Receiver implements FrameSink {
     this.#addToBlock(buf, from, to);
   }
 
+  /** Handles HEADERS whose padding is longer than the frame. Go resets the stream, and decodes nothing of the block. */
+  #discardBlock(flags: number, id: number): void {
+    this.#connection.resetStream(id, Code.PROTOCOL_ERROR);
+    this.#connection.idleFrame('malformed HEADERS');
+    if ((flags & Flag.END_HEADERS) === 0) this.#block.begin(id, false, true);
+  }
+
   #onContinuation(flags: number, id: number, buf: Buffer, start: number, end: number): void {
     const block = this.#block;
     if (!block.isOpen || block.streamId !== id) return this.#error('CONTINUATION of nothing');
     this.#addToBlock(buf, start, end);
     if ((flags & Flag.END_HEADERS) === 0 || !this.#connection.isOpen) return;
-    const { endStream } = block;
+    const { endStream, isDiscarded } = block;
     const whole = block.finish();
-    this.#requests.onBlock(id, endStream, whole, 0, whole.length);
+    if (!isDiscarded) this.#requests.onBlock(id, endStream, whole, 0, whole.length);
   }
 
   #addToBlock(buf: Buffer, start: number, end: number): void {
@@ -221,7 +242,7 @@ export class Receiver implements FrameSink {
   /** Ignores PRIORITY, which is deprecated (section 6.3). */
   #onPriority(id: number, length: number): void {
     if (id === 0) return this.#error('PRIORITY on stream 0');
-    if (length !== 5) return this.#connection.resetStream(id, Code.FRAME_SIZE_ERROR);
+    if (length !== 5) this.#connection.resetStream(id, Code.FRAME_SIZE_ERROR);
     this.#connection.idleFrame('PRIORITY');
   }
 
@@ -229,8 +250,8 @@ export class Receiver implements FrameSink {
     const connection = this.#connection;
     if (id === 0) return this.#error('RST_STREAM on stream 0');
     if (length !== 4) return this.#sizeError('RST_STREAM');
-    if (this.#isIdle(id)) return this.#error('RST_STREAM on an idle stream');
     connection.idleFrame('RST_STREAM');
+    // gRPC's C library also resets streams whose HEADERS it never sent.
     const stream = connection.streams.get(id);
     if (stream !== undefined) connection.streamCancelled(stream);
   }
@@ -239,39 +260,31 @@ export class Receiver implements FrameSink {
     const connection = this.#connection;
     if (id !== 0) return this.#error('SETTINGS on a stream');
     const length = end - start;
+    this.#settingsSeen = true;
     if ((flags & Flag.ACK) !== 0) {
       if (length !== 0) return this.#sizeError('SETTINGS ACK with a payload');
-      if (!this.#settingsSeen) return this.#error('the first frame is not SETTINGS');
       connection.settingsAcked();
       return connection.idleFrame('SETTINGS ACK');
     }
     if (length % SETTING_BYTES !== 0) return this.#sizeError('SETTINGS');
-    if (length > SETTING_BYTES * SETTINGS_MAX) {
-      return connection.fail(Code.ENHANCE_YOUR_CALM, 'too many settings in one frame', 'frames');
-    }
-    if (this.#settingsSeen) connection.idleFrame('SETTINGS', 1 + Math.floor(connection.streams.size / STREAMS_A_FRAME));
-    this.#settingsSeen = true;
+    const changes = length / SETTING_BYTES + connection.streams.size;
+    connection.idleFrame('SETTINGS', 1 + Math.floor(changes / CHANGES_A_FRAME));
     const { peer } = connection;
     const windowBefore = peer.windowBytes;
-    const code = peer.applyAll(buf, start, end);
-    if (code !== Code.NO_ERROR) return connection.fail(code, 'a value out of bounds in SETTINGS');
+    if (!peer.apply(buf, start, end))
+      return connection.fail(Code.FLOW_CONTROL_ERROR, 'an initial window beyond 2^31-1');
     connection.encoder.setTableSizeMax(peer.headerTableBytes);
-    if (peer.windowBytes !== windowBefore && !this.#moveWindows(peer.windowBytes - windowBefore)) return;
+    if (peer.windowBytes !== windowBefore) this.#moveWindows(peer.windowBytes - windowBefore);
     connection.sender.bytes(SETTINGS_ACK);
     connection.schedule();
   }
 
   /** Applies a new initial window to open streams, whose windows may become negative (section 6.9.2). */
-  #moveWindows(by: number): boolean {
+  #moveWindows(by: number): void {
     for (const stream of this.#connection.streams.values()) {
       stream.sendWindow += by;
-      if (stream.sendWindow > INT31_MAX) {
-        this.#connection.fail(Code.FLOW_CONTROL_ERROR, 'a window beyond 2^31-1');
-        return false;
-      }
       this.#resume(stream);
     }
-    return true;
   }
 
   #onPing(flags: number, id: number, buf: Buffer, start: number, end: number): void {
@@ -290,11 +303,12 @@ export class Receiver implements FrameSink {
     connection.idleFrame('PING');
   }
 
+  /** Leaves it to the client to close the connection, as gRPC for Go does. */
   #onGoaway(id: number, length: number): void {
     if (id !== 0) return this.#error('GOAWAY on a stream');
     if (length < 8) return this.#sizeError('GOAWAY');
     this.#connection.idleFrame('GOAWAY');
-    this.#connection.peerGoesAway();
+    this.#requests.isClientLeaving = true;
   }
 
   #onWindowUpdate(id: number, buf: Buffer, start: number, end: number): void {
@@ -305,41 +319,23 @@ export class Receiver implements FrameSink {
     connection.idleFrame('WINDOW_UPDATE');
     if (id === 0) {
       if (increment === 0) return this.#error('WINDOW_UPDATE by 0');
-      if (sender.window + increment > INT31_MAX) {
-        return connection.fail(Code.FLOW_CONTROL_ERROR, 'a window beyond 2^31-1');
+      if (sender.window + increment > SEND_WINDOW_MAX) {
+        return connection.fail(Code.FLOW_CONTROL_ERROR, 'a window far beyond 2^31-1', 'frames');
       }
       sender.window += increment;
       sender.unblock();
       if (sender.hasWork) connection.schedule();
       return;
     }
-    if (this.#isIdle(id)) return this.#error('WINDOW_UPDATE on an idle stream');
     const stream = connection.streams.get(id);
     // The frame may have been in flight when the stream was closed (section 5.1).
     if (stream === undefined) return;
     if (increment === 0) return connection.resetStream(id, Code.PROTOCOL_ERROR);
-    if (stream.sendWindow + increment > INT31_MAX) return connection.resetStream(id, Code.FLOW_CONTROL_ERROR);
     stream.sendWindow += increment;
     this.#resume(stream);
   }
 
   #resume(stream: Stream): void {
     if (stream.pendingBytes > 0 && stream.sendWindow > 0) this.#connection.makeReady(stream);
-  }
-
-  // --- streams that are not open, section 5.1 ---
-
-  #isIdle(id: number): boolean {
-    return id > this.#connection.history.lastId || (id & 1) === 0;
-  }
-
-  #lateData(id: number, bytes: number): void {
-    const connection = this.#connection;
-    if (this.#isIdle(id)) return this.#error('DATA on an idle stream');
-    const past = connection.history.of(id);
-    // Late frames are allowed on a stream that we reset, not on one that the client ended.
-    if (past !== PastState.RESET && past !== PastState.FORGOTTEN)
-      connection.fail(Code.STREAM_CLOSED, 'DATA on a closed stream');
-    else if (bytes < LATE_BYTES_MIN) connection.idleFrame('late DATA');
   }
 }

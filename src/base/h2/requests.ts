@@ -19,7 +19,6 @@ import { areTrailers, RequestHead, readRequest } from './request-head.js';
 import { HEADER_TABLE_BYTES } from './settings.js';
 import type { Stream } from './stream.js';
 import type { StreamHistory } from './stream-history.js';
-import { PastState } from './stream-history.js';
 
 /** Connection as its header blocks see it. */
 export interface RequestsOwner extends UnaryStreamOwner {
@@ -44,6 +43,8 @@ export class Requests {
   readonly #decoder = new HpackDecoder(HEADER_TABLE_BYTES);
   readonly #cache = new HeadCache();
   #fields: Field[] = [];
+  /** The client has sent GOAWAY. Go's HTTP/2 server then ignores new streams, whatever their ids. */
+  isClientLeaving = false;
 
   constructor(connection: RequestsOwner) {
     this.#connection = connection;
@@ -80,14 +81,16 @@ export class Requests {
     stream.onRemoteEnd();
   }
 
+  /** Handles a block on a stream that is closed, or that the client may not open (section 5.1.1). */
   #onClosedStream(id: number): void {
     const connection = this.#connection;
-    if ((id & 1) === 0) return connection.fail(Code.PROTOCOL_ERROR, 'a client opens odd streams');
-    const past = connection.history.of(id);
-    if (past === PastState.RESET || past === PastState.FORGOTTEN) return connection.idleFrame('late HEADERS');
-    // A skipped id cannot be opened any more (section 5.1.1).
-    if (past === PastState.SKIPPED) connection.fail(Code.PROTOCOL_ERROR, 'a stream id that does not grow');
-    else connection.fail(Code.STREAM_CLOSED, 'HEADERS on a closed stream');
+    connection.idleFrame('late HEADERS');
+    if (readRequest(this.#fields) === null) return;
+    const isIllegal = (id & 1) === 0 || connection.history.wasSkipped(id);
+    if (isIllegal && !this.isClientLeaving)
+      connection.fail(Code.PROTOCOL_ERROR, 'a stream id that is even or does not grow');
+    // etcd may still have this stream open, and then ends only the stream.
+    else connection.resetStream(id, Code.STREAM_CLOSED);
   }
 
   // --- new streams ---
@@ -104,14 +107,17 @@ export class Requests {
       if (bytes <= limits.headerListBytesMax) head = readRequest(this.#fields);
       if (head !== null && this.#decoder.generation === generation) this.#cache.keep(buf, start, end, generation, head);
     }
-    // A GOAWAY already named the last stream (section 6.8).
+    const isTooLarge = bytes > limits.headerListBytesMax;
+    if (!isTooLarge && (head === null || (endStream && head.contentLength > 0))) {
+      // As in Go, a malformed request does not use up its id.
+      connection.resetStream(id, Code.PROTOCOL_ERROR);
+      return connection.idleFrame('malformed HEADERS');
+    }
     history.open(id);
     connection.idleFrames.give(CONTROL_FRAMES_PER_CALL);
-    if (connection.refusesStreams) return history.reset(id);
-    if (bytes > limits.headerListBytesMax) {
-      return this.#respond(id, endStream, new RequestHead(), Texts.headersTooLarge, 431);
-    }
-    if (head === null || (endStream && head.contentLength > 0)) return connection.resetStream(id, Code.PROTOCOL_ERROR);
+    // A GOAWAY already named the last stream (section 6.8).
+    if (connection.refusesStreams) return;
+    if (head === null) return this.#respond(id, endStream, new RequestHead(), Texts.headersTooLarge, 431);
     if (streams.size >= (limits.concurrentStreamsMax || STREAMS_MAX)) {
       connection.resetStream(id, Code.REFUSED_STREAM);
       return connection.chargeReset();

@@ -1,5 +1,4 @@
 import { putUint32, uint32 } from '../util/uint32.js';
-import { ErrorCode } from './error-code.js';
 import {
   Flag,
   FRAME_BYTES_DEFAULT,
@@ -25,43 +24,36 @@ export const Setting = {
 
 export const SETTING_BYTES = 6;
 
-/** Settings accepted in one frame. No honest client repeats them so often. */
-export const SETTINGS_MAX = 64;
-
 /** Settings of the client, as far as they concern a server that does not push. */
 export class PeerSettings {
   headerTableBytes = 4096;
   windowBytes = WINDOW_DEFAULT;
   frameBytes = FRAME_BYTES_DEFAULT;
 
-  /** Applies one value; unknown settings are ignored (section 6.5.2). @returns the error code, or NO_ERROR */
-  apply(id: number, value: number): ErrorCode {
-    switch (id) {
-      case Setting.HEADER_TABLE_SIZE:
-        this.headerTableBytes = value;
-        break;
-      case Setting.ENABLE_PUSH:
-        if (value > 1) return ErrorCode.PROTOCOL_ERROR;
-        break;
-      case Setting.INITIAL_WINDOW_SIZE:
-        if (value > INT31_MAX) return ErrorCode.FLOW_CONTROL_ERROR;
-        this.windowBytes = value;
-        break;
-      case Setting.MAX_FRAME_SIZE:
-        if (value < FRAME_BYTES_DEFAULT || value > FRAME_BYTES_MAX) return ErrorCode.PROTOCOL_ERROR;
-        this.frameBytes = value;
-        break;
-    }
-    return ErrorCode.NO_ERROR;
-  }
-
-  /** Applies the payload of a frame in order. @returns the error code, or NO_ERROR */
-  applyAll(buf: Buffer, start: number, end: number): ErrorCode {
+  /**
+   * Applies the values of a frame in order. Like gRPC for Go, it ignores unknown settings and a frame size that is out of bounds,
+   * and checks only the first initial window of a frame.
+   * @returns false: that window is beyond 2^31-1
+   */
+  apply(buf: Buffer, start: number, end: number): boolean {
+    let isWindowChecked = false;
     for (let pos = start; pos < end; pos += SETTING_BYTES) {
-      const code = this.apply(uint16(buf, pos), uint32(buf, pos + 2));
-      if (code !== ErrorCode.NO_ERROR) return code;
+      const value = uint32(buf, pos + 2);
+      switch (uint16(buf, pos)) {
+        case Setting.HEADER_TABLE_SIZE:
+          this.headerTableBytes = value;
+          break;
+        case Setting.INITIAL_WINDOW_SIZE:
+          if (value > INT31_MAX && !isWindowChecked) return false;
+          isWindowChecked = true;
+          this.windowBytes = value;
+          break;
+        case Setting.MAX_FRAME_SIZE:
+          if (value >= FRAME_BYTES_DEFAULT && value <= FRAME_BYTES_MAX) this.frameBytes = value;
+          break;
+      }
     }
-    return ErrorCode.NO_ERROR;
+    return true;
   }
 }
 

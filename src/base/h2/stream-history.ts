@@ -1,46 +1,24 @@
 /** Number of remembered streams: a power of two. */
 const KEPT = 512;
 
-export const PastState = {
-  /** The id was skipped. */
-  SKIPPED: 0,
-  /** The stream is open, or was closed regularly. */
-  OPENED: 1,
-  /** We ended the stream before the client did, so its frames may still arrive. */
-  RESET: 2,
-  /** The stream is too old to be remembered. */
-  FORGOTTEN: 3,
-} as const;
-
-/**
- * Outcome of a connection's latest streams. It tells a frame that comes late from one that is not allowed (RFC 9113
- * section 5.1, closed).
- */
+/** Remembers which of a connection's latest stream ids the client has skipped (RFC 9113 section 5.1.1). */
 export class StreamHistory {
-  readonly #past = new Uint8Array(KEPT);
+  readonly #skipped = new Uint8Array(KEPT);
   /** Largest id that was opened; 0: none. */
   lastId = 0;
 
   /** @param id odd, above lastId */
   open(id: number): void {
-    for (let skipped = Math.max(this.lastId + 2, id - KEPT * 2) | 1; skipped < id; skipped += 2) {
-      this.#past[slotOf(skipped)] = PastState.SKIPPED;
+    for (let skipped = Math.max(this.lastId + 1, id - KEPT * 2) | 1; skipped < id; skipped += 2) {
+      this.#skipped[slotOf(skipped)] = 1;
     }
-    this.#past[slotOf(id)] = PastState.OPENED;
+    this.#skipped[slotOf(id)] = 0;
     this.lastId = id;
   }
 
-  reset(id: number): void {
-    if (this.#isKept(id)) this.#past[slotOf(id)] = PastState.RESET;
-  }
-
-  /** @param id at most lastId */
-  of(id: number): number {
-    return this.#isKept(id) ? this.#past[slotOf(id)]! : PastState.FORGOTTEN;
-  }
-
-  #isKept(id: number): boolean {
-    return id > this.lastId - KEPT * 2;
+  /** @param id odd, at most lastId @returns false also if the id is too old to be remembered */
+  wasSkipped(id: number): boolean {
+    return id > this.lastId - KEPT * 2 && this.#skipped[slotOf(id)] === 1;
   }
 }
 

@@ -65,7 +65,11 @@ describe('the start of a connection (RFC 9113 3.4)', () => {
 
   test('without SETTINGS as the first frame is a connection error', () => {
     expect(server.dialRaw().send(PREFACE, ping()).goaway).toBe(E.PROTOCOL_ERROR);
-    expect(server.dialRaw().send(PREFACE, settingsAck).goaway).toBe(E.PROTOCOL_ERROR);
+  });
+
+  test('may have SETTINGS with ACK as the first frame, as in Go', () => {
+    client = server.dialRaw().send(PREFACE, settingsAck);
+    lives();
   });
 });
 
@@ -81,14 +85,23 @@ describe('frames (RFC 9113 4.1 and 4.2)', () => {
     lives();
   });
 
-  test('longer than SETTINGS_MAX_FRAME_SIZE are a connection error', () => {
+  test("longer than the 1 MiB of Go's HTTP/2 server are a connection error", () => {
     client.send(OPEN());
-    client.send(frame(T.DATA, 0, 1, Buffer.alloc(16_385)));
+    client.send(frame(T.DATA, 0, 1, Buffer.alloc((1 << 20) + 1)));
     expect(client.goaway).toBe(E.FRAME_SIZE_ERROR);
   });
 
-  test('of exactly that size are accepted', () => {
-    client.send(OPEN(), data(1, Buffer.alloc(16_384)));
+  test('that are incomplete count against the memory of the server', () => {
+    server = new TestServer({ serverBytesMax: 500_000 });
+    client = server.dial().send(data(1, Buffer.alloc(1 << 20)).subarray(0, 600_000));
+    server.time.advance(2_000);
+    expect(server.cutOffs.map(({ reason }) => reason)).toContain('memory');
+  });
+
+  test('of exactly 1 MiB are accepted', () => {
+    const body = message(Buffer.alloc((1 << 20) - 5, 7));
+    client.send(settings([4, 1 << 20]), windowUpdate(0, 1 << 21), headers(1), data(1, body, true));
+    expect(client.body(1).equals(body)).toBe(true);
     lives();
   });
 });
@@ -153,9 +166,9 @@ describe('stream states (RFC 9113 5.1)', () => {
     ['DATA', data(1, '')],
     ['RST_STREAM', reset(1)],
     ['WINDOW_UPDATE', windowUpdate(1, 1)],
-    ['CONTINUATION', frame(T.CONTINUATION, F.END_HEADERS, 1)],
-  ])('idle: %s is a connection error PROTOCOL_ERROR', (_, bytes) => {
-    expect(client.send(bytes).goaway).toBe(E.PROTOCOL_ERROR);
+  ])('idle: %s is ignored, and the stream can still be opened', (_, bytes) => {
+    client.send(bytes);
+    lives(1);
   });
 
   test('idle: PRIORITY is allowed', () => {
@@ -180,21 +193,22 @@ describe('stream states (RFC 9113 5.1)', () => {
     lives();
   });
 
-  test.each([
-    ['DATA', data(1, '00')],
-    ['HEADERS', headers(1, [['x-a', 'b']], true)],
-  ])('closed by END_STREAM of both: %s is a connection error STREAM_CLOSED', (_, bytes) => {
-    client.send(call(1));
-    expect(client.ended(1)).toBe(true);
-    expect(client.send(bytes).goaway).toBe(E.STREAM_CLOSED);
-  });
+  describe.each([
+    ['END_STREAM of both', call(1)],
+    ['the RST_STREAM of the client', Buffer.concat([OPEN(), reset(1)])],
+  ])('closed by %s', (_, closing) => {
+    test('DATA and trailers are ignored', () => {
+      client.send(closing).send(data(1, '00'), headers(1, [['x-a', 'b']], true));
+      expect(client.resetOf(1)).toBe(null);
+      lives();
+    });
 
-  test.each([
-    ['DATA', data(1, '00')],
-    ['HEADERS', headers(1, [['x-a', 'b']], true)],
-  ])('closed by the RST_STREAM of the client: %s is a connection error STREAM_CLOSED', (_, bytes) => {
-    client.send(OPEN(), reset(1));
-    expect(client.send(bytes).goaway).toBe(E.STREAM_CLOSED);
+    test('a second request is a stream error STREAM_CLOSED, and is not served', () => {
+      client.send(closing).send(call(1, 'again'));
+      expect(client.resetOf(1)).toBe(E.STREAM_CLOSED);
+      expect(server.calls).not.toContain('again');
+      lives();
+    });
   });
 
   test('closed: WINDOW_UPDATE, RST_STREAM and PRIORITY may have been in flight', () => {
@@ -228,6 +242,12 @@ describe('a stream id (RFC 9113 5.1.1)', () => {
   test('that was skipped cannot be used later', () => {
     client.send(headers(5));
     expect(client.send(headers(3)).goaway).toBe(E.PROTOCOL_ERROR);
+  });
+
+  test('is not used up by a malformed request', () => {
+    client.send(headers(9, [['X', 'y']]));
+    expect(client.resetOf(9)).toBe(E.PROTOCOL_ERROR);
+    lives(3);
   });
 
   test('may skip others', () => {
@@ -275,8 +295,10 @@ describe('HEADERS (RFC 9113 6.2)', () => {
     expect(client.send(headers(0)).goaway).toBe(E.PROTOCOL_ERROR);
   });
 
-  test('with padding beyond the frame is a connection error', () => {
-    expect(client.send(frame(T.HEADERS, F.PADDED | F.END_HEADERS, 1, 'ff82')).goaway).toBe(E.PROTOCOL_ERROR);
+  test('with padding beyond the frame is a stream error', () => {
+    client.send(frame(T.HEADERS, F.PADDED, 1, 'ff82'), frame(T.CONTINUATION, F.END_HEADERS, 1, '80'));
+    expect(client.resetOf(1)).toBe(E.PROTOCOL_ERROR);
+    lives();
   });
 
   test('too short for its priority is a connection error', () => {
@@ -340,13 +362,17 @@ describe('SETTINGS (RFC 9113 6.5)', () => {
     expect(client.send(frame(T.SETTINGS, F.ACK, 0, '000300000001')).goaway).toBe(E.FRAME_SIZE_ERROR);
   });
 
+  test('6.5.2: with INITIAL_WINDOW_SIZE 2^31 is a connection error', () => {
+    expect(client.send(settings([4, 0x8000_0000])).goaway).toBe(E.FLOW_CONTROL_ERROR);
+  });
+
   test.each([
-    ['ENABLE_PUSH 2', 2, 2, E.PROTOCOL_ERROR],
-    ['INITIAL_WINDOW_SIZE 2^31', 4, 0x8000_0000, E.FLOW_CONTROL_ERROR],
-    ['MAX_FRAME_SIZE 16383', 5, 16_383, E.PROTOCOL_ERROR],
-    ['MAX_FRAME_SIZE 2^24', 5, 1 << 24, E.PROTOCOL_ERROR],
-  ])('6.5.2: with %s is a connection error', (_, id, value, code) => {
-    expect(client.send(settings([id, value])).goaway).toBe(code);
+    ['ENABLE_PUSH 2', 2, 2],
+    ['MAX_FRAME_SIZE 0', 5, 0],
+    ['MAX_FRAME_SIZE 2^24', 5, 1 << 24],
+  ])('6.5.2: with %s has no effect', (_, id, value) => {
+    client.send(settings([id, value]));
+    lives();
   });
 
   test('6.5.2: with unknown ids is accepted', () => {
@@ -367,6 +393,12 @@ describe('SETTINGS (RFC 9113 6.5)', () => {
     expect(other.goaway).toBe(null);
     server.time.advance(2_000);
     expect(other.goaway).toBe(E.SETTINGS_TIMEOUT);
+  });
+
+  test('6.5.3: of the server needs no acknowledgement from a client that makes calls', () => {
+    client = server.dialRaw().send(PREFACE, settings(), OPEN());
+    server.time.advance(60_000);
+    lives();
   });
 
   test('with a smaller HEADER_TABLE_SIZE is confirmed in the next block before it applies', () => {
@@ -393,9 +425,10 @@ describe('SETTINGS (RFC 9113 6.5)', () => {
   });
 });
 
-test('PUSH_PROMISE from a client is a connection error (RFC 9113 6.6)', () => {
+test('PUSH_PROMISE from a client is ignored', () => {
   client.send(OPEN());
-  expect(client.send(frame(T.PUSH_PROMISE, F.END_HEADERS, 1, '00000002')).goaway).toBe(E.PROTOCOL_ERROR);
+  client.send(frame(T.PUSH_PROMISE, F.END_HEADERS, 1, '00000002'));
+  lives();
 });
 
 describe('PING (RFC 9113 6.7)', () => {
@@ -495,14 +528,14 @@ describe('GOAWAY (RFC 9113 6.8)', () => {
     expect(client.send(frame(T.GOAWAY, 0, 0, '00000000')).goaway).toBe(E.FRAME_SIZE_ERROR);
   });
 
-  test('from the client lets open calls finish, then the connection is closed', () => {
+  test('from the client lets open calls finish, and leaves the connection open', () => {
     client.send(headers(1, request({ ':path': '/t.T/Hold' })), data(1, message('x'), true));
     client.send(frame(T.GOAWAY, 0, 0, '0000000000000000'));
     expect(client.socket.ended).toBe(false);
     server.held[0]!.reply(Buffer.from('late'));
     server.time.settle();
     expect(client.answer(1).code).toBe('0');
-    expect(client.socket.ended).toBe(true);
+    lives();
   });
 
   test('from the server names the last stream that was opened', () => {
@@ -536,20 +569,17 @@ describe('WINDOW_UPDATE (RFC 9113 6.9)', () => {
     lives();
   });
 
-  test('6.9.1: beyond 2^31-1 on the connection is a connection error', () => {
-    expect(client.send(windowUpdate(0, 0x7fff_ffff)).goaway).toBe(E.FLOW_CONTROL_ERROR);
-  });
-
-  test('6.9.1: beyond 2^31-1 on a stream is a stream error', () => {
-    client.send(OPEN());
-    client.send(windowUpdate(1, 0x7fff_ffff));
-    expect(client.resetOf(1)).toBe(E.FLOW_CONTROL_ERROR);
+  test('6.9.1: beyond 2^31-1 is accepted, also when SETTINGS add to it', () => {
+    client.send(OPEN(), windowUpdate(0, 0x7fff_ffff), windowUpdate(1, 0x7fff_ffff), settings([4, 0x7fff_ffff]));
+    server.streams[0]!.call.send(Buffer.from('event'));
+    server.time.settle();
+    expect(client.body(1)).toEqual(message('event'));
     lives();
   });
 
-  test('6.9.2: by SETTINGS, of a stream beyond 2^31-1, is a connection error', () => {
-    client.send(OPEN(), windowUpdate(1, 0x7fff_ffff - 65_535));
-    expect(client.send(settings([4, 65_536])).goaway).toBe(E.FLOW_CONTROL_ERROR);
+  test('by 2^31-1 on the connection, a thousand times, is a connection error', () => {
+    for (let i = 0; i < 1000; i++) client.send(windowUpdate(0, 0x7fff_ffff));
+    expect(client.goaway).toBe(E.FLOW_CONTROL_ERROR);
   });
 
   test('is read without its reserved bit', () => {

@@ -162,12 +162,13 @@ describe('flow control of received data', () => {
     expect(client.answer(3).code).toBe('0');
   });
 
-  test("answers data above the connection's window with a connection error FLOW_CONTROL_ERROR", () => {
+  test("answers data above the connection's window with a stream error FLOW_CONTROL_ERROR", () => {
     const client = new TestServer({ ...limits, unreadBytesMax: 0 }).dial();
     client.send(stream(1), stream(3), stream(5));
     for (let i = 0; i < 20; i++) client.send(data([1, 3, 5][i % 3]!, chunk));
-    expect(client.goaway).toBe(null);
-    expect(client.send(data(1, '00')).goaway).toBe(E.FLOW_CONTROL_ERROR);
+    expect(client.resetOf(1)).toBe(null);
+    expect(client.send(data(1, '00')).resetOf(1)).toBe(E.FLOW_CONTROL_ERROR);
+    expect([client.resetOf(3), client.goaway]).toEqual([null, null]);
   });
 
   test('6.9.1: counts padding', () => {

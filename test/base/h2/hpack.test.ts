@@ -118,7 +118,7 @@ describe('an invalid header block is refused (RFC 7541, section in brackets)', (
     ['a Huffman code of ones only: the end of the string (5.2)', '00 01 61 84 ff ff ff ff'],
     ['a padding of zeros (5.2)', '00 01 61 81 18'],
     ['a padding of eight bits (5.2)', '00 01 61 82 1f ff'],
-    ['a size update after a field (4.2)', '82 20'],
+    ['a size update after a field that is in the table (4.2)', '41 01 61 20'],
     ['a size update beyond what was allowed (6.3)', '3f e2 1f'],
   ])('with %s', (_, hex) => {
     expect(once(hex)).toBe('error');

@@ -41,13 +41,33 @@ describe('the server ends a flood with ENHANCE_YOUR_CALM (RFC 9113 10.5)', () =>
     ['PING ACK', frame(T.PING, F.ACK, 0, '0000000000000000')],
     ['windows opened by a byte', windowUpdate(0, 1)],
     ['empty DATA', data(1, '')],
-    ['RST_STREAM of closed streams', Buffer.concat([reset(3)])],
+    ['RST_STREAM of closed streams', reset(3)],
+    ['RST_STREAM of idle streams', reset(9)],
+    ['WINDOW_UPDATE of idle streams', windowUpdate(9, 1)],
+    ['DATA on closed streams', data(3, '00')],
+    ['DATA on idle streams', data(9, '00')],
+    ['trailers on closed streams', headers(3, [['x-a', 'b']], true)],
+    ['requests on closed streams', headers(3)],
+    ['malformed requests', headers(9, [['X', 'y']])],
+    ['HEADERS with too much padding', frame(T.HEADERS, F.PADDED | F.END_HEADERS, 9, 'ff')],
+    ['PRIORITY of the wrong size', frame(T.PRIORITY, 0, 9, '00')],
+    ['PUSH_PROMISE', frame(T.PUSH_PROMISE, F.END_HEADERS, 1, '00000002')],
+    ['GOAWAY', frame(T.GOAWAY, 0, 0, Buffer.alloc(8))],
   ])('of %s', (_, bytes) => {
     const [client] = dial(limits);
     client.send(headers(1, STREAM), headers(3, STREAM), reset(3));
     for (let i = 0; i < 45; i++) client.send(bytes);
     expect(client.goaway).toBe(null);
     for (let i = 0; i < 10; i++) client.send(bytes);
+    expect(client.goaway).toBe(E.ENHANCE_YOUR_CALM);
+  });
+
+  test('of large DATA on a closed stream, beyond the window that it had', () => {
+    const [client] = dial({ ...limits, streamWindowBytes: 100 * 2000 });
+    client.send(headers(1, STREAM), reset(1));
+    for (let i = 0; i < 100 + 45; i++) client.send(data(1, Buffer.alloc(2000)));
+    expect(client.goaway).toBe(null);
+    for (let i = 0; i < 10; i++) client.send(data(1, Buffer.alloc(2000)));
     expect(client.goaway).toBe(E.ENHANCE_YOUR_CALM);
   });
 
@@ -133,8 +153,8 @@ describe('the server ends a flood with ENHANCE_YOUR_CALM (RFC 9113 10.5)', () =>
   });
 
   test('of settings in one frame', () => {
-    const [client] = dial();
-    client.send(settings(...Array.from({ length: 100 }, (): [number, number] => [1, 4096])));
+    const [client] = dial(limits);
+    client.send(settings(...Array.from({ length: 5000 }, (): [number, number] => [1, 4096])));
     expect(client.goaway).toBe(E.ENHANCE_YOUR_CALM);
   });
 });

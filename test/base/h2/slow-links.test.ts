@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { H2Server } from '../../../src/base/h2/index.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { FakeSocket, TestServer } from './support/dial.js';
-import { call, data, frame, headers, message, PREFACE, settings, T, windowUpdate } from './support/wire.js';
+import { call, frame, PREFACE, settings, T, windowUpdate } from './support/wire.js';
 
 const big = (id: number, bytes: number) => call(id, String(bytes), { ':path': '/t.T/Big' });
 const WIDE: [number, number] = [4, 0x7fff_0000];
@@ -40,32 +40,6 @@ test('a client that keeps reading a large response counts as alive without answe
   expect(socket.destroyed).toBe(false);
   server.time.advance(8000);
   expect(socket.destroyed).toBe(true);
-});
-
-test('a client that sent GOAWAY gets a bounded time to read its last response', () => {
-  const server = new TestServer();
-  const client = server.dial();
-  client.send(big(1, 50_000), frame(T.GOAWAY, 0, 0, Buffer.alloc(8)));
-  server.time.advance(30_000);
-  expect([client.answer(1).code, client.socket.ended, client.socket.destroyed]).toEqual(['0', true, false]);
-  server.time.advance(32_000);
-  expect(client.socket.destroyed).toBe(true);
-});
-
-test('the acknowledgement of SETTINGS may be behind a request that is still arriving', () => {
-  const { server, time, cutOffs } = new TestServer();
-  const socket = new FakeSocket();
-  server.accept(socket);
-  socket.listener.onData(
-    Buffer.concat([PREFACE, settings(), headers(1), data(1, message('x'.repeat(60_000)).subarray(0, 9))]),
-  );
-  for (let i = 0; i < 30; i++) {
-    time.advance(1000);
-    socket.listener.onData(data(1, Buffer.alloc(1000)));
-  }
-  expect(cutOffs).toEqual([]);
-  time.advance(12_000);
-  expect(cutOffs.map(({ reason }) => reason)).toEqual(['silence']);
 });
 
 test('a single answer above the total memory bound is sent over a slow link while it makes progress', () => {

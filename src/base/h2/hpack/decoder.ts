@@ -41,7 +41,8 @@ export class HpackDecoder {
       const first = buf[cursor.pos]!;
       if ((first & 0xe0) === 0x20) {
         const size = readInteger(buf, end, 0x1f);
-        if (fieldSeen || size < 0 || size > this.#tableSizeMax) return -1;
+        // Go's decoder accepts an update after a field as long as the table is empty.
+        if ((fieldSeen && this.#table.size > 0) || size < 0 || size > this.#tableSizeMax) return -1;
         this.#table.resize(size);
         continue;
       }

@@ -16,8 +16,8 @@ export function readInteger(buf: Buffer, end: number, prefixMax: number): number
   if (value === prefixMax) {
     let shift = 0;
     for (;;) {
-      // A fifth byte is needed only beyond the bound, or for extra zeros.
-      if (pos >= end || shift > 28) return -1;
+      // Extra zeros may fill nine bytes, as in Go's decoder.
+      if (pos >= end || shift > 56) return -1;
       const byte = buf[pos++]!;
       value += (byte & 0x7f) * 2 ** shift;
       if (value > VALUE_MAX) return -1;

@@ -4,7 +4,7 @@ import { IncomingMessage } from 'node:http';
 import type { Socket as NetSocket } from 'node:net';
 import { Writable } from 'node:stream';
 import type { HttpListener, HttpRequest, Socket } from '../../../base/h2/index.js';
-import { H2Server, NodeSocket } from '../../../base/h2/index.js';
+import { H2Server, NO_PING_RULE, NodeSocket } from '../../../base/h2/index.js';
 import { setLongTimeout } from '../../../base/util/timeout.js';
 import type { ApiResponse } from './exchange.js';
 
@@ -33,9 +33,7 @@ export class Http2 {
       limits: {
         concurrentStreamsMax: STREAMS_MAX,
         headerListBytesMax: HEADER_BYTES_MAX,
-        // gRPC's rule of pings is unknown to HTTP clients. The budget for idle frames bounds theirs.
-        pingMinMs: 0,
-        pingMinIdleMs: 0,
+        ...NO_PING_RULE,
         idleMs: IDLE_MS,
       },
       handlers: {

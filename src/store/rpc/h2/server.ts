@@ -1,6 +1,6 @@
 import type { Socket as NetSocket } from 'node:net';
 import type { GrpcHandler, Handlers, HttpListener, HttpRequest, Limits, Socket } from '../../../base/h2/index.js';
-import { LIMITS, NodeSocket, H2Server as Server } from '../../../base/h2/index.js';
+import { LIMITS, NO_PING_RULE, NodeSocket, H2Server as Server } from '../../../base/h2/index.js';
 import { poolsOf } from '../../../base/memory/index.js';
 import type { Clock, Timers } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
@@ -29,7 +29,7 @@ const FIRST_STREAM = 1;
 /** Serves the router's rpcs over HTTP/2. */
 export class H2GrpcServer {
   readonly #server: Server;
-  readonly #options: GrpcServerOptions;
+  readonly #limits: () => Limits;
 
   /** @param http handles requests other than gRPC, on ports that serve both */
   constructor(
@@ -43,7 +43,8 @@ export class H2GrpcServer {
       ...(http === undefined ? {} : { http }),
     };
     const log = (env.log ?? nullLogger).with({ caller: 'store/rpc/h2/server.ts' });
-    this.#options = options;
+    // etcd serves a port that has both gRPC and HTTP with Go's HTTP/2 server.
+    this.#limits = () => ({ ...limitsOf(options), ...(http === undefined ? {} : NO_PING_RULE) });
     this.#server = new Server({
       admission: options.memory?.admission,
       monitor: options.memory?.clients,
@@ -52,7 +53,7 @@ export class H2GrpcServer {
       timers: env.timers,
       onCutOff: (cutOff) => router.cutOffs.note(cutOff, log, env.clock.now()),
       onError: router.failed,
-      limits: limitsOf(options),
+      limits: this.#limits(),
     });
   }
 
@@ -69,7 +70,7 @@ export class H2GrpcServer {
   /** Serves a connection of any kind, such as a simulated one. */
   serve(socket: Socket): void {
     // The memory budget may have changed.
-    this.#server.limits = limitsOf(this.#options);
+    this.#server.limits = this.#limits();
     this.#server.accept(socket);
   }
 
