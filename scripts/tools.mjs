@@ -37,6 +37,7 @@ const TOOLS = {
     install: installLibraries,
   },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
+  'grpc-java': { version: '1.76.0', install: installGrpcJava },
   seaweedfs: { version: '4.18', install: fromConda('seaweedfs') },
   prometheus: { version: 'debian', install: unpackPrometheus },
   'docker-registry': { version: 'debian', install: unpackRegistry },
@@ -196,6 +197,23 @@ async function installLibraries(dir, packages) {
 function installPackages(dir, ...packages) {
   mkdirSync(dir, { recursive: true });
   return run(...npmCommand(['install', '--prefix', dir, '--no-save', '--no-audit', '--no-fund', ...packages]));
+}
+
+/** Tests find the folder of the jars as they find a program. */
+function installGrpcJava(dir, version) {
+  if (!isOnPath('mvn'))
+    throw new Error('it comes from Maven Central: put a JDK of version 17 or later and mvn on PATH');
+  mkdirSync(dir, { recursive: true });
+  const id = (group, name) =>
+    `<groupId>${group}</groupId><artifactId>${name}</artifactId><version>${version}</version>`;
+  const dependencies = `<dependencies><dependency>${id('io.grpc', 'grpc-netty')}</dependency></dependencies>`;
+  const project = `<project><modelVersion>4.0.0</modelVersion>${id('tools', 'tools')}${dependencies}</project>`;
+  writeFileSync(join(dir, 'pom.xml'), project);
+  return run(
+    'mvn',
+    ['--quiet', '--batch-mode', 'dependency:copy-dependencies', '-DoutputDirectory=bin/grpc-java'],
+    dir,
+  );
 }
 
 /** Its runner uses the project's Vitest, but does not load without one of its own. */

@@ -1,4 +1,5 @@
 import * as net from 'node:net';
+import * as tls from 'node:tls';
 import { FrameLog, frame, PREFACE, settings, settingsAck, T } from '../../base/h2/support/wire.js';
 
 /** An HTTP/2 client that can send arbitrary frames over a real socket. */
@@ -27,12 +28,15 @@ export class RawH2 {
     });
   }
 
-  /** Connected, and no more. */
-  static async dial(port: number): Promise<RawH2> {
-    const socket = net.connect(port, '127.0.0.1');
+  /** Connected, and no more. @param secureContext for a port with TLS */
+  static async dial(port: number, secureContext?: tls.SecureContext): Promise<RawH2> {
+    const host = '127.0.0.1';
+    const socket = secureContext
+      ? tls.connect({ host, port, secureContext, ALPNProtocols: ['h2'] })
+      : net.connect(port, host);
     const client = new RawH2(socket);
     await new Promise<void>((resolve, reject) => {
-      socket.once('connect', resolve);
+      socket.once(secureContext ? 'secureConnect' : 'connect', resolve);
       socket.once('error', reject);
     });
     return client;
