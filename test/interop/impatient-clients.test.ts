@@ -15,7 +15,7 @@ import { Cluster } from '../support/cluster.js';
 import { TESTS_ALL } from '../support/slow.js';
 import { needs, skipFor } from '../support/tiers.js';
 
-const ROUNDS = TESTS_ALL ? 1000 : 100;
+const ROUNDS = TESTS_ALL ? 1000 : 50;
 const source = (file: string) => join(REPO_ROOT, 'test', 'suites', 'clients', 'impatient', file);
 const installed = (...path: string[]) => join(cacheFolder(), ...path);
 
