@@ -40,7 +40,8 @@ class Watcher {
   static open(port: number, context?: SecureContext): Promise<Watcher> {
     const create = message(encode('WatchRequest', { create_request: { key: KEY } }));
     return until(async () => {
-      const link = await RawH2.dial(port, context);
+      const link = await RawH2.dial(port, context).catch(() => undefined);
+      if (link === undefined) return false;
       link.write(PREFACE, settings(), settingsAck, headers(WATCH_ID, headersOf('Watch/Watch')), data(WATCH_ID, create));
       await until(() => link.closed || link.log.of(T.DATA, WATCH_ID).length > 0, 'the watch is created');
       return !link.closed && new Watcher(link);
