@@ -308,6 +308,14 @@ describe('the Helm chart on kube-apiserver', {
     },
   );
 
+  test('shrinks a release without persistence to one member only if that pod stays', async () => {
+    const values = { ...simple, persistence: { enabled: false } };
+    await upgrade('volatile', CHART, { ...values, replicaCount: 3 });
+    const replaced = { ...values, replicaCount: 1, podLabels: { new: 'label' } };
+    await expect(upgrade('volatile', CHART, replaced)).rejects.toThrow('would lose all data. Set replicaCount=3');
+    await upgrade('volatile', CHART, { ...values, replicaCount: 1 });
+  });
+
   test("names each step that a release like those of Bitnami's chart 8 needs first", async () => {
     const old = { password: 'old', jwtKey: 'key' };
     const values = { replicaCount: 3, selectByComponent: false };

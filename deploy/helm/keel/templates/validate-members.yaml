@@ -14,6 +14,12 @@
     {{- fail (print "containerPorts.peer and clusterDomain cannot change together with the number of members. " $scaleLater) -}}
   {{- end -}}
 
+  {{- if and (eq $after 1) (not .Values.persistence.enabled) -}}
+    {{- if ne (dig "metadata" "annotations" "checksum/pod" "" $set) (include "keel.memberPod" . | sha256sum) -}}
+      {{- fail (print "Without persistence, an upgrade that shrinks to one member and also replaces its pod would lose all data. " $scaleLater) -}}
+    {{- end -}}
+  {{- end -}}
+
   {{- $wasAuto := not (hasKey $live "ETCD_PEER_CERT_FILE") -}}
   {{- $keepsTls := and (eq (first $oldUrl) "https") (eq (first $newUrl) "https") -}}
   {{- $hasOwnFiles := contains "_PEER_CERT_FILE" (include "keel.extraEnv" .) -}}
