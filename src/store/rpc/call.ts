@@ -149,12 +149,10 @@ export abstract class UnaryCall implements CallContext {
   }
 }
 
-/** Returns the metadata `token`, else `authorization` without the prefix `Bearer `. */
+/** Returns the metadata `token`, or else `authorization`. As in etcd, either may have the prefix `Bearer `. */
 function tokenOf(call: { metadata(name: string): string | undefined }): string | undefined {
-  const token = call.metadata('token');
-  if (token !== undefined) return token;
-  const authorization = call.metadata('authorization');
-  return authorization?.startsWith('Bearer ') ? authorization.slice(7) : authorization;
+  const token = call.metadata('token') ?? call.metadata('authorization');
+  return token?.startsWith('Bearer ') ? token.slice(7) : token;
 }
 
 /** Events of a stream call, for its service. Each message follows a call of `read`. */

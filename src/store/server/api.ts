@@ -194,7 +194,7 @@ export interface CallContext {
   readonly delivery?: 'streamed' | undefined;
   /** Set by a caller that reads a range page by page (mvcc/types.ts). */
   readonly pageSize?: number | undefined;
-  /** Auth token: metadata `token`, else `authorization` without `Bearer `. */
+  /** Auth token: the metadata `token`, or else `authorization`, without the prefix `Bearer `. */
   readonly token?: string | undefined;
   /** Common name of the client's verified certificate, if client certificates are required. */
   readonly certificateName?: string | undefined;

@@ -76,7 +76,8 @@ describe('a token that another program signs', () => {
         ];
         responses.push(`${JSON.stringify(claim)}: ${outcomes.map((one) => (one.ok ? 'OK' : one.text)).join(', ')}`);
       }
-      return responses;
+      const bearer = `token:Bearer ${signed({ username: 'root', revision: 4 })}`;
+      return [...responses, `with the prefix Bearer: ${(await client.ask(KV.Put, { key: 'a' }, bearer)).ok}`];
     }
 
     const [ours, theirs] = await Promise.all([responsesOf('keel'), responsesOf('etcd-3.7')]);
