@@ -1,6 +1,6 @@
 /** Reads the YAML of a configuration file. etcd's parser takes more than the standard allows, and so does this one. */
 import type { Document, Scalar, YAMLError } from 'yaml';
-import { isCollection, isMap, isScalar, parseDocument, visit } from 'yaml';
+import { isCollection, isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
 
 /** YAML 1.1, as in etcd: `yes` and `on` are true. */
 const OPTIONS = { version: '1.1', merge: true, uniqueKeys: false, logLevel: 'error' } as const;
@@ -95,20 +95,30 @@ function repeatedKeys(text: string, document: Document.Parsed): string[] {
   const warnings: string[] = [];
   visit(document, {
     Map(_, map) {
-      const seen = new Set<unknown>();
-      for (const { key } of map.items) {
+      // The names of settings are read without regard to case.
+      const seen = new Set<string>();
+      for (const { key, value } of map.items) {
         if (!isScalar(key)) continue;
-        if (seen.has(key.value)) {
-          const line = lineOf(text, key.range?.[0] ?? 0);
-          warnings.push(
-            `${key.source} is repeated on line ${line} of the configuration file; only its last value counts`,
-          );
-        }
-        seen.add(key.value);
+        const repeated = (name: string): string =>
+          `${name} is repeated on line ${lineOf(text, key.range?.[0] ?? 0)} of the configuration file`;
+        const name = key.source ?? '';
+        if (name === '<<') {
+          for (const merged of keysOf(value, document).filter((one) => seen.has(one.toLowerCase())))
+            warnings.push(`${repeated(merged)}, by a merge; its earlier value counts, where etcd takes the merged one`);
+        } else if (seen.has(name.toLowerCase())) warnings.push(`${repeated(name)}; only its last value counts`);
+        seen.add(name.toLowerCase());
       }
     },
   });
   return warnings;
+}
+
+/** Returns the keys that a merge brings in, from one section or from a list of sections. */
+function keysOf(merged: unknown, document: Document.Parsed): string[] {
+  if (!isNode(merged)) return [];
+  return [merged.toJS(document, { maxAliasCount: ALIASES_MAX })]
+    .flat()
+    .flatMap((section) => Object.keys(section ?? {}));
 }
 
 /** Warns if more than comments and document markers follow the document. */

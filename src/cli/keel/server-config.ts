@@ -68,7 +68,7 @@ function memberConfig(parsed: Parsed, get: <T>(name: string) => T): Partial<Memb
     snapshotCount: get<number>('snapshot-count') || defaults.snapshotCount,
     snapshotCatchUpEntries: get<number>('snapshot-catchup-entries') || defaults.snapshotCatchUpEntries,
     authTokenTtlMs: get<number>('auth-token-ttl') * 1000 || defaults.authTokenTtlMs,
-    compactionBatchLimit: get<number>('compaction-batch-limit') || defaults.compactionBatchLimit,
+    compactionBatchLimit: Math.max(get<number>('compaction-batch-limit'), 0) || defaults.compactionBatchLimit,
     compactionSleepMs: get<number>('compaction-sleep-interval') || defaults.compactionSleepMs,
     maxWals: get<number>('max-wals') || Number.MAX_SAFE_INTEGER,
     initialCorruptCheck: gate('InitialCorruptCheck'),

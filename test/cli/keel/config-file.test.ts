@@ -153,6 +153,9 @@ discovery-config: { token: '', client: { dial-timeout: 1000, secure: { cert: '' 
 
   test.each([
     ['name: a\nname: b', 'name: b', 'name is repeated on line 2'],
+    ['name: a\nName: b', 'name: b', 'Name is repeated on line 2'],
+    ['name: a\n<<: {name: b}', 'name: a', 'name is repeated on line 2 of the configuration file, by a merge'],
+    ['<<: {name: b}\nname: a', 'name: a', null],
     ['socket-options: {reuse-port: true}\nsocket-options: {}', '', 'socket-options is repeated on line 2'],
     ['name: a\n---\n# The end.\n...\n', 'name: a', null],
     ['name: a\n---\n\nname: [b', 'name: a', 'ignored from line 4 on'],
