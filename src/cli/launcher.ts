@@ -10,9 +10,11 @@ import { nodeProblem } from '../base/util/node-version.js';
 const UNFINISHED = 13;
 
 const problem = nodeProblem();
+/** A program that has reported its own error may have failed for another reason, such as a wrong password. */
+let label = 'Note';
 if (problem !== null) {
   process.on('exit', (status) => {
-    if (status !== 0) process.stderr.write(`Error: ${problem}\n`);
+    if (status !== 0) process.stderr.write(`${label}: ${problem}\n`);
   });
 }
 
@@ -28,6 +30,7 @@ import(import.meta.url.replace(/\.js$/, '-main.js')).then(
     hasFinished = true;
   },
   (err) => {
+    label = 'Error';
     if (problem !== null) process.exit(1);
     // Outside of the promise it ends the process, whatever --unhandled-rejections says.
     process.nextTick(() => {

@@ -57,6 +57,10 @@ describe('on Node 18', needs('node-18'), () => {
     const result = await run('node-18', 'keelctl', `--endpoints=${cluster.endpoints}`, 'put', 'a', 'b');
     expect(result).toEqual({ code: 0, out: 'OK\n', err: '' });
   });
+
+  test('keelctl adds the Node only as a note to an error of its own', async () => {
+    expect((await run('node-18', 'keelctl', 'get')).err).toMatch(new RegExp(`Error: get command .*\nNote: ${NEEDED}`));
+  });
 });
 
 describe('on Node 20.0', needs('node-20.0', 'etcdctl'), () => {

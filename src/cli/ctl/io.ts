@@ -1,5 +1,6 @@
 import { writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
+import { withFile } from '../../base/util/system-error.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import { textOf } from './raw-text.js';
 
@@ -95,7 +96,7 @@ function writeAll(fd: number, data: string | Buffer): void {
       // EAGAIN: the pipe is full. EPIPE, on Windows EOF: its reader has ended, like `head`.
       if (code === 'EAGAIN') Atomics.wait(PAUSE, 0, 0, 1);
       else if (code === 'EPIPE' || code === 'EOF') process.exit(141);
-      else throw err;
+      else throw withFile(err, fd === 1 ? '/dev/stdout' : '/dev/stderr');
     }
   }
 }
