@@ -252,6 +252,14 @@ class Start {
     if (views === null) return yield* wait((done) => this.#env.timers.set(READ_MS, () => done(null)));
     survey.explain('it is reading the backup');
     this.#download = yield* downloadBackup(this.#env, this.#config, views);
+    const unchecked = facts.heard.peers.filter((peer) => !views.some(({ urls }) => urls === peer.urls));
+    if (unchecked.length === 0) return;
+    this.#download += `, not compared with ${unchecked.length} of ${facts.heard.peers.length} peers`;
+    this.#log.warn(
+      'the restored data was not compared with what some peers see, because they cannot read --restore-from or run Keel 0.7.0 or older; ' +
+        'check that its revision is the one that you want',
+      { 'remote-peer-urls': unchecked.flatMap(({ urls }) => urls), source: this.#download },
+    );
   }
 
   #warnOfStrangers(founder: Metadata, heard: Heard | null): void {

@@ -82,6 +82,8 @@ describe('a snapshot file', () => {
     const { lab } = restoring(friday, new Map(), new Map([['backup', Buffer.alloc(0)]]));
     lab.serveAll();
     expect(lab.leader().member?.revision).toBe(1_000_000_005);
+    const [{ disk, config }] = lab.nodes as [SimNode];
+    expect(readNote(disk, config.dataDir, 'source')).toMatch(/revision 5, not compared with 2 of 2 peers$/);
   });
 });
 
