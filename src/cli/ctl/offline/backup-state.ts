@@ -38,14 +38,16 @@ export interface StateJob {
   readonly target: Target;
   /** Start of the path of the temporary folder. */
   readonly folder: string;
-  /** What the user is told after Ctrl-C. */
-  readonly interrupted: string;
+  /** What the user is told after Ctrl-C. Without it, the caller handles signals, and removes the folder at an exit. */
+  readonly interrupted?: string;
+  /** See `Replica.onRow`. */
+  readonly onRow?: Replica['onRow'];
 }
 
 /** Gives `work` the state, and the folder that holds it. The folder is removed however the command ends. */
 export async function withState(
   { env, url, archive, catalogs }: OpenBackup,
-  { io, target, folder, interrupted }: StateJob,
+  { io, target, folder, interrupted, onRow = null }: StateJob,
   work: (replica: Replica, mark: HistoryMark, dir: string) => Promise<void>,
 ): Promise<void> {
   if (catalogs.length > 1) {
@@ -56,13 +58,16 @@ export async function withState(
   }
   const dir = makeFolder(folder);
   const remove = (): void => rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
-  io.onInterrupt?.(() => {
-    remove();
-    io.err(`\nError: interrupted; ${interrupted}\n`);
-    process.exit(Exit.INTERRUPTED);
-  });
+  if (interrupted !== undefined) {
+    io.onInterrupt?.(() => {
+      remove();
+      io.err(`\nError: interrupted; ${interrupted}\n`);
+      process.exit(Exit.INTERRUPTED);
+    });
+  }
   try {
     const replica = await finish(Replica.create(env, join(dir, 'store')));
+    replica.onRow = onRow;
     try {
       const progress = new Progress(io);
       const rebuilding = rebuild(replica, archive, catalogs[0] as Catalog, target, eventsOf(io, progress));

@@ -1,4 +1,4 @@
-import type { Env, IoCallback } from '../../../../base/util/env.js';
+import type { Env, IoCallback, KvRow } from '../../../../base/util/env.js';
 import { nullLogger } from '../../../../base/util/log.js';
 import type { Task } from '../../../../base/util/task.js';
 import { wait } from '../../../../base/util/task.js';
@@ -6,9 +6,10 @@ import { ConfChange } from '../../../../base/wire/index.js';
 import type { TokenProvider } from '../../../auth/index.js';
 import { makeTokens } from '../../../auth/index.js';
 import type { MvccStore } from '../../../mvcc/index.js';
+import { encodeRevision } from '../../../mvcc/revision.js';
 import type { Entry } from '../../../raft/index.js';
 import type { StoredBackend } from '../../../storage/backend/index.js';
-import { OFFLINE_RULES, openBackend } from '../../../storage/backend/index.js';
+import { Bucket, OFFLINE_RULES, openBackend } from '../../../storage/backend/index.js';
 import { SnapshotImport } from '../../../storage/snapshot/index.js';
 import { RequestIds } from '../../ids.js';
 import { Applier } from '../../state/applier.js';
@@ -24,16 +25,22 @@ import { readSnapshot } from '../layout/snapshot-file.js';
 const CACHE_BYTES = 8 << 20;
 /** Bytes of entries that are applied before yielding to the event loop, so that flushes can run. */
 const TURN_BYTES = 128 << 10;
+const PAGE_ROWS = 200;
 
 /** A member's state without raft, peers or clients, in a folder of its own. It applies entries with the member's applier. */
 export class Replica {
   readonly backend: StoredBackend;
   readonly mvcc: MvccStore;
+  /** Gets each row of the keys after `loadedCompactRev` once and in order: before a compaction deletes it, or from `reportRows`. */
+  onRow: ((rowKey: Buffer, row: Buffer) => void) | null = null;
+  /** The compact revision of the snapshot that was loaded, or 0. */
+  loadedCompactRev = 0;
   readonly #env: Env;
   readonly #state: ReplicatedState;
   readonly #tokens: TokenProvider;
   #applier: Applier | null = null;
   #turnBytes = 0;
+  #reportedRev = 0;
   #failure: Error | null = null;
   /** Callback of the wait in `#rest`. A failed flush must call it too, or the wait would never end. */
   #waiter: IoCallback | null = null;
@@ -83,6 +90,8 @@ export class Replica {
     yield* wait((done) => incoming.install(done));
     yield* reloadState(this.#env.clock, this.#state, preload);
     this.#applier = this.#makeApplier();
+    this.loadedCompactRev = Math.max(0, mvcc.compactRev);
+    this.#reportedRev = this.loadedCompactRev;
   }
 
   #makeApplier(): Applier {
@@ -121,7 +130,25 @@ export class Replica {
 
   /** Deletes the rows that a compaction has made unreachable. */
   *compact(): Task<void> {
+    if (this.mvcc.compactRev > this.#reportedRev) yield* this.reportRows();
     while (this.mvcc.step()) yield* this.#rest();
+  }
+
+  /** Passes the rows that `onRow` has not yet got to it. */
+  *reportRows(): Task<void> {
+    if (this.onRow === null) return;
+    const from = encodeRevision(this.#reportedRev + 1, 0);
+    this.#reportedRev = this.mvcc.currentRev;
+    const cursor = this.backend.scan(Bucket.key, from, encodeRevision(this.#reportedRev + 1, 0), { reuse: true });
+    try {
+      for (;;) {
+        const rows = yield* wait<KvRow[]>((done) => cursor.next(PAGE_ROWS, done));
+        if (rows.length === 0) return;
+        for (const [rowKey, row] of rows) this.onRow(rowKey, row);
+      }
+    } finally {
+      cursor.close();
+    }
   }
 
   *#rest(): Task<void> {

@@ -6,12 +6,13 @@ import type { KeyValue } from '../../../../../base/wire/index.js';
 import type { Context } from '../../../context.js';
 import { shownName } from '../../../printers/columns.js';
 import { id16 } from '../../../printers/output.js';
+import { Progress } from '../../../progress.js';
 import { revisionFlag, selectionOf, wantsJson } from './arguments.js';
 import { base64, printJson } from './output.js';
 import { checkSourceFlags, withSource } from './sources/choose.js';
 import { withLive } from './sources/live.js';
-import type { Pair, State } from './sources/state.js';
-import { isSame, pairs } from './sources/state.js';
+import type { Pair, Source, State } from './sources/state.js';
+import { absenceText, isSame, pairs } from './sources/state.js';
 import { exitOnInterrupt } from './sources/work-folder.js';
 import { valueText } from './value-text.js';
 
@@ -22,28 +23,36 @@ const CONTROLS = /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 export async function runDiff(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
-  const { range, label, hint } = selectionOf(flags, args, 'diff');
+  const selection = selectionOf(flags, args, 'diff');
   const [fromRevision, toRevision] = [revisionFlag(flags, 'from'), revisionFlag(flags, 'to')];
   const isJson = wantsJson(flags);
   checkSourceFlags(flags, fromRevision, '--from REV');
   exitOnInterrupt(io, () => 'interrupted');
 
-  async function* differing(from: State, to: State): AsyncGenerator<Pair> {
-    let isEmpty = true;
-    for await (const pair of pairs(from, to)) {
-      isEmpty = false;
-      if (!isSame(pair.before, pair.after)) yield pair;
+  async function* differing(source: Source, from: State, to: State): AsyncGenerator<Pair> {
+    const progress = new Progress(io);
+    let count = 0;
+    try {
+      for await (const pair of pairs(from, to)) {
+        // JSON is printed in pieces that end within a line, which the line of progress would overwrite.
+        if (++count % 1000 === 0 && !isJson) progress.count('Comparing keys', count);
+        if (isSame(pair.before, pair.after)) continue;
+        progress.clear();
+        yield pair;
+      }
+    } finally {
+      progress.clear();
     }
-    if (isEmpty) io.err(`Warning: neither ${from.label} nor ${to.label} has ${label}${hint}\n`);
+    if (count === 0) io.err(`Warning: ${await absenceText(source, from, to.label, selection)}\n`);
   }
 
-  await withLive(context, range, (live) =>
+  await withLive(context, selection.range, (live) =>
     withSource(context, live, fromRevision, async (source) => {
       const from = await source.at(fromRevision ?? source.revision);
       const to = await live.at(toRevision ?? live.revision);
       const fields = { from: from.revision, to: to.revision, partial: live.isPartial };
-      if (isJson) return printJson(io, Object.entries(fields), 'changes', jsonOf(differing(from, to)));
-      for await (const pair of differing(from, to)) {
+      if (isJson) return printJson(io, Object.entries(fields), 'changes', jsonOf(differing(source, from, to)));
+      for await (const pair of differing(source, from, to)) {
         const name = shownName(pair.key, { hex: flags.bool('hex') });
         const header = `--- ${name}\t${sideText(from, pair.before)}\n+++ ${name}\t${sideText(to, pair.after)}\n`;
         io.out(header + (await diffText(pair)).replace(CONTROLS, (control) => quote(control).slice(1, -1)));

@@ -2,20 +2,31 @@
 import type { Context } from '../../../../context.js';
 import { badArgs } from '../../../../fail.js';
 import type { Flags } from '../../../../flags.js';
+import type { KeyRange } from '../../../../keys/ranges.js';
 import type { Live } from './live.js';
+import type { Past } from './past.js';
 import type { Source } from './state.js';
 import { withWorkFolder } from './work-folder.js';
 
+export function readsFile(flags: Flags): boolean {
+  return flags.changed('snapshot') || flags.changed('backup');
+}
+
 /**
- * Checks that the flags name exactly one old state.
+ * Checks that the flags for files fit together.
  * @param spelling how the command takes the revision, such as `--from REV`
  */
-export function checkSourceFlags(flags: Flags, revision: number | null, spelling: string): void {
+export function checkFileFlags(flags: Flags, revision: number | null, spelling: string): void {
   if (flags.changed('snapshot') && flags.changed('backup')) throw badArgs('give --snapshot or --backup, not both');
   for (const name of ['time', 'history', 'identity']) {
     if (flags.changed(name) && !flags.changed('backup')) throw badArgs(`--${name} needs --backup URL`);
   }
   if (revision !== null && flags.changed('time')) throw badArgs(`give ${spelling} or --time, not both`);
+}
+
+/** Checks that the flags name exactly one old state. */
+export function checkSourceFlags(flags: Flags, revision: number | null, spelling: string): void {
+  checkFileFlags(flags, revision, spelling);
   if (revision === null && !flags.changed('snapshot') && !flags.changed('time')) {
     const other = flags.changed('backup') ? '--time T' : '--snapshot FILE';
     throw badArgs(`give the old state as ${spelling} or ${other}; the command history lists the revisions`);
@@ -31,12 +42,30 @@ export function withSource(
 ): Promise<void> {
   const { flags, io } = context;
   const { parts } = live;
-  if (!flags.changed('snapshot') && !flags.changed('backup')) return work(live);
+  if (!readsFile(flags)) return work(live);
   // Rebuilding a large backup can take longer than the cluster keeps its history.
   const refreshed = (source: Source): Promise<void> => live.refresh().then(() => work(source));
   return withWorkFolder(io, async (dir) =>
     flags.changed('snapshot')
       ? (await import('./snapshot.js')).withSnapshot({ io, path: flags.string('snapshot'), parts, dir }, refreshed)
       : (await import('./backup.js')).withRebuiltBackup(context, { revision, parts, dir }, refreshed),
+  );
+}
+
+/** Gives `work` the changes in the file that the flags name. The revision is as for `withSource`. */
+export function withPast(
+  context: Context,
+  range: KeyRange,
+  revision: number | null,
+  work: (past: Past) => Promise<void>,
+): Promise<void> {
+  const { flags, io } = context;
+  const parts = [range];
+  return withWorkFolder(io, async (dir) =>
+    flags.changed('snapshot')
+      ? (await import('./snapshot.js')).withSnapshot({ io, path: flags.string('snapshot'), parts, dir }, ({ past }) =>
+          work(past),
+        )
+      : (await import('./backup.js')).withBackupPast(context, { revision, parts, dir }, work),
   );
 }

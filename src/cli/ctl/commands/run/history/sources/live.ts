@@ -27,6 +27,7 @@ export interface Live extends Source {
   readonly isPartial: boolean;
   readonly keys: KeyReader;
   readonly history: EventReader;
+  isCompacted(revision: number): Promise<boolean>;
   refresh(): Promise<void>;
 }
 
@@ -46,7 +47,7 @@ export async function withLive(context: Context, range: KeyRange, work: (live: L
 export function compacted(what: string): Fail {
   return new Fail(
     Exit.ERROR,
-    `${what} has been compacted; diff and undo can read an older state with --snapshot FILE or --backup URL`,
+    `${what} has been compacted; history, diff and undo can read older revisions with --snapshot FILE or --backup URL`,
   );
 }
 
@@ -61,11 +62,18 @@ async function openLive(context: Context, client: KeelClient, range: KeyRange): 
   if (isPartial) context.io.err('Only the keys that this user may read are included.\n');
   const headerAt = async (revision: number): Promise<ResponseHeader> =>
     (await keys.page(rangeOfKey(parts[0]!.start), revision)).header as ResponseHeader;
+  const isCompacted = async (revision: number): Promise<boolean> => {
+    try {
+      await headerAt(revision);
+      return false;
+    } catch (err) {
+      if (hasCode(err, 'ERR_COMPACTED')) return true;
+      throw err;
+    }
+  };
   const at = async (revision: number): Promise<State> => {
     mustHaveReached(live, revision);
-    await headerAt(revision).catch((err) => {
-      throw hasCode(err, 'ERR_COMPACTED') ? compacted(`revision ${revision}`) : err;
-    });
+    if (await isCompacted(revision)) throw compacted(`revision ${revision}`);
     return {
       revision,
       label: `revision ${revision}`,
@@ -79,7 +87,7 @@ async function openLive(context: Context, client: KeelClient, range: KeyRange): 
   const refresh = async (): Promise<void> => {
     live.revision = (await headerAt(0)).revision;
   };
-  const live: Live = { client, clusterId, revision, parts, isPartial, keys, history, at, refresh };
+  const live: Live = { client, clusterId, revision, parts, isPartial, keys, history, at, isCompacted, refresh };
   return live;
 }
 

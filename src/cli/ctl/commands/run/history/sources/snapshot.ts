@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { STORAGE_VERSION } from '../../../../../../base/util/versions.js';
-import { KeyValue } from '../../../../../../base/wire/index.js';
-import { isTombstone, mainOf } from '../../../../../../store/mvcc/revision.js';
+import { EventType, KeyValue } from '../../../../../../base/wire/index.js';
+import { mainOf } from '../../../../../../store/mvcc/revision.js';
 import {
   BboltReader,
   checkFile,
@@ -10,11 +10,13 @@ import {
 } from '../../../../../../store/storage/bbolt/index.js';
 import { Exit, Fail } from '../../../../fail.js';
 import type { Io } from '../../../../io.js';
+import type { KeyEvent } from '../../../../keys/event-reader.js';
 import type { KeyRange } from '../../../../keys/ranges.js';
-import { contains } from '../../../../keys/ranges.js';
 import type { DatabaseFile } from '../../../../offline/file.js';
 import { HashedFile, mustMatch, withDatabaseFile } from '../../../../offline/file.js';
 import { Progress } from '../../../../progress.js';
+import type { Past } from './past.js';
+import { eventOfRow } from './rows.js';
 import { SortedStore } from './sorted-store.js';
 import type { Source, State } from './state.js';
 
@@ -27,15 +29,22 @@ export interface SnapshotJob {
 }
 
 /** Checks a snapshot file, and gives `work` its states since its last compaction. */
-export function withSnapshot(job: SnapshotJob, work: (source: Source) => Promise<void>): Promise<void> {
+export function withSnapshot(job: SnapshotJob, work: (source: Required<Source>) => Promise<void>): Promise<void> {
   return withDatabaseFile(job.path, async (file) => {
     const { oldest, newest } = check(job, file);
     const store = await SortedStore.open(join(job.dir, 'snapshot'), { create: true });
     const at = (revision: number): Promise<State> => {
-      if (revision >= oldest && revision <= newest) return sort(new BboltReader(file), job.parts, revision, store);
+      if (revision >= oldest && revision <= newest) return sort(changesUpTo(job, file, revision), revision, store);
       throw new Fail(Exit.ERROR, `${job.path} has the revisions ${oldest} to ${newest}, and not revision ${revision}`);
     };
-    await work({ revision: newest, at }).finally(() => store.close());
+    const compactRevision = oldest > 1 ? oldest : 0;
+    const read: Past['read'] = async ({ onEvent }) => {
+      for (const { event } of changesUpTo(job, file, newest))
+        if (event.kv.modRevision > compactRevision) onEvent(event);
+      return { revision: newest, compactRevision };
+    };
+    const past = { label: 'the snapshot', flag: '--snapshot', read };
+    await work({ revision: newest, at, past }).finally(() => store.close());
   });
 }
 
@@ -57,18 +66,31 @@ function check({ io, path }: SnapshotJob, file: DatabaseFile): { oldest: number;
   return { oldest, newest: Math.max(oldest, revision) };
 }
 
-async function sort(
-  reader: BboltReader,
-  parts: readonly KeyRange[],
-  revision: number,
-  store: SortedStore,
-): Promise<State> {
+/** A change of a selected key. Its buffers are valid until the next change is read. */
+interface Change {
+  readonly event: KeyEvent;
+  readonly row: Buffer;
+}
+
+function* changesUpTo({ io, parts }: SnapshotJob, file: DatabaseFile, revision: number): Generator<Change> {
+  const bucket = new BboltReader(file).buckets().find(({ name }) => name === 'key');
+  const progress = new Progress(io);
+  try {
+    for (const [rowKey, row] of bucket?.rows(true) ?? []) {
+      if (mainOf(rowKey) > revision) return;
+      progress.show('Reading revisions', mainOf(rowKey), revision);
+      const event = eventOfRow(parts, rowKey, row);
+      if (event !== null) yield { event, row };
+    }
+  } finally {
+    progress.clear();
+  }
+}
+
+async function sort(changes: Iterable<Change>, revision: number, store: SortedStore): Promise<State> {
   const table = String(revision);
-  const bucket = reader.buckets().find(({ name }) => name === 'key');
-  for (const [rowKey, row] of bucket?.rows(true) ?? []) {
-    if (mainOf(rowKey) > revision) break;
-    const { key } = KeyValue.decode(row);
-    if (parts.some((part) => contains(part, key))) store.set(table, key, isTombstone(rowKey) ? null : row);
+  for (const { event, row } of changes) {
+    store.set(table, event.kv.key, event.type === EventType.DELETE ? null : row);
     if (store.needsFlush) await store.flush();
   }
   await store.flush();

@@ -1,4 +1,7 @@
 import type { KeyValue } from '../../../../../../base/wire/index.js';
+import type { Selection } from '../arguments.js';
+import type { Past } from './past.js';
+import { lastPresence } from './past.js';
 
 /** The selected keys as they were at one revision. */
 export interface State {
@@ -15,6 +18,21 @@ export interface Source {
   readonly revision: number;
   /** @throws Fail if it does not have the revision */
   at(revision: number): Promise<State>;
+  /** Only a file has this. */
+  readonly past?: Past;
+}
+
+/** Says that two states lack the selected keys. If a file has them at an older revision, the text names that revision. */
+export async function absenceText(
+  { past }: Source,
+  old: State,
+  otherLabel: string,
+  { label, hint }: Selection,
+): Promise<string> {
+  const text = `neither ${old.label} nor ${otherLabel} has ${label}`;
+  const revision = past === undefined ? null : await lastPresence(past, old.revision);
+  if (past === undefined || revision === null) return text + hint;
+  return `${text}; ${past.label} last has it at revision ${revision}, and the command history with ${past.flag} lists its changes`;
 }
 
 /** One key in two states. It exists in at least one of them. */

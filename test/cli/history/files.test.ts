@@ -1,0 +1,95 @@
+// @module-tag extended
+/** The history that snapshot files and backups have. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describeStores } from '../../support/stores.js';
+import { until } from '../../support/until.js';
+import { Store } from './support/store.js';
+
+/** Names an endpoint at which nothing listens. */
+const withoutCluster = ({ cluster }: Store) => ({ env: { ETCDCTL_ENDPOINTS: `unix://${join(cluster.dir, 'none')}` } });
+
+describeStores('a snapshot', (kind) => {
+  const store = new Store({ kind });
+  const queries = ['/app/ --prefix', '/app/ --prefix -n 2', '/app/a', '/app/ --prefix --rev 7', '/app/none'];
+  const fromCluster: unknown[] = [];
+  let path = '';
+
+  beforeAll(async () => {
+    await store.put('/app/a', 'compacted');
+    await store.compact();
+    for (const key of ['/app/a', '/app/b', '/other']) await store.put(key, 'blue');
+    expect(await store.deletePrefix('/app/')).toBe(7);
+    await store.put('/app/b', 'green');
+    for (const query of queries) fromCluster.push(await store.json(`history ${query}`));
+    path = await store.snapshot();
+    await store.compact();
+  });
+
+  test('has the history that the cluster had, and is read without a cluster', async () => {
+    for (const [i, query] of queries.entries()) {
+      expect(await store.json(`history ${query} --snapshot ${path}`, withoutCluster(store))).toEqual(fromCluster[i]);
+    }
+  });
+
+  test.each([
+    ['--rev 3', 1, 'compacted up to revision 3'],
+    ['--rev 9', 1, 'ends at revision 8'],
+    ['--time 2026-12-26T17:00:00Z', 128, '--time needs --backup'],
+  ])('is refused with %s', async (flags, code, text) => {
+    const result = await store.ctl(`history /app/a --snapshot ${path} ${flags}`);
+    expect(result).toMatchObject({ code, err: expect.stringContaining(text) });
+  });
+
+  test.each(['diff'])('lets %s name the last revision of a key that it no longer has', async (command) => {
+    expect((await store.ctl(`${command} /app/a --snapshot ${path}`)).err).toContain('last has it at revision 6');
+    expect((await store.ctl(`${command} /app/none --snapshot ${path}`)).err).toContain('--prefix takes the keys');
+  });
+});
+
+describe('a backup with several snapshots and compactions', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-history-'));
+  const url = pathToFileURL(dir).href;
+  afterAll(() => rmSync(dir, { recursive: true, force: true }));
+  const store = new Store({ kind: 'keel', flags: [`--backup-url=${url}`] });
+  const history = (query: string) => store.json(`history ${query} --backup ${url}`, withoutCluster(store));
+  /** Newest first. */
+  const revisions: object[] = [];
+  let deleted = 0;
+
+  beforeAll(async () => {
+    const backUp = () => until(async () => (await store.ctl('backup now')).code === 0);
+    await backUp();
+    for (const key of ['/app/a', '/app/b', '/app/c']) {
+      revisions.unshift({ revision: await store.put(key, 'blue'), created: [btoa(key)] });
+      revisions.unshift({ revision: await store.deletePrefix(key), deleted: [btoa(key)] });
+      deleted ||= (await store.client.get(key)).header.revision;
+      await store.compact();
+      if (key !== '/app/a') await backUp();
+    }
+    // The log between the snapshots is uploaded within some seconds.
+    await until(async () => !(await history('/app/a')).err.includes('Warning: the backup lacks'));
+  });
+
+  test('has the revisions that the cluster has compacted', async () => {
+    expect(await history('/app/ --prefix')).toMatchObject({ code: 0, more: false, revisions });
+    expect(await history('/app/ --prefix -n 3')).toMatchObject({ more: true, revisions: revisions.slice(0, 3) });
+    expect(await history(`/app/ --prefix --rev ${deleted}`)).toMatchObject({ revisions: [revisions[4]] });
+  });
+
+  test('lets diff name the last revision of a key that it no longer has', async () => {
+    const { err } = await store.ctl(`diff /app/a --backup ${url} --from ${deleted + 6}`);
+    expect(err).toContain(`last has it at revision ${deleted - 1}`);
+  });
+
+  test.each([
+    ['history /app/a --rev', '--rev or --time'],
+    ['diff /app/a --from', '--from or --time'],
+    ['undo /app/a --to', '--to or --time'],
+  ])('answers "%s" of a future revision with the flags of that command', async (command, flags) => {
+    expect((await store.ctl(`${command} 999 --backup ${url}`)).err).toContain(flags);
+  });
+});
