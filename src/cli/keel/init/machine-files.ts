@@ -1,9 +1,11 @@
 /** The files that put a member on a machine with systemd. */
+
+import { shellWord } from '../../shell-word.js';
 import type { Cluster, Member } from './cluster.js';
 import { editsInShell, STOP_TIMEOUT } from './config-edits.js';
 import type { Folder } from './folder.js';
 import { guardsInShell } from './install-guards.js';
-import { backupPathOf, shellWord } from './names.js';
+import { backupPathOf } from './names.js';
 
 /** deploy/systemd/keel.service has the same settings except the memory limit, and a test holds the two together. */
 export const UNIT = `# Change this unit with "systemctl edit keel".

@@ -97,8 +97,3 @@ export function backupPathOf(url: string | undefined): string | null {
   if (url === undefined || !url.startsWith('file:')) return null;
   return decodeURIComponent(new URL(url).pathname).replace(/(?<=.)\/+$/, '');
 }
-
-/** Writes a text as one word of a POSIX shell. */
-export function shellWord(text: string): string {
-  return /^[\w@%+:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
-}

@@ -1,5 +1,6 @@
 /** Decides what one run of `keel init` changes in its folder. It writes nothing. */
 import { randomBytes } from 'node:crypto';
+import { shellWord } from '../../shell-word.js';
 import { planBackup } from './backup-key.js';
 import { caChangeAfter, copiesOf, planCas } from './ca-change.js';
 import { CA_NAMES, Certificates } from './certificates.js';
@@ -14,7 +15,7 @@ import { recoverCluster } from './lost-operator.js';
 import { backupDropIn, installScript, S3_VARIABLES, UNIT } from './machine-files.js';
 import { memberConfig, peerUrlsIn } from './member-config.js';
 import type { Machine } from './names.js';
-import { backupPathOf, shellWord } from './names.js';
+import { backupPathOf } from './names.js';
 import { planRootHash } from './root-password.js';
 
 /** The arguments, each of which is valid by itself. */

@@ -1,9 +1,10 @@
 /** The parts that several printed steps share. */
+
+import { shellWord } from '../../shell-word.js';
 import { BROWSER_PASSWORD } from './certificates.js';
 import type { Member } from './cluster.js';
 import { bracketed } from './cluster.js';
 import { memberFolder, OPERATOR, userFolder } from './folder.js';
-import { shellWord } from './names.js';
 
 /** A learner is not healthy, so this also waits until new members vote. */
 export const WAIT_FOR_ALL = 'until keelctl endpoint health; do sleep 1; done';

@@ -1,5 +1,6 @@
 /** What `keel init` prints: sentences at the margin, and commands for a POSIX shell indented by four spaces. */
 
+import { shellWord } from '../../shell-word.js';
 import { BACKUP_KEY_FILE, secretKeys } from './backup-key.js';
 import { caRound, nextRound } from './ca-steps.js';
 import { BROWSER_PASSWORD } from './certificates.js';
@@ -9,7 +10,7 @@ import { earliestInFolder, expiryText } from './expiry.js';
 import type { Folder } from './folder.js';
 import { memberFolder, OPERATOR, userFolder } from './folder.js';
 import { commonSettings, differingKeys, hasSetting, listIn, memberConfig, peerUrlsIn } from './member-config.js';
-import { backupPathOf, shellWord } from './names.js';
+import { backupPathOf } from './names.js';
 import type { Options, Plan } from './plan.js';
 import { handOver, IMPORT_AGAIN, install, step, WAIT_FOR_ALL } from './step.js';
 

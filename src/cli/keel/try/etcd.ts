@@ -1,24 +1,15 @@
-import { text } from 'node:stream/consumers';
 import type { KeelClient, StatusResult, TlsOptions } from '../../../client/index.js';
-import { parseEndpoint } from '../../../client/transport/endpoint.js';
 import type { Context } from '../../ctl/context.js';
-import { requestMember } from '../../member-request.js';
+import { memberPage, memberQuota, metricOf } from '../../member-metrics.js';
 
 export interface EndpointStatus extends StatusResult {
   readonly endpoint: string;
 }
 
-const PAGE_TIMEOUT_MS = 5000;
-
 /** A hash delays the writes of the member that computes it, so a follower is preferred. */
 export function referenceAmong(statuses: readonly EndpointStatus[]): EndpointStatus {
   const follower = statuses.find(({ header, leader }) => header.memberId !== leader);
   return follower ?? (statuses[0] as EndpointStatus);
-}
-
-function metricOf(page: string | null, name: string): number | null {
-  const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(page ?? '')?.[1];
-  return value === undefined ? null : Number(value);
 }
 
 /** The cluster under trial, as its endpoints show it. */
@@ -54,11 +45,8 @@ export class Etcd {
   }
 
   /** @returns a member's quota, which is Infinity if it is turned off, or null if the member does not tell it */
-  async quotaBytes({ endpoint, dbSizeQuota }: EndpointStatus): Promise<number | null> {
-    // The status of etcd 3.5 lacks the quota.
-    const quota = dbSizeQuota || metricOf(await this.page(endpoint, '/metrics'), 'etcd_server_quota_backend_bytes');
-    if (!quota) return null;
-    return quota < 0 ? Number.POSITIVE_INFINITY : quota;
+  quotaBytes(status: EndpointStatus): Promise<number | null> {
+    return memberQuota(status, status.endpoint, this.#tls);
   }
 
   /** Reads a member's memory and CPU time from its metrics. Either is null if its client port does not serve them. */
@@ -71,18 +59,7 @@ export class Etcd {
   }
 
   /** @returns the body of a page at the client port, or null if it cannot be had */
-  async page(endpoint: string, path: string): Promise<string | null> {
-    const { target, secure } = parseEndpoint(endpoint, this.#tls !== undefined);
-    if (!target.startsWith('dns:')) return null;
-    const scheme = (secure ?? this.#tls !== undefined) ? 'https' : 'http';
-    try {
-      const url = new URL(`${scheme}://${target.slice('dns:'.length)}${path}`);
-      const response = await requestMember(url, { timeoutMs: PAGE_TIMEOUT_MS, tls: this.#tls });
-      const body = await text(response);
-      return response.statusCode === 200 ? body : null;
-    } catch {
-      // The trial does without these figures.
-      return null;
-    }
+  page(endpoint: string, path: string): Promise<string | null> {
+    return memberPage(endpoint, path, this.#tls);
   }
 }
