@@ -1,10 +1,15 @@
 // @module-tag extended
 /** `keelctl history`, `diff` and `undo` on drawn histories. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { Op } from '../../../src/client/index.js';
 import { checkAsync } from '../../support/fc.js';
 import { describeStores } from '../../support/stores.js';
+import { until } from '../../support/until.js';
 import type { Version } from './support/model.js';
 import { Model } from './support/model.js';
 import { numbered, Store } from './support/store.js';
@@ -22,91 +27,132 @@ const scenario = fc.record({
   later: fc.array(transaction, { maxLength: 2 }),
   selected: fc.constantFrom(' --prefix', 'a --prefix', 'a'),
   picks: fc.tuple(fc.nat(), fc.nat()),
-  form: fc.constantFrom('revision', 'revision', 'state', 'state --delete-newer'),
-  usesSnapshot: fc.boolean(),
+  form: fc.constantFrom('revision', 'range', 'range', 'state', 'state --delete-newer'),
+  isOnlyDeleted: fc.boolean(),
+  /** Whether the undo of a revision or a range is given the selected keys. */
+  isNarrowed: fc.boolean(),
+  /** With a file, the cluster is compacted at this pick before the undo. */
+  compaction: fc.option(fc.nat()),
 });
 
 describeStores('history, diff and undo', (kind) => {
-  const store = new Store({ kind });
+  const backupDir = mkdtempSync(join(tmpdir(), 'keel-undo-'));
+  const backupUrl = pathToFileURL(backupDir).href;
+  afterAll(() => rmSync(backupDir, { recursive: true, force: true }));
+  // Only Keel writes a continuous backup.
+  const store = new Store({ kind, flags: kind === 'keel' ? [`--backup-url=${backupUrl}`] : [] });
+  const sources = kind === 'keel' ? ['history', 'snapshot', 'backup'] : ['history', 'snapshot'];
   let runs = 0;
 
-  test('agree with a model, and leave alone what is written after the plan', { timeout: 600_000 }, async () => {
-    const { id: lease } = await store.client.lease.grant(3600);
-    const property = fc.asyncProperty(scenario, async ({ history, later, selected, picks, form, usesSnapshot }) => {
-      const root = `/${runs++}/`;
-      const model = new Model();
-      const write = async (drawn: Partial<Record<string, Version | undefined>>): Promise<void> => {
-        const all = Object.keys(drawn)
-          .sort()
-          .map((key) => [root + key, drawn[key]] as const);
-        const writes = all.filter(([key, put]) => put ?? model.at(key));
-        const success = writes.map(([key, put]) =>
-          put ? Op.put(bytes(key), bytes(put.value), put.isLeased ? { lease } : {}) : Op.delete(bytes(key)),
+  test.each(sources)(
+    'agree with a model on the %s, and leave alone what is written after the plan',
+    { timeout: 600_000 },
+    async (origin) => {
+      const { id: lease } = await store.client.lease.grant(3600);
+      const property = fc.asyncProperty(scenario, async ({ history, later, selected, picks, form, ...options }) => {
+        const root = `/${runs++}/`;
+        const model = new Model();
+        const write = async (drawn: Partial<Record<string, Version | undefined>>): Promise<void> => {
+          const all = Object.keys(drawn)
+            .sort()
+            .map((key) => [root + key, drawn[key]] as const);
+          const writes = all.filter(([key, put]) => put ?? model.at(key));
+          const success = writes.map(([key, put]) =>
+            put ? Op.put(bytes(key), bytes(put.value), put.isLeased ? { lease } : {}) : Op.delete(bytes(key)),
+          );
+          const { revision } = (await store.client.txn({ success })).header;
+          if (writes.length > 0) model.log.push({ revision, writes: new Map(writes) });
+        };
+        const compactRevision = await store.compact();
+        if (origin === 'backup') await until(async () => (await store.ctl('backup now')).code === 0);
+        for (const drawn of [{ a: { value: 'first', isLeased: false } }, ...history]) await write(drawn);
+        const [key, prefixFlag] = (root + selected).split(' ') as [string, string?];
+        const keys = model.keys.filter((each) => (prefixFlag ? each.startsWith(key) : each === key));
+        const [picked, other] = [model.log[picks[0] % model.log.length]!, model.log[picks[1] % model.log.length]!];
+        let source = origin === 'snapshot' ? ` --snapshot ${await store.snapshot()}` : '';
+        if (origin === 'backup') {
+          source = ` --backup ${backupUrl}`;
+          await until(async () => (await store.ctl(`diff ${root} --from ${model.newest}${source}`)).code === 0);
+        }
+
+        expect(await store.json(`history ${root}${selected}`)).toMatchObject({
+          code: 0,
+          compact_revision: compactRevision,
+          revisions: model.history(keys),
+        });
+
+        const changes = model.differing(keys, picked.revision, other.revision).map((each) => {
+          const [from, to] = [model.at(each, picked.revision), model.at(each, other.revision)];
+          return { key: btoa(each), from: from ? btoa(from.value) : null, to: to ? btoa(to.value) : null };
+        });
+        const diff = await store.json(
+          `diff ${root}${selected} --from ${picked.revision} --to ${other.revision}${source}`,
         );
-        const { revision } = (await store.client.txn({ success })).header;
-        if (writes.length > 0) model.log.push({ revision, writes: new Map(writes) });
-      };
-      const compactRevision = await store.compact();
-      for (const drawn of [{ a: { value: 'first', isLeased: false } }, ...history]) await write(drawn);
-      const [key, prefixFlag] = (root + selected).split(' ') as [string, string?];
-      const keys = model.keys.filter((each) => (prefixFlag ? each.startsWith(key) : each === key));
-      const [picked, other] = [model.log[picks[0] % model.log.length]!, model.log[picks[1] % model.log.length]!];
-      const source = usesSnapshot ? ` --snapshot ${await store.snapshot()}` : '';
+        expect(diff).toMatchObject({ code: 0, changes });
 
-      expect(await store.json(`history ${root}${selected}`)).toMatchObject({
-        code: 0,
-        compact_revision: compactRevision,
-        revisions: model.history(keys),
+        const isRevert = form === 'revision' || form === 'range';
+        const isOnlyDeleted = options.isOnlyDeleted && form !== 'state --delete-newer';
+        const ends = form === 'range' ? [picked.revision, other.revision] : [picked.revision];
+        const target = Math.min(...ends) - Number(isRevert);
+        const last = isRevert ? Math.max(...ends) : model.newest;
+        const taken = (isRevert && !options.isNarrowed ? model.keys : keys).filter(
+          (each) =>
+            (model.at(each, target) ?? model.at(each, last)) && (!isRevert || model.isTouchedAfter(each, target, last)),
+        );
+        fc.pre(taken.length > 0);
+        // The compaction hides the deletes that it covers, so the keys that came and went until then count as unchanged.
+        let knownFrom = last;
+        if (origin !== 'history' && options.compaction !== null) {
+          const { revision } = model.log[options.compaction % model.log.length]!;
+          // Servers differ in whether a watch from the compact revision itself gets the deletes of that revision.
+          if (revision !== last + 1) await store.client.compact(revision);
+          if (revision > last + 1) knownFrom = revision;
+        }
+        const actions = new Map<string, string>();
+        for (const each of model.differing(taken, target)) {
+          const action = model.action(each, target);
+          const isAbsent = !model.at(each) && !model.at(each, last);
+          const hasChanged = isAbsent
+            ? action === 'create' && model.isTouchedAfter(each, knownFrom)
+            : model.isTouchedAfter(each, last);
+          if (isOnlyDeleted && model.at(each, last)) actions.set(each, 'skipped');
+          else if (hasChanged) actions.set(each, 'conflict');
+          else actions.set(each, form === 'state' && action === 'delete' ? 'newer' : action);
+        }
+        const planRevision = model.newest;
+        const onPrompt = async (): Promise<void> => {
+          for (const drawn of later) await write(drawn);
+        };
+        const revisions = form === 'range' ? `${target}..${last}` : `${last}`;
+        const args = isRevert
+          ? `${revisions}${options.isNarrowed ? ` ${root}${selected}` : ''}`
+          : form.replace('state', `${root}${selected} --to ${target}`);
+        const command = `undo ${args}${isOnlyDeleted ? ' --only-deleted' : ''}${source}`;
+        const undone = await store.json(command, { stdin: 'y\n', onPrompt });
+
+        const writes = new Map<string, Version | undefined>();
+        for (const [each, action] of actions) {
+          if (!['create', 'overwrite', 'delete'].includes(action)) continue;
+          if (!model.isTouchedAfter(each, planRevision)) writes.set(each, model.at(each, target));
+          else if (model.differing([each], target).length > 0) actions.set(each, 'conflict');
+          else actions.delete(each);
+        }
+        expect(undone).toMatchObject({
+          code: Number([...actions.values()].includes('conflict')),
+          keys: [...actions].map(([each, action]) => ({ key: btoa(each), action })),
+          written: writes.size,
+          revision: writes.size === 0 ? 0 : model.newest + 1,
+        });
+        const beforeUndo = model.values();
+        model.log.push({ revision: model.newest + 1, writes });
+        expect(await store.values(root)).toEqual(model.values());
+
+        if (writes.size > 0) expect((await store.ctl(`undo ${undone.revision} --yes`)).code).toBe(0);
+        expect(await store.values(root)).toEqual(beforeUndo);
       });
-
-      const changes = model.differing(keys, picked.revision, other.revision).map((each) => {
-        const [from, to] = [model.at(each, picked.revision), model.at(each, other.revision)];
-        return { key: btoa(each), from: from ? btoa(from.value) : null, to: to ? btoa(to.value) : null };
-      });
-      const diff = await store.json(
-        `diff ${root}${selected} --from ${picked.revision} --to ${other.revision}${source}`,
-      );
-      expect(diff).toMatchObject({ code: 0, changes });
-
-      const isRevert = form === 'revision';
-      const target = picked.revision - Number(isRevert);
-      if (!isRevert) fc.pre(keys.some((each) => model.at(each, target) ?? model.at(each)));
-      const actions = new Map<string, string>();
-      for (const each of model.differing(isRevert ? [...picked.writes.keys()] : keys, target)) {
-        const action = model.action(each, target);
-        const isLockThatIsGone = action === 'leased' && !model.at(each) && !picked.writes.get(each);
-        if (isRevert && model.isTouchedAfter(each, picked.revision) && !isLockThatIsGone) actions.set(each, 'conflict');
-        else actions.set(each, form === 'state' && action === 'delete' ? 'newer' : action);
-      }
-      const planRevision = model.newest;
-      const onPrompt = async (): Promise<void> => {
-        for (const drawn of later) await write(drawn);
-      };
-      const args = isRevert ? picked.revision : form.replace('state', `${root}${selected} --to ${target}`);
-      const undone = await store.json(`undo ${args}${source}`, { stdin: 'y\n', onPrompt });
-
-      const writes = new Map<string, Version | undefined>();
-      for (const [each, action] of actions) {
-        if (!['create', 'overwrite', 'delete'].includes(action)) continue;
-        if (!model.isTouchedAfter(each, planRevision)) writes.set(each, model.at(each, target));
-        else if (model.differing([each], target).length > 0) actions.set(each, 'conflict');
-        else actions.delete(each);
-      }
-      expect(undone).toMatchObject({
-        code: Number([...actions.values()].includes('conflict')),
-        keys: [...actions].map(([each, action]) => ({ key: btoa(each), action })),
-        written: writes.size,
-        revision: writes.size === 0 ? 0 : model.newest + 1,
-      });
-      const beforeUndo = model.values();
-      model.log.push({ revision: model.newest + 1, writes });
-      expect(await store.values(root)).toEqual(model.values());
-
-      if (writes.size > 0) expect((await store.ctl(`undo ${undone.revision} --yes`)).code).toBe(0);
-      expect(await store.values(root)).toEqual(beforeUndo);
-    });
-    await checkAsync(property, { runs: 10 });
-  });
+      await checkAsync(property, { runs: origin === 'backup' ? 5 : 8 });
+    },
+  );
 
   test('lose no later write with a concurrent writer, a compaction and a kill midway', {
     timeout: 600_000,

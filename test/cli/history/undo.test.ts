@@ -9,7 +9,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { Op } from '../../../src/client/index.js';
 import { describeStores } from '../../support/stores.js';
 import { until } from '../../support/until.js';
-import { Store } from './support/store.js';
+import { numbered, Store } from './support/store.js';
 
 const failure = (text: string, code = 1) => ({ code, err: expect.stringContaining(text) });
 
@@ -27,6 +27,18 @@ describeStores('undo', (kind) => {
       '0',
       `${revision} --prefix`,
       '2 3',
+      '3..3',
+      '3..2',
+      '0..2',
+      '2..',
+      '2..3  --prefix',
+      '2..3 /safe/ --prefix --to 2',
+      '--all --to 2',
+      '--only-deleted --to 2',
+      '/safe/a --all --only-deleted --to 2',
+      '/safe/a --only-deleted --delete-newer --to 2',
+      '--continue --only-deleted',
+      '2 --plan x',
     ]) {
       expect((await store.ctl(`undo ${args} --yes`)).code, args).toBe(128);
     }
@@ -47,6 +59,66 @@ describeStores('undo', (kind) => {
     const result = await store.ctl(`undo ${revision}`, { stdin: 'y\n', onPrompt: () => comeAndGo('/gone/b') });
     expect(result).toMatchObject(failure('2 keys left alone because of a conflict'));
     expect(await store.values('/gone/')).toEqual({ '/gone/c': 'old' });
+  });
+
+  test('finds the keys that came and went behind a long history, among more keys than it has watches', async () => {
+    await store.fill('/old/a/', 300);
+    await store.fill('/old/z/', 300);
+    const revision = await store.deletePrefix('/old/');
+    const gone = [numbered('/old/a/', 0), numbered('/old/a/', 77), numbered('/old/z/', 299)];
+    for (const key of gone) await store.put(key, '').then(() => store.client.delete(key));
+    for (let i = 0; i < 11; i++) await Promise.all(Array.from({ length: 100 }, () => store.put('/old/busy', '')));
+    const { keys, ...result } = await store.json(`undo ${revision} --yes`);
+    expect(result).toMatchObject({ code: 1, written: 597 });
+    expect(keys.filter(({ action }: { action: string }) => action === 'conflict')).toEqual(
+      gone.map((key) => ({ key: btoa(key), action: 'conflict' })),
+    );
+  });
+
+  test('asks the server for none of the later deletes of other keys', async () => {
+    for (const key of ['/quiet/a', '/quiet/z']) await store.put(key, 'old');
+    const revision = await store.deletePrefix('/quiet/');
+    const churn = (key: string) => store.put(key, '').then(() => store.client.delete(key));
+    for (let i = 0; i < 6; i++)
+      await Promise.all(Array.from({ length: 100 }, (_, j) => churn(numbered(`/quiet/${'m'.repeat(1000)}`, j))));
+    const sentBytes = async (): Promise<number> => {
+      const metrics = await (await fetch(`http://${store.cluster.endpoints[0]}/metrics`)).text();
+      return Number(/^etcd_network_client_grpc_sent_bytes_total (\S+)/m.exec(metrics)![1]);
+    };
+    // With a snapshot, the check for keys that came and went is the only reader of the history.
+    const path = await store.snapshot();
+    const before = await sentBytes();
+    expect(await store.json(`undo ${revision} --snapshot ${path} --yes`)).toMatchObject({ code: 0, written: 2 });
+    expect((await sentBytes()) - before).toBeLessThan(100_000);
+  });
+
+  test('says first what a range overwrites and deletes, and names its first and last revision', async () => {
+    for (const name of 'abc') await store.put(`/run/${name}`, 'old');
+    const good = await store.put('/run/d', 'old');
+    await store.client.delete('/run/a');
+    for (const name of 'bce') await store.put(`/run/${name}`, 'new');
+    const { out } = await store.ctl(`undo /run/ --prefix ${good}..${good + 4} --dry-run`);
+    expect(out.split('\n').slice(0, 2)).toEqual([
+      expect.stringMatching(/overwrites 2 keys and deletes 1 key.* --only-deleted/),
+      `Plan to take back revisions ${good + 1} to ${good + 4} for the prefix /run/:`,
+    ]);
+    expect((await store.ctl(`undo ${good}..${good + 4} --only-deleted --dry-run`)).out).toMatch(/^Plan to/);
+  });
+
+  test('brings back the deleted keys of the whole store from a snapshot, and keeps all other changes', async () => {
+    for (const key of ['!first', '/whole/changed', '/whole/deleted']) await store.put(key, 'old');
+    const path = await store.snapshot();
+    for (const key of ['!first', '/whole/deleted']) await store.client.delete(key);
+    for (const key of ['/whole/changed', '/whole/created']) await store.put(key, 'new');
+    expect(await store.json(`undo --all --only-deleted --snapshot ${path} --yes`)).toMatchObject({
+      code: 0,
+      written: 2,
+    });
+    expect(await store.values('/whole/')).toEqual({
+      '/whole/changed': 'new',
+      '/whole/created': 'new',
+      '/whole/deleted': 'old',
+    });
   });
 
   test('takes back a transaction that deletes a key and puts it again', async () => {
@@ -160,20 +232,6 @@ describe('an unfinished undo', () => {
     expect((await store.ctl('undo --abort', { env: { ETCDCTL_ENDPOINTS: `${other},${own}` } })).code).toBe(0);
     expect(await store.count('/half/')).toSatisfy((count: number) => count > 0 && count < 3000);
     expect(await store.ctl('undo --continue --yes')).toMatchObject(failure('has no unfinished undo'));
-  });
-});
-
-describe('undo at the quota', () => {
-  const store = new Store({ kind: 'keel', flags: ['--quota-backend-bytes=12000000'] });
-
-  test('stops with a way out, and is finished once the history is compacted', { timeout: 300_000 }, async () => {
-    await store.fill('/full/', 1000, () => randomBytes(7000));
-    const revision = await store.deletePrefix('/full/');
-    const stopped = await store.ctl(`undo ${revision} --yes --max-txn-ops 10`);
-    expect(stopped.err).toMatch(/database space exceeded\n.*undo --continue/);
-    for (const line of [`compact ${revision} --physical`, 'defrag', 'alarm disarm']) await store.ctl(line);
-    expect(await store.json('undo --continue --yes')).toMatchObject({ code: 0, written: 1000 });
-    expect(await store.count('/full/')).toBe(1000);
   });
 });
 

@@ -52,10 +52,10 @@ export const DIFF: Command = {
 
 export const UNDO: Command = {
   name: 'undo',
-  use: 'undo [options] (<revision> | <key> --to <revision> | --continue | --abort)',
-  short: 'Takes back a revision, or puts a key or a prefix back to an earlier state',
-  long: `Prints its plan, and asks before it writes. Keys with leases are left alone.
-A key that has changed after the plan, or after the revision that is taken back, is a conflict: it is left alone, and the exit status is 1.`,
+  use: 'undo [options] (<revision> [key] | <revision>..<revision> [key] | <key> --to <revision> | --continue | --abort)',
+  short: 'Takes back revisions, or puts a key or a prefix back to an earlier state',
+  long: `A..B takes back the revisions after A, up to B. The command prints its plan, and asks before it writes. Keys with leases are left alone.
+A key that has changed after the plan, or after the revisions that are taken back, is a conflict: it is left alone, and the exit status is 1.`,
   isOwn: true,
   flags: [
     PREFIX,
@@ -65,13 +65,16 @@ A key that has changed after the plan, or after the revision that is taken back,
       '0',
       "Put the keys back to their state at this revision; with --snapshot, the default is the file's newest",
     ),
+    flag('only-deleted', 'bool', 'false', 'Bring back only deleted keys, and neither overwrite nor delete any key'),
+    flag('all', 'bool', 'false', 'With --only-deleted, take the whole store instead of a key'),
     flag('delete-newer', 'bool', 'false', 'Also delete the keys that the old state does not have'),
     ...SOURCE_FLAGS,
     flag('yes', 'bool', 'false', 'Do not ask for a confirmation', 'y'),
     flag('dry-run', 'bool', 'false', 'Print the plan, and write nothing'),
     flag('max-txn-ops', 'uint', '128', 'Maximum number of keys in one transaction'),
     flag('continue', 'bool', 'false', 'Finish an interrupted undo, with the guards of its plan'),
-    flag('abort', 'bool', 'false', 'Drop the plan of an interrupted undo; the keys that it has written stay'),
+    flag('abort', 'bool', 'false', 'Set the plan of an interrupted undo aside; the keys that it has written stay'),
+    flag('plan', 'string', '', 'With --continue, the name of a plan that --abort has set aside'),
     VERBOSE,
   ],
   run: lazy(async () => (await import('./run/history/undo/run.js')).runUndo),

@@ -25,8 +25,8 @@ export class Model {
     return this.log.findLast(({ revision, writes }) => revision <= at && writes.has(key))?.writes.get(key);
   }
 
-  isTouchedAfter(key: string, after: number): boolean {
-    return this.log.some(({ revision, writes }) => revision > after && writes.has(key));
+  isTouchedAfter(key: string, after: number, upTo = this.newest): boolean {
+    return this.log.some(({ revision, writes }) => revision > after && revision <= upTo && writes.has(key));
   }
 
   values(): Record<string, string> {

@@ -1,5 +1,6 @@
-import { existsSync, readdirSync, renameSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { randomBytes } from 'node:crypto';
+import { chmodSync, existsSync, readdirSync, renameSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { syncFolderLater } from '../../../../../../base/env/disk/open-folder.js';
 import { EMPTY } from '../../../../../../base/wire/index.js';
 import { PROGRAM } from '../../../../about.js';
@@ -9,10 +10,11 @@ import { SortedStore } from '../sources/sorted-store.js';
 
 const WRITES = ['create', 'overwrite', 'delete'] as const;
 /** The writes, and then the reasons for which a key is left alone. */
-export const ACTIONS = [...WRITES, 'conflict', 'oversized', 'leased', 'newer', 'unchanged'] as const;
+export const ACTIONS = [...WRITES, 'conflict', 'oversized', 'leased', 'newer', 'skipped', 'unchanged'] as const;
 export type Action = (typeof ACTIONS)[number];
 
-export const WAY_OUT = `finish it with "${PROGRAM} undo --continue", or drop its plan with "${PROGRAM} undo --abort"`;
+const CONTINUE = `${PROGRAM} undo --continue`;
+const WAY_OUT = `finish it with "${CONTINUE}", or set its plan aside with "${PROGRAM} undo --abort"`;
 
 export interface Step {
   readonly key: string;
@@ -50,15 +52,17 @@ export interface PlanFolders {
   readonly work: string;
   /** Where the unfinished plan of this cluster is, if there is one. */
   readonly kept: string;
+  /** Start of the paths of this cluster's plans that were set aside. */
+  readonly aborted: string;
 }
 
 /** The steps of an undo with their guards and values, on disk. */
 export class Plan {
   readonly subject: Subject;
   readonly journal: Journal;
-  /** Whether the plan outlasts the command. */
-  isKept = false;
   readonly #folders: PlanFolders;
+  /** Where the plan is if it outlasts the command, or null. */
+  #keptDir: string | null = null;
   #store: SortedStore;
   #isOpen = true;
 
@@ -70,14 +74,16 @@ export class Plan {
   }
 
   static async create(folders: PlanFolders, subject: Subject): Promise<Plan> {
-    const counts = Object.fromEntries(ACTIONS.map((action) => [action, 0])) as Journal['counts'];
-    const journal = { counts, nextKey: '', sentKey: null, written: 0, transactions: 0, lastRevision: 0 };
+    const journal = { counts: noCounts(), nextKey: '', sentKey: null, written: 0, transactions: 0, lastRevision: 0 };
     return new Plan(folders, await SortedStore.open(join(folders.work, 'plan'), { create: true }), subject, journal);
   }
 
-  /** Opens the unfinished plan. @throws Fail if there is none, or if another process works on it */
-  static async open(folders: PlanFolders): Promise<Plan> {
-    const { kept } = folders;
+  /**
+   * Opens the unfinished plan, or the plan that was set aside under a name.
+   * @throws Fail if there is none, or if another process works on it
+   */
+  static async open(folders: PlanFolders, name: string | null): Promise<Plan> {
+    const kept = name === null ? folders.kept : abortedPlan(folders, name);
     if (!existsSync(kept)) throw noPlanIn(dirname(kept));
     const store = await SortedStore.open(kept, { create: false }).catch((err: NodeJS.ErrnoException) => {
       if (err.code === 'ERR_LOCKED')
@@ -85,8 +91,8 @@ export class Plan {
       throw new Fail(Exit.ERROR, `the plan cannot be read: ${err.message}; delete ${kept}, and make a new plan`);
     });
     const { subject, journal } = JSON.parse(String(store.get('header', '')));
-    const plan = new Plan(folders, store, subject, journal);
-    plan.isKept = true;
+    const plan = new Plan(folders, store, subject, { ...journal, counts: { ...noCounts(), ...journal.counts } });
+    plan.#keptDir = kept;
     return plan;
   }
 
@@ -107,12 +113,27 @@ export class Plan {
     );
   }
 
+  /** Whether the plan outlasts the command. */
+  get isKept(): boolean {
+    return this.#keptDir !== null;
+  }
+
+  get continueCommand(): string {
+    const dir = this.#keptDir;
+    return dir === null || dir === this.#folders.kept ? CONTINUE : `${CONTINUE} --plan ${basename(dir)}`;
+  }
+
+  /** Says what the user can do with a kept plan. */
+  get wayOut(): string {
+    return this.#keptDir === this.#folders.kept ? WAY_OUT : `finish it with "${this.continueCommand}"`;
+  }
+
   /** Number of keys that are written or still to be written. */
   get writes(): number {
     return WRITES.reduce((sum, action) => sum + this.journal.counts[action], 0);
   }
 
-  /** Adds or replaces the step of a key. A transaction can change a key twice, and then its last change counts. */
+  /** Adds or replaces the step of a key. */
   async add(step: Step, value: Buffer | undefined): Promise<void> {
     this.#setStep(step);
     if (isWrite(step) && value !== undefined) this.#store.set('values', step.key, value);
@@ -146,6 +167,12 @@ export class Plan {
     return value;
   }
 
+  async hasUnwrittenValues(): Promise<boolean> {
+    for await (const { action } of this.steps(this.journal.nextKey))
+      if (action === 'create' || action === 'overwrite') return true;
+    return false;
+  }
+
   /** Saves the journal together with the changed steps. */
   save(): Promise<void> {
     this.#store.set('header', '', Buffer.from(JSON.stringify({ subject: this.subject, journal: this.journal })));
@@ -163,18 +190,33 @@ export class Plan {
     await this.save();
     await this.close();
     Plan.mustHaveNoUnfinished(this.#folders);
-    renameSync(join(work, 'plan'), kept);
-    this.isKept = true;
-    await syncFolderLater(dirname(kept));
+    await this.#move(join(work, 'plan'), kept);
     this.#store = await SortedStore.open(kept, { create: false });
     this.#isOpen = true;
+  }
+
+  /** Closes the unfinished plan, and moves it to where it does not stand in the way of new plans. @returns its folder */
+  async setAside(): Promise<string> {
+    const dir = this.#folders.aborted + randomBytes(4).toString('hex');
+    await this.close();
+    await this.#move(this.#folders.kept, dir);
+    return dir;
+  }
+
+  async #move(from: string, to: string): Promise<void> {
+    // The values may be secrets, and the state folder may have been there before with wider permissions.
+    chmodSync(from, 0o700);
+    for (const name of readdirSync(from)) chmodSync(join(from, name), 0o600);
+    renameSync(from, to);
+    this.#keptDir = to;
+    await syncFolderLater(dirname(to));
   }
 
   /** Moves a kept plan back to the work folder. Unlike a removal in place, that leaves no half of a plan after a kill. */
   async discard(): Promise<void> {
     await this.close();
-    if (this.isKept) renameSync(this.#folders.kept, join(this.#folders.work, 'plan'));
-    this.isKept = false;
+    if (this.#keptDir !== null) renameSync(this.#keptDir, join(this.#folders.work, 'plan'));
+    this.#keptDir = null;
   }
 
   async close(): Promise<void> {
@@ -185,7 +227,20 @@ export class Plan {
 }
 
 export function planFolders(work: string, clusterId: bigint): PlanFolders {
-  return { work, kept: join(dirname(work), `undo-${clusterId.toString(16)}`) };
+  const [dir, id] = [dirname(work), clusterId.toString(16)];
+  return { work, kept: join(dir, `undo-${id}`), aborted: join(dir, `aborted-${id}-`) };
+}
+
+function noCounts(): Journal['counts'] {
+  return Object.fromEntries(ACTIONS.map((action) => [action, 0])) as Journal['counts'];
+}
+
+/** @throws Fail unless this cluster has an aborted plan of that name */
+function abortedPlan({ aborted }: PlanFolders, name: string): string {
+  const dir = dirname(aborted);
+  const names = readdirSync(dir).filter((each) => each.startsWith(basename(aborted)));
+  if (names.includes(basename(name))) return join(dir, basename(name));
+  throw new Fail(Exit.ERROR, `${dir} has no such plan of this cluster; it has ${names.join(', ') || 'none'}`);
 }
 
 function noPlanIn(dir: string): Fail {

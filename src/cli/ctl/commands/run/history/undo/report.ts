@@ -1,3 +1,4 @@
+import { shellWord } from '../../../../../shell-word.js';
 import { PROGRAM } from '../../../../about.js';
 import type { Context } from '../../../../context.js';
 import { shownName } from '../../../../printers/columns.js';
@@ -20,6 +21,7 @@ const SUMMARIES: Readonly<Record<Action, string>> = {
   oversized: 'left alone because the value and its guard exceed the size of a request',
   leased: 'left alone because of a lease, then or now',
   newer: 'left alone as newer than the old state (--delete-newer deletes such keys)',
+  skipped: 'left alone because of --only-deleted',
   unchanged: 'in the old state already',
 };
 
@@ -32,6 +34,10 @@ export async function printPlan(
   const { flags, io } = context;
   const print = (text: string): void => (wantsJson(flags) ? io.err(text) : io.out(text));
   const { counts, written } = plan.journal;
+  if (!plan.isKept && counts.overwrite + counts.delete > 0)
+    print(
+      `This plan overwrites ${keyCount(counts.overwrite)} and deletes ${keyCount(counts.delete)}, whoever wrote them. --only-deleted brings back only deleted keys.\n`,
+    );
   print(`Plan to ${plan.subject.title}:\n`);
   const listed = ACTIONS.filter((action) => action !== 'unchanged');
   const keysMax = flags.bool('verbose') ? Number.POSITIVE_INFINITY : LISTED_KEYS_MAX;
@@ -46,7 +52,7 @@ export async function printPlan(
   if (isAtomic) print('The plan is one transaction.\n');
   else
     print(
-      `The plan takes several transactions, so it is not atomic. If it is interrupted, "${PROGRAM} undo --continue" finishes it.\n`,
+      `The plan takes several transactions, so it is not atomic. If it is interrupted, "${plan.continueCommand}" finishes it.\n`,
     );
 }
 
@@ -71,6 +77,18 @@ export async function printResult(context: Context, plan: Plan): Promise<void> {
   else if (transactions === 1 && lastRevision > 0) io.out(`Wrote ${keyCount(written)} in revision ${lastRevision}.\n`);
   else io.out(`Wrote ${keyCount(written)}. The plan was made at revision ${revision}.\n`);
   for await (const line of keyLines(context, plan, FAILURES, Number.POSITIVE_INFINITY)) io.out(line);
+}
+
+/** Says what `--abort` has done. @param dir where the plan is now, or null if it had no values left to write */
+export function abortText(plan: Plan, dir: string | null): string {
+  const { title, revision } = plan.subject;
+  const aborted = `Aborted the plan to ${title}. What it has written stays. It was made at revision ${revision}.\n`;
+  if (dir === null) return aborted;
+  return `${aborted}The plan may have the only copy of the values that it has not written, so it is kept, unencrypted. To write them:
+  ${plan.continueCommand}
+To delete them:
+  rm -r ${shellWord(dir)}
+`;
 }
 
 /** @returns an empty text if no key has failed */

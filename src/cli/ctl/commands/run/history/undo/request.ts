@@ -4,36 +4,84 @@ import type { Selection } from '../arguments.js';
 import { revisionFlag, selectionOf, wantsJson } from '../arguments.js';
 import { checkSourceFlags } from '../sources/choose.js';
 
-export type NewRequest =
-  | { readonly form: 'revision'; readonly revision: number }
-  | { readonly form: 'state'; readonly revision: number | null; readonly selection: Selection };
+/** The revisions after `from`, up to `to`. */
+export interface Revisions {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** A selection of null stands for all keys. */
+export type NewRequest = { readonly selection: Selection | null } & (
+  | ({ readonly form: 'revisions' } & Revisions)
+  | { readonly form: 'state'; readonly to: number | null }
+);
 
 export type Request = NewRequest | { readonly form: 'continue' } | { readonly form: 'abort' };
 
-/** Flags that make the argument a key, even if it is a number. */
-const STATE_FLAGS = ['to', 'time', 'prefix', 'delete-newer'];
+/** Flags that make every argument a key, even if it is a number. */
+const STATE_FLAGS = ['to', 'time', 'delete-newer'];
+const NEW_PLAN_FLAGS = [...STATE_FLAGS, 'prefix', 'all', 'only-deleted', 'snapshot', 'backup'];
+const REVISIONS = /^(?:(\d+)\.\.)?(\d+)$/;
+const USAGE = 'undo command needs a revision, a range of revisions such as 12..17, or a key together with --to REV';
 
 /** Tells the forms of the command apart. @throws Fail (128) */
 export function requestOf(flags: Flags, args: readonly string[]): Request {
   wantsJson(flags);
   if (flags.int('max-txn-ops') < 1) throw badArgs('--max-txn-ops must be at least 1');
-  const hasAny = (names: readonly string[]): boolean => names.some((name) => flags.changed(name));
-  if (flags.bool('abort') && hasAny(['continue', 'dry-run']))
+  if (flags.bool('abort') && hasAny(flags, ['continue', 'dry-run']))
     throw badArgs('--abort takes neither --continue nor --dry-run');
+  if (flags.changed('plan') && !flags.bool('continue')) throw badArgs('--plan needs --continue');
   if (flags.bool('continue') || flags.bool('abort')) {
     const form = flags.bool('abort') ? 'abort' : 'continue';
-    if (args.length === 0 && !hasAny([...STATE_FLAGS, 'snapshot', 'backup'])) return { form };
-    throw badArgs(`--${form} works on the saved plan, so it takes no key, revision or source`);
+    if (args.length === 0 && !hasAny(flags, NEW_PLAN_FLAGS)) return { form };
+    throw badArgs(`--${form} works on the saved plan, so it takes no key, revision, source or --only-deleted`);
   }
-  if (args.length !== 1) throw badArgs('undo command needs one argument: a revision, or a key together with --to REV');
-  if (args[0] === '') throw badArgs('undo command needs a revision, key or prefix that is not empty');
-  if (/^\d+$/.test(args[0]!) && !hasAny(STATE_FLAGS)) {
-    const revision = Number(args[0]);
-    if (revision < 2) throw badArgs(`revision ${revision} changed nothing; the first write to a store has revision 2`);
-    checkSourceFlags(flags, revision, 'a revision');
-    return { form: 'revision', revision };
+  if (flags.bool('only-deleted') && flags.bool('delete-newer'))
+    throw badArgs('give --only-deleted or --delete-newer, not both');
+  const index = indexOfRevisions(flags, args);
+  if (index >= 0) {
+    const revisions = revisionsOf(args[index]!);
+    checkSourceFlags(flags, revisions.to, 'a revision');
+    const keys = args.toSpliced(index, 1);
+    return { form: 'revisions', ...revisions, selection: keys.length === 0 ? null : keysOf(flags, keys) };
   }
-  const revision = revisionFlag(flags, 'to');
-  checkSourceFlags(flags, revision, '--to REV');
-  return { form: 'state', revision, selection: selectionOf(flags, args, 'undo') };
+  const isWholeStore = flags.bool('all') && args.length === 0;
+  if (isWholeStore && !flags.bool('only-deleted'))
+    throw badArgs('--all needs --only-deleted, since it would otherwise overwrite every later change in the store');
+  const selection = isWholeStore ? null : keysOf(flags, args);
+  const to = revisionFlag(flags, 'to');
+  checkSourceFlags(flags, to, '--to REV');
+  return { form: 'state', to, selection };
+}
+
+function hasAny(flags: Flags, names: readonly string[]): boolean {
+  return names.some((name) => flags.changed(name));
+}
+
+/** Finds the argument that names revisions. It may stand before or after a key. @returns -1 if there is none */
+function indexOfRevisions(flags: Flags, args: readonly string[]): number {
+  if (hasAny(flags, STATE_FLAGS) || (flags.changed('prefix') && args.length === 1)) return -1;
+  const isRevisions = args.map((arg) => REVISIONS.test(arg));
+  // In "undo 5 6", the user has hardly meant the key 6.
+  if (isRevisions[0] && isRevisions[1] && !flags.bool('prefix')) throw badArgs(USAGE);
+  return isRevisions.indexOf(true);
+}
+
+function revisionsOf(text: string): Revisions {
+  const [, first, last] = REVISIONS.exec(text)!;
+  const to = Number(last);
+  if (to < 2) throw badArgs(`revision ${to} changed nothing; the first write to a store has revision 2`);
+  const from = first === undefined ? to - 1 : Number(first);
+  if (from < 1 || from >= to)
+    throw badArgs(`A..B takes back the revisions after A up to B, so A must be at least 1 and less than B`);
+  return { from, to };
+}
+
+/** An empty prefix is refused, because it is often a shell variable that was not set. */
+function keysOf(flags: Flags, args: readonly string[]): Selection {
+  if (args.length !== 1) throw badArgs(USAGE);
+  if (flags.bool('all')) throw badArgs('give a key or --all, not both');
+  if (args[0] === '')
+    throw badArgs('undo command needs a revision, key or prefix that is not empty; --all takes the whole store');
+  return selectionOf(flags, args, 'undo');
 }

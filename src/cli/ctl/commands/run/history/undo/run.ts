@@ -3,20 +3,25 @@ import type { Context } from '../../../../context.js';
 import { errorText } from '../../../../context.js';
 import { Exit, Fail } from '../../../../fail.js';
 import { rangeOfPrefix } from '../../../../keys/ranges.js';
+import { hasCode } from '../../../../keys/retry.js';
 import { readLine } from '../../../../password.js';
 import { Progress } from '../../../../progress.js';
+import type { Selection } from '../arguments.js';
 import { wantsJson } from '../arguments.js';
 import { keyCount } from '../output.js';
 import { withSource } from '../sources/choose.js';
 import type { Live } from '../sources/live.js';
 import { compacted, withLive } from '../sources/live.js';
 import type { Source } from '../sources/state.js';
+import { absenceText } from '../sources/state.js';
 import { exitOnInterrupt, withWorkFolder } from '../sources/work-folder.js';
+import { markDeleted } from './came-and-went.js';
 import type { PlanFolders } from './plan.js';
-import { Plan, planFolders, WAY_OUT } from './plan.js';
+import { Plan, planFolders } from './plan.js';
 import type { Planned } from './planner.js';
-import { markDeleted, restoreState, revertRevision } from './planner.js';
-import { failureText, printPlan, printResult } from './report.js';
+import { restoreState, revertRevisions } from './planner.js';
+import { makingRoom, quotaWarning } from './quota.js';
+import { abortText, failureText, printPlan, printResult } from './report.js';
 import type { NewRequest, Request } from './request.js';
 import { requestOf } from './request.js';
 import { PlanWriter } from './writer.js';
@@ -25,10 +30,11 @@ import { PlanWriter } from './writer.js';
 const TXN_BYTES_MAX = 1.5 * 1024 * 1024 - 1024;
 /** Interval of the lines of progress where stderr is no terminal. */
 const PROGRESS_LINE_MS = 2000;
+const ANY_KEY: Selection = { range: rangeOfPrefix(''), label: 'any key', hint: '' };
 
 export async function runUndo(context: Context, args: string[]): Promise<void> {
   const request = requestOf(context.flags, args);
-  const range = request.form === 'state' ? request.selection.range : rangeOfPrefix('');
+  const { range } = ('selection' in request && request.selection) || ANY_KEY;
   await withLive(context, range, (live) =>
     withWorkFolder(context.io, (dir) => new Undo(context, live, dir).run(request)),
   );
@@ -50,14 +56,15 @@ class Undo {
   }
 
   async run(request: Request): Promise<void> {
-    exitOnInterrupt(this.#context.io, () => `interrupted\n${this.#standing()}`);
+    const { flags, io } = this.#context;
+    exitOnInterrupt(io, () => `interrupted\n${this.#standing()}`);
     try {
       if (request.form === 'continue' || request.form === 'abort') {
-        this.#plan = await Plan.open(this.#folders);
+        this.#plan = await Plan.open(this.#folders, flags.changed('plan') ? flags.string('plan') : null);
         this.#plan.mustBeFor(this.#context.endpoints);
       } else {
-        if (!this.#context.flags.bool('dry-run')) Plan.mustHaveNoUnfinished(this.#folders);
-        await withSource(this.#context, this.#live, request.revision, (source) => this.#makePlan(request, source));
+        if (!flags.bool('dry-run')) Plan.mustHaveNoUnfinished(this.#folders);
+        await withSource(this.#context, this.#live, request.to, (source) => this.#makePlan(request, source));
       }
       const plan = this.#plan as Plan;
       await (request.form === 'abort' ? this.#abort(plan) : this.#carryOut(plan));
@@ -69,32 +76,35 @@ class Undo {
 
   async #makePlan(request: NewRequest, source: Source): Promise<void> {
     const live = this.#live;
+    const { flags } = this.#context;
+    const choices = { deletesNewer: flags.bool('delete-newer'), isOnlyDeleted: flags.bool('only-deleted') };
+    const selection = request.selection ?? ANY_KEY;
+    const { label, hint } = selection;
+    const scope = request.selection === null ? '' : ` for ${label}`;
     if (request.form === 'state') {
-      const { label, hint } = request.selection;
-      const old = await source.at(request.revision ?? source.revision);
-      const steps = restoreState(live, old, { deletesNewer: this.#context.flags.bool('delete-newer') });
+      const old = await source.at(request.to ?? source.revision);
       await this.#savePlan(
-        `put ${label} back to ${old.label}`,
-        steps,
-        `neither ${old.label} nor the newest revision has ${label}${hint}`,
+        choices.isOnlyDeleted
+          ? `take back the deletes since ${old.label}${scope}`
+          : `put ${label} back to ${old.label}`,
+        restoreState(live, old, choices),
+        () => absenceText(source, old, 'the newest revision', selection),
       );
       return;
     }
-    const { revision } = request;
-    const ifEmpty = `revision ${revision} changed no key that this user may read`;
+    const { from, to } = request;
+    const revisions = to === from + 1 ? `revision ${to}` : `revisions ${from + 1} to ${to}`;
     const plan = await this.#savePlan(
-      `take back revision ${revision}`,
-      revertRevision(live, source, revision),
-      ifEmpty,
+      `take back ${choices.isOnlyDeleted ? 'the deletes of ' : ''}${revisions}${scope}`,
+      revertRevisions(live, source, request, choices),
+      async () => `${revisions} changed no key that this user may read${scope}${hint}`,
     );
-    const onCompacted = (upTo: number): void => {
-      if (source === live) throw compacted(`revision ${revision}`);
-      this.#warnOfGap(upTo);
-    };
-    await markDeleted(live, plan, { from: revision + 1, to: live.revision, onCompacted });
+    const compactRevision = await markDeleted(live, plan, { from: to, to: live.revision }, this.#progress);
+    if (compactRevision > 0 && source === live) throw compacted(revisions);
+    this.#maybeWarnOfGap(compactRevision);
   }
 
-  async #savePlan(title: string, steps: AsyncIterable<Planned>, ifEmpty: string): Promise<Plan> {
+  async #savePlan(title: string, steps: AsyncIterable<Planned>, ifEmpty: () => Promise<string>): Promise<Plan> {
     const { parts, isPartial, revision } = this.#live;
     const { endpoints } = this.#context;
     this.#plan = await Plan.create(this.#folders, { title, endpoints, parts, isPartial, revision });
@@ -104,7 +114,7 @@ class Undo {
       if (++count % 1000 === 0) this.#progress.count('Reading keys', count);
     }
     this.#progress.clear();
-    if (count === 0) throw new Fail(Exit.ERROR, ifEmpty);
+    if (count === 0) throw new Fail(Exit.ERROR, await ifEmpty());
     await this.#plan.save();
     return this.#plan;
   }
@@ -119,6 +129,8 @@ class Undo {
         io.err(`Warning: ${errorText(reason)}; so the plan takes several transactions, and is not atomic\n`),
     });
     await printPlan(context, plan, { isAtomic: await writer.isAtomic() });
+    const warning = plan.writes > 0 ? await quotaWarning(context, this.#live, plan) : null;
+    if (warning !== null) io.err(`Warning: ${warning}\n`);
     const isDryRun = flags.bool('dry-run');
     if (!isDryRun && plan.writes > 0) await this.#write(plan, writer);
     await printResult(context, plan);
@@ -137,18 +149,16 @@ class Undo {
           `the cluster is at revision ${newest}, which is older than the plan; it is another cluster, or was restored`,
         );
       }
-      await markDeleted(this.#live, plan, {
-        from: subject.revision + 1,
-        to: newest,
-        onCompacted: (upTo) => this.#warnOfGap(upTo),
-      });
+      const sincePlan = { from: subject.revision, to: newest };
+      this.#maybeWarnOfGap(await markDeleted(this.#live, plan, sincePlan, this.#progress));
       await writer.run();
       this.#progress.clear();
     } catch (err) {
       // A plan is worth keeping exactly if a part of it is written, or may be.
       if (journal.written > 0 || journal.sentKey !== null) await plan.keep();
       else await plan.discard();
-      throw new Fail(Exit.ERROR, `${errorText(err)}\n${this.#standing()}`);
+      const advice = hasCode(err, 'ERR_NO_SPACE') ? `\n${makingRoom(this.#context, this.#live, plan)}` : '';
+      throw new Fail(Exit.ERROR, `${errorText(err)}\n${this.#standing()}${advice}`);
     }
   }
 
@@ -163,10 +173,12 @@ class Undo {
 
   async #abort(plan: Plan): Promise<void> {
     const { flags, io } = this.#context;
-    const { title, revision } = plan.subject;
-    if (wantsJson(flags)) await printResult(this.#context, plan);
-    else io.out(`Dropped the plan to ${title}. What it has written stays. It was made at revision ${revision}.\n`);
-    await plan.discard();
+    const isJson = wantsJson(flags);
+    if (isJson) await printResult(this.#context, plan);
+    const dir = (await plan.hasUnwrittenValues()) ? await plan.setAside() : null;
+    if (dir === null) await plan.discard();
+    if (isJson) io.err(abortText(plan, dir));
+    else io.out(abortText(plan, dir));
   }
 
   #showProgress({ isKept, journal, writes }: Plan): void {
@@ -178,7 +190,8 @@ class Undo {
     io.err(`Writing keys: ${journal.written} of ${writes}\n`);
   }
 
-  #warnOfGap(compactRevision: number): void {
+  #maybeWarnOfGap(compactRevision: number): void {
+    if (compactRevision === 0) return;
     const gap = `the history up to revision ${compactRevision} has been compacted`;
     this.#context.io.err(
       `Warning: ${gap}, so a key that was created and deleted again until then counts as unchanged\n`,
@@ -188,7 +201,7 @@ class Undo {
   /** Tells the user where a command that ends early has left the cluster. */
   #standing(): string {
     const { written = 0, sentKey = null } = this.#plan?.journal ?? {};
-    if (this.#plan?.isKept) return `The undo has written at least ${keyCount(written)}; ${WAY_OUT}.`;
+    if (this.#plan?.isKept) return `The undo has written at least ${keyCount(written)}; ${this.#plan.wayOut}.`;
     return written === 0 && sentKey === null
       ? 'Nothing was written.'
       : 'The plan was written whole or not at all; the command history shows which.';
