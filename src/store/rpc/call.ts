@@ -183,6 +183,8 @@ export abstract class StreamCall implements CallContext {
   onOver: ((call: StreamCall) => void) | null = null;
   /** Set by the router. The transport reports each message and the end of the call to this observer. */
   trace: StreamObserver | null = null;
+  /** Set by the transport if no earlier call has used this call's connection. */
+  isFirstOfConnection = false;
   #over = false;
   /** Buffer in which the parts of a message are collected, and the number of bytes filled so far. */
   #whole: Buffer | null = null;

@@ -158,8 +158,9 @@ class StreamHandler {
 
   onOpen(call: ConstructorParameters<typeof H2Stream>[0]): H2Stream {
     const stream = new H2Stream(call, this.#callMetrics);
+    stream.isFirstOfConnection = call.id === FIRST_STREAM;
     this.#router.stream(this.#route, stream);
-    if (call.id === FIRST_STREAM) stream.meter?.add('connection', 1);
+    if (stream.isFirstOfConnection) stream.meter?.add('connection', 1);
     return stream;
   }
 }

@@ -77,8 +77,12 @@ class WatchCall implements StreamHandlers {
       return this.#next();
     }
     const key = request.key === '' ? '\0' : request.key;
+    const hadLeader = this.#member.hasLeader;
     const refused = {
       fail: (err: ServerError): void => {
+        // A member that was cut off cannot know a token from a later login. Clients give a refused watch up, so it waits on.
+        const isUnchecked = err.code === 'ERR_INVALID_AUTH_TOKEN' && this.#call.identity.isPending;
+        if (isUnchecked && !(hadLeader && this.#member.hasLeader) && !this.#call.hasEnded) return this.#create(request);
         this.#call.trace?.served(statusOf(err));
         this.#watchers.refuse(refusedReason(statusOf(err)));
         this.#next();

@@ -1,78 +1,76 @@
+import { hostOfRemote } from '../../../../base/util/addresses.js';
 import { crc32c } from '../../../../base/util/crc32c.js';
+import type { StreamCall, UnaryCall } from '../../call.js';
 
-/** A call that has come back more often than this is stranded: its client seems to have no other member. */
-const ATTEMPTS_MAX = 8;
-/** Attempts within this time count as one, since they may be a burst of equal calls. Go's client pauses for about 25 ms. */
-const BURST_MS = 20;
+/** A call is stranded after more attempts than this, over at least this time. Equal calls in a burst take less time. */
+const STRANDED = { attempts: 8, ageMs: 200 };
 /** A retry arrives within this time, unless another member has kept the call. */
 const RETRY_MS = 1000;
-/** A call that has come back often is remembered for longer, since it may be waiting at other members that have no leader either. */
+/** A stranded call is remembered for longer, since it may be waiting at other members that have no leader either. */
 const REMEMBERED_MS = 60_000;
-/** The attempts of one call have the same deadline, apart from the network's jitter. */
-const DEADLINE_STEP_MS = 25;
-/** gRPC rounds a longer timeout to seconds, so that the deadline no longer identifies the call. */
+/** gRPC rounds a longer timeout to seconds, so that it no longer shows a call's age. */
 const EXACT_TIMEOUT_MS_MAX = 24 * 3_600_000;
 /** Calls beyond this number are not remembered, and count as stranded for a long time. */
 const CALLS_MAX = 50_000;
 
-interface Attempt {
-  readonly remote: string;
-  readonly path: string;
-  readonly request: Buffer;
-  /** ms, monotonic; 0 for none */
-  readonly deadline: number;
-}
-
 interface SentAway {
-  readonly remote: string;
-  readonly deadline: number;
-  readonly firstAt: number;
+  /** Null once it has come on two connections, as it may through a proxy. It then proves nothing about either. */
+  remote: string | null;
+  firstAt: number;
   lastAt: number;
+  /** The longest timeout of its attempts; 0 for none. */
+  timeoutMs: number;
   count: number;
+  wasStranded: boolean;
 }
 
 /** Recognizes the calls that come back after they were sent away. Go's client does not number its attempts. */
 export class Attempts {
   readonly #calls = new Map<string, SentAway>();
+  /** For each connection, the recent calls that stayed away minus those that were stranded. Above 0, it has another endpoint. */
+  readonly #verdicts = new Map<string, number>();
 
   get isEmpty(): boolean {
     return this.#calls.size === 0;
   }
 
-  /** Counts an attempt. @returns 0, or for a stranded call the ms since its first attempt */
-  note(attempt: Attempt, now: number): number {
-    const { remote, path, request } = attempt;
-    const isExact = attempt.deadline > 0 && attempt.deadline - now < EXACT_TIMEOUT_MS_MAX;
-    const deadline = isExact ? attempt.deadline : Number.POSITIVE_INFINITY;
-    const name = `${remote} ${path} ${crc32c(request)}`;
-    const step = Math.floor(deadline / DEADLINE_STEP_MS);
-    const key = `${name} ${step}`;
-    let call = this.#calls.get(key) ?? this.#calls.get(`${name} ${step - 1}`) ?? this.#calls.get(`${name} ${step + 1}`);
-    if (call === undefined) {
-      if (this.#calls.size >= CALLS_MAX) return REMEMBERED_MS;
-      call = { remote, deadline, firstAt: now, lastAt: now, count: 1 };
-      this.#calls.set(key, call);
-    } else if (now - call.lastAt >= BURST_MS) {
-      call.lastAt = now;
-      call.count++;
-    }
-    return call.count > ATTEMPTS_MAX ? now - call.firstAt : 0;
+  /** Counts an attempt. @param content what the attempts of one call have in common @returns 0, or the age of a stranded call in ms */
+  note({ remote = '', deadline }: UnaryCall | StreamCall, content: readonly Buffer[], now: number): number {
+    const timeoutMs = deadline > 0 && deadline - now < EXACT_TIMEOUT_MS_MAX ? deadline - now : 0;
+    const key = [hostOfRemote(remote), timeoutMs === 0, ...content.map((part) => crc32c(part))].join();
+    const call = this.#calls.get(key) ?? { remote, firstAt: now, lastAt: now, timeoutMs, count: 0, wasStranded: false };
+    if (call.count === 0 && this.#calls.size >= CALLS_MAX) return REMEMBERED_MS;
+    this.#calls.set(key, call);
+    if (call.remote !== remote) call.remote = null;
+    call.lastAt = now;
+    call.timeoutMs = Math.max(call.timeoutMs, timeoutMs);
+    // A retry has used up a part of its timeout, and an equal new call has not.
+    const ageMs = Math.min(now - call.firstAt, timeoutMs === 0 ? Number.POSITIVE_INFINITY : call.timeoutMs - timeoutMs);
+    if (++call.count <= STRANDED.attempts || ageMs < STRANDED.ageMs) return 0;
+    if (!call.wasStranded) this.#vote(remote, -1);
+    call.wasStranded = true;
+    return ageMs;
   }
 
-  /** Forgets the calls that are over. @returns the connections of the calls that stayed away, so that another member must have taken them */
-  expire(now: number): Set<string> {
-    const servedElsewhere = new Set<string>();
-    const stranded = new Set<string>();
-    for (const [key, call] of this.#calls) {
-      const { remote, deadline, lastAt, count } = call;
-      if (count > ATTEMPTS_MAX && now - lastAt < 2 * RETRY_MS) stranded.add(remote);
-      const keptMs = count < ATTEMPTS_MAX / 2 ? RETRY_MS : REMEMBERED_MS;
-      if (now < Math.min(lastAt + keptMs, deadline + RETRY_MS)) continue;
+  /** Forgets the calls that are over. @returns the connections that have just shown that they have another endpoint */
+  expire(now: number): Set<string | null> {
+    const servedElsewhere = new Set<string | null>();
+    for (const [key, { remote, lastAt, timeoutMs, count, wasStranded }] of this.#calls) {
+      if (now - lastAt < (wasStranded ? REMEMBERED_MS : RETRY_MS)) continue;
       this.#calls.delete(key);
-      if (count === 1 && deadline - lastAt > RETRY_MS / 2) servedElsewhere.add(remote);
+      // A lock makes the same read before and after its wait. A call with a short timeout may have had no time to come back.
+      const hasStayedAway = count <= 2 && (timeoutMs === 0 || timeoutMs > RETRY_MS / 2);
+      if (hasStayedAway && remote !== null && this.#vote(remote, 1) > 0) servedElsewhere.add(remote);
     }
-    // A call also stays away if it was cancelled, or if its next attempt was not recognized.
-    for (const remote of stranded) servedElsewhere.delete(remote);
+    // What looked like one stranded call of such a connection was a series of equal calls.
+    for (const call of this.#calls.values()) if (servedElsewhere.has(call.remote)) call.firstAt = now;
+    if (this.isEmpty || this.#verdicts.size > CALLS_MAX) this.#verdicts.clear();
     return servedElsewhere;
+  }
+
+  #vote(remote: string, vote: number): number {
+    const verdict = Math.max(-STRANDED.attempts, Math.min((this.#verdicts.get(remote) ?? 0) + vote, STRANDED.attempts));
+    this.#verdicts.set(remote, verdict);
+    return verdict;
   }
 }

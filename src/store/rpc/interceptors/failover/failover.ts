@@ -1,6 +1,6 @@
 import type { Env, TimerHandle } from '../../../../base/util/env.js';
 import type { Rpc } from '../../../../base/wire/index.js';
-import { EMPTY, Lease, Watch } from '../../../../base/wire/index.js';
+import { Lease, Watch } from '../../../../base/wire/index.js';
 import type { MemberApi } from '../../../server/index.js';
 import type { StreamCall, UnaryCall } from '../../call.js';
 import { RPC_STATUS } from '../../errors.js';
@@ -10,12 +10,8 @@ import { needsLeader, retriesElsewhere } from './retried.js';
 
 /** A member is cut off after this many election timeouts without a leader. An ordinary election ends sooner. */
 const CUT_OFF_ELECTIONS = 2;
-/** Go's client makes 100 attempts. With a deadline beyond this many request timeouts, its attempts may run out first. */
-const FAR_DEADLINE_TIMEOUTS = 30;
-/** Such a call is held for up to this many request timeouts instead of one, which makes up for its first, short attempts. */
-const HOLD_TIMEOUTS = 1.5;
-/** Time for which a renewal waits before it is sent away. */
-const RENEWAL_MS = 50;
+/** Longest hold, in request timeouts. It makes up for the first, short attempts among the 100 that Go's client makes. */
+const HOLD_TIMEOUTS = 1.2;
 /** Interval of the checks while the member has no leader. */
 const CHECK_MS = 100;
 
@@ -50,25 +46,30 @@ export class Failover {
   /** Sends a call away, holds it or runs it. Call it only while the member is cut off. */
   admitUnary(rpc: Rpc, request: unknown, call: UnaryCall, run: () => void): void {
     if (!retriesElsewhere(call) || !needsLeader(rpc, request)) return run();
-    const strandedMs = this.#noteAttempt(rpc, call, call.request);
-    if (strandedMs === 0) return call.refuse(RPC_STATUS.sentAway);
-    // Each wait doubles the call's age, so that its client logs few attempts.
-    const until = this.#env.clock.now() + Math.min(strandedMs, this.#holdMsMax(call));
-    this.#held.add({ call, run, until });
+    // The logins of two clients differ only in the token from their last login.
+    const ageMs = this.#note(call, [Buffer.from(rpc.path + (call.token ?? '')), call.request]);
+    if (ageMs === 0) return call.refuse(RPC_STATUS.sentAway);
+    // Each hold doubles the call's age, so that its client makes few attempts. It leaves the call time for another endpoint.
+    const now = this.#env.clock.now();
+    const until = now + Math.min(ageMs, HOLD_TIMEOUTS * this.#member.limits.requestTimeoutMs);
+    this.#held.add({ call, run, until: call.deadline === 0 ? until : Math.min(until, (now + call.deadline) / 2) });
   }
 
-  /** Sends a new stream away or opens it. Call it only while the member is cut off. Go's client repeats no streams but these two. */
+  /** Sends a new stream of renewals away, and opens any other. Call it only while the member is cut off. */
   admitStream(rpc: Rpc, call: StreamCall, open: () => void): void {
-    if (!retriesElsewhere(call)) open();
-    else if (rpc.path === Lease.LeaseKeepAlive.path) this.#sendRenewalAway(call);
-    else if (rpc.path === Watch.Watch.path && this.#noteAttempt(rpc, call, EMPTY) === 0) call.end(RPC_STATUS.sentAway);
-    else open();
+    if (rpc.path !== Lease.LeaseKeepAlive.path || !retriesElsewhere(call)) return open();
+    // `KeepAliveOnce` retries without a limit and without a pause, but fails if its stream ends before it has sent its request.
+    const endSoon = (): void => void this.#env.timers.set(CHECK_MS / 2, () => call.end(RPC_STATUS.sentAway));
+    call.handlers = { onMessage: endSoon, onHalfClose: endSoon, onDrain: () => {}, onClose: () => {} };
+    call.read();
   }
 
   opened(rpc: Rpc, call: StreamCall): void {
     if (rpc.path !== Watch.Watch.path || !retriesElsewhere(call)) return;
-    // The client of etcd 3.4 would resume with its old token, which may have expired.
-    if (call.token && call.metadata('client-api-version') === '3.4') return;
+    // A proxy may dial anew for each attempt, which can take too long for the attempts to be recognized.
+    if (this.isCutOff && !call.isFirstOfConnection) this.#judgeByFirstRequest(call);
+    // To resume a watch with a token, its client needs a new login or an unexpired token. If that fails, it closes the watch.
+    if (call.token) return;
     this.#watches.add(call);
     this.#arm();
   }
@@ -83,23 +84,24 @@ export class Failover {
     this.#held.release(Number.POSITIVE_INFINITY, this.#member);
   }
 
-  /** `KeepAliveOnce` retries without a limit and without a pause, but fails if its stream ends before it has sent its request. */
-  #sendRenewalAway(call: StreamCall): void {
-    const endSoon = (): void => void this.#env.timers.set(RENEWAL_MS, () => call.end(RPC_STATUS.sentAway));
-    call.handlers = { onMessage: endSoon, onHalfClose: endSoon, onDrain: () => {}, onClose: () => {} };
-    call.read();
+  /** Sends a new watch stream away, unless its first request keeps coming back. */
+  #judgeByFirstRequest(call: StreamCall): void {
+    const { handlers } = call;
+    call.handlers = {
+      onMessage: (message) => {
+        call.handlers = handlers;
+        if (this.isCutOff && this.#note(call, [message]) === 0) call.end(RPC_STATUS.sentAway);
+        else handlers.onMessage(message);
+      },
+      onHalfClose: () => handlers.onHalfClose(),
+      onDrain: () => handlers.onDrain(),
+      onClose: () => handlers.onClose(),
+    };
   }
 
-  #holdMsMax({ deadline }: UnaryCall): number {
-    const { requestTimeoutMs } = this.#member.limits;
-    const isFar = deadline === 0 || deadline - this.#env.clock.now() > FAR_DEADLINE_TIMEOUTS * requestTimeoutMs;
-    return isFar ? HOLD_TIMEOUTS * requestTimeoutMs : requestTimeoutMs;
-  }
-
-  #noteAttempt({ path }: Rpc, call: UnaryCall | StreamCall, request: Buffer): number {
-    const now = this.#env.clock.now();
+  #note(call: UnaryCall | StreamCall, content: readonly Buffer[]): number {
     this.#arm();
-    return this.#attempts.note({ remote: call.remote ?? '', path, request, deadline: call.deadline }, now);
+    return this.#attempts.note(call, content, this.#env.clock.now());
   }
 
   #arm(): void {
@@ -117,8 +119,7 @@ export class Failover {
       this.#env.log.warn('member has no leader, and sends Go clients to their other endpoints', {
         'way-out': 'check the other members, and the network links to them',
       });
-      // A client with a password logs in before it resumes a watch, and a login needs a quorum.
-      this.#endWatches((call) => !call.token);
+      this.#endWatches(() => true);
     }
     if (isCutOff && servedElsewhere.size > 0) this.#endWatches((call) => servedElsewhere.has(call.remote ?? ''));
     this.#wasCutOff = isCutOff;
