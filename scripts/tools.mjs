@@ -41,6 +41,7 @@ const TOOLS = {
   seaweedfs: { version: '4.18', install: fromConda('seaweedfs') },
   prometheus: { version: 'debian', install: unpackPrometheus },
   'docker-registry': { version: 'debian', install: unpackRegistry },
+  nginx: { version: 'debian', install: unpackNginx },
   'docker-compose': { version: '5.5.1', install: fromConda('docker-compose') },
   actionlint: { version: '1.7.12', install: fromConda('actionlint') },
   'node-12': { version: '12.22.12', install: installNode },
@@ -263,11 +264,18 @@ function unpackRegistry(dir) {
   return unpackDebian(dir, DEBIAN_SUITE, ['docker-registry'], ['usr/bin']);
 }
 
-/** These link to the system's libraries, so they come from the machine's own release. */
+/** Programs that link to the system's libraries come from the machine's own release. */
+function ownSuite() {
+  return /^VERSION_CODENAME=(\w+)/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1];
+}
+
+function unpackNginx(dir) {
+  return unpackDebian(dir, ownSuite(), ['nginx'], ['usr/sbin']);
+}
+
 function unpackContainers(dir) {
-  const suite = /^VERSION_CODENAME=(\w+)/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1];
   const packages = ['containerd', 'runc', 'containernetworking-plugins', 'busybox-static'];
-  return unpackDebian(dir, suite, packages, ['bin', 'usr/bin', 'usr/sbin', 'usr/lib/cni']);
+  return unpackDebian(dir, ownSuite(), packages, ['bin', 'usr/bin', 'usr/sbin', 'usr/lib/cni']);
 }
 
 /** Uses the machine's own mirror and keys, with package lists of its own. Installs nothing into the system. */

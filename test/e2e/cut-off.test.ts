@@ -6,6 +6,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { KeelClient } from '../../src/client/index.js';
 import type { ClusterOptions } from '../support/cluster.js';
 import { Cluster } from '../support/cluster.js';
+import { judge } from '../support/failover/judge.js';
+import type { Layout } from '../support/failover/layouts.js';
 import type { GoCommand } from '../support/go-client.js';
 import { buildGoClient, GoClient } from '../support/go-client.js';
 import { ApiServer } from '../support/kube-apiserver.js';
@@ -83,8 +85,11 @@ describe("Go's client", needs('go'), () => {
       expect(client.log.join()).toContain(SENT_AWAY);
       for (let i = 0; i < 3; i++) watches.push(await client.run({ op: 'watch', key: 'watched' }));
       await admin.kv.put('watched', 'new');
-      await expect.poll(() => watches, PATIENT).toEqual(Array(6).fill(['created', 'new']));
+      // A watch with a password that was open before the cut stays at its member.
+      const current = login === ROOT ? watches.slice(3) : watches;
+      await expect.poll(() => current, PATIENT).toEqual(current.map(() => ['created', 'new']));
       heal();
+      await expect.poll(() => watches, PATIENT).toEqual(Array(6).fill(['created', 'new']));
       await connect(endpoints.slice(0, 1), login);
       expect((await admin.kv.get('k')).kvs[0]?.version).toBe(30);
     });
@@ -119,6 +124,21 @@ describe("Go's client", needs('go'), () => {
       await expect.poll(() => watches, PATIENT).toEqual(Array(4).fill(['created', 'new']));
       expect(sessions).toEqual([['created'], ['created']]);
       expect(single.log.filter((line) => line.includes('KV/Put')).length).toBeLessThan(25 * waiting.length);
+    });
+  });
+
+  test('fares no worse with failover than without it, with two endpoints and behind proxies', {
+    ...needs('nginx'),
+    timeout: 420_000,
+  }, async () => {
+    const layouts: Layout[] = [
+      { route: 'direct', endpoints: ['m1', 'm2'], locks: false },
+      { route: 'direct', endpoints: ['m1', 'm2', 'm3'], locks: true },
+      { route: 'nginx', endpoints: ['m1'], locks: false },
+      { route: 'nginx-keepalive', endpoints: ['m1', 'dead'], locks: false },
+    ];
+    await judge([{ cut: ['m1'], password: true, layouts }], { goClient: program }, (verdicts) => {
+      expect(verdicts).toMatchObject(layouts.map((layout) => ({ layout, harms: [] })));
     });
   });
 

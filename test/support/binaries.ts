@@ -83,6 +83,7 @@ const PROGRAMS = {
   'grpc-java': { tool: 'grpc-java', names: [] },
   'docker-compose': { tool: 'docker-compose' },
   'docker-registry': { tool: 'docker-registry' },
+  nginx: { tool: 'nginx' },
   buildah: {},
   chromium: { names: ['chromium', 'chromium-browser', 'google-chrome'] },
   'headlamp-server': {},

@@ -8,7 +8,8 @@ import { REPO_ROOT } from './binaries.js';
 import { until } from './until.js';
 
 export interface GoCommand {
-  readonly op: 'put' | 'get' | 'serializable' | 'members' | 'renew' | 'session' | 'watch';
+  /** `replay` is a short watch for the key's first event. `lock` reports `turn` each time that it has held the lock. */
+  readonly op: 'put' | 'get' | 'serializable' | 'members' | 'renew' | 'session' | 'watch' | 'replay' | 'lock';
   readonly key?: string;
   readonly value?: string;
   /** Default: no deadline. */
@@ -40,14 +41,19 @@ export class GoClient {
   }
 
   /**
-   * Waits for the first result of a command. A watch or a session begins with `created`, and each command ends with `ok` or its error.
-   * @returns the results, to which later ones are added
+   * Starts a command. A watch, a lock or a session begins with `created`, and each command ends with `ok` or its error.
+   * @returns the list to which its results are added
    */
-  async run(command: GoCommand): Promise<string[]> {
+  start(command: GoCommand): string[] {
     const results: string[] = [];
-    const line = JSON.stringify({ id: this.#results.push(results) - 1, ...command });
-    this.#child.stdin.write(`${line}\n`);
-    await until(() => results.length > 0, line);
+    this.#child.stdin.write(`${JSON.stringify({ id: this.#results.push(results) - 1, ...command })}\n`);
+    return results;
+  }
+
+  /** Starts a command, and waits for its first result. */
+  async run(command: GoCommand): Promise<string[]> {
+    const results = this.start(command);
+    await until(() => results.length > 0, JSON.stringify(command));
     return results;
   }
 

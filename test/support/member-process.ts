@@ -152,8 +152,8 @@ export class MemberProcess {
 
 const SETPRIV = onPath('setpriv');
 
-/** On Linux, makes the kernel end a member whose test process was killed by SIGKILL. */
-function withParentDeathSignal(program: string, args: string[]): [string, string[]] {
+/** On Linux, makes the kernel end a child whose test process was killed by SIGKILL. */
+export function withParentDeathSignal(program: string, args: string[]): [string, string[]] {
   return SETPRIV ? [SETPRIV, ['--pdeathsig', 'KILL', program, ...args]] : [program, args];
 }
 

@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -23,6 +24,24 @@ type command struct {
 func (c command) report(result any) {
 	line, _ := json.Marshal([]any{c.ID, fmt.Sprint(result)})
 	fmt.Println(string(line))
+}
+
+// takeTurns holds a lock again and again, until the context ends.
+func (c command) takeTurns(ctx context.Context, client *clientv3.Client) error {
+	session, err := concurrency.NewSession(client)
+	if err != nil {
+		return err
+	}
+	c.report("created")
+	for mutex := concurrency.NewMutex(session, c.Key); ctx.Err() == nil; {
+		err := mutex.Lock(ctx)
+		time.Sleep(200 * time.Millisecond)
+		if err == nil {
+			c.report("turn")
+			mutex.Unlock(context.Background())
+		}
+	}
+	return nil
 }
 
 func (c command) run(client *clientv3.Client) (err error) {
@@ -57,6 +76,15 @@ func (c command) run(client *clientv3.Client) (err error) {
 			<-renewals
 			c.report("created")
 			<-session.Done()
+		}
+	case "lock":
+		err = c.takeTurns(ctx, client)
+	case "replay":
+		watcher := clientv3.NewWatcher(client)
+		defer watcher.Close()
+		response := <-watcher.Watch(ctx, c.Key, clientv3.WithRev(1))
+		if err = response.Err(); err == nil && len(response.Events) == 0 {
+			err = errors.New("no event")
 		}
 	case "watch":
 		// A watcher of its own has its own stream, which goes to the next endpoint.
