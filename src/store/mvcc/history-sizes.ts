@@ -37,15 +37,9 @@ export class HistorySizes {
     this.bytes += bytes;
   }
 
-  /** Finds the oldest compaction that leaves at most `bytesMax` of history. @returns null if the whole history fits */
-  compactionKeeping(bytesMax: number): { revision: number; keptBytes: number } | null {
-    let keptBytes = 0;
-    for (const bucket of this.#buckets) {
-      if (bucket === undefined) continue;
-      if (keptBytes + bucket.bytes > bytesMax) return { revision: bucket.revision, keptBytes };
-      keptBytes += bucket.bytes;
-    }
-    return null;
+  /** Returns the parts of the history. A compaction at a part's revision frees that part and all parts before it. */
+  oldestFirst(): readonly Readonly<{ revision: number; bytes: number }>[] {
+    return this.#buckets.filter((bucket) => bucket !== undefined).reverse();
   }
 }
 

@@ -6,6 +6,7 @@ import type { RangeRequest } from '../../base/wire/range.js';
 import type { RequestOp, TxnRequest } from '../../base/wire/txn.js';
 import { rangePart } from '../../base/wire/txn.js';
 import type { Backend, BackendError } from '../storage/backend/index.js';
+import { rowBytes } from '../storage/backend/index.js';
 import {
   choosePath,
   chooseSimplePath,
@@ -33,6 +34,7 @@ import type { Reading } from './read/reading.js';
 import { ReadScheduler } from './read/scheduler.js';
 import { readKey } from './read/single-key.js';
 import { fillIn, ResponseRows } from './response-rows.js';
+import { REVISION_BYTES } from './revision.js';
 import type { Slices, Turn } from './slices.js';
 import type {
   Caller,
@@ -165,6 +167,11 @@ export class MvccStore {
   /** Traffic since the start, for metrics. */
   get traffic(): StoreTraffic {
     return this.#counts;
+  }
+
+  /** Bytes that puts have added to the database since the start. */
+  get writtenBytes(): number {
+    return this.#txn.putBytes + this.#counts.puts * rowBytes(REVISION_BYTES, 0);
   }
 
   /**

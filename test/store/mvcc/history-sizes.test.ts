@@ -3,7 +3,7 @@ import type { HistorySizes } from '../../../src/store/mvcc/index.js';
 import { keyOf, numbers } from './support/indexes.js';
 import { compact, restart, storeAfter } from './support/stories.js';
 
-test.each([0, 0.3, 0.7])('the measured history is what compactions free, if a share of %f is kept', (share) => {
+test.each([0.3, 0.7, 1])('the measured history is what compactions free, up to a share of %f of its parts', (share) => {
   // So many keys take several slices.
   const keys = numbers(0, 6000).map(keyOf);
   const deletions = keys.slice(0, 500).map((key) => `-${key}`);
@@ -13,12 +13,13 @@ test.each([0, 0.3, 0.7])('the measured history is what compactions free, if a sh
   subject.store.measureHistory(measured);
   subject.loop.run();
   const [history] = measured.mock.lastCall!;
-  const { revision, keptBytes } = history.compactionKeeping(share * history.bytes)!;
+  const parts = history.oldestFirst();
+  const dropped = parts.slice(0, Math.ceil(share * parts.length));
+  const droppedBytes = dropped.reduce((sum, { bytes }) => sum + bytes, 0);
   const freedAt = (at: number): number => {
     if (at > subject.store.compactRev) compact(subject, at);
     return history.databaseBytes - subject.backend.sizeInUse;
   };
-  expect(keptBytes).toBeLessThanOrEqual(share * history.bytes);
-  expect(freedAt(revision) / (history.bytes - keptBytes)).toBeCloseTo(1);
+  expect(freedAt(dropped.at(-1)!.revision) / droppedBytes).toBeCloseTo(1);
   expect(freedAt(history.revision) / history.bytes).toBeCloseTo(1);
 });

@@ -7,11 +7,13 @@ import type { MemberParts } from '../replication/parts.js';
 import type { Successors } from '../replication/placement/successors.js';
 import { AlarmAction, AlarmType } from '../state/alarms.js';
 import { Quota } from '../state/quota.js';
+import type { CompactorView } from './auto-compactor.js';
 import { AutoCompactor } from './auto-compactor.js';
 import { AutoDefrag } from './auto-defrag.js';
 import { CorruptionCheck } from './corruption-check.js';
 import { Divergence } from './divergence.js';
 import { mayRebuild, stopDiverged } from './divergence-repair.js';
+import { EarlyCompactor } from './early-compactor.js';
 import { serveHashKv } from './hashes.js';
 import { QuotaWarning } from './quota-warning.js';
 
@@ -36,6 +38,7 @@ export class BackgroundJobs {
   readonly divergence: Divergence;
   readonly #parts: BackgroundJobsParts;
   readonly #autoCompactor: AutoCompactor;
+  readonly #earlyCompactor: EarlyCompactor | null;
   readonly #autoDefrag: AutoDefrag | null;
   readonly #quotaWarning: QuotaWarning;
   #ending = false;
@@ -105,25 +108,23 @@ export class BackgroundJobs {
       },
       { every, everyMs },
     );
-    this.#autoCompactor = new AutoCompactor(
-      config.autoCompactionMode,
-      config.autoCompactionRetention,
-      env.clock.now(),
-      {
-        get isLeader() {
-          return raft.isLeader;
-        },
-        get revision() {
-          return mvcc.currentRev;
-        },
-        compactTo: (revision, done) => this.#compactTo(revision, done),
+    const view: CompactorView = {
+      get isLeader() {
+        return raft.isLeader;
       },
-      config.compactNearQuota ? { quota: this.quota, mvcc, log } : undefined,
-    );
+      get revision() {
+        return mvcc.currentRev;
+      },
+      compactTo: (revision, done) => this.#compactTo(revision, done),
+    };
+    const { autoCompactionMode, autoCompactionRetention, compactNearQuota } = config;
+    this.#autoCompactor = new AutoCompactor(autoCompactionMode, autoCompactionRetention, env.clock.now(), view);
+    this.#earlyCompactor = compactNearQuota ? new EarlyCompactor(view, { quota: this.quota, mvcc, log }) : null;
   }
 
   tick(now: number): void {
     if (this.#ending) return;
+    this.#earlyCompactor?.tick(now);
     this.#autoCompactor.tick(now);
     this.#autoDefrag?.tick(now);
     this.#quotaWarning.tick(now);

@@ -52,6 +52,7 @@ export class Quota {
   readonly #alarms: Alarms;
   /** The calls to refuse once the proposed alarm is raised. It is null while no alarm is proposed. */
   #waiting: Completion<never>[] | null = null;
+  #refusedCost = 0;
 
   constructor(limit: number, view: QuotaView, alarms: Alarms) {
     this.limit = limit;
@@ -78,8 +79,16 @@ export class Quota {
    */
   admits(cost: number, done: Completion<never>): boolean {
     if (this.has(cost)) return true;
+    this.#refusedCost = cost;
     this.#raise(done);
     return false;
+  }
+
+  /** Returns the cost of the last request that was not admitted since the previous call, or 0 if there was none. */
+  takeRefusedCost(): number {
+    const cost = this.#refusedCost;
+    this.#refusedCost = 0;
+    return cost;
   }
 
   /** Answers a write that was applied above the quota: as in etcd, it takes effect and its client gets the error. */
