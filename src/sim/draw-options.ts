@@ -238,6 +238,7 @@ function drawMaintenance(rng: Rng) {
     leaseCheckpoint: rng.chance(1, 2),
     compactionSleepMs: rng.pick([0, 0, 1, 10]),
     autoDefrag: rng.chance(1, 2),
+    compactNearQuota: rng.chance(1, 4),
   };
 }
 

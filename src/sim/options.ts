@@ -70,6 +70,7 @@ export interface SimOptions {
     | 'strictReconfigCheck'
     | 'autoRejoin'
     | 'autoDefrag'
+    | 'compactNearQuota'
   >;
   /** Whether ticks, pre-vote, snapshot settings, the limit of learners and --auto-defrag differ between members. */
   readonly mixedConfig: boolean;

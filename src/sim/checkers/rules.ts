@@ -42,6 +42,7 @@ export const RULES = [
   'answer of a history read',
   'answer of a read',
   'answer of a write',
+  'adaptive compaction',
   'data directory',
   'leadership',
   'second world',

@@ -14,6 +14,7 @@ import type { SimOptions } from '../options.js';
 import { kvOf } from '../workload/requests.js';
 import type { SimClient } from '../workload/sim-client.js';
 import { worldsDrill } from '../worlds/worlds-drill.js';
+import { compactionScenario, drawnCompactionSituation } from './compaction-scenario.js';
 import { dataDirDrill } from './data-dir-drill.js';
 import { leaderDrill } from './leader-drill.js';
 import { hasMemoryDrill, memoryDrill } from './memory-drill.js';
@@ -53,6 +54,7 @@ export function finalChecks(input: FinalInput): void {
   checkStates(input);
   if (!input.failed()) checkSpace(input);
   if (!input.failed()) checkDataDir(input);
+  if (!input.failed()) checkCompaction(input);
   if (!input.failed()) checkListDrill(input);
   if (!input.failed()) checkSecondWorld(input);
   if (!input.failed()) checkMemoryDrill(input);
@@ -68,6 +70,12 @@ export function finalChecks(input: FinalInput): void {
 function checkDataDir({ oracle, options }: FinalInput): void {
   const found = dataDirDrill(options.seed);
   if (found !== null) oracle.report('data directory', found);
+}
+
+function checkCompaction({ oracle, options }: FinalInput): void {
+  const situation = drawnCompactionSituation(options);
+  const found = situation === null ? null : compactionScenario(options.seed, situation);
+  if (found !== null) oracle.report('adaptive compaction', found);
 }
 
 function checkListDrill({ oracle, options }: FinalInput): void {

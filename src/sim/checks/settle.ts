@@ -129,7 +129,7 @@ export class Settle {
 }
 
 function keepsNeedlessAlarm({ config, member, leaving }: SimNode): boolean {
-  if (!config.autoDefrag || member === null || leaving) return false;
+  if (!(config.autoDefrag || config.compactNearQuota) || member === null || leaving) return false;
   const isRaised = member
     .alarms()
     .some(({ memberId, alarm }) => memberId === member.memberId && alarm === AlarmType.NOSPACE);

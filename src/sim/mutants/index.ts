@@ -1,6 +1,7 @@
 import { AUTH_MUTANTS } from './auth.js';
 import { BACKUP_MUTANTS } from './backup.js';
 import { CLIENT_MUTANTS } from './client.js';
+import { COMPACTION_MUTANTS } from './compaction.js';
 import { LEASE_MUTANTS } from './lease.js';
 import { LIST_MUTANTS } from './lists.js';
 import { MEMORY_MUTANTS } from './memory.js';
@@ -21,6 +22,7 @@ import { WORLD_MUTANTS } from './worlds.js';
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...SERVER_MUTANTS,
+  ...COMPACTION_MUTANTS,
   ...OWN_LOG_MUTANTS,
   ...MVCC_MUTANTS,
   ...LEASE_MUTANTS,

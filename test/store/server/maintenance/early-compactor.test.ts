@@ -1,0 +1,9 @@
+import { describe, expect, test } from 'vitest';
+import type { CompactionSituation } from '../../../../src/sim/checks/compaction-scenario.js';
+import { COMPACTION_SITUATIONS, compactionScenario } from '../../../../src/sim/checks/compaction-scenario.js';
+
+describe('with --adaptive-compaction', () => {
+  test.each(Object.keys(COMPACTION_SITUATIONS) as CompactionSituation[])('%s', (situation) => {
+    for (const seed of [1, 2, 3]) expect(compactionScenario(seed, situation), `seed ${seed}`).toBeNull();
+  });
+});
