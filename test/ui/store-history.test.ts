@@ -91,6 +91,44 @@ describe("the history in the store's page", needs('chromium'), () => {
     await expect.poll(() => stored(key)).toEqual(value);
   });
 
+  test('a key that has just been deleted offers its last value, each time', async () => {
+    await put('slip', 'first');
+    await open('#key=slip');
+    for (const value of ['second', 'third']) {
+      await row(await put('slip', value)).waitFor();
+      expect(await button('Put back the deleted value').count()).toBe(0);
+      await button('Delete').click();
+      await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+      await button('Put back the deleted value').click();
+      await button('Put back').click();
+      await expect.poll(async () => String(await stored('slip'))).toBe(value);
+    }
+  });
+
+  test('a delete of several keys shows the command that takes it back, and keys that are back are marked', async () => {
+    for (const key of ['bulk/a', 'bulk/b', 'bulk/c', 'bulk/single']) await put(key, 'value');
+    await member.client.delete('bulk/single');
+    const { revision } = (await member.client.delete('bulk/', { prefix: true })).header;
+    await put('bulk/a', 'again');
+    await Promise.all(Array.from({ length: 150 }, () => put('noise', '')));
+    const commands = () => page.getByText('keelctl undo').allTextContents();
+    const marked = () => page.getByRole('button', { name: 'is back' }).locator('[title]').allTextContents();
+    await open('');
+    await page.getByRole('searchbox').fill('bulk/');
+    await button('Deletions').click();
+    await expect.poll(marked).toEqual(['bulk/a']);
+    expect(await commands()).toEqual([`keelctl undo ${revision}`]);
+
+    await member.client.delete('bulk/a');
+    await put('bulk/b', 'again');
+    await put('bulk/c', 'again');
+    await expect.poll(marked).toEqual(['bulk/c', 'bulk/b']);
+    const second = (await member.client.delete('bulk/', { prefix: true })).header.revision;
+    await expect.poll(marked).toEqual([]);
+    await button('Last changes').click();
+    await expect.poll(commands).toEqual([`keelctl undo ${second}`]);
+  });
+
   test.each(['changed', 'deleted'])('a write during the question about a %s key is kept', async (key) => {
     const revision = await put(key, 'old');
     await (key === 'deleted' ? member.client.delete(key) : put(key, 'new'));

@@ -32,6 +32,11 @@ export async function getKey(key: Bytes, revision = 0): Promise<Entry | null> {
   return kv === undefined ? null : entryOf(kv);
 }
 
+export async function hasKey(key: Bytes): Promise<boolean> {
+  const { count = 0 } = await read<RangeAnswer>('kv/range', { key: toBase64(key), count_only: true });
+  return Number(count) > 0;
+}
+
 export interface KeyPage {
   readonly keys: readonly Bytes[];
   readonly more: boolean;

@@ -39,6 +39,10 @@ export const isPaused = signal(false);
 export const showsDeletions = signal(false);
 /** Newest change of the selected key. */
 export const changeOfKey = signal<Change | null>(null);
+/** Each listener gets all changes that the watch brings. */
+export const changeListeners = new Set<(changes: readonly Change[]) => void>();
+/** How often the watch has missed changes. */
+export const gaps = signal(0);
 
 export const shownChanges = computed<readonly ChangeRow[]>(() => {
   const { kind, bytes } = selection.value;
@@ -88,6 +92,7 @@ async function loadOlder(prefix: Bytes): Promise<void> {
 function onGap(): void {
   live.value = [];
   waiting = [];
+  gaps.value++;
   reloadTree();
 }
 
@@ -101,6 +106,7 @@ let timer = 0;
 
 function onChanges(changes: readonly Change[]): void {
   applyToTree(changes.filter(({ at }) => at > 0));
+  for (const listener of changeListeners) listener(changes);
   const { kind, bytes } = selection.value;
   const own = kind === 'key' ? changes.findLast(({ entry }) => entry.key === bytes) : undefined;
   if (own !== undefined) changeOfKey.value = own;

@@ -7,6 +7,7 @@ import { openKey, selection } from '../state/place.js';
 import { DeletionList } from './deletion-list.js';
 import { clock } from './number-formats.js';
 import { Revision } from './revision.js';
+import { UndoCommand, withUndoLines } from './undo-command.js';
 import { Window } from './window.js';
 
 const ROW_HEIGHT = 26;
@@ -58,9 +59,15 @@ export function ChangeList(): JSX.Element {
         <Window
           role="group"
           aria-label="Changes, newest first"
-          items={changes}
+          items={withUndoLines(changes, ({ type }) => type === 'delete')}
           rowHeight={ROW_HEIGHT}
-          row={(row) => <Row key={`${row.revision} ${row.key}`} row={row} newest={newest} />}
+          row={(row) =>
+            'undoRevision' in row ? (
+              <UndoCommand key={row.undoRevision} revision={row.undoRevision} newest={newest} />
+            ) : (
+              <Row key={`${row.revision} ${row.key}`} row={row} newest={newest} />
+            )
+          }
         />
       )}
     </section>

@@ -2,11 +2,13 @@ import type { JSX } from 'preact';
 import type { Bytes } from '../api/bytes.js';
 import { shown } from '../api/bytes.js';
 import { rangeOf } from '../api/kv.js';
-import type { DeletionSearch } from '../state/deletions.js';
+import type { Deletion, DeletionSearch } from '../state/deletions.js';
 import { DELETIONS_MAX, useDeletions } from '../state/deletions.js';
+import { useKeyExists } from '../state/key-exists.js';
 import { openKey } from '../state/place.js';
 import { grouped } from './number-formats.js';
 import { Revision } from './revision.js';
+import { UndoCommand, withUndoLines } from './undo-command.js';
 import { Window } from './window.js';
 
 const ROW_HEIGHT = 26;
@@ -15,10 +17,13 @@ const ROW_HEIGHT = 26;
 export function DeletionList({ prefix }: { readonly prefix: Bytes }): JSX.Element {
   const search = useDeletions(rangeOf(prefix));
   const deletions = search.found.value.toReversed();
+  const newest = deletions[0]?.revision ?? 0;
   return (
     <>
       <SearchNote search={search}>
-        {deletions.length === 0 ? 'No deletion has been found so far.' : 'Open a key to see its versions.'}
+        {deletions.length === 0
+          ? 'No deletion has been found so far.'
+          : 'Open a key to put it back, or to see its versions.'}
       </SearchNote>
       {deletions.length === DELETIONS_MAX && (
         <p class="note">
@@ -28,17 +33,30 @@ export function DeletionList({ prefix }: { readonly prefix: Bytes }): JSX.Elemen
       <Window
         role="group"
         aria-label="Deletions, newest first"
-        items={deletions}
+        items={withUndoLines(deletions, () => true)}
         rowHeight={ROW_HEIGHT}
-        row={({ key, revision }) => (
-          <button key={`${revision} ${key}`} type="button" class="row change deleted" onClick={() => openKey(key)}>
-            <Revision of={revision} newest={deletions[0]?.revision ?? 0} />
-            <span class="kind">deleted</span>
-            <span title={shown(key)}>{shown(key)}</span>
-          </button>
-        )}
+        row={(row) =>
+          'undoRevision' in row ? (
+            <UndoCommand key={row.undoRevision} revision={row.undoRevision} newest={newest} />
+          ) : (
+            <Row key={`${row.revision} ${row.key}`} deletion={row} newest={newest} />
+          )
+        }
       />
     </>
+  );
+}
+
+function Row({ deletion, newest }: { readonly deletion: Deletion; readonly newest: number }): JSX.Element {
+  const { key, revision } = deletion;
+  const isBack = useKeyExists(key);
+  return (
+    <button type="button" class="row change deleted" onClick={() => openKey(key)}>
+      <Revision of={revision} newest={newest} />
+      <span class="kind">deleted</span>
+      <span title={shown(key)}>{shown(key)}</span>
+      {isBack && <span class="back">is back</span>}
+    </button>
   );
 }
 

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { Bytes } from '../api/bytes.js';
 import { preview, toBase64 } from '../api/bytes.js';
 import type { Entry } from '../api/kv.js';
@@ -17,13 +17,14 @@ interface Props {
   /** Revision whose value is on the screen. */
   readonly shown: Entry | null;
   readonly onPick: (entry: Entry) => void;
+  readonly onPutBack: (entry: Entry) => void;
 }
 
 /** Revisions loaded at a time. */
 const STEP = 10;
 
 /** Earlier values and deletions of a key, back to the last compaction. */
-export function History({ name, newest, shown, onPick }: Props): JSX.Element {
+export function History({ name, newest, shown, onPick, onPutBack }: Props): JSX.Element {
   const [rows, setRows] = useState(STEP);
   const [isAsked, setAsked] = useState(false);
   // A search makes the store read its whole history, so for a key that exists it waits until the user asks.
@@ -32,8 +33,21 @@ export function History({ name, newest, shown, onPick }: Props): JSX.Element {
   // The last row is compared with one further version.
   const { versions, end } = useVersions(name, newest, search.found.value, rows + 1);
   const oldest = grouped(versions.at(-1)?.revision ?? 0);
+  const lastSeenRevision = useRef(0);
+  if (newest !== null) lastSeenRevision.current = newest.modRevision;
+  // Until the search has caught up, its last deletion may be an earlier one.
+  const [last, previous] = versions;
+  const isLastDeletion = last?.entry === null && last.revision > lastSeenRevision.current;
+  const deletedValue = shown === null && isLastDeletion ? previous?.entry : null;
   return (
     <div class="history">
+      {deletedValue && (
+        <p class="offer">
+          <button type="button" class="main" onClick={() => onPutBack(deletedValue)}>
+            Put back the deleted value
+          </button>
+        </p>
+      )}
       {shown && <Comparison key={shown.modRevision} shown={shown} versions={versions} />}
       <h3>History</h3>
       <ol>

@@ -23,7 +23,7 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
   const [inEditor, setInEditor] = useState<Entry | null>(null);
   const isEditing = inEditor !== null;
   const [isDeleting, setDeleting] = useState(false);
-  const [isPuttingBack, setPuttingBack] = useState(false);
+  const [toPutBack, setToPutBack] = useState<Entry | null>(null);
   const [error, setError] = useState('');
 
   const load = (): void => {
@@ -50,7 +50,7 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
           <code>{shown(name)}</code>
         </h2>
         {older && !isEditing && (
-          <button type="button" onClick={() => setPuttingBack(true)}>
+          <button type="button" onClick={() => setToPutBack(older)}>
             Put back this version
           </button>
         )}
@@ -109,14 +109,15 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
           newest={newest}
           shown={older ?? newest}
           onPick={(one) => setOlder(one.modRevision === newest?.modRevision ? null : one)}
+          onPutBack={setToPutBack}
         />
       )}
-      {isPuttingBack && older && (
+      {toPutBack && (
         <PutBackQuestion
-          older={older}
+          older={toPutBack}
           newest={newest ?? null}
           onEnd={(isWritten) => {
-            setPuttingBack(false);
+            setToPutBack(null);
             if (isWritten) setOlder(null);
             load();
           }}
