@@ -9,8 +9,8 @@ import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- failover [--rounds N] [--layouts N] [--seed N] [--keel PATH]
 
-  --rounds N    faults; default 4
-  --layouts N   programs in each round; default 25
+  --rounds N    faults; default 8
+  --layouts N   programs in each round; default 13. Many more overload two cores, and calls then fail on both clusters
   --seed N      seed of the first round; default: a random one
   --keel PATH   dist/cli/keel.js of another build
 
@@ -18,8 +18,8 @@ Prints each layout's figures as on/off. The exit code is 1 if failover has done 
 `;
 
 const args = suiteArgs(USAGE, {
-  rounds: { type: 'string', default: '4' },
-  layouts: { type: 'string', default: '25' },
+  rounds: { type: 'string', default: '8' },
+  layouts: { type: 'string', default: '13' },
   seed: { type: 'string', default: String(1 + Math.floor(Math.random() * 1e6)) },
   keel: { type: 'string' },
 });

@@ -49,7 +49,6 @@ export class Side {
   /** Replaces the programs and proxies by those of this round. */
   async prepare({ password, layouts }: Round): Promise<void> {
     for (const child of this.#children.splice(0)) child.close();
-    await this.#cluster.converged();
     if (password !== this.#hasPassword) await this.#admin.auth[password ? 'enable' : 'disable']();
     this.#hasPassword = password;
     this.#programs = await Promise.all(
