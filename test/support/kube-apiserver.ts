@@ -16,6 +16,7 @@ export class ApiServer {
   readonly #port: number;
   readonly #dir: string;
   readonly #child: ChildProcess;
+  #controllers: ChildProcess | undefined;
 
   private constructor(port: number, dir: string, child: ChildProcess) {
     this.#port = port;
@@ -52,6 +53,13 @@ export class ApiServer {
       if (ready?.status === 200) return server;
       if (Date.now() > until || child.exitCode !== null) throw new Error(`not ready\n${server.#log()}`);
     }
+  }
+
+  /** Starts kube-controller-manager, which stops with the server. */
+  startControllers(): void {
+    const log = openSync(join(this.#dir, 'log'), 'a');
+    const args = [`--kubeconfig=${this.kubeconfig()}`, '--leader-elect=false', '--secure-port=0', '--kube-api-qps=200'];
+    this.#controllers = spawn(findProgram('kube-controller-manager')!, args, { stdio: ['ignore', log, log] });
   }
 
   /** Writes a kubeconfig for the server's user. @returns its path */
@@ -116,6 +124,7 @@ export class ApiServer {
   }
 
   stop(): void {
+    this.#controllers?.kill('SIGKILL');
     this.#child.kill('SIGKILL');
     rmSync(this.#dir, { recursive: true, force: true });
   }

@@ -45,3 +45,92 @@ describe('under a real kube-apiserver', needs('kube-apiserver', 'kubectl'), () =
     expect((await server.call('GET', `${PATH}/routes`)).body).toMatchObject({ metadata: { uid }, data });
   });
 });
+
+describe('under a real kube-apiserver and its controllers', needs('kube-apiserver', 'kube-controller-manager'), () => {
+  const store = new Store({ kind: 'keel' });
+  const secret = (password: string) => ({ metadata: { name: 'web' }, stringData: { password } });
+  const labels = { app: 'web' };
+  const template = { metadata: { labels }, spec: { containers: [{ name: 'web', image: 'web' }] } };
+  const OBJECTS = {
+    '/apis/apps/v1/namespaces/shop/deployments': { spec: { replicas: 2, selector: { matchLabels: labels }, template } },
+    '/api/v1/namespaces/shop/secrets': secret('of the shop'),
+    '/apis/keel.test/v1/namespaces/shop/widgets': { apiVersion: 'keel.test/v1', kind: 'Widget', spec: { size: 3 } },
+  };
+  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
+  const CRD = {
+    metadata: { name: 'widgets.keel.test' },
+    spec: {
+      group: 'keel.test',
+      scope: 'Namespaced',
+      names: { plural: 'widgets', kind: 'Widget' },
+      versions: [{ name: 'v1', served: true, storage: true, schema }],
+    },
+  };
+
+  test("a deleted namespace comes back by the manual's steps, and Secrets that were rotated elsewhere stay", {
+    timeout: 600_000,
+  }, async () => {
+    const server = await ApiServer.start(store.cluster.endpoints, ['--etcd-compaction-interval=0']);
+    onTestFinished(() => server.stop());
+    const create = (path: string, body: object) =>
+      until(async () => (await server.call('POST', path, body)).status === 201);
+    const read = async (path: string) => (await server.call('GET', path)).body;
+    const rotate = (namespace: string, password: string) =>
+      server.call('PUT', `/api/v1/namespaces/${namespace}/secrets/web`, secret(password));
+    const hasPods = (count: number) =>
+      until(async () => (await read('/api/v1/namespaces/shop/pods')).items.length === count);
+    const objects = async () => {
+      const found = await Promise.all(Object.keys(OBJECTS).map((path) => read(`${path}/web`)));
+      return found.map(({ metadata: { uid, deletionTimestamp }, spec, data }) => ({
+        uid,
+        deletionTimestamp,
+        spec,
+        data,
+      }));
+    };
+    await create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', CRD);
+    for (const name of ['shop', 'during', 'after']) await create('/api/v1/namespaces', { metadata: { name } });
+    for (const name of ['during', 'after']) await create(`/api/v1/namespaces/${name}/secrets`, secret('old'));
+    for (const [path, body] of Object.entries(OBJECTS)) await create(path, { metadata: { name: 'web' }, ...body });
+    server.startControllers();
+    await hasPods(2);
+    const before = await objects();
+
+    // The ConfigMap's finalizer holds the namespace, so that the rotation falls into its deletion.
+    const held = '/api/v1/namespaces/shop/configmaps';
+    await create(held, { metadata: { name: 'held', finalizers: ['keel.test/hold'] } });
+    await server.call('DELETE', '/api/v1/namespaces/shop');
+    await rotate('during', 'rotated');
+    await until(
+      async () =>
+        (
+          await server.call('PUT', `${held}/held`, {
+            metadata: { ...(await read(`${held}/held`)).metadata, finalizers: [] },
+          })
+        ).status === 200,
+    );
+    await until(async () => (await server.call('GET', '/api/v1/namespaces/shop')).status === 404);
+    await rotate('after', 'rotated');
+
+    await store.snapshot();
+    const key = '/registry/namespaces/shop';
+    const { revisions } = await store.json(`history ${key}`);
+    const [a, b] = [revisions.at(-2).revision - 1, revisions[0].revision];
+    expect((await store.ctl(`diff ${key} --from ${a}`)).out).not.toContain('deletionTimestamp');
+    expect((await store.ctl(`diff ${key} --from ${a + 1}`)).out).toContain('deletionTimestamp');
+    expect(await store.json(`undo ${a}..${b} --only-deleted --yes`)).toMatchObject({ code: 0, transactions: 1 });
+
+    expect((await read('/api/v1/namespaces/shop')).status.phase).toBe('Active');
+    expect(await objects()).toEqual(before);
+    for (const name of ['during', 'after'])
+      expect(atob((await read(`/api/v1/namespaces/${name}/secrets/web`)).data.password)).toBe('rotated');
+
+    // The controllers work with the objects again: they scale the Deployment, and collect none of them.
+    const scale = '/apis/apps/v1/namespaces/shop/deployments/web/scale';
+    await until(
+      async () => (await server.call('PUT', scale, { ...(await read(scale)), spec: { replicas: 3 } })).status === 200,
+    );
+    await hasPods(3);
+    expect((await objects()).map(({ uid }) => uid)).toEqual(before.map(({ uid }) => uid));
+  });
+});

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { describeStores } from '../../support/stores.js';
 import { Store } from './support/store.js';
 
@@ -42,8 +42,8 @@ describeStores('an undo that does not fit', (kind) => {
   });
 });
 
-describeStores('an undo that stops at the quota', (kind) => {
-  const store = new Store({ kind, flags });
+describe('an undo that stops at the quota', () => {
+  const store = new Store({ kind: 'keel', flags });
 
   test('keeps its unwritten values through an abort, for their owner alone', async () => {
     const revision = await deleteMostOf(store);

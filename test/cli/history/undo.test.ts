@@ -241,7 +241,7 @@ describe('with a continuous backup', () => {
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
   const store = new Store({ kind: 'keel', flags: [`--backup-url=${url}`] });
 
-  test('diff and both forms of undo read a compacted state from it', async () => {
+  test('diff and undo read a compacted state from it', async () => {
     const backUp = () => until(async () => (await store.ctl('backup now')).code === 0);
     await backUp();
     for (const name of 'ab') await store.put(`/app/${name}`, 'old');
@@ -255,5 +255,30 @@ describe('with a continuous backup', () => {
     expect(await store.values('/app/')).toEqual({ '/app/a': 'old', '/app/b': 'later' });
     expect((await store.ctl(`undo /app/b --to ${revision - 1} --backup ${url} --yes`)).code).toBe(0);
     expect(await store.values('/app/')).toEqual({ '/app/a': 'old', '/app/b': 'old' });
+  });
+
+  test('a range is taken back although the cluster was compacted within it', async () => {
+    await until(async () => (await store.ctl('backup now')).code === 0);
+    await store.put('/range/a', 'old');
+    const good = await store.put('/range/b', 'old');
+    await store.client.delete('/range/a');
+    await store.compact();
+    const command = `undo ${good}..${await store.deletePrefix('/range/')} --only-deleted --backup ${url}`;
+    await until(async () => (await store.ctl(`${command} --dry-run`)).code === 0);
+    expect(await store.json(`${command} --yes`)).toMatchObject({ code: 0, written: 2 });
+    expect(await store.values('/range/')).toEqual({ '/range/a': 'old', '/range/b': 'old' });
+  });
+
+  test('an error about a revision that it lacks names only flags that the command has', async () => {
+    for (const [command, args] of [
+      ['undo', '999999'],
+      ['diff', 'k --from 999999'],
+      ['history', 'k --rev 999999'],
+    ]) {
+      const { err } = await store.ctl(`${command} ${args} --backup ${url}`);
+      const { out: help } = await store.ctl(`${command} --help`);
+      expect(err).toContain('does not have revision 999999');
+      for (const flag of err.match(/--[a-z-]+/g) ?? []) expect(help).toContain(`${flag} `);
+    }
   });
 });
