@@ -44,9 +44,25 @@ describeStores('a snapshot', (kind) => {
     expect(result).toMatchObject({ code, err: expect.stringContaining(text) });
   });
 
-  test.each(['diff'])('lets %s name the last revision of a key that it no longer has', async (command) => {
+  test.each(['diff', 'undo'])('lets %s name the last revision of a key that it no longer has', async (command) => {
     expect((await store.ctl(`${command} /app/a --snapshot ${path}`)).err).toContain('last has it at revision 6');
     expect((await store.ctl(`${command} /app/none --snapshot ${path}`)).err).toContain('--prefix takes the keys');
+  });
+});
+
+describe('a backup that began after a delete', () => {
+  const store = new Store({ kind: 'keel' });
+
+  test('has the revisions in the history of its first snapshot', async () => {
+    const revision = await store.put('/app/a', 'blue');
+    await store.deletePrefix('/app/');
+    await store.put('/other', '');
+    const url = pathToFileURL(join(store.cluster.dir, 'backup')).href;
+    await store.cluster.stop('m1');
+    await store.cluster.startAs('m1', 'keel', { flags: [`--backup-url=${url}`] });
+    await until(async () => (await store.ctl('backup now')).code === 0);
+    expect((await store.json(`history /app/a --backup ${url}`)).revisions).toHaveLength(2);
+    expect((await store.ctl(`diff /app/a --from ${revision} --backup ${url}`)).out).toContain('-blue');
   });
 });
 
@@ -83,6 +99,11 @@ describe('a backup with several snapshots and compactions', () => {
   test('lets diff name the last revision of a key that it no longer has', async () => {
     const { err } = await store.ctl(`diff /app/a --backup ${url} --from ${deleted + 6}`);
     expect(err).toContain(`last has it at revision ${deleted - 1}`);
+  });
+
+  test('gives undo two states between which the cluster was compacted', async () => {
+    const plan = await store.json(`undo ${deleted - 1}..${deleted + 3} /app/ --prefix --backup ${url} --dry-run`);
+    expect(plan).toMatchObject({ code: 0, keys: [{ key: btoa('/app/a'), action: 'create' }] });
   });
 
   test.each([

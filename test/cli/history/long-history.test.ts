@@ -124,3 +124,17 @@ describeStores('a long history', (kind) => {
     expect((await store.ctl(`history / --prefix --rev ${after}`)).err).toContain('has been compacted');
   });
 });
+
+describeStores('a history that has filled the quota', (kind) => {
+  const store = new Store({ kind, flags: ['--quota-backend-bytes=1000000'] });
+
+  test('is still listed and compared', async () => {
+    const revision = await store.put('/full', 'blue');
+    await until(async () =>
+      (await store.ctl('put /full', { stdin: 'x'.repeat(300_000) })).err.includes('space exceeded'),
+    );
+    for (const line of ['history /full', `diff /full --from ${revision}`]) {
+      expect(await store.ctl(line)).toMatchObject({ code: 0, err: '' });
+    }
+  });
+});

@@ -26,6 +26,13 @@ export class KeyReader {
     return this.#client.caller.ask(wire.KV.Range, { ...onWire(range), revision, countOnly: true }, 'read');
   }
 
+  /** Fails if the user may not read a range. This visits no key: a server checks the permission, and then refuses the future revision. */
+  async mustBeReadable(range: KeyRange): Promise<void> {
+    await this.count(range, Number.MAX_SAFE_INTEGER).catch((err) => {
+      if (!hasCode(err, 'ERR_FUTURE_REV')) throw err;
+    });
+  }
+
   /** Yields the keys of a range in order. */
   async *scan(range: KeyRange, revision: number): AsyncGenerator<wire.KeyValue> {
     for (let { start } = range; ; ) {

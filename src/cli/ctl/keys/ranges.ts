@@ -40,16 +40,16 @@ export function overlap(a: KeyRange, b: KeyRange): KeyRange | null {
   return end === null || start < end ? { start, end } : null;
 }
 
-/** Finds the parts of a range that the user may read, and counts their keys. */
-export async function findReadable(context: Context, range: KeyRange, count: (part: KeyRange) => Promise<number>) {
+/** Finds the parts of a range that the user may read, and returns the result of `read` for each of them. */
+export async function findReadable<T>(context: Context, range: KeyRange, read: (part: KeyRange) => Promise<T>) {
   try {
-    return { parts: [range], keys: await count(range), isPartial: false };
+    return { parts: [range], results: [await read(range)], isPartial: false };
   } catch (err) {
     const parts = hasCode(err, 'ERR_PERMISSION_DENIED') ? await readableParts(context, range) : [];
     if (parts.length === 0) throw err;
-    let keys = 0;
-    for (const part of parts) keys += await count(part);
-    return { parts, keys, isPartial: true };
+    const results: T[] = [];
+    for (const part of parts) results.push(await read(part));
+    return { parts, results, isPartial: true };
   }
 }
 

@@ -38,9 +38,12 @@ export async function runUsage(context: Context, args: string[]): Promise<void> 
   const reader = new UsageReader(client, context.timeoutMs);
   const progress = new Progress(io);
   try {
-    const { parts, keys, isPartial } = await orFail(
-      findReadable(context, rangeOfPrefix(prefix), (part) => reader.count(part)),
-    );
+    const {
+      parts,
+      results: counts,
+      isPartial,
+    } = await orFail(findReadable(context, rangeOfPrefix(prefix), (part) => reader.count(part)));
+    const keys = counts.reduce((sum, count) => sum + count, 0);
     if (isPartial) io.err('Only the keys that this user may read are counted.\n');
     const show = (done: number): void => progress.show('reading keys and their history', done, keys);
     const ranking = await orFail(measure(reader, { prefix, depth, limit, parts }, show));

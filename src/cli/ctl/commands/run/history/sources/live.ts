@@ -58,7 +58,7 @@ export function mustHaveReached({ revision: newest }: Live, revision: number): v
 
 async function openLive(context: Context, client: KeelClient, range: KeyRange): Promise<Live> {
   const keys = new KeyReader(client);
-  const { parts, isPartial } = await findReadable(context, range, async (part) => (await keys.count(part, 0)).count);
+  const { parts, isPartial } = await findReadable(context, range, (part) => keys.mustBeReadable(part));
   if (isPartial) context.io.err('Only the keys that this user may read are included.\n');
   const headerAt = async (revision: number): Promise<ResponseHeader> =>
     (await keys.page(rangeOfKey(parts[0]!.start), revision)).header as ResponseHeader;
