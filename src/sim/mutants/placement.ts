@@ -51,15 +51,15 @@ export const PLACEMENT_MUTANTS: readonly Mutant[] = [
     edits: [{ file: `${FOLDER}/placement.js`, from: 'this.#chosenTerm === term', to: 'false' }],
   },
   {
-    name: 'placement-rest-never-grows',
+    name: 'placement-cooldown-never-grows',
     breaks: 'a wandering fault keeps an abandoned lease alive',
     ...shownBy('an abandoned lease expires under a fault that follows the leader'),
-    edits: [{ file: `${FOLDER}/rest.js`, from: '2 * this.#lengthMs', to: 'this.#lengthMs' }],
+    edits: [{ file: `${FOLDER}/hand-over-cooldown.js`, from: '2 * this.#lengthMs', to: 'this.#lengthMs' }],
   },
   {
     name: 'placement-unannounced',
     breaks: 'calls that require a leader fail during a hand-over',
     ...shownBy('a degraded leader hands over once, to a sound member'),
-    edits: [{ file: `${FOLDER}/placement.js`, from: 'yield* this.#announce(restMs);', to: '' }],
+    edits: [{ file: `${FOLDER}/placement.js`, from: 'yield* this.#announce(cooldownMs);', to: '' }],
   },
 ];

@@ -9,10 +9,10 @@ import type { HandOver, Voter } from './decide.js';
 import { decideHandOver, MARGIN_MS } from './decide.js';
 import { findDegraded, linksAmong } from './degraded.js';
 import { Findings } from './findings.js';
+import { HandOverCooldown } from './hand-over-cooldown.js';
 import type { LinkSurveyParts } from './link-survey.js';
 import { measureLinks, otherVoters, surveyLinks } from './link-survey.js';
 import { LinkWatch } from './link-watch.js';
-import { Rest } from './rest.js';
 import type { Successors } from './successors.js';
 
 /** The length of a survey, unless two election timeouts are longer, ms. */
@@ -39,7 +39,7 @@ export class Placement {
   readonly #parts: PlacementParts;
   readonly #log: Logger;
   readonly #findings: Findings;
-  readonly #rest = new Rest();
+  readonly #cooldown = new HandOverCooldown();
   /** The last term in which this member has known a leader. */
   #term = 0;
   /** The term for which the operator has chosen this member. */
@@ -68,9 +68,9 @@ export class Placement {
         err === null ? reply(null, report) : this.#parts.env.fatal(err),
       );
     },
-    'hand-over': ({ restMs }, reply, from) => {
+    'hand-over': ({ restMs: cooldownMs }, reply, from) => {
       if (!this.#isOurLeader(from)) return reply(NOT_OUR_LEADER, null);
-      this.#rest.start(this.#parts.env.clock.now(), restMs);
+      this.#cooldown.start(this.#parts.env.clock.now(), cooldownMs);
       reply(null, null);
     },
     'chosen-leader': ({ term }, reply, from) => {
@@ -86,7 +86,7 @@ export class Placement {
   /** Whether a hand-over for speed was just announced. Calls that require a leader must not fail during its election. */
   get isHandingOver(): boolean {
     const { env, config } = this.#parts;
-    return env.clock.now() < this.#rest.startedAt + HAND_OVER_TIMEOUTS * config.electionMs;
+    return env.clock.now() < this.#cooldown.startedAt + HAND_OVER_TIMEOUTS * config.electionMs;
   }
 
   /** Leader: notes that the operator has chosen a leader, which may be this member. The choice holds for that leader's term. */
@@ -141,8 +141,8 @@ export class Placement {
     this.#noteLinks(facts.voters);
     const conditions = { caughtUpIndex: commitIndex, reliableMs: config.electionMs / 4 };
     const handOver = this.#mayHandOver(term) ? decideHandOver(facts, conditions) : null;
-    if (env.clock.now() < this.#rest.endsAt) {
-      if (handOver !== null) this.#surveyAt = Math.min(this.#surveyAt, this.#rest.endsAt);
+    if (env.clock.now() < this.#cooldown.endsAt) {
+      if (handOver !== null) this.#surveyAt = Math.min(this.#surveyAt, this.#cooldown.endsAt);
       return;
     }
     this.#evidence = handOver === null ? Math.max(0, this.#evidence - 1) : this.#evidence + 1;
@@ -172,28 +172,28 @@ export class Placement {
 
   *#handOver({ to, reason, leaderCost, successorCost }: HandOver, term: number): Task<void> {
     const { env, raft, lessor, wake } = this.#parts;
-    const restMs = this.#rest.nextMs(env.clock.now(), 1000 * lessor.longestTtl());
-    // The rest follows a failed attempt too, since that blocks proposals for an election timeout.
-    this.#rest.start(env.clock.now(), restMs);
+    const cooldownMs = this.#cooldown.nextMs(env.clock.now(), 1000 * lessor.longestTtl());
+    // The cooldown follows a failed attempt too, since that blocks proposals for an election timeout.
+    this.#cooldown.start(env.clock.now(), cooldownMs);
     this.#evidence = 0;
-    yield* this.#announce(restMs);
+    yield* this.#announce(cooldownMs);
     if (!this.#mayHandOver(term)) return;
     this.#log.warn(`handing leadership over to a member that ${reason}`, {
       'transferee-member-id': hex(to),
       'quorum-round-trip-ms': Math.round(leaderCost.highMs),
       'transferee-quorum-round-trip-ms': Math.round(successorCost.highMs),
       'unreachable-member-ids': leaderCost.unreached.map(({ id }) => hex(id)),
-      'next-hand-over-after-ms': restMs,
+      'next-hand-over-after-ms': cooldownMs,
     });
     raft.transferLeadership(to);
     wake();
   }
 
   /** Waits for the replies, so that the successor's request for votes does not overtake the announcement. */
-  *#announce(restMs: number): Task<void> {
+  *#announce(cooldownMs: number): Task<void> {
     const { hub, config } = this.#parts;
     const replies = otherVoters(this.#parts).map((id) =>
-      begin((done) => hub.request(id, 'hand-over', { restMs }, config.electionMs, () => done(null))),
+      begin((done) => hub.request(id, 'hand-over', { restMs: cooldownMs }, config.electionMs, () => done(null))),
     );
     for (const reply of replies) yield* reply;
   }

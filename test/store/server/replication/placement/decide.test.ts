@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Voter } from '../../../../../src/store/server/replication/placement/decide.js';
 import { decideHandOver, rankSuccessors } from '../../../../../src/store/server/replication/placement/decide.js';
-import { Rest } from '../../../../../src/store/server/replication/placement/rest.js';
+import { HandOverCooldown } from '../../../../../src/store/server/replication/placement/hand-over-cooldown.js';
 
 const CONDITIONS = { caughtUpIndex: 1, reliableMs: 250 };
 
@@ -39,10 +39,10 @@ test('a leader that must go may take any connected voter', () => {
 
 test('however often a fault wanders, some leader outlasts the longest TTL', () => {
   const property = fc.property(fc.nat(86_400_000), fc.nat(86_400_000), (ttlMs, everyMs) => {
-    const rest = new Rest();
+    const cooldown = new HandOverCooldown();
     for (let now = 0, count = 0; count < 15; count++) {
-      rest.start(now, rest.nextMs(now, ttlMs));
-      const termMs = Math.max(everyMs, rest.endsAt - now);
+      cooldown.start(now, cooldown.nextMs(now, ttlMs));
+      const termMs = Math.max(everyMs, cooldown.endsAt - now);
       if (termMs > ttlMs) return true;
       now += termMs;
     }
@@ -51,8 +51,8 @@ test('however often a fault wanders, some leader outlasts the longest TTL', () =
   fc.assert(property);
 });
 
-test('the rest is short again after a calm time', () => {
-  const rest = new Rest();
-  rest.start(0, 60_000);
-  expect([rest.nextMs(100_000, 5000), rest.nextMs(700_000, 5000)]).toEqual([120_000, 15_000]);
+test('the cooldown is short again after a calm time', () => {
+  const cooldown = new HandOverCooldown();
+  cooldown.start(0, 60_000);
+  expect([cooldown.nextMs(100_000, 5000), cooldown.nextMs(700_000, 5000)]).toEqual([120_000, 15_000]);
 });
