@@ -7,8 +7,10 @@ import type { Line, Sender } from './net-line.js';
 export interface Routes {
   hasRoute(from: string, to: string): boolean;
   isSwamped(from: string, to: string): boolean;
-  lineOf(from: string, to: string): Line | undefined;
-  /** Draws the delay of a chunk, without that of the line. */
+  /** Returns the line in whose queue the data waits. */
+  bottleneckOf(from: string, to: string): Line | undefined;
+  dropsWrite(from: string, to: string, bytes: number): boolean;
+  /** Draws the delay of a chunk, without that of the bottleneck. */
   linkDelayUs(from: string, to: string): number;
   /** Draws the delay of a packet that opens or closes a connection. */
   packetDelayUs(from: string, to: string): number;
@@ -66,7 +68,7 @@ export class SimConn implements Conn, Sender {
   }
 
   get #line(): Line | undefined {
-    return this.peer === null ? undefined : this.#net.lineOf(this.host, this.peer.host);
+    return this.peer === null ? undefined : this.#net.bottleneckOf(this.host, this.peer.host);
   }
 
   get #queuedBytes(): number {
@@ -105,6 +107,7 @@ export class SimConn implements Conn, Sender {
     const chunk = this.#unsent.peek();
     if (chunk === undefined || this.peer === null || this.#unreadBytes >= WINDOW_BYTES) return null;
     if (!this.#net.hasRoute(this.host, this.peer.host)) return null;
+    if (this.#net.dropsWrite(this.host, this.peer.host, chunk.length)) return null;
     const whole = this.#offset === 0 && chunk.length <= bytesMax;
     const segment = whole ? chunk : chunk.subarray(this.#offset, Math.min(chunk.length, this.#offset + bytesMax));
     this.#offset += segment.length;

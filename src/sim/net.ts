@@ -31,6 +31,9 @@ const REDIAL_US = 200_000;
 /** The delay of a lost chunk, which is the least retransmission timeout of Linux. */
 const RETRANSMIT_US = 200_000;
 
+/** The largest write that passes a direction with a wrong MTU. */
+const WRONG_MTU_BYTES = 1400;
+
 interface Host {
   readonly name: string;
   life: Incarnation | null;
@@ -60,6 +63,10 @@ export class SimNet implements Routes {
   readonly #swamped = new Set<string>();
   /** Directions with a bandwidth or a long delay, by `from>to`. */
   readonly #lines = new Map<string, Line>();
+  /** Lines that all data from a host shares, by its name. */
+  readonly #uplinks = new Map<string, Line>();
+  /** Directions that drop large packets, as `from>to`. */
+  readonly #wrongMtus = new Set<string>();
   /** Hosts that have vanished, each with the closes and resets that wait for its return. */
   readonly #vanished = new Map<string, (() => void)[]>();
   /** Duration in µs of the look-up of slow names. */
@@ -185,6 +192,25 @@ export class SimNet implements Routes {
     return this.#lines.size === 0 ? undefined : this.#lines.get(`${from}>${to}`);
   }
 
+  /** Gives a host an uplink, whose bandwidth and queue all its connections share. Its other lines then add only delay and loss. */
+  limitUplink(name: string, shape: LineShape): void {
+    this.#uplinks.set(name, new Line(this.#engine, shape));
+  }
+
+  bottleneckOf(from: string, to: string): Line | undefined {
+    return this.#uplinks.get(from) ?? this.lineOf(from, to);
+  }
+
+  /** Lets one direction drop large packets silently, or ends that fault. A connection stops at its first large write. */
+  setWrongMtu(from: string, to: string, isWrong: boolean): void {
+    this.#wrongMtus[isWrong ? 'add' : 'delete'](`${from}>${to}`);
+    this.#sendHeld(from, to);
+  }
+
+  dropsWrite(from: string, to: string, bytes: number): boolean {
+    return bytes > WRONG_MTU_BYTES && this.#wrongMtus.has(`${from}>${to}`);
+  }
+
   /** Returns the longest usual time in µs that a small message takes, when the line's queue is full. */
   worstDelayUs(from: string, to: string): number {
     const shape = this.lineOf(from, to)?.shape;
@@ -255,9 +281,10 @@ export class SimNet implements Routes {
 
   linkDelayUs(from: string, to: string): number {
     const extra = this.#clogged.size === 0 ? undefined : this.#clogged.get(`${from}>${to}`);
-    const lossPercent = this.lineOf(from, to)?.shape.lossPercent;
+    const { lossPercent, delayUs = 0 } = this.lineOf(from, to)?.shape ?? {};
+    const behindUplinkUs = this.#uplinks.has(from) ? delayUs : 0;
     const lossUs = lossPercent && this.#rng.chance(lossPercent, 100) ? RETRANSMIT_US : 0;
-    return this.delayUs() + lossUs + (extra === undefined ? 0 : this.#rng.below(extra + 1));
+    return this.delayUs() + behindUplinkUs + lossUs + (extra === undefined ? 0 : this.#rng.below(extra + 1));
   }
 
   packetDelayUs(from: string, to: string): number {

@@ -84,6 +84,30 @@ describe('a simulated link with limited bandwidth', () => {
 });
 
 describe('the simulated network', () => {
+  test('lets the bytes of a host wait for its uplink, and adds the delay of their line', () => {
+    const { net, run, connect, received } = twoHosts();
+    const conn = connect();
+    net.limitUplink('a', { bytesPerSecond: 10_000, delayUs: 0, queueUs: 0 });
+    net.shape('a', 'b', { bytesPerSecond: Number.POSITIVE_INFINITY, delayUs: 500_000, queueUs: 0 });
+    conn.write([Buffer.alloc(10_000)]);
+    run(1450);
+    expect(received().length).toBeLessThan(10_000);
+    run(150);
+    expect(received().length).toBe(10_000);
+  });
+
+  test('stops a connection at its first large write while the MTU is wrong', () => {
+    const { net, run, connect, received } = twoHosts();
+    const conn = connect();
+    net.setWrongMtu('a', 'b', true);
+    for (const bytes of [100, 2000, 100]) conn.write([Buffer.alloc(bytes)]);
+    run(1000);
+    expect(received().length).toBe(100);
+    net.setWrongMtu('a', 'b', false);
+    run(1000);
+    expect(received().length).toBe(2200);
+  });
+
   test('holds back a writer whose reader has paused', () => {
     const { accepted, run, connect, received } = twoHosts();
     const conn = connect();
