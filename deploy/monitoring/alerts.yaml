@@ -30,9 +30,10 @@ groups:
           summary: '{{ $labels.instance }} has no connection to the member {{ $labels.Remote }}.'
           runbook_url: docs/store/monitoring.md#keelpeerunreachable
 
+      # The range bridges the time that a new leader needs to find the fault again.
       - alert: KeelMemberDegraded
-        expr: max by (job, member, peer) (keel_degraded{job=~".*keel.*"}) > 0
-        for: 5m
+        expr: max by (job, member, peer) (max_over_time(keel_degraded{job=~".*keel.*"}[2m])) > 0
+        for: 7m
         labels:
           severity: warning
         annotations:

@@ -51,6 +51,7 @@ const FAULTS: readonly (readonly [alerts: string[], series: Record<string, strin
   [['KeelMemberDown'], { up: '0+0' }],
   [['KeelPeerUnreachable'], { 'etcd_network_active_peers Remote="b"': '0+0' }],
   [['KeelMemberDegraded'], { 'keel_degraded member="b"': '1+0' }],
+  [['KeelMemberDegraded'], { 'keel_degraded member="b"': `${'1 1 1 stale '.repeat(5)}1+0` }],
   [['KeelNoLeader'], { etcd_server_has_leader: '0+0' }],
   [['KeelLeaderChangesOften'], { etcd_server_leader_changes_seen_total: '1+0.4' }],
   [['KeelCallsFail'], { 'grpc_server_handled_total grpc_type="unary",grpc_code="Unavailable"': '0+70' }],

@@ -2,6 +2,9 @@
 import { Rng } from '../../base/util/rng.js';
 import { LASTING_MS } from '../faults/kinds.js';
 import { LabFailure } from './data-dir-lab.js';
+import { judgeHandOver } from './hand-over-judge.js';
+import type { Layout } from './hand-over-layouts.js';
+import { BROKEN_DISTANT_LINE, thinUplinks } from './hand-over-layouts.js';
 import type { Degradation } from './leader-lab.js';
 import { LeaderLab } from './leader-lab.js';
 
@@ -15,6 +18,11 @@ function drawDegradation(rng: Rng): Degradation {
     { stopMs: 400, everyMs: rng.pick([500, 800]) },
     { stopMs: rng.pick([80, 150]), everyMs: 200 },
   ]);
+}
+
+function mustDoNoHarm(rng: Rng, layout: Layout): void {
+  const { harms } = judgeHandOver(rng.u32(), layout);
+  if (harms.length > 0) throw new LabFailure(harms.join('; '));
 }
 
 export const LEADER_SITUATIONS = {
@@ -62,6 +70,9 @@ export const LEADER_SITUATIONS = {
     lab.degrade(chosen, drawDegradation(lab.rng));
     lab.mustRest();
   },
+  'one broken line does not send the leader abroad': ({ rng }) => mustDoNoHarm(rng, BROKEN_DISTANT_LINE),
+  'a leader that fills a thin uplink stays': ({ rng }) =>
+    mustDoNoHarm(rng, thinUplinks(256, { valueBytes: 5000, pauseMs: 0 })),
   'an abandoned lease expires under a fault that follows the leader'(lab) {
     const ttl = 45;
     lab.call(lab.leader, (member, done) => member.leaseGrant({ id: 1n, ttl }, NO_DEADLINE, done));

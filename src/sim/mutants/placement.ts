@@ -18,7 +18,9 @@ export const PLACEMENT_MUTANTS: readonly Mutant[] = [
     name: 'placement-stays-when-slow',
     breaks: 'a leader on a bad machine keeps slowing the cluster',
     ...shownBy('a degraded leader hands over once, to a sound member'),
-    edits: [{ file: `${FOLDER}/decide.js`, from: 'isClearlySlower(leaderCost, successorCost)', to: 'false' }],
+    edits: [
+      { file: `${FOLDER}/decide.js`, from: 'isClearlySlower(leaderCost.lowMs, successorCost.highMs)', to: 'false' },
+    ],
   },
   {
     name: 'placement-ignores-reach',
@@ -30,7 +32,7 @@ export const PLACEMENT_MUTANTS: readonly Mutant[] = [
     name: 'placement-without-factor',
     breaks: 'leadership moves for a small gain',
     ...shownBy('a leader that is only a little slower stays'),
-    edits: [{ file: `${FOLDER}/decide.js`, from: 'FACTOR * fast.highMs', to: '0' }],
+    edits: [{ file: `${FOLDER}/decide.js`, from: 'FACTOR * fastMs', to: '0' }],
   },
   {
     name: 'placement-after-one-survey',
@@ -43,6 +45,18 @@ export const PLACEMENT_MUTANTS: readonly Mutant[] = [
     breaks: 'a leader hands over because it is busy',
     ...shownBy('a busy leader stays'),
     edits: [{ file: `${FOLDER}/probe.js`, from: 'BUSY_FACTOR * busyMs', to: '0' }],
+  },
+  {
+    name: 'placement-ignores-harm',
+    breaks: "a hand-over for one member's clients slows those of most others",
+    ...shownBy('one broken line does not send the leader abroad'),
+    edits: [{ file: `${FOLDER}/decide.js`, from: '|| harmsMost(leader, voter, voters)', to: '' }],
+  },
+  {
+    name: 'placement-blames-own-queue',
+    breaks: 'leadership goes round among equal members with thin uplinks',
+    ...shownBy('a leader that fills a thin uplink stays'),
+    edits: [{ file: `${FOLDER}/probe.js`, from: 'ownQueueMs(parts)', to: '0' }],
   },
   {
     name: 'placement-overrules-operator',

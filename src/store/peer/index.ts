@@ -17,7 +17,7 @@ export { ask } from './ask.js';
 export { NetPeerHub } from './hub.js';
 export { Lineage, type Stamp } from './lineage.js';
 export { type LinkTimes, linkTimes, linkTimesFor } from './link.js';
-export { isLinkReport, type LinkReport, type RoundTrip } from './link-report.js';
+export { isLinkReport, type LinkReport, type MeasuredLink, type RoundTrip } from './link-report.js';
 export { hasTls, isGiven, type OwnView, recordCounts, withoutTls } from './member-rule.js';
 export { isMembersResponse, type ListReport, type MembersResponse, type RejoinState } from './members-response.js';
 export {

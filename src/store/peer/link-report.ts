@@ -6,14 +6,24 @@ export interface RoundTrip {
   readonly lowMs: number;
 }
 
+/** A link as one of its ends has measured it. Keel 0.7.0 sends none of the optional fields. */
+export interface MeasuredLink extends RoundTrip {
+  /** The decimal ID of the other end. */
+  readonly id: string;
+  /** The mean delay that this end's own queue may have caused. `lowMs` leaves it out already. */
+  readonly queueMs?: number;
+  /** The shortest ping of this end. It rises only when the link has been much slower for a day. */
+  readonly baselineMs?: number;
+}
+
 /** Response to the peer request `measure-links`. */
 export interface LinkReport {
   /** False while the member is starting, stopping, on trial, or missing from its --members-file. */
   readonly mayLead: boolean;
-  /** Whether the member sent so much to its peers that its own data may have filled its links. */
+  /** Whether the members exchange so much data that a leader could fill a thin uplink with it. */
   readonly sendsBulk: boolean;
-  /** The links to the voters that answered. IDs are decimal. */
-  readonly links: readonly (RoundTrip & { readonly id: string })[];
+  /** The links to the voters that answered. */
+  readonly links: readonly MeasuredLink[];
 }
 
 export function isLinkReport(body: unknown): body is LinkReport {

@@ -444,6 +444,7 @@ export class Raft {
             match: p.match,
             next: p.next,
             state: p.state,
+            inflight: { appends: p.inflights.count, bytes: p.inflights.bytes },
             recentActive: p.recentActive,
             isLearner: p.isLearner,
           })),

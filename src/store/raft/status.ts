@@ -10,6 +10,8 @@ export interface PeerStatus {
   readonly match: number;
   readonly next: number;
   readonly state: ProgressState;
+  /** The appends that the member has not acknowledged yet, and the bytes of their entries. Only the state Replicate counts them. */
+  readonly inflight: { readonly appends: number; readonly bytes: number };
   /** The member answered since the last quorum check. Always true for ourselves. */
   readonly recentActive: boolean;
   readonly isLearner: boolean;

@@ -56,7 +56,7 @@ describe('a leader', () => {
   it('shows the progress of all members, and a follower shows none', () => {
     const d = newLeader({ voters: [3, 1], learners: [2] });
     const { Probe, Replicate } = ProgressState;
-    expect(d.raft.status().progress).toEqual([
+    expect(d.raft.status().progress).toMatchObject([
       { id: 1n, match: 1, next: 2, state: Replicate, recentActive: true, isLearner: false },
       { id: 2n, match: 0, next: 1, state: Probe, recentActive: false, isLearner: true },
       { id: 3n, match: 0, next: 1, state: Probe, recentActive: false, isLearner: false },

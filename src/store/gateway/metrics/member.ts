@@ -225,7 +225,7 @@ function serverMetrics(metrics: Metrics, member: MemberApi): void {
   );
   metrics.gauges(
     'keel_degraded',
-    "At the leader: 1 for a member whose link to 'peer' is broken or much slower than others. 'peer' is empty if all its links are.",
+    "At the leader: 1 for a member whose link to 'peer' is broken or much slower than usual. 'peer' is empty if all its links are, or if it does not catch up.",
     () => current().degraded.map(({ member: name, peer }) => ({ labels: { member: name, peer }, value: 1 })),
   );
   metrics.gauges('etcd_server_feature_enabled', 'Feature gates that have an effect here: 1 if on, 0 if off.', () =>

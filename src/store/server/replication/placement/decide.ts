@@ -1,9 +1,11 @@
 /** Decides who should lead. The functions are pure, and DESIGN.md explains their rules. */
-import type { LinkReport, RoundTrip } from '../../../peer/index.js';
+import type { LinkReport, MeasuredLink, RoundTrip } from '../../../peer/index.js';
 
 /** A round trip is clearly slower than another if it exceeds it both by this factor and by this margin. */
 const FACTOR = 2;
 export const MARGIN_MS = 5;
+/** A hand-over harms the clients of a member if their calls grow by this factor, and by the margin. */
+const HARM_FACTOR = 1.25;
 
 export interface Voter {
   readonly id: bigint;
@@ -40,25 +42,36 @@ export interface Conditions {
   readonly reliableMs: number;
 }
 
-const UNKNOWN: RoundTrip = { lowMs: 0, highMs: Number.POSITIVE_INFINITY };
+/** What both ends of a link have measured. */
+export interface Link extends RoundTrip {
+  /** The delay that the leader's own queue may have caused. The low bound leaves it out. */
+  readonly queueMs: number;
+  readonly baselineMs: number;
+}
 
-export function isClearlySlower(slow: RoundTrip, fast: RoundTrip): boolean {
-  return slow.lowMs > Math.max(FACTOR * fast.highMs, fast.highMs + MARGIN_MS);
+const UNKNOWN: Link = { lowMs: 0, highMs: Number.POSITIVE_INFINITY, queueMs: 0, baselineMs: Number.POSITIVE_INFINITY };
+
+export function isClearlySlower(slowMs: number, fastMs: number): boolean {
+  return slowMs > Math.max(FACTOR * fastMs, fastMs + MARGIN_MS);
 }
 
 /**
  * Takes the worse of a link's two ends, because a stalled process measures only while it runs, and finds all well.
  * @returns null if either end cannot reach the other
  */
-export function linkBetween(a: Voter, b: Voter): RoundTrip | null {
+export function linkBetween(a: Voter, b: Voter): Link | null {
   const seenBy = ({ report }: Voter, peer: Voter) =>
     report === null ? [] : [report.links.find(({ id }) => id === String(peer.id))];
   const ends = [...seenBy(a, b), ...seenBy(b, a)];
   if (ends.length === 0) return UNKNOWN;
   if (!ends.every((end) => end !== undefined)) return null;
-  const mayBeFull = a.report?.sendsBulk || b.report?.sendsBulk;
+  const queueMs = Math.max(...ends.map((end) => end.queueMs ?? 0));
+  // The leader's responses to a follower's probes wait in its queue too, which only the leader's end has left out.
+  const lowOf = (end: MeasuredLink): number => (end.queueMs ? end.lowMs : end.lowMs - queueMs);
   return {
-    lowMs: mayBeFull ? 0 : Math.max(...ends.map(({ lowMs }) => lowMs)),
+    lowMs: Math.max(0, ...ends.map(lowOf)),
+    queueMs,
+    baselineMs: Math.min(...ends.map((end) => end.baselineMs ?? UNKNOWN.baselineMs)),
     highMs: Math.max(...ends.map(({ highMs }) => highMs)),
   };
 }
@@ -90,20 +103,39 @@ function compareKeys(a: readonly number[], b: readonly number[]): number {
   return first < 0 ? 0 : a[first]! - b[first]!;
 }
 
+/** Estimates a write at each voter: a round trip to the leader, and one from there to a quorum. It is infinite without a link. */
+function writeTimes(leader: Voter, voters: readonly Voter[], bound: keyof RoundTrip): number[] {
+  const quorumMs = costOf(leader, voters)[bound];
+  const toLeaderMs = (voter: Voter): number =>
+    voter === leader ? 0 : (linkBetween(voter, leader)?.[bound] ?? Number.POSITIVE_INFINITY);
+  return voters.map((voter) => toLeaderMs(voter) + quorumMs);
+}
+
+/** Whether, by either bound, a successor would slow the clients of most of the voters that the leader serves. */
+function harmsMost(leader: Voter, successor: Voter, voters: readonly Voter[]): boolean {
+  return (['lowMs', 'highMs'] as const).some((bound) => {
+    const before = writeTimes(leader, voters, bound);
+    const after = writeTimes(successor, voters, bound);
+    const harmed = before.filter((ms, i) => after[i]! > HARM_FACTOR * ms + MARGIN_MS);
+    return 2 * harmed.length > before.filter(Number.isFinite).length;
+  });
+}
+
 /** Finds the best successor that would clearly serve better than the leader, if there is one. */
 export function decideHandOver(facts: Facts, { caughtUpIndex, reliableMs }: Conditions): HandOver | null {
   const { voters } = facts;
   const leader = voters.find(({ id }) => id === facts.leader);
-  if (leader === undefined) return null;
+  // No probe shows whether a successor's uplink could carry bulk traffic.
+  if (leader === undefined || leader.report?.sendsBulk) return null;
   const leaderCost = costOf(leader, voters);
   for (const voter of rankSuccessors(facts)) {
-    if (voter.report?.mayLead !== true || voter.match < caughtUpIndex) continue;
+    if (voter.report?.mayLead !== true || voter.match < caughtUpIndex || harmsMost(leader, voter, voters)) continue;
     const successorCost = costOf(voter, voters);
     const gained = leaderCost.unreached.filter((peer) => (linkBetween(voter, peer) ?? UNKNOWN).highMs < reliableMs);
     const lost = successorCost.unreached.filter((peer) => !leaderCost.unreached.includes(peer));
     const handOver = { to: voter.id, leaderCost, successorCost };
     if (gained.length > lost.length) return { ...handOver, reason: 'reaches more members' };
-    if (lost.length === 0 && isClearlySlower(leaderCost, successorCost)) {
+    if (lost.length === 0 && isClearlySlower(leaderCost.lowMs, successorCost.highMs)) {
       return { ...handOver, reason: 'reaches a quorum faster' };
     }
   }

@@ -1,6 +1,6 @@
 import type { MemberParts } from '../parts.js';
-import { MARGIN_MS } from './decide.js';
-import { BULK_BYTES_PER_MS, otherVoters } from './link-survey.js';
+import { isClearlySlower, MARGIN_MS } from './decide.js';
+import { TrafficMeter } from './own-traffic.js';
 
 /** The links are judged once in this time, in which each has had a new ping, ms. */
 const PERIOD_MS = 2000;
@@ -10,20 +10,36 @@ const GROWTH = 1.5;
 const CONFIRM_PERIODS = 5;
 /** While the links carry data in bulk, it must show in so many periods in a row. Each burst of writes would otherwise pay for a survey. */
 const LOADED_PERIODS = 8;
+/** A link that has been clearly slower than its baseline for this long gets a new one, as after a member has moved, ms. */
+const BASELINE_MS = 86_400_000;
 
 type LinkWatchParts = Pick<MemberParts, 'env' | 'raft' | 'hub' | 'config'>;
+
+export function otherVoters({ raft }: Pick<MemberParts, 'raft'>): bigint[] {
+  return raft.confState.voters.filter((id) => id !== raft.id);
+}
 
 /** Notices that a link may have changed. It times only the heartbeats and pings that are sent anyway, so an idle cluster stays idle. */
 export class LinkWatch {
   readonly #parts: LinkWatchParts;
+  readonly #traffic: TrafficMeter;
+  readonly #baselines = new Map<bigint, { readonly ms: number; readonly at: number }>();
   #links = new Map<bigint, WatchedLink>();
   #tickedAt = 0;
   #periodEnd = 0;
-  #hadBulk = false;
-  #bytesBefore = { sent: 0, received: 0 };
 
   constructor(parts: LinkWatchParts) {
     this.#parts = parts;
+    this.#traffic = new TrafficMeter(parts);
+  }
+
+  get carriesBulk(): boolean {
+    return this.#traffic.isBulk;
+  }
+
+  /** Returns the shortest ping to a voter, or Infinity if there was none. It outlasts the terms. */
+  baselineMs(id: bigint): number {
+    return this.#baselines.get(id)?.ms ?? Number.POSITIVE_INFINITY;
   }
 
   /** Forgets what is usual, so that a new leader hears of every link that is slow or broken. */
@@ -51,34 +67,28 @@ export class LinkWatch {
 
   #endPeriod(now: number): boolean {
     const { hub } = this.#parts;
-    const { sent, received } = this.#bytes();
-    // What a follower receives, the leader sends over each of its links.
-    const bytes = Math.max(sent - this.#bytesBefore.sent, (received - this.#bytesBefore.received) * this.#links.size);
-    const hasBulk = bytes > BULK_BYTES_PER_MS * (PERIOD_MS + now - this.#periodEnd);
-    // The end of a burst may fall into the next period.
-    const isLoaded = hasBulk || this.#hadBulk;
-    this.#hadBulk = hasBulk;
+    this.#traffic.endPeriod(now);
     let hasChanged = false;
     for (const [id, link] of this.#links) {
       link.endHeartbeat(now);
-      if (link.endPeriod(hub.activeSince(id) >= 0, hub.lastPingMs(id), isLoaded)) hasChanged = true;
+      if (link.endPeriod(hub.activeSince(id) >= 0, hub.lastPingMs(id), this.carriesBulk)) hasChanged = true;
     }
     this.#beginPeriod(now);
     return hasChanged;
   }
 
-  #bytes(): { sent: number; received: number } {
-    const peers = this.#parts.hub.metrics();
-    return {
-      sent: peers.reduce((sum, peer) => sum + peer.sentBytes, 0),
-      received: peers.reduce((sum, peer) => sum + peer.receivedBytes, 0),
-    };
+  #updateBaseline(id: bigint, now: number): void {
+    const ms = this.#parts.hub.lastPingMs(id);
+    const old = this.#baselines.get(id);
+    if (ms < 0) return;
+    if (old === undefined || now > old.at + BASELINE_MS) this.#baselines.set(id, { ms, at: now });
+    else if (!isClearlySlower(ms, old.ms)) this.#baselines.set(id, { ms: Math.min(ms, old.ms), at: now });
   }
 
   #beginPeriod(now: number): void {
-    this.#bytesBefore = this.#bytes();
     this.#periodEnd = now + PERIOD_MS;
     this.#links = new Map(otherVoters(this.#parts).map((id) => [id, this.#links.get(id) ?? new WatchedLink()]));
+    for (const id of this.#links.keys()) this.#updateBaseline(id, now);
   }
 }
 

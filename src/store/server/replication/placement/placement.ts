@@ -7,20 +7,21 @@ import type { Degraded } from '../../metrics.js';
 import type { MemberParts } from '../parts.js';
 import type { HandOver, Voter } from './decide.js';
 import { decideHandOver, MARGIN_MS } from './decide.js';
-import { findDegraded, linksAmong } from './degraded.js';
+import { findSuspects, linksAmong } from './degraded.js';
 import { Findings } from './findings.js';
 import { HandOverCooldown } from './hand-over-cooldown.js';
+import { LagWatch } from './lag-watch.js';
 import type { LinkSurveyParts } from './link-survey.js';
-import { measureLinks, otherVoters, surveyLinks } from './link-survey.js';
-import { LinkWatch } from './link-watch.js';
+import { measureLinks, surveyLinks } from './link-survey.js';
+import { LinkWatch, otherVoters } from './link-watch.js';
 import type { Successors } from './successors.js';
 
 /** The length of a survey, unless two election timeouts are longer, ms. */
 const SURVEY_MS = 3000;
 /** The leader hands over once this many more surveys have spoken for it than against it. */
 const EVIDENCE_NEEDED = 3;
-/** While links are slow, the pause between surveys grows. Its limit is lower if some links are worse than others. */
-const PAUSE_MS = { first: 500, degraded: 30_000, slow: 300_000 };
+/** While links are slow, the pause between surveys grows. */
+const PAUSE_MS = { first: 500, longest: 30_000 };
 /** A hand-over may take one election timeout each for its announcement, the transfer and the election. */
 const HAND_OVER_TIMEOUTS = 3;
 
@@ -39,6 +40,7 @@ export class Placement {
   readonly #parts: PlacementParts;
   readonly #log: Logger;
   readonly #findings: Findings;
+  readonly #lagWatch: LagWatch;
   readonly #cooldown = new HandOverCooldown();
   /** The last term in which this member has known a leader. */
   #term = 0;
@@ -53,6 +55,7 @@ export class Placement {
     this.#parts = parts;
     this.#log = parts.env.log.with({ caller: 'store/server/replication/placement/placement.ts' });
     this.#findings = new Findings(this.#log, parts.membership);
+    this.#lagWatch = new LagWatch(parts);
     this.watch = new LinkWatch(parts);
   }
 
@@ -64,7 +67,7 @@ export class Placement {
     },
     'measure-links': ({ forMs }, reply, from) => {
       if (!this.#isOurLeader(from)) return reply(NOT_OUR_LEADER, null);
-      runTask(measureLinks(this.#parts, forMs), (err, report) =>
+      runTask(measureLinks(this.#parts, this.watch, forMs), (err, report) =>
         err === null ? reply(null, report) : this.#parts.env.fatal(err),
       );
     },
@@ -80,7 +83,7 @@ export class Placement {
   };
 
   get degraded(): readonly Degraded[] {
-    return this.#parts.raft.isLeader ? this.#findings.confirmed : [];
+    return this.#parts.raft.isLeader ? this.#findings.named : [];
   }
 
   /** Whether a hand-over for speed was just announced. Calls that require a leader must not fail during its election. */
@@ -104,6 +107,7 @@ export class Placement {
       if (raft.isLeader) this.#surveySoon();
       else hub.request(raft.leader, 'links-changed', {}, config.electionMs, () => {});
     }
+    if (raft.isLeader && this.#lagWatch.tick(now)) this.#findings.setLagging(this.#lagWatch.lagging);
     if (now < this.#surveyAt || this.#isSurveying || !raft.isLeader) return;
     this.#surveyAt = Number.POSITIVE_INFINITY;
     this.#isSurveying = true;
@@ -121,6 +125,7 @@ export class Placement {
     this.#term = this.#parts.raft.term;
     this.#evidence = 0;
     this.#findings.clear();
+    this.#lagWatch.reset();
     this.watch.reset(now);
   }
 
@@ -134,7 +139,7 @@ export class Placement {
     // Two voters share their only link, so there is nothing to compare.
     if (raft.confState.voters.length < 3) return this.#findings.clear();
     const { term, commitIndex } = raft;
-    const reports = yield* surveyLinks(this.#parts, Math.max(SURVEY_MS, 2 * config.electionMs));
+    const reports = yield* surveyLinks(this.#parts, this.watch, Math.max(SURVEY_MS, 2 * config.electionMs));
     if (!raft.isLeader || raft.term !== term) return;
     successors.surveyed(reports);
     const facts = successors.facts();
@@ -152,16 +157,16 @@ export class Placement {
 
   /** Reports what is degraded. Plans another survey unless all links are fast, since the watch does not notice that a link recovers. */
   #noteLinks(voters: readonly Voter[]): void {
-    const degraded = findDegraded(voters);
-    this.#findings.update(degraded);
+    this.#findings.surveyed(findSuspects(voters));
+    if (this.#findings.isChanging) return this.#surveySoon();
     const links = linksAmong(voters);
     const areFast = (bound: keyof RoundTrip): boolean =>
       links.every(({ roundTrip }) => roundTrip !== null && roundTrip[bound] <= MARGIN_MS);
     if (areFast('highMs')) return;
     // If load explains all delays, add little to it. But keep looking, since the load may hide a fault.
-    if (areFast('lowMs')) this.#pauseMs = PAUSE_MS.degraded;
+    if (areFast('lowMs')) this.#pauseMs = PAUSE_MS.longest;
     this.#surveyAt = Math.min(this.#surveyAt, this.#parts.env.clock.now() + this.#pauseMs);
-    this.#pauseMs = Math.min(4 * this.#pauseMs, degraded.length > 0 ? PAUSE_MS.degraded : PAUSE_MS.slow);
+    this.#pauseMs = Math.min(4 * this.#pauseMs, PAUSE_MS.longest);
   }
 
   #mayHandOver(term: number): boolean {

@@ -73,8 +73,57 @@ test.each(['slow', 'cut'])('a %s link between two followers is named until it re
   else scene.shape(pairs, { ...CLEAR_LINE, ...FAR }, 20_000);
   lab.mustRest(20_000);
   expect(named(lab)).toEqual([followers.map(({ name }) => name)]);
-  lab.mustRest();
+  lab.mustRest(45_000);
   expect(named(lab)).toEqual([]);
+});
+
+/** Returns the different values that the metric has within `seconds`. */
+function namedDuring(lab: LeaderLab, seconds: number): string[] {
+  const values = Array.from({ length: seconds }, () => {
+    lab.run(1000);
+    return named(lab).join(' ');
+  });
+  return [...new Set(values)];
+}
+
+test('a follower behind a wrong MTU is named without a gap until the fault ends', () => {
+  const lab = labOf();
+  const follower = lab.followers[0]!;
+  const setWrongMtu = (isWrong: boolean): void => {
+    for (const [from, to] of lab.scene.pairs([follower], lab.scene.others([follower])))
+      lab.cluster.net.setWrongMtu(from, to, isWrong);
+  };
+  lab.valueBytes = 3000;
+  lab.cutOff.add(follower);
+  setWrongMtu(true);
+  lab.mustRest(20_000);
+  expect(namedDuring(lab, 40)).toEqual([follower.name]);
+  setWrongMtu(false);
+  lab.mustRest(20_000);
+  expect(named(lab)).toEqual([]);
+});
+
+test('a follower whose line is thinner than the load is named without a gap', () => {
+  const lab = labOf();
+  const follower = lab.followers[0]!;
+  lab.valueBytes = 10_000;
+  lab.cutOff.add(follower);
+  lab.degrade(follower, { bytesPerSecond: 20_000, queueUs: 50_000 });
+  lab.mustRest(50_000);
+  expect(namedDuring(lab, 60)).toEqual([follower.name]);
+});
+
+test.each<[Degradation, number]>([
+  [{ lossPercent: 3 }, 10],
+  [{ stopMs: 300, everyMs: 2000 }, 10],
+  [FAR, 5000],
+])('a follower with %j stays named under values of %i bytes', (how, valueBytes) => {
+  const lab = labOf();
+  const follower = lab.followers[0]!;
+  lab.valueBytes = valueBytes;
+  lab.degrade(follower, how);
+  lab.mustRest(60_000);
+  expect(namedDuring(lab, 120)).toEqual([follower.name]);
 });
 
 test('a member that is down is not named as degraded', () => {
