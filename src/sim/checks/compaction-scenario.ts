@@ -128,10 +128,9 @@ export const COMPACTION_SITUATIONS = {
     harness.mustKeep(deleted);
   },
   'a delete alone compacts nothing, not even old history'(harness) {
-    harness.rewrite(20, 10);
-    harness.load('routes', 69);
+    harness.rewrite(5, 10);
+    harness.load('routes', harness.rng.between(80, 85));
     harness.cluster.run(TEN_MINUTES_MS + 1000);
-    harness.load('routes', harness.rng.between(69, 74));
     harness.delete('routes');
     harness.cluster.run(RESUME_MS);
     harness.mustKeep(2);
@@ -153,8 +152,8 @@ export const COMPACTION_SITUATIONS = {
   },
   'writes resume after a delete in a full store'(harness) {
     const { rng, cluster } = harness;
-    const bytes = rng.pick([VALUE_BYTES, 4 * PERCENT, 12 * PERCENT]);
-    harness.load('routes', rng.pick([25, 60]));
+    const bytes = rng.pick([VALUE_BYTES, 10 * PERCENT, 15 * PERCENT]);
+    harness.load('routes', rng.between(25, 60));
     for (let i = 0; harness.tryPut(`other/${i}`, bytes) === 'ok'; i++);
     cluster.run(rng.between(0, 6000));
     harness.delete('routes');
