@@ -111,9 +111,10 @@ export function judgeHandOver(seed: number, layout: Layout): Verdict {
   const { handOvers, named, clients } = play(seed, layout, true);
   const { fault, regions, uplinksKbit } = layout;
   const harms: string[] = [];
-  const areEqual = new Set(regions).size === 1 && new Set(uplinksKbit).size === 1;
-  if (fault === null && areEqual && handOvers > 0) harms.push('leadership moves among equal members');
-  if (fault === null && named.size > 0) harms.push(`healthy members are named: ${[...named].join(', ')}`);
+  // A member whose uplink is thinner than the others' may rightly be named.
+  const isHealthy = fault === null && new Set(uplinksKbit).size === 1;
+  if (isHealthy && new Set(regions).size === 1 && handOvers > 0) harms.push('leadership moves among equal members');
+  if (isHealthy && named.size > 0) harms.push(`healthy members are named: ${[...named].join(', ')}`);
   // The flag decides only about hand-overs, so without one there is nothing to compare.
   if (handOvers > 0) harms.push(...compare(clients, play(seed, layout, false).clients));
   return { handOvers, harms };

@@ -58,11 +58,12 @@ export function drawLayout(rng: Rng): Layout {
     // The manual asks for 1 Mbit/s where the uplinks differ.
     regions.map(() => rng.pick([0, 1000, 2000])),
   ]);
-  const load = drawLoad(rng, Math.min(...uplinksKbit.filter(Boolean)) / regions.length);
+  const thickestKbit = Math.max(...uplinksKbit.map((kbit) => kbit || Number.POSITIVE_INFINITY));
+  const load = drawLoad(rng, thickestKbit / regions.length);
   return { regions, regionRoundTripsMs, uplinksKbit, load, fault: rng.chance(1, 4) ? null : drawFault(rng, regions) };
 }
 
-/** Only thin uplinks get writers without a pause, since each call costs CPU time. */
+/** Writers have no pause only if all uplinks are thin, since each call costs CPU time. */
 function drawLoad(rng: Rng, kbitPerMember: number): Load {
   const light = { valueBytes: rng.pick([10, 500]), pauseMs: 600 };
   const heavy = rng.pick([
