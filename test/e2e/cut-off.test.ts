@@ -132,10 +132,10 @@ describe("Go's client", needs('go'), () => {
     timeout: 420_000,
   }, async () => {
     const layouts: Layout[] = [
-      { route: 'direct', endpoints: ['m1', 'm2'], locks: false },
-      { route: 'direct', endpoints: ['m1', 'm2', 'm3'], locks: true },
-      { route: 'nginx', endpoints: ['m1'], locks: false },
-      { route: 'nginx-keepalive', endpoints: ['m1', 'dead'], locks: false },
+      { route: 'direct', endpoints: ['m1', 'm2'], work: 'quiet' },
+      { route: 'direct', endpoints: ['m1', 'm2', 'm3'], work: 'locks' },
+      { route: 'nginx', endpoints: ['m1'], work: 'busy' },
+      { route: 'nginx-keepalive', endpoints: ['m1', 'dead'], work: 'busy' },
     ];
     await judge([{ cut: ['m1'], password: true, layouts }], { goClient: program }, (verdicts) => {
       expect(verdicts).toMatchObject(layouts.map((layout) => ({ layout, harms: [] })));

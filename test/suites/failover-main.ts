@@ -35,7 +35,7 @@ try {
     for (const { layout, on, off, harms } of verdicts) {
       const figures = (Object.keys(on) as (keyof typeof on)[]).map((name) => `${name} ${on[name]}/${off[name]}`);
       const verdict = harms.length === 0 ? 'ok' : `HARM (${harms.join('; ')})`;
-      console.log(`  ${verdict}  ${layout.route} ${layout.endpoints.join()}: ${figures.join(', ')}`);
+      console.log(`  ${verdict}  ${layout.route} ${layout.endpoints.join()}, ${layout.work}: ${figures.join(', ')}`);
       if (harms.length > 0) process.exitCode = 1;
     }
   });

@@ -53,7 +53,10 @@ export class GoClient {
   /** Starts a command, and waits for its first result. */
   async run(command: GoCommand): Promise<string[]> {
     const results = this.start(command);
-    await until(() => results.length > 0, JSON.stringify(command));
+    await until(
+      () => results.length > 0,
+      () => `${JSON.stringify(command)}\n${this.log.slice(-3).join('\n')}`,
+    );
     return results;
   }
 

@@ -6,7 +6,7 @@ import { Side } from './side.js';
 
 /** Chance decides which member gets a call, so a harm counts only if this many runs of its layout all show it. */
 const RUNS = 4;
-/** By chance, a few more calls may go to the member that is cut off. The five short watches of a program are more than this. */
+/** By chance, a few more calls may go to the member that is cut off. The four short watches of a program are more than this. */
 const CALLS_BY_CHANCE = 2;
 
 export interface Verdict {

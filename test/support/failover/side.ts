@@ -58,7 +58,7 @@ export class Side {
         const route = await startRoute(this.#cluster, layout);
         const client = new GoClient(this.#goClient, route.endpoints, password ? ROOT : {});
         this.#children.push(route, client);
-        const program = new Program(client, key, layout.locks);
+        const program = new Program(client, key, layout.work);
         await program.prepare();
         return program;
       }),

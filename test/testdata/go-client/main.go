@@ -103,9 +103,12 @@ func (c command) run(client *clientv3.Client) (err error) {
 }
 
 func main() {
-	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), Username: os.Args[2], Password: os.Args[3]})
-	if err != nil {
-		panic(err)
+	config := clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), Username: os.Args[2], Password: os.Args[3]}
+	client, err := clientv3.New(config)
+	// The first login fails if it meets an election, or a proxy that is still starting.
+	for ; err != nil; client, err = clientv3.New(config) {
+		fmt.Fprintln(os.Stderr, err)
+		time.Sleep(time.Second)
 	}
 	for input := json.NewDecoder(os.Stdin); ; {
 		var c command
