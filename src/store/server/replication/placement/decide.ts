@@ -121,6 +121,11 @@ function harmsMost(leader: Voter, successor: Voter, voters: readonly Voter[]): b
   });
 }
 
+/** Whether the leader's own queue explains all of a noticeable delay. One more follower would then slow all others. */
+function mayFillUplink(leader: Voter): boolean {
+  return (leader.report?.links ?? []).some(({ highMs, queueMs = 0 }) => highMs > MARGIN_MS && queueMs >= highMs);
+}
+
 /** Finds the best successor that would clearly serve better than the leader, if there is one. */
 export function decideHandOver(facts: Facts, { caughtUpIndex, reliableMs }: Conditions): HandOver | null {
   const { voters } = facts;
@@ -134,7 +139,7 @@ export function decideHandOver(facts: Facts, { caughtUpIndex, reliableMs }: Cond
     const gained = leaderCost.unreached.filter((peer) => (linkBetween(voter, peer) ?? UNKNOWN).highMs < reliableMs);
     const lost = successorCost.unreached.filter((peer) => !leaderCost.unreached.includes(peer));
     const handOver = { to: voter.id, leaderCost, successorCost };
-    if (gained.length > lost.length) return { ...handOver, reason: 'reaches more members' };
+    if (gained.length > lost.length && !mayFillUplink(leader)) return { ...handOver, reason: 'reaches more members' };
     if (lost.length === 0 && isClearlySlower(leaderCost.lowMs, successorCost.highMs)) {
       return { ...handOver, reason: 'reaches a quorum faster' };
     }

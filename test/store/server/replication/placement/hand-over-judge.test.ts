@@ -7,7 +7,7 @@ import { BROKEN_DISTANT_LINE, drawLayout, thinUplinks } from '../../../../../src
 
 const STAYS = { handOvers: 0, harms: [] };
 
-test.each([1, 2, 3, 189, 207])('the hand-over makes nothing worse in the drawn layout %i', (seed) => {
+test.each([1, 2, 3, 189, 207, 280])('the hand-over makes nothing worse in the drawn layout %i', (seed) => {
   expect(judgeHandOver(seed, drawLayout(new Rng(seed))).harms).toEqual([]);
 });
 
