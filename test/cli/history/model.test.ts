@@ -100,13 +100,13 @@ describeStores('history, diff and undo', (kind) => {
             (model.at(each, target) ?? model.at(each, last)) && (!isRevert || model.isTouchedAfter(each, target, last)),
         );
         fc.pre(taken.length > 0);
-        // The compaction hides the deletes that it covers, so the keys that came and went until then count as unchanged.
+        // A compaction hides the deletes that it covers, unless a snapshot has them. The keys that came and went then count as unchanged.
         let knownFrom = last;
         if (origin !== 'history' && options.compaction !== null) {
           const { revision } = model.log[options.compaction % model.log.length]!;
           // Servers differ in whether a watch from the compact revision itself gets the deletes of that revision.
           if (revision !== last + 1) await store.client.compact(revision);
-          if (revision > last + 1) knownFrom = revision;
+          if (revision > last + 1 && origin === 'backup') knownFrom = revision;
         }
         const actions = new Map<string, string>();
         for (const each of model.differing(taken, target)) {

@@ -1,9 +1,12 @@
 // @module-tag extended
 /** `keelctl undo` in a store that has no room for the old values. */
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { keelctlProgram } from '../../support/ctl.js';
 import { describeStores } from '../../support/stores.js';
 import { Store } from './support/store.js';
 
@@ -34,10 +37,13 @@ describeStores('an undo that does not fit', (kind) => {
   test('warns in its plan, and fits after the steps that the warning names', async () => {
     const revision = await deleteMostOf(store);
     expect((await store.ctl(`undo ${revision} /full/000000 --prefix --dry-run`)).err).toBe('');
+    // This key comes and goes. After the compaction, only the snapshot shows that it is a conflict.
+    await store.put('/full/0000000', 'theirs');
+    await store.deletePrefix('/full/');
     const { err } = await store.ctl(`undo ${revision} --dry-run`);
     expect(err).toContain('its quota of 6.0 MB');
     const path = await makeRoom(store, err);
-    expect(await store.json(`undo ${revision} --snapshot ${path} --yes`)).toMatchObject({ code: 0, written: KEYS });
+    expect(await store.json(`undo ${revision} --snapshot ${path} --yes`)).toMatchObject({ code: 1, written: KEYS - 1 });
     expect((await store.client.maintenance.alarms()).alarms).toEqual([]);
   });
 });
@@ -49,6 +55,11 @@ describe('an undo that stops at the quota', () => {
     const revision = await deleteMostOf(store);
     const stopped = await store.ctl(`undo ${revision} --yes --max-txn-ops 2`);
     expect(stopped.err).toMatch(/database space exceeded\n.*undo --continue/);
+    // The steps must not overwrite the snapshot of an earlier attempt.
+    writeFileSync(join(store.cluster.dir, 'before-undo.db'), '');
+    const args = [keelctlProgram, 'undo', '--continue', '--dry-run'];
+    const again = await promisify(execFile)(process.execPath, args, { cwd: store.cluster.dir, env: store.env });
+    expect(again.stderr).toContain('snapshot save before-undo-2.db');
     await makeRoom(store, stopped.err.slice(stopped.err.indexOf('Error:')));
 
     const { code, out } = await store.ctl('undo --abort');

@@ -1,9 +1,10 @@
 /** Finds keys that were created and deleted again. A guard cannot tell them from keys that stayed absent; only the history can. */
-import { FilterType } from '../../../../../../base/wire/index.js';
+import { EventType, FilterType } from '../../../../../../base/wire/index.js';
 import type { KeyRange } from '../../../../keys/ranges.js';
 import { overlap, ZERO } from '../../../../keys/ranges.js';
 import type { Progress } from '../../../../progress.js';
 import type { Live } from '../sources/live.js';
+import type { Past } from '../sources/past.js';
 import type { Plan } from './plan.js';
 import type { Revisions } from './request.js';
 
@@ -34,14 +35,29 @@ export async function markDeleted(
     progress.show('Looking for later deletes', revision - from, to - from);
   showProgress(from);
   for await (const { kv } of live.history.events(ranges, query)) {
-    const step = plan.step(kv.key);
-    if (step?.action === 'create') plan.leaveAlone(step, 'conflict');
+    noteDelete(plan, kv.key);
     await plan.maybeSave();
     showProgress(kv.modRevision);
   }
   progress.clear();
   await plan.save();
   return compactRevision;
+}
+
+/** Does the same for the deletes that a file has after a revision. The cluster may have compacted them since the file was saved. */
+export async function markDeletedInFile(past: Past, plan: Plan, revision: number): Promise<void> {
+  await past.read({
+    onEvent({ type, kv }) {
+      if (type === EventType.DELETE && kv.modRevision > revision) noteDelete(plan, kv.key);
+    },
+    isEnough: () => true,
+  });
+  await plan.save();
+}
+
+function noteDelete(plan: Plan, key: string): void {
+  const step = plan.step(key);
+  if (step?.action === 'create') plan.leaveAlone(step, 'conflict');
 }
 
 async function* keysToCreate(plan: Plan): AsyncGenerator<string> {

@@ -1,4 +1,5 @@
 /** An undo stores the old values a second time, while the history still has them. That can exhaust the quota. */
+import { existsSync } from 'node:fs';
 import { memberQuota } from '../../../../../member-metrics.js';
 import { PROGRAM } from '../../../../about.js';
 import type { Context } from '../../../../context.js';
@@ -38,14 +39,22 @@ export async function quotaWarning(context: Context, live: Live, plan: Plan): Pr
 
 /** Says how to get space without losing the old values. */
 export function makingRoom({ flags }: Context, live: Live, plan: Plan): string {
-  const again = `repeat this command${readsFile(flags) ? '' : ' with --snapshot before-undo.db'}`;
+  const file = unusedFileName();
+  const again = `repeat this command${readsFile(flags) ? '' : ` with --snapshot ${file}`}`;
   return [
-    'Give the members a larger quota. Or else take these steps, and never compact before the snapshot is saved:',
-    `  1. ${PROGRAM} snapshot save before-undo.db`,
+    'Give the members a larger quota. Or, if history takes the space, take these steps. Never compact before the snapshot is saved:',
+    `  1. ${PROGRAM} snapshot save ${file}`,
     `  2. ${PROGRAM} compact ${live.revision}`,
     `  3. ${PROGRAM} defrag, for each member, and then ${PROGRAM} alarm disarm`,
     `  4. ${plan.isKept ? plan.continueCommand : again}`,
   ].join('\n');
+}
+
+/** `snapshot save` overwrites a file, and the snapshot of an earlier attempt may be the only copy of the old values. */
+function unusedFileName(): string {
+  let name = 'before-undo.db';
+  for (let attempt = 2; existsSync(name); attempt++) name = `before-undo-${attempt}.db`;
+  return name;
 }
 
 /** Estimates the space of a row in bbolt, which fills a page to 90% and puts at least two rows into a node. Keel needs less. */

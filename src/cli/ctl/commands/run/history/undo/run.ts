@@ -15,7 +15,7 @@ import { compacted, withLive } from '../sources/live.js';
 import type { Source } from '../sources/state.js';
 import { absenceText } from '../sources/state.js';
 import { exitOnInterrupt, withWorkFolder } from '../sources/work-folder.js';
-import { markDeleted } from './came-and-went.js';
+import { markDeleted, markDeletedInFile } from './came-and-went.js';
 import type { PlanFolders } from './plan.js';
 import { Plan, planFolders } from './plan.js';
 import type { Planned } from './planner.js';
@@ -97,10 +97,12 @@ class Undo {
     const plan = await this.#savePlan(
       `take back ${choices.isOnlyDeleted ? 'the deletes of ' : ''}${revisions}${scope}`,
       revertRevisions(live, source, request, choices),
-      async () => `${revisions} changed no key that this user may read${scope}${hint}`,
+      async () => `${revisions} left no key changed${live.isPartial ? ' that this user may read' : ''}${scope}${hint}`,
     );
     const compactRevision = await markDeleted(live, plan, { from: to, to: live.revision }, this.#progress);
     if (compactRevision > 0 && source === live) throw compacted(revisions);
+    if (compactRevision > 0 && source.past !== undefined && source.revision > to)
+      await markDeletedInFile(source.past, plan, to);
     this.#maybeWarnOfGap(compactRevision);
   }
 
