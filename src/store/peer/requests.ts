@@ -1,5 +1,5 @@
 import type { Check } from './field-checks.js';
-import { isHexId, isId, isInteger, isLeaseId, isTexts } from './field-checks.js';
+import { isBytes, isHexId, isId, isInteger, isLeaseId, isTexts } from './field-checks.js';
 import type { LinkReport } from './link-report.js';
 import type { MembersResponse } from './members-response.js';
 
@@ -52,6 +52,8 @@ export interface PeerRequests {
   backup: { request: object; response: object };
   /** Measures a round trip. The response is the member's `Clock.busy`. */
   probe: { request: Empty; response: number };
+  /** Shows that large packets pass in both directions. The response is the padding. */
+  echo: { request: { padding: Uint8Array }; response: Uint8Array };
   /** A follower tells the leader that one of its links has become slower, or was lost or restored. */
   'links-changed': { request: Empty; response: null };
   /** The leader asks a voter to probe its links for `forMs`. */
@@ -76,7 +78,7 @@ const CHECKS: { readonly [K in RequestKind]: { readonly [Field in keyof RequestO
     id: isId,
     nodeId: isId,
     type: (type) => type === 0 || type === 1 || type === 2 || type === 3,
-    context: (bytes) => bytes instanceof Uint8Array,
+    context: isBytes,
     rule: (rule) => rule === undefined || typeof rule === 'string',
   },
   'member-promote': { id: isId },
@@ -86,9 +88,10 @@ const CHECKS: { readonly [K in RequestKind]: { readonly [Field in keyof RequestO
   'state-hashes': {},
   diverged: { index: isInteger, sound: (ids) => Array.isArray(ids) && ids.every(isId) },
   traffic: { sort: (sort) => typeof sort === 'string' },
-  limit: { request: (bytes) => bytes instanceof Uint8Array },
+  limit: { request: isBytes },
   backup: {},
   probe: {},
+  echo: { padding: isBytes },
   'links-changed': {},
   'measure-links': { forMs: isInteger },
   'hand-over': { restMs: isInteger },

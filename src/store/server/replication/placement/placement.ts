@@ -1,8 +1,9 @@
 import { hex } from '../../../../base/util/hex.js';
 import type { Logger } from '../../../../base/util/log.js';
 import type { Task } from '../../../../base/util/task.js';
-import { begin, runTask } from '../../../../base/util/task.js';
+import { begin, runTask, wait } from '../../../../base/util/task.js';
 import type { RequestHandlers, RoundTrip } from '../../../peer/index.js';
+import { requestTimeoutMs } from '../../config.js';
 import type { Degraded } from '../../metrics.js';
 import type { MemberParts } from '../parts.js';
 import type { HandOver, Voter } from './decide.js';
@@ -24,6 +25,8 @@ const EVIDENCE_NEEDED = 3;
 const PAUSE_MS = { first: 500, longest: 30_000 };
 /** A hand-over may take one election timeout each for its announcement, the transfer and the election. */
 const HAND_OVER_TIMEOUTS = 3;
+/** This is more than a jumbo frame. */
+const ECHO_BYTES = 9500;
 
 const NOT_OUR_LEADER = { code: 'ERR_BAD_REQUEST', message: 'only the leader may send this request' };
 
@@ -32,7 +35,10 @@ export interface PlacementParts extends LinkSurveyParts, Pick<MemberParts, 'conf
   readonly wake: () => void;
 }
 
-type Handlers = Pick<RequestHandlers, 'probe' | 'links-changed' | 'measure-links' | 'hand-over' | 'chosen-leader'>;
+type Handlers = Pick<
+  RequestHandlers,
+  'probe' | 'echo' | 'links-changed' | 'measure-links' | 'hand-over' | 'chosen-leader'
+>;
 
 /** Surveys the links when one has changed, and hands leadership over to a member that can clearly serve better (DESIGN.md). */
 export class Placement {
@@ -61,6 +67,7 @@ export class Placement {
 
   readonly handlers: Handlers = {
     probe: (_request, reply) => reply(null, this.#parts.env.clock.busy?.() ?? 0),
+    echo: ({ padding }, reply) => reply(null, padding),
     'links-changed': (_request, reply, from) => {
       if (otherVoters(this.#parts).includes(from)) this.#surveySoon();
       reply(null, null);
@@ -177,10 +184,16 @@ export class Placement {
 
   *#handOver({ to, reason, leaderCost, successorCost }: HandOver, term: number): Task<void> {
     const { env, raft, lessor, wake } = this.#parts;
+    const passesLargePackets = yield* this.#passesLargePackets(to);
     const cooldownMs = this.#cooldown.nextMs(env.clock.now(), 1000 * lessor.longestTtl());
     // The cooldown follows a failed attempt too, since that blocks proposals for an election timeout.
     this.#cooldown.start(env.clock.now(), cooldownMs);
     this.#evidence = 0;
+    if (!passesLargePackets) {
+      return this.#log.warn('keeping leadership, because large packets do not reach the successor; check its MTU', {
+        'transferee-member-id': hex(to),
+      });
+    }
     yield* this.#announce(cooldownMs);
     if (!this.#mayHandOver(term)) return;
     this.#log.warn(`handing leadership over to a member that ${reason}`, {
@@ -192,6 +205,18 @@ export class Placement {
     });
     raft.transferLeadership(to);
     wake();
+  }
+
+  /** Probes are small, so a member with a wrong MTU looks healthy. As the leader it would stop all writes at the first large one. */
+  #passesLargePackets(id: bigint): Task<boolean> {
+    const { hub, config } = this.#parts;
+    const request = { padding: new Uint8Array(ECHO_BYTES) };
+    // Keel 0.7.0 does not know the request, but its refusal shows that the request has arrived.
+    return wait((done) =>
+      hub.request(id, 'echo', request, requestTimeoutMs(config), (err) =>
+        done(null, err === null || err.code === 'ERR_UNKNOWN_REQUEST'),
+      ),
+    );
   }
 
   /** Waits for the replies, so that the successor's request for votes does not overtake the announcement. */

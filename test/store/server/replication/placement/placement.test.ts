@@ -103,6 +103,19 @@ test('a follower behind a wrong MTU is named without a gap until the fault ends'
   expect(named(lab)).toEqual([]);
 });
 
+test('a slow leader does not hand over to a follower behind a wrong MTU', () => {
+  const lab = labOf();
+  const { leader, followers, scene } = lab;
+  for (const follower of followers) {
+    lab.cutOff.add(follower);
+    for (const [from, to] of scene.pairs([follower], scene.others([follower])))
+      lab.cluster.net.setWrongMtu(from, to, true);
+  }
+  lab.degrade(leader, FAR);
+  lab.run(60_000);
+  expect(lab.leader).toBe(leader);
+});
+
 test('a follower whose line is thinner than the load is named without a gap', () => {
   const lab = labOf();
   const follower = lab.followers[0]!;
