@@ -55,7 +55,9 @@ function npm(cwd: string, ...args: string[]): string {
 }
 
 const nodes = flags.nodes?.split(',').map(nodeOf) ?? [process.execPath];
-const runtimes = nodes.map((node): Runtime => [node]);
+// The client's page has `await using`, whose symbols Node 20.0 lacks.
+const clientNodes = nodes.filter((node) => node !== findProgram('node-20.0'));
+const runtimes = clientNodes.map((node): Runtime => [node]);
 if (flags.bun) runtimes.push([pathOf('bun'), '--no-install']);
 if (flags.deno) runtimes.push([pathOf('deno'), 'run', '--allow-all']);
 
@@ -75,7 +77,7 @@ const clientProject = newProject({ type: 'module' });
 const smallPackage = npm(REPO_ROOT, 'run', '--silent', 'pack:client', '--', clientProject).trim();
 install(clientProject, smallPackage);
 await checkAlone(clientProject, runtimes);
-if (flags.jest) await checkUnderJest(clientProject, pathOf('jest'), nodes);
+if (flags.jest) await checkUnderJest(clientProject, pathOf('jest'), clientNodes);
 
 const project = newProject({});
 // The scripts would build, which is done.
