@@ -148,7 +148,7 @@ export const member: FuzzTarget = {
   ...common,
   name: 'member',
   inputs: fc.array(mostly(calls, portBytes, 3), { minLength: 1, maxLength: 4 }).map(joinParts),
-  quickInputs: 20,
+  quickInputs: 80,
   async open() {
     const rig = await startReady();
     for (const name of ['root', 'user']) {
