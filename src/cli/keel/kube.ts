@@ -332,7 +332,7 @@ async function run({ options, endpoints, embeddedUrl, backup, level, notes }: Se
   const stopped = catchSignals();
   // Print this after the signal handlers are set: a program that reads it may send a signal at once.
   process.stdout.write(
-    addresses(kube, options.ui, startedAt, store === null ? endpoints.join(',') : 'embedded', store?.notes),
+    addresses(kube, options, startedAt, store === null ? endpoints.join(',') : 'embedded', store?.notes),
   );
   if (isSupervised && process.connected) process.send?.(SERVES);
   log.info('stopping', { signal: await stopped });
@@ -342,9 +342,12 @@ async function run({ options, endpoints, embeddedUrl, backup, level, notes }: Se
   process.exit(0);
 }
 
+const SIMULATED =
+  'keel: pods are simulated and run no program; for real ones, use "keel kube --node=process" without --nodes\n';
+
 function addresses(
   kube: RunningKube,
-  hasPage: boolean | undefined,
+  { ui: hasPage, nodes = 0 }: Settings['options'],
   startedAt: number,
   store: string,
   notes: readonly string[] = [],
@@ -355,6 +358,7 @@ function addresses(
     (kube.dns === undefined
       ? ''
       : `keel: DNS at ${kube.dns}, ingress at ${kube.ingress.join(' and ') || 'no port'}\n`) +
+    (nodes > 0 ? SIMULATED : '') +
     notes.map((note) => `keel: ${note}\n`).join('') +
     (process.platform === 'win32'
       ? `keel: $env:KUBECONFIG = '${kube.kubeconfig.replaceAll("'", "''")}'\n`
@@ -376,7 +380,7 @@ export async function localKube(
     );
     const log = new JsonLogger({ level, caller: 'cli/keel/kube.ts' });
     const kube = await startKube({ ...options, endpoints, log, controllerProgram });
-    process.stdout.write(addresses(kube, options.ui, startedAt, endpoints.join(',')));
+    process.stdout.write(addresses(kube, options, startedAt, endpoints.join(',')));
     return kube;
   } catch (err) {
     // Here the flags of the API begin with --kube-.
@@ -403,7 +407,7 @@ export async function hostedKube(args: readonly string[], { out, err, ended }: S
   for (const note of notes) log.warn(note);
   try {
     const kube = await startKube({ ...options, endpoints, log });
-    out(addresses(kube, options.ui, startedAt, endpoints.join(',')));
+    out(addresses(kube, options, startedAt, endpoints.join(',')));
     await ended;
     await kube.stop();
   } catch (error) {

@@ -160,8 +160,12 @@ export interface Informers {
 }
 
 export interface EventRecorder {
-  /** Queues an Event and returns at once; never throws. @param related object that the event is about */
-  event(related: KubeObject, type: 'Normal' | 'Warning', reason: string, message: string): void;
+  /**
+   * Queues an Event and returns at once; never throws.
+   * @param related object that the event is about
+   * @param fieldPath part of that object, such as `spec.containers{web}`
+   */
+  event(related: KubeObject, type: 'Normal' | 'Warning', reason: string, message: string, fieldPath?: string): void;
 }
 
 export interface Logger {

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import type { KubeObject } from '../api/object.js';
 import { timeText } from '../api/time-text.js';
 import type { ApiClient, EventRecorder, KubeClock, Logger } from './api.js';
@@ -17,6 +17,16 @@ const SPAM_REFILL_MS = 5 * 60_000;
 const REMEMBERED_MAX = 4096;
 /** Events waiting to be sent; further ones are dropped. */
 const QUEUE_MAX = 1000;
+const NS_PER_MS = 1_000_000;
+
+interface Occurrence {
+  readonly related: KubeObject;
+  readonly fieldPath: string | undefined;
+  readonly type: string;
+  readonly reason: string;
+  readonly message: string;
+  readonly now: number;
+}
 
 interface RecordedEvent {
   readonly name: string;
@@ -46,21 +56,21 @@ export class ApiEventRecorder implements EventRecorder {
   readonly #spam = new Map<string, { tokens: number; at: number }>();
   #queue: (() => Promise<void>)[] = [];
   #sending = false;
-  #sequence = 0;
+  #lastNs = 0n;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
   }
 
-  event(related: KubeObject, type: 'Normal' | 'Warning', reason: string, message: string): void {
+  event(related: KubeObject, type: 'Normal' | 'Warning', reason: string, message: string, fieldPath?: string): void {
     const now = this.#options.clock.now();
     const { uid = '', name = '', namespace = '' } = related.metadata;
     if (!this.#allowed(`${uid}/${name}`, now)) return;
     const group = [related.kind, namespace, name, uid, type, reason].join('|');
     const text = this.#folded(group, message, now);
-    const key = `${group}|${text}`;
+    const key = `${group}|${fieldPath}|${text}`;
     if (this.#queue.length >= QUEUE_MAX) return;
-    this.#queue.push(() => this.#send(key, related, type, reason, text, now));
+    this.#queue.push(() => this.#send(key, { related, fieldPath, type, reason, message: text, now }));
     void this.#drain();
   }
 
@@ -101,7 +111,17 @@ export class ApiEventRecorder implements EventRecorder {
     this.#sending = false;
   }
 
-  async #send(key: string, related: KubeObject, type: string, reason: string, message: string, now: number) {
+  /**
+   * Events are listed by name, and their timestamps have only seconds. So a name ends with the time in nanoseconds,
+   * which always rises. The part below a millisecond is random, to keep the names of two recorders apart.
+   */
+  #nameSuffix(now: number): string {
+    const ns = BigInt(Math.floor(now)) * BigInt(NS_PER_MS) + BigInt(randomInt(NS_PER_MS));
+    this.#lastNs = ns > this.#lastNs ? ns : this.#lastNs + 1n;
+    return this.#lastNs.toString(16).padStart(16, '0');
+  }
+
+  async #send(key: string, { related, fieldPath, type, reason, message, now }: Occurrence) {
     const events = this.#options.client.resource(EVENTS);
     // Sent before: raise its count instead of creating another.
     const told = this.#told.get(key);
@@ -115,15 +135,12 @@ export class ApiEventRecorder implements EventRecorder {
     const { component, host } = this.#options;
     const { namespace, name = '', uid, resourceVersion } = related.metadata;
     const where = namespace ?? 'default';
-    const unique = createHash('sha256')
-      .update(`${key}|${now}|${this.#sequence++}|${component}`)
-      .digest('hex')
-      .slice(0, 16);
+    const { apiVersion, kind } = related;
     const event = {
       apiVersion: 'v1',
       kind: 'Event',
-      metadata: { name: `${name}.${unique}`, namespace: where },
-      involvedObject: { apiVersion: related.apiVersion, kind: related.kind, namespace, name, uid, resourceVersion },
+      metadata: { name: `${name}.${this.#nameSuffix(now)}`, namespace: where },
+      involvedObject: { apiVersion, kind, namespace, name, uid, resourceVersion, fieldPath },
       type,
       reason,
       message,

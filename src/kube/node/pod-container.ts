@@ -20,6 +20,12 @@ export const RESTART_BACKOFF: RestartBackoff = { firstMs: 10_000, maxMs: 300_000
 const CONFIG_RETRY_MS = 10_000;
 /** Time that a container has left to stop after its preStop hook, at least. */
 const AFTER_HOOK_MS = 2000;
+const SPEC_FIELDS: Readonly<Record<ContainerRole, string>> = {
+  init: 'initContainers',
+  sidecar: 'initContainers',
+  main: 'containers',
+  ephemeral: 'ephemeralContainers',
+};
 
 /** A container's pod, and what all pods of the node share. */
 export interface ContainerHost {
@@ -378,12 +384,16 @@ export class PodContainer {
     return { pod: pod(), container: this.spec, role: this.role, restart: this.#restarts, podIp: podIp() };
   }
 
+  get #fieldPath(): string {
+    return `spec.${SPEC_FIELDS[this.role]}{${this.name}}`;
+  }
+
   #event(reason: string, message: string): void {
-    this.#host.events.event(this.#host.pod(), 'Normal', reason, message);
+    this.#host.events.event(this.#host.pod(), 'Normal', reason, message, this.#fieldPath);
   }
 
   #warn(reason: string, message: string): void {
-    this.#host.events.event(this.#host.pod(), 'Warning', reason, message);
+    this.#host.events.event(this.#host.pod(), 'Warning', reason, message, this.#fieldPath);
   }
 
   /** Sets the timer for a purpose, in place of the last one. */

@@ -131,6 +131,14 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
     },
   );
 
+  test.each([0, 1])('with --nodes=%i, says that pods are simulated only if they are', async (nodes) => {
+    const folder = mkdtempSync(join(dir, 'own-'));
+    const running = keel(['kube', '--data-dir', folder, '--secure-port=0', '--controllers=', `--nodes=${nodes}`]);
+    await running.until(/export KUBECONFIG=/);
+    expect(running.stdout.match(/pods are simulated.*--node=process/g) ?? []).toHaveLength(nodes);
+    await running.stop('SIGTERM');
+  });
+
   test('backs up its embedded store, and refuses to do so for another store', needsSystem('posix'), async () => {
     const flags = ['--backup-url', `file://${dir}/backup`, '--backup-retention=7d'];
     const running = keel(['kube', '--data-dir', join(dir, 'backed-up'), '--secure-port=0', ...flags]);

@@ -60,7 +60,7 @@ describeKubectl(
       const [, cells = []] = rows(await k().run('get pod crash'));
       expect(cells.slice(1, 3)).toEqual(['0/1', 'CrashLoopBackOff']);
       expect(await k().field('pod crash', 'status.containerStatuses[0].restartCount')).toBe('1');
-      expect(await k().run('logs crash --previous')).toBe('');
+      expect(await k().run('logs crash --previous')).toContain('nothing ran');
     });
 
     test('top shows resource usage', async () => {

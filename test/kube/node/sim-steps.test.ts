@@ -18,6 +18,24 @@ test.each([
 });
 
 test.each([
+  [[], {}, [expect.stringContaining('nothing ran')]],
+  [['nginx'], {}, [expect.stringContaining('nothing ran')]],
+  [['nginx'], { 'sim.keel/log': 'served' }, ['served']],
+  [['echo', 'hello'], {}, ['hello']],
+  [['sleep', '5'], {}, []],
+])(
+  'the command %j with the annotations %j logs that nothing ran only if nothing is simulated',
+  async (command, annotations, lines) => {
+    const spec = { name: 'c', command, resources: {} };
+    const pod = { ...podOf([spec]), metadata: { annotations } };
+    const { log } = new SimContainer('sim://c', new HandClock(), () => rulesOf(pod, spec, 'main'), 0, 0);
+    const logged: string[] = [];
+    await log.read({ follow: false }, ({ text }) => logged.push(text), new AbortController().signal);
+    expect(logged).toEqual(lines);
+  },
+);
+
+test.each([
   ['Always', 'nginx', 0],
   ['Never', 'report', 143],
   ['OnFailure', 'sleep infinity', 143],

@@ -55,6 +55,17 @@ test('the default service account and the root certificate exist when the server
   expect(atStart).not.toContain(undefined);
 });
 
+test("a pod's events are listed in their order, and name their container", async () => {
+  await pod('story', { image: 'story' }, { initContainers: [{ name: 'i', image: 'prologue' }] });
+  const listed = await world.until('both containers have started', async () => {
+    const all = await world.list(EVENTS, 'default');
+    const own = all.filter((one) => one.involvedObject.name === 'story' && one.source.component === 'kubelet');
+    return own.length === 8 && own.map((one) => `${one.involvedObject.fieldPath} ${one.reason}`);
+  });
+  const story = (path: string) => ['Pulling', 'Pulled', 'Created', 'Started'].map((reason) => `${path} ${reason}`);
+  expect(listed).toEqual([...story('spec.initContainers{i}'), ...story('spec.containers{c}')]);
+});
+
 test.each([
   ['all', { envFrom: [{ secretRef: { name: 'none' } }] }, 'secret "none" not found'],
   [

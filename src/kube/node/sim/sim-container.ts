@@ -5,6 +5,8 @@ import type { SimRules } from './rules.js';
 import { playSteps } from './sim-command.js';
 
 const EXIT_MS = 20;
+const NOTHING_RAN =
+  'keel: nothing ran, because this node is simulated. For real pods, start keel kube with --node=process.';
 
 /** Simulates one run of a container. */
 export class SimContainer implements RunningContainer {
@@ -50,6 +52,7 @@ export class SimContainer implements RunningContainer {
     const { runMs, laterRunMs, exitCode, failures, steps, log } = this.rules();
     const age = this.#clock.now() - this.startedAt;
     if (log !== null) this.#say();
+    else if (steps === null) this.log.write(this.startedAt, NOTHING_RAN);
     if (steps !== null) {
       return playSteps(steps, {
         say: (text) => this.log.write(this.#clock.now(), text),
