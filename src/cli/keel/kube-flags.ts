@@ -269,7 +269,18 @@ export const kubeFlags: readonly Flag[] = [
     choices: ['auto', 'own', 'machine'],
     help: "With --node=process: auto gives each pod its own ports and localhost where it can, on Linux as root; own does so even if pods then cannot reach other machines; machine lets all share the machine's.",
   },
-  text('images', '', LOOPS, 'With --node=process: file that maps images to local programs, YAML or JSON.'),
+  text(
+    'images',
+    '',
+    LOOPS,
+    'File that maps images to local programs for --node=process, YAML or JSON. Simulated nodes count its images as loaded.',
+  ),
+  list(
+    'allowed-unsafe-sysctls',
+    '',
+    LOOPS,
+    'Comma list of unsafe sysctls, or of patterns that end with *, that simulated nodes admit.',
+  ),
   text(
     'node-name',
     'node',

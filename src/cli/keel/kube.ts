@@ -113,9 +113,7 @@ function settingsOf({ values, given: told }: Parsed): Settings {
     list('controllers').length === 0 &&
     values.get('nodes') === 0 &&
     text('node') === '';
-  if (text('images') !== '' && text('node') !== 'process') {
-    throw new KubeConfigError('--images needs --node=process');
-  }
+  const unsafeSysctls = list('allowed-unsafe-sysctls');
   const backupFlags = BACKUP_FLAGS.filter(({ name }) => told.has(name));
   if (backupFlags[0] !== undefined && text('etcd-servers') !== '') {
     throw new KubeConfigError(
@@ -204,6 +202,7 @@ function settingsOf({ values, given: told }: Parsed): Settings {
       ...(text('node') === 'process' ? { node: 'process' as const } : {}),
       podNetwork: text('pod-network') as 'auto' | 'own' | 'machine',
       ...given('images', text('images')),
+      ...(unsafeSysctls.length > 0 && { unsafeSysctls }),
     },
   };
 }

@@ -139,7 +139,7 @@ async function podNetworkOf({ options, ownsCidr, clusterCidr }: ComponentOptions
 /** @returns undefined for a bare API server, which does not simulate labelled Nodes either */
 async function nodesOf(beside: ComponentOptions, names: RunningNames | undefined, hasControllers: boolean) {
   const { options, client, advertised, agents } = beside;
-  const { nodes: count = 0, node, nodeName, images, log, dataDir } = options;
+  const { nodes: count = 0, node, nodeName, images, unsafeSysctls, log, dataDir } = options;
   const network = await podNetworkOf(beside);
   if (count === 0 && node === undefined && !hasControllers) return undefined;
   const signs = {
@@ -149,7 +149,7 @@ async function nodesOf(beside: ComponentOptions, names: RunningNames | undefined
   };
   const { dns, resolvConf } = names ?? {};
   const machine = { dataDir, ...signs, ...given({ dns, resolvConf, name: nodeName, images, network }) };
-  const sim = { ...signs, ...given({ prefix: nodeName?.split(',')[0] }) };
+  const sim = { ...signs, ...given({ prefix: nodeName?.split(',')[0], images, unsafeSysctls }) };
   try {
     return startLocalNodes({ client, log, count, agents, sim, ...(node && { machine }) });
   } catch (err) {

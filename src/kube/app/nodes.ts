@@ -13,10 +13,12 @@ import {
   startLabelledNodes,
   startProcessNode,
   startSimNodes,
+  sysctlPatternError,
 } from '../node/index.js';
 import { startLoadBalancers } from '../node/network/index.js';
 import { refusalOf } from '../scheduler/index.js';
 import { startNetwork } from './network.js';
+import type { KubeOptions } from './options.js';
 import { KubeConfigError } from './options.js';
 
 /** Connections for events, shared by all nodes. */
@@ -68,15 +70,17 @@ export interface LocalNodesOptions {
   readonly machine?: Omit<ProcessNodeOptions, 'kubeletVersion'>;
 }
 
-/** @throws KubeConfigError if this machine cannot be a node with these settings */
-export async function checkProcessNode(clusterCidr: string, images: string | undefined): Promise<void> {
+/** @throws KubeConfigError if no nodes can run with these settings */
+export async function checkNodes(clusterCidr: string, { node, images, unsafeSysctls }: KubeOptions): Promise<void> {
+  const error = unsafeSysctls?.map(sysctlPatternError).find(Boolean);
+  if (error) throw new KubeConfigError(`--allowed-unsafe-sysctls: ${error}`);
   try {
     new Images(images).find('');
   } catch (err) {
     throw new KubeConfigError(`--images: ${(err as Error).message}`);
   }
   try {
-    await checkAddresses(clusterCidr);
+    if (node === 'process') await checkAddresses(clusterCidr);
   } catch (err) {
     throw new KubeConfigError(`--node=process: ${(err as Error).message}`);
   }

@@ -118,8 +118,10 @@ export interface KubeOptions {
   readonly node?: 'process';
   /** Called before the start changes the machine's network. From then on only `stop` leaves it as it was. */
   readonly beforeMachineChanges?: () => void;
-  /** --images: file that maps images to programs for the process node. */
+  /** --images: file that maps images to programs for the process node. Simulated nodes count them as loaded. */
   readonly images?: string;
+  /** --allowed-unsafe-sysctls: names and patterns that simulated nodes admit besides the safe sysctls. */
+  readonly unsafeSysctls?: readonly string[];
   /**
    * --node-name: prefix of the simulated nodes' names, and name of the process node; a comma list makes the machine
    * several nodes. Must differ between the processes of a cluster. Default `node`, and the machine's own name.

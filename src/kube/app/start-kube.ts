@@ -48,7 +48,7 @@ import { startComponents } from './components.js';
 import { controllersFor, selectControllers } from './controllers.js';
 import { kubeconfig } from './kubeconfig.js';
 import { checkKubernetesPrograms, startKubernetesPrograms } from './kubernetes-programs.js';
-import { checkProcessNode, LocalAgents } from './nodes.js';
+import { checkNodes, LocalAgents } from './nodes.js';
 import type { KubeOptions, RunningKube } from './options.js';
 import { KubeConfigError } from './options.js';
 import { openPki, usableTokenKey } from './pki.js';
@@ -206,7 +206,7 @@ async function openSite(
   const { bindAddress = '127.0.0.1', externalHostname, dataDir } = options;
   const { release, ownsCidr, serviceCidr, clusterCidr } = await addressRanges(client, options, encryptionOf);
   onClose(release);
-  if (options.node === 'process') await checkProcessNode(clusterCidr, options.images);
+  await checkNodes(clusterCidr, options);
   const serviceIp = firstServiceIp(serviceCidr);
   const address = advertisedAddress(bindAddress, options.advertiseAddress);
   const hosts = serverHosts(bindAddress, serviceIp, [externalHostname, address]);

@@ -11,7 +11,7 @@ export interface ProbeListener {
   /** Called when a probe failed often enough for a restart. */
   onUnhealthy(kind: ProbeKind): void;
   /** Called for each failed probe, for an event. */
-  onFailure(kind: ProbeKind, message: string): void;
+  onFailure(kind: ProbeKind, outcome: ProbeOutcome): void;
 }
 
 const ALL: readonly ProbeKind[] = ['startup', 'liveness', 'readiness'];
@@ -79,11 +79,13 @@ export class ContainerProbes {
 
   async #once(kind: ProbeKind, spec: Probe, counts: { successes: number; failures: number }): Promise<void> {
     const failed = (err: Error): ProbeOutcome => ({ ok: false, message: err.message });
-    const { ok, message } = await this.#probe(kind, spec).catch(failed);
+    const outcome = await this.#probe(kind, spec).catch(failed);
     if (this.#stopped.has(kind)) return;
+    const { ok, isError } = outcome;
+    if (!ok) this.#listener.onFailure(kind, outcome);
+    if (isError) return this.#schedule(kind, spec, spec.periodSeconds ?? 10, counts);
     counts.successes = ok ? counts.successes + 1 : 0;
     counts.failures = ok ? 0 : counts.failures + 1;
-    if (!ok) this.#listener.onFailure(kind, message);
     if (ok ? counts.successes >= (spec.successThreshold ?? 1) : counts.failures >= (spec.failureThreshold ?? 3)) {
       if (kind === 'readiness') this.#listener.onReady(ok);
       else if (!ok) return this.#listener.onUnhealthy(kind);

@@ -10,7 +10,6 @@ export type FieldPaths = readonly string[];
 export const IGNORED_ON_ALL_NODES: FieldPaths = [
   'hostUsers=false',
   'hostnameOverride',
-  'os.name=windows',
   'resourceClaims',
   'runtimeClassName',
   'containers.restartPolicyRules',

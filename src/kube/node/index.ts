@@ -1,5 +1,6 @@
 /** Public interface: nodes, their kubelets and the container runtimes. */
 
+export { sysctlPatternError } from './checks/sysctls.js';
 export { Kubelet, type KubeletOptions } from './kubelet.js';
 export { agentOf } from './kubelet-agent.js';
 export { startLabelledNodes } from './labelled-nodes.js';

@@ -4,6 +4,8 @@ import type { Node, Pod } from '../api/api-types.js';
 import { hasCondition } from '../api/conditions.js';
 import type { ApiClient, ControllerContext, EventRecorder } from '../kit/index.js';
 import { ApiEventRecorder, ApiStatusError, isNotFound, NODES, PODS } from '../kit/index.js';
+import { firstRefusal } from './checks/finding.js';
+import { admissionFindings } from './checks/pod-checks.js';
 import { NodeHeartbeat } from './node-heartbeat.js';
 import type { NodeFacts } from './node-object.js';
 import type { RestartBackoff } from './pod-container.js';
@@ -25,10 +27,12 @@ export interface NodeOptions {
   /** Client for events only: they are many, and must not delay requests that pods wait for. Default: the context's. */
   readonly events?: ApiClient;
   /**
-   * Judges pods that name their node themselves or are resized, beside the others on the node.
+   * Judges a pod that is new or resized, beside the others on the node.
    * @returns reason and message of the status that the pod fails with; null if it may run
    */
   readonly admit?: (pod: Pod, node: Node, others: readonly Pod[]) => PodFailure | null;
+  /** Patterns of --allowed-unsafe-sysctls. */
+  readonly unsafeSysctls?: readonly string[];
 }
 
 export interface KubeletOptions extends NodeOptions {
@@ -47,12 +51,15 @@ export class Kubelet {
   readonly #context: ControllerContext;
   readonly #backoff: RestartBackoff;
   readonly #admit: NodeOptions['admit'];
+  readonly #unsafeSysctls: readonly string[];
   readonly #events: EventRecorder;
   readonly #status: StatusWriter;
   readonly #heartbeat: NodeHeartbeat;
   readonly #workers = new Map<string, PodWorker>();
   /** Pods whose resize waits for room, by uid, with the resources that they ask for. */
   readonly #deferred = new Map<string, Pod>();
+  /** The latest versions of new pods that did not fit on the cached Node, by uid, while the Node is read again. */
+  readonly #doubtful = new Map<string, Pod>();
   readonly #handlers: (() => void)[] = [];
   readonly #spareIps: PodIps | undefined;
   #ips: PodIps | null = null;
@@ -65,6 +72,7 @@ export class Kubelet {
     this.facts = facts;
     this.runtime = runtime;
     this.#admit = options.admit;
+    this.#unsafeSysctls = options.unsafeSysctls ?? [];
     this.#spareIps = options.spareIps;
     this.#backoff = { ...RESTART_BACKOFF, ...options.backoff };
     this.#events = new ApiEventRecorder({
@@ -151,6 +159,7 @@ export class Kubelet {
     for (const worker of this.#workers.values()) worker.gone();
     this.#workers.clear();
     this.#deferred.clear();
+    this.#doubtful.clear();
     this.#ips = null;
   }
 
@@ -159,6 +168,7 @@ export class Kubelet {
     this.#stopped = true;
     for (const remove of this.#handlers.splice(0)) remove();
     this.#status.stop();
+    this.#doubtful.clear();
     for (const worker of this.#workers.values()) {
       worker.stop();
       this.#spareIps?.release(worker.uid);
@@ -194,6 +204,30 @@ export class Kubelet {
       this.#update(known, pod);
       return this.#retryResizes();
     }
+    if (this.#doubtful.has(uid)) return void this.#doubtful.set(uid, pod);
+    // A pod that has a start time was admitted before, perhaps by an earlier release.
+    const { startTime, phase } = pod.status;
+    if (startTime !== undefined || isFinal(phase) || pod.metadata.deletionTimestamp) return this.#add(pod, null);
+    const findings = admissionFindings(pod, this.#unsafeSysctls);
+    const refusal = firstRefusal(pod, findings, { runtime: this.runtime, events: this.#events });
+    if (refusal !== null || this.#judge(pod) === null) return this.#add(pod, refusal);
+    this.#doubtful.set(uid, pod);
+    this.#judgeAgain(uid).catch((err: Error) => {
+      this.#context.log.error('admitting a pod failed', { pod: uid, error: err.stack });
+    });
+  }
+
+  /** The scheduler may have seen a label or a resource of the Node that has not reached this cache yet. */
+  async #judgeAgain(uid: string): Promise<void> {
+    const nodes = this.#context.client.resource(NODES);
+    const node = await nodes.get('', this.name).catch(() => undefined);
+    const pod = this.#doubtful.get(uid);
+    this.#doubtful.delete(uid);
+    if (pod !== undefined) this.#add(pod, this.#judge(pod, node));
+  }
+
+  #add(pod: Pod, refusal: PodFailure | null): void {
+    const uid = pod.metadata.uid ?? '';
     if (pod.status.podIP && !pod.spec.hostNetwork) this.#spareIps?.keep(uid, pod.status.podIP);
     const { clock, log } = this.#context;
     const wasDeferred = hasCondition(pod, RESIZE_PENDING);
@@ -208,7 +242,6 @@ export class Kubelet {
       backoff: this.#backoff,
       remove: (gone) => this.#remove(gone),
     });
-    const refusal = this.#refusalOf(pod);
     this.#workers.set(uid, worker);
     if (refusal !== null) worker.refuse(refusal);
     else if (wasDeferred) this.#update(worker, pod);
@@ -235,22 +268,18 @@ export class Kubelet {
     }
   }
 
-  #refusalOf(pod: Pod): PodFailure | null {
-    return hasCondition(pod, 'PodScheduled') || pod.status.startTime !== undefined ? null : this.#judge(pod);
-  }
-
   /** @returns why the pod does not fit beside the other pods of the node, or null */
-  #judge(pod: Pod): PodFailure | null {
-    const node = this.#context.informers.of(NODES).get('', this.name);
+  #judge(pod: Pod, node = this.#context.informers.of(NODES).get('', this.name)): PodFailure | null {
     if (node === undefined) return null;
     const others = [...this.#workers.values()]
-      .map((worker) => worker.pod)
-      .filter(({ metadata, status }) => metadata.uid !== pod.metadata.uid && !isFinal(status.phase));
+      .filter((worker) => worker.isAdmitted && worker.uid !== pod.metadata.uid)
+      .map((worker) => worker.pod);
     return this.#admit?.(pod, node, others) ?? null;
   }
 
   #onGone(pod: Pod): void {
     const uid = pod.metadata.uid ?? '';
+    this.#doubtful.delete(uid);
     const worker = this.#workers.get(uid);
     if (worker === undefined) return;
     this.#workers.delete(uid);

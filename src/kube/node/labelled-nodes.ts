@@ -37,7 +37,7 @@ export function startLabelledNodes(context: ControllerContext, options: Labelled
     const kubelet = new Kubelet({
       ...options,
       context,
-      runtime: new SimRuntime(clock, random, context),
+      runtime: new SimRuntime(clock, random, context, options.images),
       facts,
       spareIps,
     });

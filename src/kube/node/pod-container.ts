@@ -1,11 +1,15 @@
 /** Starts one container of a pod, restarts it with back-off, probes it, and stops it. */
 import { formatDurationMs } from '../../base/go/duration.js';
-import type { Container, ContainerState, ContainerStatus, Pod } from '../api/api-types.js';
+import type { Container, ContainerState, ContainerStatus, LifecycleHandler, Pod, Probe } from '../api/api-types.js';
 import { secondsToMs } from '../api/encoding/whole-json.js';
 import { timeText } from '../api/time-text.js';
 import type { EventRecorder, KubeClock } from '../kit/index.js';
+import { imageFindings, START_ERROR, startFindings } from './checks/container-checks.js';
+import type { Finding } from './checks/finding.js';
+import { firstRefusal } from './checks/finding.js';
+import { hookFindings, portError, withoutPassedHandlers } from './checks/handler-checks.js';
 import { ContainerProbes, PROOF_MS } from './container-probes.js';
-import type { ContainerRole, Exit, ProbeKind, RunningContainer, Runtime } from './runtime.js';
+import type { ContainerRole, Exit, ProbeKind, ProbeOutcome, RunningContainer, Runtime } from './runtime.js';
 import { RuntimeError } from './runtime.js';
 
 export interface RestartBackoff {
@@ -25,6 +29,14 @@ const SPEC_FIELDS: Readonly<Record<ContainerRole, string>> = {
   sidecar: 'initContainers',
   main: 'containers',
   ephemeral: 'ephemeralContainers',
+};
+
+/** Exit status of a container that the runtime could not start. */
+const START_ERROR_CODE = 128;
+/** Reasons for which no pull is tried, with the reason of the event that explains each. */
+const IMAGE_EVENTS: Readonly<Record<string, string>> = {
+  InvalidImageName: 'InspectFailed',
+  ErrImageNeverPull: 'ErrImageNeverPull',
 };
 
 /** A container's pod, and what all pods of the node share. */
@@ -53,6 +65,14 @@ export class PodContainer {
   #restarts = 0;
   #id = '';
   #imageId = '';
+  /** Image of the present or last run; undefined if the container has never run. */
+  #image: string | undefined;
+  /** Image to which the back-offs belong. */
+  #triedImage: string | undefined;
+  /** The last run was stopped for a new image, so another follows whatever the restart policy says. */
+  #isReplaced = false;
+  /** How far a simulated container had come when this kubelet took it over. */
+  #found = { started: false, ready: false };
   #running: RunningContainer | null = null;
   #starting: Promise<void> | null = null;
   #isStopping = false;
@@ -70,6 +90,7 @@ export class PodContainer {
   /** @param reason why the container waits at first */
   constructor(spec: Container, role: ContainerRole, reason: string, host: ContainerHost) {
     this.spec = spec;
+    this.#triedImage = spec.image;
     this.role = role;
     this.state = { waiting: { reason } };
     this.#host = host;
@@ -101,7 +122,7 @@ export class PodContainer {
     const { requests, limits } = this.spec.resources ?? {};
     return {
       name: this.name,
-      image: this.spec.image ?? '',
+      image: this.#image ?? this.spec.image ?? '',
       imageID: this.#imageId,
       ...(this.#id === '' ? {} : { containerID: this.#id }),
       // An init container is ready once it has done its work.
@@ -127,6 +148,7 @@ export class PodContainer {
     this.#lastState = lastState;
     this.#id = status.containerID ?? '';
     this.#imageId = status.imageID ?? '';
+    if (this.#id !== '') this.#image = status.image;
     if (state.terminated !== undefined) {
       this.state = { terminated: state.terminated };
       this.#exitedAt = Date.parse(state.terminated.finishedAt ?? '') || 0;
@@ -135,15 +157,25 @@ export class PodContainer {
     // Keep it ready until a probe says otherwise: a running server must not lose its clients.
     this.ready = status.ready === true;
     this.started = status.started === true;
+    if (runtime.isSimulated) this.#found = { started: this.started, ready: this.ready };
     const startedAt = Date.parse(state.running.startedAt ?? '') || clock.now();
-    const running = runtime.adopt(this.#request(), this.#id, startedAt);
+    const running = runtime.adopt(this.#request(this.spec), this.#id, startedAt);
     if (running !== null) this.#onRunning(running);
     else this.#onExit({ exitCode: 137, startedAt, finishedAt: clock.now() });
   }
 
-  /** Starts the container unless it runs or is done, or sets a timer for the end of its back-off. */
+  /**
+   * Starts the container unless it runs or is done, or sets a timer for the end of its back-off. A container that runs
+   * another image than its spec names is stopped first.
+   */
   ensure(): void {
-    if (this.isActive || this.isDone || this.#endsBy !== null) return;
+    if (this.#endsBy !== null) return;
+    if (this.#running !== null && this.#image !== this.spec.image) this.#replace();
+    if (this.isActive || this.isDone) return;
+    if (this.#triedImage !== this.spec.image) {
+      this.#triedImage = this.spec.image;
+      this.#backoffMs = this.#pullBackoffMs = this.#notBefore = 0;
+    }
     const { clock, backoff } = this.#host;
     const before = this.status;
     if (this.state.terminated !== undefined) {
@@ -189,8 +221,19 @@ export class PodContainer {
     this.#probes?.stop();
   }
 
+  /** An init container finishes with the image that it began with. */
+  #replace(): void {
+    if (this.role === 'init' || this.#isReplaced) return;
+    this.#isReplaced = true;
+    const message =
+      this.role === 'sidecar'
+        ? `Init container ${this.name} definition changed`
+        : `Container ${this.name} definition changed, will be restarted`;
+    this.#stop(graceOf(this.#host.pod()), message);
+  }
+
   #restartsAfter(exitCode: number): boolean {
-    if (this.role === 'sidecar') return true;
+    if (this.role === 'sidecar' || this.#isReplaced) return true;
     if (this.role === 'ephemeral') return false;
     const { restartPolicy = 'Always' } = this.#host.pod().spec;
     // An init container that succeeded is done, whatever the policy.
@@ -210,17 +253,23 @@ export class PodContainer {
   }
 
   async #start(): Promise<void> {
-    const { runtime, clock } = this.#host;
+    const { runtime, clock, pod } = this.#host;
+    // The spec may get another image during the start.
+    const { spec } = this;
     try {
-      await this.#pull();
+      // What has run before is not checked again, since an earlier release may have started it.
+      if (spec.image !== this.#image) this.#check(imageFindings(pod(), spec));
+      await this.#pull(spec);
       if (this.#isAbandoned || this.#endsBy !== null) return;
-      const running = await runtime.start(this.#request());
+      if (this.#image === undefined) this.#check(startFindings(pod(), spec));
+      const running = await runtime.start(this.#request(spec));
       const graceMs = this.#endsBy === null ? null : Math.max(0, this.#endsBy - clock.elapsed());
       if (this.#isAbandoned) {
         if (graceMs !== null) running.stop(graceMs);
         return;
       }
       this.#event('Created', `Created container: ${this.name}`);
+      this.#image = spec.image;
       this.#onRunning(running);
       this.#event('Started', `Started container ${this.name}`);
       if (graceMs !== null) this.#stop(graceMs);
@@ -229,11 +278,17 @@ export class PodContainer {
     }
   }
 
-  async #pull(): Promise<void> {
+  /** @throws RuntimeError for the first finding that the runtime does not excuse */
+  #check(findings: Iterable<Finding>): void {
+    const refusal = firstRefusal(this.#host.pod(), findings, this.#host);
+    if (refusal !== null) throw new RuntimeError(refusal.reason, refusal.message);
+  }
+
+  async #pull(spec: Container): Promise<void> {
     const { runtime, clock, pod } = this.#host;
-    const { image = '' } = this.spec;
+    const { image = '' } = spec;
     const before = clock.now();
-    const { imageId, present, sizeBytes } = await runtime.pull(pod(), this.spec);
+    const { imageId, present, sizeBytes } = await runtime.pull(pod(), spec);
     if (this.#isAbandoned) return;
     this.#imageId = imageId;
     this.#pullBackoffMs = 0;
@@ -248,13 +303,16 @@ export class PodContainer {
     this.#before = null;
     const { clock, backoff } = this.#host;
     const reason = err instanceof RuntimeError ? err.reason : 'RunContainerError';
+    if (reason === START_ERROR) return this.#onStartError(err.message);
     this.state = { waiting: { reason, message: err.message } };
     if (this.#lastState.terminated !== undefined) this.#restarts = Math.max(0, this.#restarts - 1);
     if (reason !== 'ErrImagePull') {
       this.#notBefore = clock.elapsed() + CONFIG_RETRY_MS;
-      return this.#warn('Failed', `Error: ${err.message}`);
+      const explanation = IMAGE_EVENTS[reason];
+      if (explanation !== undefined) this.#warn(explanation, err.message);
+      return this.#warn('Failed', `Error: ${explanation === undefined ? err.message : reason}`);
     }
-    const { image = '' } = this.spec;
+    const image = this.#triedImage;
     this.#pullBackoffMs = Math.min(backoff.maxMs, this.#pullBackoffMs * 2 || backoff.firstMs);
     this.#notBefore = clock.elapsed() + this.#pullBackoffMs;
     this.#event('Pulling', `Pulling image "${image}"`);
@@ -270,10 +328,18 @@ export class PodContainer {
     });
   }
 
+  #onStartError(message: string): void {
+    const now = this.#host.clock.now();
+    this.#event('Created', `Created container: ${this.name}`);
+    this.#warn('Failed', `Error: ${message}`);
+    this.#onExit({ exitCode: START_ERROR_CODE, reason: START_ERROR, message, startedAt: now, finishedAt: now });
+  }
+
   #onRunning(running: RunningContainer): void {
-    const { runtime, pod, sync } = this.#host;
+    const { pod, sync } = this.#host;
     this.#running = running;
     this.#isStopping = false;
+    this.#isReplaced = false;
     this.#id = running.id;
     this.#notBefore = 0;
     this.state = { running: { startedAt: timeText(running.startedAt) } };
@@ -281,12 +347,13 @@ export class PodContainer {
       this.#onExit(exit);
       sync();
     });
-    const probes = this.#makeProbes();
+    const spec = withoutPassedHandlers(this.spec, this.#found);
+    const probes = this.#makeProbes(spec);
     this.#probes = probes;
-    const hook = this.spec.lifecycle?.postStart;
+    const hook = spec.lifecycle?.postStart;
     if (hook === undefined) probes.start();
     else {
-      runtime.hook(pod().metadata.uid ?? '', this.name, hook).then(
+      this.#hook(hook).then(
         () => probes.start(),
         (err: Error) => {
           if (this.#isAbandoned || this.#running !== running) return;
@@ -299,12 +366,11 @@ export class PodContainer {
     this.#after('proof', PROOF_MS, () => this.#prove());
   }
 
-  #makeProbes(): ContainerProbes {
+  #makeProbes(container: Container): ContainerProbes {
     const { runtime, clock, pod, sync } = this.#host;
-    const readinessProbe = this.spec.readinessProbe ?? runtime.readiness?.(pod(), this.spec);
-    const spec = { ...this.spec, ...(readinessProbe && { readinessProbe }) };
-    const { uid = '' } = pod().metadata;
-    return new ContainerProbes(clock, spec, (kind, probe) => runtime.probe(uid, this.name, kind, probe), {
+    const readinessProbe = container.readinessProbe ?? runtime.readiness?.(pod(), container);
+    const spec = { ...container, ...(readinessProbe && { readinessProbe }) };
+    return new ContainerProbes(clock, spec, (kind, probe) => this.#probe(kind, probe), {
       onStarted: () => {
         this.started = true;
         sync();
@@ -315,12 +381,28 @@ export class PodContainer {
         this.#before = null;
         sync();
       },
-      onFailure: (kind, message) => {
+      onFailure: (kind, { message, isError }) => {
         const name = kind.charAt(0).toUpperCase() + kind.slice(1);
-        if (message !== '') this.#warn('Unhealthy', `${name} probe failed: ${message}`);
+        const result = isError ? 'errored and resulted in unknown state' : 'failed';
+        if (message !== '') this.#warn('Unhealthy', `${name} probe ${result}: ${message}`);
       },
       onUnhealthy: (kind) => this.#restart(kind),
     });
+  }
+
+  async #probe(kind: ProbeKind, probe: Probe): Promise<ProbeOutcome> {
+    const { runtime, pod } = this.#host;
+    const message = portError(pod(), this.name, probe);
+    if (message !== null) return { ok: false, isError: true, message };
+    return runtime.probe(pod().metadata.uid ?? '', this.name, kind, probe);
+  }
+
+  async #hook(hook: LifecycleHandler): Promise<void> {
+    const { runtime, pod } = this.#host;
+    this.#check(hookFindings(hook));
+    const message = portError(pod(), this.name, hook);
+    if (message !== null) throw new Error(message);
+    return runtime.hook(pod().metadata.uid ?? '', this.name, hook);
   }
 
   #prove(): void {
@@ -368,10 +450,10 @@ export class PodContainer {
     this.#event('Killing', message);
     const hook = this.spec.lifecycle?.preStop;
     if (hook === undefined || graceMs === 0) return running.stop(graceMs);
-    const { runtime, clock, pod } = this.#host;
+    const { clock } = this.#host;
     const began = clock.elapsed();
     const late = new Promise<void>((resolve) => this.#after('hook', graceMs, resolve));
-    const hooked = runtime.hook(pod().metadata.uid ?? '', this.name, hook).catch((err: Error) => {
+    const hooked = this.#hook(hook).catch((err: Error) => {
       if (!this.#isAbandoned) this.#warn('FailedPreStopHook', `PreStopHook failed: ${err.message}`);
     });
     void Promise.race([hooked, late]).then(() => {
@@ -379,9 +461,9 @@ export class PodContainer {
     });
   }
 
-  #request() {
+  #request(container: Container) {
     const { pod, podIp } = this.#host;
-    return { pod: pod(), container: this.spec, role: this.role, restart: this.#restarts, podIp: podIp() };
+    return { pod: pod(), container, role: this.role, restart: this.#restarts, podIp: podIp() };
   }
 
   get #fieldPath(): string {

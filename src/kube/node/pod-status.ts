@@ -62,6 +62,11 @@ export function podStatus(facts: PodFacts): PodStatus {
   };
 }
 
+/** A pod that its node has refused has no container statuses, which kubectl would show in place of the reason. */
+export function refusedStatus({ reason, message }: PodFailure, at: number): PodStatus {
+  return { phase: 'Failed', reason, message: `Pod was rejected: ${message}`, startTime: timeText(at) };
+}
+
 function phaseOf({ inits, mains, failure, isIdle }: PodFacts): string {
   if (isIdle) {
     if (failure !== null || inits.some((one) => one.role === 'init' && one.isDone && !one.hasSucceeded))

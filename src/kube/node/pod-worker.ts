@@ -10,12 +10,14 @@
 import type { Container, Pod, PodCondition } from '../api/api-types.js';
 import { secondsToMs } from '../api/encoding/whole-json.js';
 import type { EventRecorder, KubeClock, Logger } from '../kit/index.js';
+import { firstRefusal } from './checks/finding.js';
+import { sandboxFindings } from './checks/pod-checks.js';
 import { fieldsSet, IGNORED_ON_ALL_NODES } from './ignored-fields.js';
 import type { ContainerHost, RestartBackoff } from './pod-container.js';
 import { graceOf, PodContainer } from './pod-container.js';
 import type { PodIps } from './pod-ips.js';
 import type { PodFailure } from './pod-status.js';
-import { isFinal, podStatus } from './pod-status.js';
+import { isFinal, podStatus, refusedStatus } from './pod-status.js';
 import type { ContainerRole, Runtime } from './runtime.js';
 import { RuntimeError } from './runtime.js';
 import type { StatusWriter } from './status-writer.js';
@@ -66,6 +68,7 @@ export class PodWorker {
   #openNotBefore = 0;
   #sent: readonly PodCondition[];
   #failure: PodFailure | null = null;
+  #refusal: PodFailure | null = null;
   #resizeDeferred: string | undefined;
   /** End of the pod's grace period on the monotonic clock, ms; null as long as containers may be started. */
   #endsBy: number | null = null;
@@ -101,6 +104,11 @@ export class PodWorker {
     return this.#pod;
   }
 
+  /** Whether the pod takes up room on the node. */
+  get isAdmitted(): boolean {
+    return this.#refusal === null && !isFinal(this.#pod.status.phase);
+  }
+
   get podIp(): string {
     return this.#podIp;
   }
@@ -122,7 +130,7 @@ export class PodWorker {
   /** Fails the pod, of which nothing was started. */
   refuse(failure: PodFailure): void {
     this.#options.events.event(this.#pod, 'Warning', failure.reason, failure.message);
-    this.#failure = failure;
+    this.#refusal = failure;
     this.#end(0);
     this.sync();
   }
@@ -218,13 +226,13 @@ export class PodWorker {
   }
 
   #open(): void {
-    const { clock, hostIp, runtime, events } = this.#options;
+    const { clock, hostIp, events } = this.#options;
     const wait = this.#openNotBefore - clock.elapsed();
     if (wait > 0) return this.#after('open', wait, () => this.sync());
     const isOnHost = this.#pod.spec.hostNetwork === true;
     const ips = isOnHost ? null : this.#options.ips();
     if (this.#opening !== null || (ips === null && !isOnHost)) return;
-    const opened = runtime.openPod(this.#pod, ips).then(
+    const opened = this.#checkAndOpen(ips).then(
       ({ ip }) => {
         this.#podIp = isOnHost ? hostIp : ip;
         this.#isOpen = true;
@@ -242,6 +250,14 @@ export class PodWorker {
       this.#opening = null;
       this.sync();
     });
+  }
+
+  async #checkAndOpen(ips: PodIps | null): Promise<{ readonly ip: string }> {
+    // A pod that has run is not checked again, since an earlier release may have started it.
+    const findings = this.#all().some((one) => one.hasRun) ? [] : sandboxFindings(this.#pod);
+    const refusal = firstRefusal(this.#pod, findings, this.#options);
+    if (refusal !== null) throw new RuntimeError(refusal.reason, refusal.message);
+    return this.#options.runtime.openPod(this.#pod, ips);
   }
 
   #reportIgnored(): void {
@@ -312,6 +328,9 @@ export class PodWorker {
   }
 
   #report(): void {
+    if (this.#refusal !== null) {
+      return this.#options.status.set(this.#pod, refusedStatus(this.#refusal, this.#startedAt));
+    }
     const status = podStatus({
       pod: this.#pod,
       inits: this.#inits,

@@ -5,6 +5,7 @@
 import type { Duplex } from 'node:stream';
 import type { Container, LifecycleHandler, Pod, Probe } from '../api/api-types.js';
 import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession, AgentUsage } from '../apiserver/http/index.js';
+import type { Finding } from './checks/finding.js';
 import type { FieldPaths } from './ignored-fields.js';
 import type { PodIps } from './pod-ips.js';
 
@@ -66,6 +67,8 @@ export interface ProbeOutcome {
   readonly ok: boolean;
   /** Reason of a failure; '' is not reported. */
   readonly message: string;
+  /** The probe could not be run, which counts neither as a success nor as a failure. */
+  readonly isError?: boolean;
 }
 
 export type ProbeKind = 'startup' | 'liveness' | 'readiness';
@@ -83,6 +86,10 @@ export interface Runtime {
   openPod(pod: Pod, ips: PodIps | null): Promise<{ readonly ip: string }>;
   /** Fields that have no effect here, besides those that have none on any node. */
   readonly ignored?: FieldPaths;
+  /** No program runs, so the spec alone decides whether a probe or a hook passes. */
+  readonly isSimulated?: boolean;
+  /** Whether the runtime goes on with a pod in which a kubelet would refuse this. */
+  excuses?(finding: Finding): boolean;
   podChanged?(pod: Pod): void;
   /** Readiness probe for a container that has none of its own. */
   readiness?(pod: Pod, container: Container): Probe | undefined;

@@ -11,6 +11,8 @@ export interface SimNodesOptions extends NodeOptions {
   /** Default 4. */
   readonly cpu?: string;
   readonly kubeletVersion?: string;
+  /** File of the images that count as loaded; see Images. */
+  readonly images?: string;
   /** See NodeFacts. */
   readonly server?: string;
 }
@@ -36,7 +38,7 @@ export function simFacts(options: Omit<SimNodesOptions, 'count'>, name: string, 
 export function startSimNodes(context: ControllerContext, options: SimNodesOptions): RunningNodes {
   const kubelets = new Map<string, Kubelet>();
   for (let i = 0; i < options.count; i++) {
-    const runtime = new SimRuntime(context.clock, context.random, context);
+    const runtime = new SimRuntime(context.clock, context.random, context, options.images);
     const address = `172.18.${Math.floor(i / 254)}.${(i % 254) + 1}`;
     const facts = simFacts(options, `${options.prefix ?? 'node'}-${i + 1}`, address);
     const kubelet = new Kubelet({ ...options, context, runtime, facts });

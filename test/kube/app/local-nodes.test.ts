@@ -57,6 +57,25 @@ test('a pod with nodeName set fails if it does not fit the node', async () => {
   await world.until('their end', async () => (await world.list(PODS, 'default')).length === 2);
 });
 
+test('a node refuses a pod that a scheduler has bound badly, or that has an unsafe sysctl', async () => {
+  const pods = world.client.resource(PODS);
+  const containers = [{ name: 'c', image: 'x', resources: { requests: { cpu: '100' } } }];
+  const securityContext = { sysctls: [{ name: 'net.core.somaxconn', value: '1024' }] };
+  const specs = { OutOfcpu: { containers }, SysctlForbidden: { containers, securityContext } };
+  for (const [reason, spec] of Object.entries(specs)) {
+    const metadata = { name: reason.toLowerCase(), namespace: 'default' };
+    await world.create(PODS, { apiVersion: 'v1', kind: 'Pod', metadata, spec });
+    const binding = { apiVersion: 'v1', kind: 'Binding', metadata, target: { name: 'node-1' } };
+    await world.create({ ...PODS, plural: 'bindings' }, binding);
+    const { status } = await world.until(reason, async () => {
+      const pod = await pods.get('default', metadata.name);
+      return pod.status.phase === 'Failed' && pod;
+    });
+    expect(status).toMatchObject({ reason, message: expect.stringMatching(/^Pod was rejected: /) });
+    expect(status.containerStatuses).toBeUndefined();
+  }
+});
+
 test('a machine with two names is two nodes', async () => {
   const dataDir = join(world.plane.dir, 'two');
   const client = fromKubeconfig(world.plane.kube.kubeconfig);

@@ -21,7 +21,7 @@ export interface ContainerAccess {
 /** @param port a number, or the name of a container's port @throws Error for an unknown name */
 export function portOf(port: number | string, ports: ContainerAccess['ports']): number {
   const number = ports.get(String(port)) ?? Number(port);
-  if (!Number.isInteger(number)) throw new Error(`couldn't find port: ${JSON.stringify(port)}`);
+  if (!Number.isInteger(number)) throw new Error(`port ${JSON.stringify(port)} not found`);
   if (number < 1 || number > 65_535) throw new Error(`invalid port number: ${number}`);
   return number;
 }

@@ -62,6 +62,12 @@ export class Images {
     return null;
   }
 
+  /** Whether the file has the image. The built-in names do not count. @throws ImagesError */
+  lists(name: string): boolean {
+    this.#refresh();
+    return namesOf(name).some((known) => this.#own.has(known));
+  }
+
   advice(name: string): string {
     const line = `"${namesOf(name).at(-1)}: { entrypoint: [node, /path/of/server.js] }"`;
     return this.file === ''

@@ -9,6 +9,7 @@ import type {
   AgentSession,
   AgentUsage,
 } from '../../apiserver/http/index.js';
+import type { Finding } from '../checks/finding.js';
 import type { FieldPaths } from '../ignored-fields.js';
 import type { PodIps } from '../pod-ips.js';
 import { isFinal } from '../pod-status.js';
@@ -86,6 +87,15 @@ export class ProcessRuntime implements Runtime {
     this.#folders = new RunFolders(options.dir);
     this.#now = () => options.context.clock.now();
     this.#usage = new UsageMeter(this.#now);
+  }
+
+  /** People run real work on this node, so it refuses only what it cannot run. */
+  excuses({ about }: Finding): boolean {
+    if (about === undefined) return true;
+    if (about === 'memory') return false;
+    // Without namespaces of its own, a pod's sysctls are ignored.
+    if (about === 'sysctl') return !this.#options.namespaces?.shared;
+    return this.#options.images.find(about.image) !== null;
   }
 
   async openPod(pod: Pod, ips: PodIps | null): Promise<{ ip: string }> {

@@ -96,9 +96,12 @@ export function setsReadiness(pod: Pod, container: Container): boolean {
   );
 }
 
-function surroundingsOf(pod: Pod, { env = [] }: Container, role: ContainerRole): Surroundings {
-  const variables = new Map(env.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
-  return { variables, unknownMs: usualRun(pod, role) ?? Number.POSITIVE_INFINITY };
+export function variablesOf({ env = [] }: Container): Surroundings['variables'] {
+  return new Map(env.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
+}
+
+function surroundingsOf(pod: Pod, container: Container, role: ContainerRole): Surroundings {
+  return { variables: variablesOf(container), unknownMs: usualRun(pod, role) ?? Number.POSITIVE_INFINITY };
 }
 
 /** Default run time: containers that are not to be restarted end, all others run on. */

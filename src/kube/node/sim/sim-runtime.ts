@@ -7,6 +7,7 @@ import { sleep } from '../../kit/index.js';
 import type { LogBuffer } from '../log-book.js';
 import type { PodIps } from '../pod-ips.js';
 import { ownVariables } from '../process/environment.js';
+import { Images } from '../process/images.js';
 import { checkNonRoot } from '../process/user.js';
 import type {
   ContainerUsage,
@@ -22,12 +23,19 @@ import { checkVolumes } from './references.js';
 import type { SimRules } from './rules.js';
 import { rulesOf, setsReadiness } from './rules.js';
 import { SimContainer } from './sim-container.js';
+import { runHandler } from './sim-handler.js';
 import { attachSimulated, runSimulated } from './sim-session.js';
 import { excusingSecrets, noteSecretMaker } from './unmade-secrets.js';
 
+interface SimRun {
+  readonly spec: Container;
+  readonly current: SimContainer;
+  readonly previous: LogBuffer | undefined;
+}
+
 interface SimPod {
   pod: Pod;
-  readonly containers: Map<string, { readonly current: SimContainer; readonly previous: LogBuffer | undefined }>;
+  readonly containers: Map<string, SimRun>;
 }
 
 /** Readiness by the pod's annotations, for a container that has no probe. */
@@ -35,14 +43,20 @@ const OWN_READINESS: Probe = { periodSeconds: 0.2, failureThreshold: 1 };
 
 /** Simulates pods without running anything. One instance for each node. */
 export class SimRuntime implements Runtime {
+  readonly isSimulated = true;
   readonly #clock: KubeClock;
   readonly #random: () => number;
   readonly #context: ControllerContext | undefined;
   readonly #pods = new Map<string, SimPod>();
   readonly #images = new Set<string>();
+  readonly #loaded: Images;
 
-  /** @param context reads the objects that pods name; without it they wait for none */
-  constructor(clock: KubeClock, random: () => number, context?: ControllerContext) {
+  /**
+   * @param context reads the objects that pods name; without it they wait for none
+   * @param images file of the images that the node has without a pull
+   */
+  constructor(clock: KubeClock, random: () => number, context?: ControllerContext, images?: string) {
+    this.#loaded = new Images(images);
     this.#context = context;
     this.#clock = clock;
     this.#random = random;
@@ -69,7 +83,7 @@ export class SimRuntime implements Runtime {
   async pull(pod: Pod, container: Container): Promise<PulledImage> {
     const image: string = container.image ?? '';
     const rules = rulesOf(pod, container, 'main');
-    const present = this.#images.has(image);
+    const present = this.#images.has(image) || (container.imagePullPolicy === 'Never' && this.#loaded.lists(image));
     if (rules.pullError === null && present && container.imagePullPolicy !== 'Always') {
       return { imageId: imageId(image), sizeBytes: 0, present: true };
     }
@@ -105,8 +119,9 @@ export class SimRuntime implements Runtime {
   }
 
   async probe(uid: string, name: string, kind: ProbeKind, probe: Probe): Promise<ProbeOutcome> {
-    const container = this.#pods.get(uid)?.containers.get(name)?.current;
-    if (container === undefined) return { ok: false, message: 'the container is gone' };
+    const run = this.#pods.get(uid)?.containers.get(name);
+    if (run === undefined) return { ok: false, message: 'the container is gone' };
+    const { spec, current: container } = run;
     const { liveMs, readyDelayMs, ready } = container.rules();
     const age = this.#clock.now() - container.startedAt;
     let message = '';
@@ -115,12 +130,18 @@ export class SimRuntime implements Runtime {
     } else if (age < readyDelayMs || (kind === 'readiness' && !ready)) {
       message = 'the simulated container is not ready yet';
     }
+    if (message === '' && probe.exec) {
+      message = await runHandler(this.#clock, spec, probe.exec.command ?? [], secondsToMs(probe.timeoutSeconds ?? 1));
+    }
     return { ok: message === '', message: probe === OWN_READINESS ? '' : message };
   }
 
-  async hook(_uid: string, _name: string, { sleep: pause }: LifecycleHandler): Promise<void> {
+  async hook(uid: string, name: string, { sleep: pause, exec }: LifecycleHandler): Promise<void> {
     const seconds = pause?.seconds ?? 0;
     if (seconds > 0) await sleep(this.#clock, secondsToMs(seconds));
+    const spec = this.#pods.get(uid)?.containers.get(name)?.spec;
+    const failure = exec && spec && (await runHandler(this.#clock, spec, exec.command ?? []));
+    if (failure) throw new Error(failure);
   }
 
   async logs(
@@ -175,7 +196,7 @@ export class SimRuntime implements Runtime {
     const previous = known.containers.get(name)?.current.log;
     const rules = (): SimRules => rulesOf(known.pod, container, role);
     const current = new SimContainer(id, this.#clock, rules, restart, startedAt);
-    known.containers.set(name, { current, previous });
+    known.containers.set(name, { spec: container, current, previous });
     return current;
   }
 }

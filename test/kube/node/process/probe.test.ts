@@ -94,7 +94,7 @@ describe('probes and hooks', () => {
     expect(await get(`/302/${encodeURIComponent('http://elsewhere.invalid/500')}`)).toBe('ok');
     expect(await get('/loop')).toBe(`Get "http://${host}:${http}/loop": stopped after 10 redirects`);
     expect(await get('/200', { port: https, scheme: 'HTTPS' })).toBe('ok');
-    expect(await get('/200', { port: 'none' })).toBe(`couldn't find port: "none"`);
+    expect(await get('/200', { port: 'none' })).toBe('port "none" not found');
     expect(await get('/x', { port: closed })).toBe(
       `Get "http://${host}:${closed}/x": dial tcp ${host}:${closed}: connect: connection refused`,
     );

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { CONFIG_MAPS } from '../../../../src/kube/kit/index.js';
+import { CONFIG_MAPS, EVENTS } from '../../../../src/kube/kit/index.js';
 import { findNamespaces } from '../../../../src/kube/node/process/machine.js';
 import { freePorts } from '../../../support/ports.js';
 import { ProcessWorld } from './process-world.js';
@@ -123,6 +123,17 @@ for (const { mode, namespaces, missing } of modes)
         await world.ended('read-only');
         expect(await world.lines('read-only')).toEqual(['/data']);
       });
+
+    test('a pod that only a kubelet would refuse runs, with a warning', async () => {
+      const securityContext = { sysctls: namespaces ? [] : [{ name: 'vm.max_map_count', value: '1' }] };
+      await world.pod('excused', { ...sh('true'), image: 'busybox:1+2' }, { ...once, securityContext });
+      expect(await world.ended('excused')).toMatchObject({ exitCode: 0 });
+      await world.world.until('the warnings', async () => {
+        const events = await world.world.list(EVENTS, 'default');
+        const own = events.filter((one) => one.involvedObject.name === 'excused');
+        return own.filter(({ reason }) => reason === 'KubeletWouldRefuse').length === (namespaces ? 1 : 2);
+      });
+    });
 
     if (namespaces)
       test.runIf(isRoot)('a pod has kernel settings of its own', async () => {

@@ -1,0 +1,101 @@
+/** What a kubelet with containerd refuses in the spec of a whole pod, in the order in which it finds it. */
+import type { Pod, Volume } from '../../api/api-types.js';
+import { podLimits, podRequests } from '../../api/pod-resources.js';
+import type { Quantity } from '../../api/quantity.js';
+import { parseQuantity, quantityValue } from '../../api/quantity.js';
+import { hostnameOf } from '../process/environment.js';
+import { mountError, mountedVolumes } from '../process/volumes/pod-volumes.js';
+import type { Finding } from './finding.js';
+import { dottedSysctl, isSysctlAllowed, SAFE_SYSCTLS } from './sysctls.js';
+
+const FQDN_CHARS_MAX = 64;
+/** With less memory than this, the kernel kills runc before the container's program starts. */
+const MEMORY_BYTES_MIN = 2n * 1024n * 1024n;
+export const TOO_LITTLE_MEMORY = 'container init was OOM-killed (memory limit too low?)';
+
+/**
+ * Findings that fail the pod at once. Whether it fits on its node is decided by NodeOptions.admit.
+ * @param unsafeSysctls patterns of --allowed-unsafe-sysctls
+ */
+export function* admissionFindings({ metadata, spec }: Pod, unsafeSysctls: readonly string[]): Iterable<Finding> {
+  for (const sysctl of spec.securityContext?.sysctls ?? []) {
+    const name = dottedSysctl(sysctl.name);
+    const forbidden = (why: string): Finding => {
+      return { reason: 'SysctlForbidden', message: `forbidden sysctl: "${name}" ${why}`, about: 'sysctl' };
+    };
+    if (!isSysctlAllowed(name, unsafeSysctls)) yield forbidden('not allowlisted');
+    else if (name.startsWith('user.') && spec.hostUsers !== false)
+      yield forbidden('not allowed with host User enabled');
+  }
+  if ((metadata.labels?.['kubernetes.io/os'] ?? 'linux') !== 'linux') {
+    const message = "Failed to admit pod as the `kubernetes.io/os` label doesn't match node label";
+    yield { reason: 'PodOSSelectorNodeLabelDoesNotMatch', message };
+  }
+  if ((spec.os?.name ?? 'linux') !== 'linux') {
+    yield { reason: 'PodOSNotSupported', message: "Failed to admit pod as the OS field doesn't match node OS" };
+  }
+}
+
+/** Findings that leave the pod in ContainerCreating, because its volumes or its sandbox cannot be made. */
+export function* sandboxFindings(pod: Pod): Iterable<Finding> {
+  for (const volume of mountedVolumes(pod)) {
+    const error = volumeError(pod, volume);
+    if (error === null) continue;
+    const { reason, message } = mountError(volume, new Error(error));
+    yield { reason, message };
+  }
+  const { metadata, spec } = pod;
+  const fqdn = `${hostnameOf(pod)}.${spec.subdomain}.${metadata.namespace}.svc.cluster.local`;
+  if (spec.setHostnameAsFQDN && spec.subdomain && !spec.hostNetwork && fqdn.length > FQDN_CHARS_MAX) {
+    const sizes = `${FQDN_CHARS_MAX} characters is the max, ${fqdn.length} characters requested`;
+    yield noSandbox(
+      `failed to construct FQDN from pod hostname and cluster domain, FQDN ${fqdn} is too long (${sizes})`,
+    );
+  }
+  const { runAsUser, runAsGroup, sysctls = [] } = spec.securityContext ?? {};
+  if (runAsGroup !== undefined && runAsUser === undefined) {
+    yield noSandbox(`failed to generate user string: user group "${runAsGroup}" is specified without user`);
+  }
+  if (hasMemoryLimit(pod) && isTooLittleMemory(podLimits(pod).get('memory'))) {
+    yield { ...noSandbox(TOO_LITTLE_MEMORY), about: 'memory' };
+  }
+  for (const { name, value } of sysctls) {
+    if (!SAFE_SYSCTLS.has(dottedSysctl(name)) || /^[-,\s\d]*$|^0x[\da-f]+$/i.test(value)) continue;
+    yield noSandbox(`write /proc/sys/${name.replaceAll('.', '/')}: invalid argument`);
+  }
+}
+
+/** A limit of zero is no limit. */
+export function isTooLittleMemory(limit: Quantity | undefined): boolean {
+  return limit !== undefined && limit.nanos > 0n && quantityValue(limit) < MEMORY_BYTES_MIN;
+}
+
+/** The cgroup of a pod has a limit if the pod sets one, or if each of its containers does. */
+function hasMemoryLimit({ spec }: Pod): boolean {
+  const isLimited = ({ resources }: Pick<Pod['spec'], 'resources'>): boolean =>
+    parseQuantity(resources?.limits?.memory ?? '0').nanos > 0n;
+  return isLimited(spec) || [...(spec.initContainers ?? []), ...spec.containers].every(isLimited);
+}
+
+function noSandbox(why: string): Finding {
+  return { reason: 'FailedCreatePodSandBox', message: `Failed to create pod sandbox: ${why}` };
+}
+
+function volumeError(pod: Pod, { emptyDir, gitRepo, downwardAPI, projected }: Volume): string | null {
+  if (gitRepo) return 'git-repo volume plugin has been disabled';
+  const medium: string = emptyDir?.medium ?? '';
+  if (medium === 'HugePages' || medium.startsWith('HugePages-')) {
+    const hasPages = [...podRequests(pod).keys()].some((name) => name.startsWith('hugepages-'));
+    return hasPages
+      ? null
+      : `medium ${medium}: hugePages storage requested, but there is no resource request for huge pages`;
+  }
+  if (medium !== '' && medium !== 'Memory') return `unknown storage medium ${JSON.stringify(medium)}`;
+  const sources = [downwardAPI, ...(projected?.sources ?? []).map((source) => source.downwardAPI)];
+  const containers = [...(pod.spec.initContainers ?? []), ...pod.spec.containers];
+  for (const { resourceFieldRef } of sources.flatMap((source) => source?.items ?? [])) {
+    const name = resourceFieldRef?.containerName;
+    if (name && !containers.some((one) => one.name === name)) return `container ${name} not found`;
+  }
+  return null;
+}
