@@ -17,12 +17,14 @@ export interface GoCommand {
   readonly requireLeader?: boolean;
 }
 
-/** Builds the program in a folder. @returns its path */
-export async function buildGoClient(folder: string): Promise<string> {
-  cpSync(join(REPO_ROOT, 'test', 'testdata', 'go-client'), folder, { recursive: true });
-  await promisify(execFile)('go', ['build', '-mod=mod', '-buildvcs=false', '-o', 'client'], { cwd: folder });
-  return join(folder, 'client');
+/** Builds the Go program of this name from test/testdata/ in a folder. @returns its path */
+export async function buildGoProgram(name: string, folder: string): Promise<string> {
+  cpSync(join(REPO_ROOT, 'test', 'testdata', name), folder, { recursive: true });
+  await promisify(execFile)('go', ['build', '-mod=mod', '-buildvcs=false', '-o', name], { cwd: folder });
+  return join(folder, name);
 }
+
+export const buildGoClient = (folder: string): Promise<string> => buildGoProgram('go-client', folder);
 
 /** A process with etcd's Go client. */
 export class GoClient {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { REPO_ROOT } from './binaries.js';
 
-const BYTES_MAX = 100_000_000;
+const BYTES_MAX = 125_000_000;
 const BLOCK_BYTES = 4096;
 
 /** @param project has installed Keel without a lock file, and nothing else */

@@ -22,6 +22,8 @@ export interface UnaryCall {
   /** Address and certificate name of the client (Socket). */
   readonly remote: string;
   readonly certificateName: string;
+  /** Address at which the client has reached this server (Socket). */
+  readonly local: string;
   /** First value of a metadata entry, one character per byte. `name` is in lower case; a `-bin` entry is decoded. */
   metadata(name: string): string | undefined;
   reply(response: Buffer): void;
@@ -48,6 +50,8 @@ export interface StreamCall {
   /** Address and certificate name of the client (Socket). */
   readonly remote: string;
   readonly certificateName: string;
+  /** Address at which the client has reached this server (Socket). */
+  readonly local: string;
   /** Whether `send` compresses its messages. */
   readonly usesGzip: boolean;
   metadata(name: string): string | undefined;

@@ -21,6 +21,10 @@ export class NodeSocket implements Socket {
     this.#plain = !('encrypted' in socket);
   }
 
+  get local(): string {
+    return remoteOf({ remoteAddress: this.#socket.localAddress, remotePort: this.#socket.localPort });
+  }
+
   get full(): boolean {
     return this.#socket.writableNeedDrain;
   }

@@ -17,6 +17,8 @@ export interface Socket {
   reset?(): void;
   /** Address of the client as host:port; '' if there is none (a test, a unix socket). */
   readonly remote?: string;
+  /** Address of this side, in the same form. */
+  readonly local?: string;
   /** Common name of the other side's verified certificate; '' for none. */
   readonly certificateName?: string;
   /** Sets the listener. Called once, before anything else; `onData` is never called within it. */

@@ -189,6 +189,10 @@ export abstract class Stream implements Timed, SendQueue {
     return this.connection.remote;
   }
 
+  get local(): string {
+    return this.connection.socket.local ?? '';
+  }
+
   /** A stream with an open window waits only for its turn on the connection, so the connection's progress counts. */
   get progressBytes(): number {
     return this.sendWindow > 0 ? this.connection.sentBytes : this.sentBytes;

@@ -312,3 +312,19 @@ export interface TokenSigner {
   sign(input: Buffer): Buffer | null;
   verify(input: Buffer, signature: Buffer): boolean;
 }
+
+/** Makes the spans of distributed tracing. All times are ms on the monotonic clock. */
+export interface Tracer {
+  /** Begins the span of a call, in the trace that its metadata names. @returns null if the call is not sampled */
+  startCall(name: string, metadata: (name: string) => string | undefined, at: number): Span | null;
+}
+
+export interface Span {
+  startChild(name: string, at: number): Span;
+  set(attributes: SpanAttributes): void;
+  addEvent(name: string, at: number): void;
+  /** @param error marks the span as failed */
+  end(at: number, error?: string): void;
+}
+
+export type SpanAttributes = Readonly<Record<string, string | number | bigint | boolean>>;

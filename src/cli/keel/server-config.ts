@@ -105,6 +105,14 @@ function startOptions(get: <T>(name: string) => T): StartOptions {
     profiles: get<boolean>('enable-pprof') || get('log-level') === 'debug',
     extensiveMetrics: get('metrics') === 'extensive',
     ...auditRotation(get('audit-log-rotation-config-json')),
+    ...(get<boolean>('enable-distributed-tracing') && {
+      distributedTracing: {
+        address: get<string>('distributed-tracing-address'),
+        serviceName: get<string>('distributed-tracing-service-name'),
+        instanceId: get<string>('distributed-tracing-instance-id'),
+        samplingRate: get<number>('distributed-tracing-sampling-rate'),
+      },
+    }),
   };
 }
 

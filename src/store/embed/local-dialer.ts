@@ -184,7 +184,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
     if (this.#over) return;
     this.#over = true;
     this.#open.delete(this);
-    if (this.#startedAt >= 0) this.#callMetrics.endUnary(status.code, this.#startedAt, this, response?.length ?? 0);
+    if (this.#startedAt >= 0) this.#callMetrics.endUnary(status, this.#startedAt, this, response?.length ?? 0);
     queueMicrotask(() => {
       if (!this.#cancelled) this.#done(status, response);
     });

@@ -9,7 +9,7 @@ import type { OptionNames } from '../../base/util/option-check.js';
 import { optionCheck } from '../../base/util/option-check.js';
 import { ConfigError } from '../server/index.js';
 import type { StartOptions } from './start-options.js';
-import { memberDefaults } from './start-options.js';
+import { memberDefaults, TRACING_DEFAULTS } from './start-options.js';
 
 type Fields = Record<string, unknown>;
 
@@ -43,6 +43,7 @@ const SAMPLE: Required<StartOptions> = {
   authRecheckWatches: false,
   clientLimits: '',
   warningUnaryMs: 0,
+  distributedTracing: TRACING_DEFAULTS,
   inlineSync: false,
   auditLogPath: '',
   auditLogRotation: { maxBytes: 0, maxAgeMs: 0, maxBackups: 0, localTime: false, compress: false },
@@ -84,6 +85,11 @@ const ALIASES = {
   'enable-grpc-gateway': 'gateway',
   'enable-grpc-reflection': 'reflection',
   'enable-pprof': 'profiles',
+  ...each(['tracing', 'enable-distributed-tracing'], 'distributedTracing'),
+  'distributed-tracing-address': 'distributedTracing.address',
+  'distributed-tracing-service-name': 'distributedTracing.serviceName',
+  'distributed-tracing-instance-id': 'distributedTracing.instanceId',
+  'distributed-tracing-sampling-rate': 'distributedTracing.samplingRate',
   metrics: 'extensiveMetrics',
   cors: 'corsOrigins',
   'audit-log-rotation-config-json': 'auditLogRotation',

@@ -1,5 +1,6 @@
 import { AuditFile } from '../../base/env/logs/audit-file.js';
 import type { Rotation } from '../../base/env/logs/rotating-file.js';
+import type { OtlpTracer } from '../../base/env/otlp-tracer.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import { memoryLimit, usedBytes } from '../../base/env/system/process-memory.js';
 import { readSendQueues } from '../../base/env/system/tcp-queues.js';
@@ -48,6 +49,7 @@ import { restartCheckOf } from './restart-check.js';
 import { checkedOptions, configuredLimitsOf } from './start-check.js';
 import type { StartOptions } from './start-options.js';
 import { moved, withLegacyOptions } from './start-options.js';
+import { openTracer } from './tracing.js';
 
 /** Member that runs in this process. */
 export interface RunningMember {
@@ -103,6 +105,8 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
   const expiries = new CertificateExpiries(env.log);
   let tlsWait: TlsWait | undefined;
   try {
+    // A tracer holds no timer and no connection before its first span, so a failed start need not close it.
+    const tracer = await openTracer(options, env.log);
     const defaults = memberDefaults(options.config?.name);
     const dataDir = options.config?.dataDir ?? defaults.dataDir;
     const folders = { dataDir, walDir: options.config?.walDir ?? '' };
@@ -139,7 +143,15 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
       const { voters, learners } = member.configuration;
       if (taken !== null && voters.length + learners.length > 1) throw taken;
       for (const address of peers.addresses) await listenPeers(member, address);
-      return new Running(env, member, ports, { clientUrls, peers, options, expiries, configuredLimits, tlsWait });
+      return new Running(env, member, ports, {
+        clientUrls,
+        peers,
+        options,
+        expiries,
+        configuredLimits,
+        tlsWait,
+        tracer,
+      });
     } catch (err) {
       await new Promise<void>((done) => member.stop(done));
       throw err;
@@ -175,6 +187,7 @@ interface Opened {
   readonly options: StartOptions;
   readonly expiries: CertificateExpiries;
   readonly tlsWait: TlsWait;
+  readonly tracer: OtlpTracer | null;
 }
 
 class Running implements RunningMember {
@@ -193,6 +206,7 @@ class Running implements RunningMember {
   readonly #grpc: readonly H2GrpcServer[];
   readonly #site: Site;
   readonly #tlsWait: TlsWait;
+  readonly #tracer: OtlpTracer | null;
   #stopping: Promise<void> | null = null;
   #end!: () => void;
   #failReady!: (err: Error) => void;
@@ -201,12 +215,13 @@ class Running implements RunningMember {
     env: RealEnv,
     member: Member,
     ports: readonly OpenPort[],
-    { clientUrls, peers, options, expiries, configuredLimits, tlsWait }: Opened,
+    { clientUrls, peers, options, expiries, configuredLimits, tlsWait, tracer }: Opened,
   ) {
     this.#env = env;
     this.member = member;
     this.#ports = ports;
     this.#tlsWait = tlsWait;
+    this.#tracer = tracer;
     this.clientUrls = clientUrls;
     this.clientHttpUrls = ports.filter(({ serves }) => serves === 'http').map(({ url }) => url);
     this.metricsUrls = ports.filter(({ serves }) => serves === 'metrics').map(({ url }) => url);
@@ -223,6 +238,7 @@ class Running implements RunningMember {
       timeCalls: options.extensiveMetrics ?? false,
       ...(options.reflection === false ? {} : { reflection: loadSchema }),
       slowCalls: new SlowCalls(warningUnaryMs, env.log, env.clock),
+      ...(tracer === null ? {} : { tracer }),
       ...(this.#auditFile === null ? {} : { auditSink: (line) => this.#auditFile?.write(line) }),
     });
     // Without a configured budget, the container's limit applies. It covers the whole process, so measure the whole process.
@@ -355,6 +371,7 @@ class Running implements RunningMember {
     this.dialer.endOpenCalls();
     for (const { port } of this.#ports) port.destroy();
     await this.#auditFile?.close();
+    await this.#tracer?.close();
     await new Promise<void>((done) => this.#env.close(done));
     this.#end();
   }

@@ -65,6 +65,16 @@ export interface StartOptions {
   readonly clientLimits?: string;
   /** Unary calls that take longer than this many ms are logged. Default 300. */
   readonly warningUnaryMs?: number;
+  /**
+   * --enable-distributed-tracing: sends spans to an OpenTelemetry collector. `{}` has etcd's defaults, which are the address
+   * `localhost:4317`, the service name `etcd`, no instance id, and a sampling rate of 0 in a million. Default: no tracing.
+   */
+  readonly distributedTracing?: {
+    readonly address?: string;
+    readonly serviceName?: string;
+    readonly instanceId?: string;
+    readonly samplingRate?: number;
+  };
   /** --inline-sync: has no effect, since a dedicated thread always syncs the log. */
   readonly inlineSync?: boolean;
   /** File of the audit log. Default '': none. */
@@ -79,6 +89,8 @@ export interface StartOptions {
    */
   readonly onFatal?: (err: Error) => void;
 }
+
+export const TRACING_DEFAULTS = { address: 'localhost:4317', serviceName: 'etcd', instanceId: '', samplingRate: 0 };
 
 /** Options of startMember that are also accepted in `config`, with their defaults. */
 export const moved = {

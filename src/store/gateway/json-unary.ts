@@ -1,5 +1,5 @@
 import type { CallMetrics, PartListener, PartSink, ResponseOutline, Status, UnaryRoute } from '../rpc/index.js';
-import { Code, UnaryCall } from '../rpc/index.js';
+import { CLIENT_LEFT, Code, OK, UnaryCall } from '../rpc/index.js';
 import { refuse } from './gateway-context.js';
 import type { ExchangeListener } from './http.js';
 import { toJson } from './json/encode.js';
@@ -74,7 +74,7 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     const { exchange, cors } = this.#call;
     // Encode first: if that throws, the call can still be refused.
     const body = toJson(codec, codec.decode(response));
-    this.#end(Code.OK, response.length);
+    this.#end(OK, response.length);
     this.#callMetrics.give(response.length);
     this.#call.context.open.delete(this);
     exchange.respond(200, { ...cors, ...FROM_GRPC, 'Content-Length': String(Buffer.byteLength(body)) });
@@ -83,7 +83,7 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
 
   /** Sends a large response without a Content-Length. A graceful stop waits until the response is complete. */
   override replyInParts(outline: ResponseOutline, bytes: number, listener: PartListener): PartSink {
-    this.#end(Code.OK, bytes);
+    this.#end(OK, bytes);
     this.#callMetrics.give(bytes);
     const { exchange, cors } = this.#call;
     const { response: codec } = this.#route.rpc;
@@ -93,7 +93,7 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
   }
 
   refuse(status: Status): void {
-    if (!this.#end(status.code)) return;
+    if (!this.#end(status)) return;
     const { context, exchange, cors } = this.#call;
     context.open.delete(this);
     refuse(context, exchange, cors, status);
@@ -108,18 +108,18 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
   }
 
   onClose(): void {
-    this.#end(Code.CANCELLED);
+    this.#end(CLIENT_LEFT);
     this.#call.context.open.delete(this);
     this.#parts?.onClose();
   }
 
   /** @returns whether the call was still open */
-  #end(code: number, bytes = 0): boolean {
+  #end(status: Status, bytes = 0): boolean {
     if (this.#over) return false;
     this.#over = true;
     const { context } = this.#call;
     if (this.#timer !== null) context.timers.clear(this.#timer);
-    this.#callMetrics.endUnary(code, this.#startedAt, this, bytes);
+    this.#callMetrics.endUnary(status, this.#startedAt, this, bytes);
     return true;
   }
 }

@@ -2,10 +2,10 @@ import type { ClientReader } from '../../base/memory/index.js';
 import type { Timers } from '../../base/util/env.js';
 import type { Logger } from '../../base/util/log.js';
 import type { CallContext, CallIdentity, Completion, MemberApi, ServerError } from '../server/index.js';
-import { ANONYMOUS } from '../server/index.js';
+import { ANONYMOUS, Phases } from '../server/index.js';
 import type { Status } from './errors.js';
 import { statusOf } from './errors.js';
-import type { CallCost, StreamObserver } from './observers.js';
+import type { CallCost, SpanObserver, StreamObserver } from './observers.js';
 
 /**
  * Encodes a response. Each rpc has a static function, which saves a closure for each call.
@@ -64,7 +64,10 @@ export abstract class UnaryCall implements CallContext {
   env!: ResponseEnv;
   identity: CallIdentity = ANONYMOUS;
   meter: CallCost | undefined = undefined;
-  /** The decoded request and the member's response, for the audit log. Each is null until it exists. */
+  /** Null unless the call is sampled for tracing. */
+  span: SpanObserver | null = null;
+  phases = new Phases();
+  /** The decoded request and the member's response, for the audit log and the span. Each is null until it exists. */
   decoded: unknown = null;
   result: unknown = null;
   #encode: Encode<never> | null = null;
@@ -96,6 +99,11 @@ export abstract class UnaryCall implements CallContext {
   }
 
   get remote(): string | undefined {
+    return undefined;
+  }
+
+  /** The address at which the client has reached this member, if the transport knows it. */
+  get local(): string | undefined {
     return undefined;
   }
 
@@ -183,6 +191,8 @@ export abstract class StreamCall implements CallContext {
   onOver: ((call: StreamCall) => void) | null = null;
   /** Set by the router. The transport reports each message and the end of the call to this observer. */
   trace: StreamObserver | null = null;
+  /** Set by the router if the call is sampled for tracing. */
+  span: SpanObserver | null = null;
   /** Set by the transport if no earlier call has used this call's connection. */
   isFirstOfConnection = false;
   #over = false;
@@ -202,6 +212,11 @@ export abstract class StreamCall implements CallContext {
   }
 
   get remote(): string | undefined {
+    return undefined;
+  }
+
+  /** The address at which the client has reached this member, if the transport knows it. */
+  get local(): string | undefined {
     return undefined;
   }
 

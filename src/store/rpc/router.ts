@@ -1,7 +1,7 @@
 import { AssertionError } from '../../base/util/assert.js';
 import { CallTable } from '../../base/util/call-table.js';
 import type { LimitRule } from '../../base/util/client-limits.js';
-import type { Env } from '../../base/util/env.js';
+import type { Env, Tracer } from '../../base/util/env.js';
 import { nullLogger } from '../../base/util/log.js';
 import type { Rpc } from '../../base/wire/index.js';
 import { decodeRequest, TOP_LIMIT_MAX, TopMember, TopResponse, WireError } from '../../base/wire/index.js';
@@ -20,6 +20,7 @@ import type { SlowCalls } from './interceptors/slow-calls.js';
 import { StreamTrace } from './interceptors/stream-trace.js';
 import { CallMeter } from './interceptors/top/call-meter.js';
 import { Traffic } from './interceptors/top/traffic.js';
+import { startSpan } from './interceptors/tracing/call-span.js';
 import { authRoutes } from './services/auth.js';
 import { backupRoutes } from './services/backup.js';
 import { clusterRoutes } from './services/cluster.js';
@@ -53,6 +54,8 @@ export interface RouterOptions {
   readonly timeCalls?: boolean;
   /** Logs slow unary calls; default none */
   readonly slowCalls?: SlowCalls;
+  /** --enable-distributed-tracing: makes the spans of calls; default none */
+  readonly tracer?: Tracer;
   /** Loads the schema for gRPC reflection; default: no reflection */
   readonly reflection?: () => Promise<Reflector>;
   /** Serves Keel.CheckRestart; default: the rpc is unimplemented */
@@ -161,6 +164,7 @@ export class Router implements StreamContext {
     try {
       call.member = this.#member;
       call.env = this.responseEnv;
+      this.#startSpan(route.rpc, call);
       call.identity = this.#member.guard.identityOf(call, 'unary');
       call.meter = new CallMeter(this.#traffic, route.rpc, call);
       const request = decodeRequest(route.rpc.request, call.request) as never;
@@ -178,6 +182,11 @@ export class Router implements StreamContext {
     } catch (err) {
       this.#refuseFor(err as Error, call);
     }
+  }
+
+  #startSpan(rpc: Rpc, call: UnaryCall | StreamCall): void {
+    const { tracer } = this.#options;
+    if (tracer !== undefined) call.span = startSpan(tracer, this.#env.clock, rpc, call);
   }
 
   #runOrSendAway(failover: Failover, route: UnaryRoute, request: never, call: UnaryCall): void {
@@ -204,6 +213,7 @@ export class Router implements StreamContext {
   stream(route: StreamRoute, call: StreamCall): void {
     try {
       call.member = this.#member;
+      this.#startSpan(route.rpc, call);
       call.identity = this.#member.guard.identityOf(call, 'stream');
       const trace = new StreamTrace(route.rpc, call, this.#traffic, this.#audit);
       call.trace = trace;

@@ -3,6 +3,7 @@ import type { Identity } from '../auth/index.js';
 import type { WatchHub } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';
 import type { MemberMetrics } from './metrics.js';
+import type { Phases } from './phases.js';
 
 /**
  * API of a running member for the rpc handlers and the gateway. Requests are decoded; `raw` has the client's bytes if they
@@ -204,6 +205,8 @@ export interface CallContext {
   readonly identity?: CallIdentity | undefined;
   /** Counts the work for this call, for `keelctl top`. */
   readonly meter?: CostMeter | undefined;
+  /** Receives the times at which the phases of this call begin. */
+  readonly phases?: Phases | undefined;
 }
 
 /** Receiver of one response. Implemented by call objects, which saves a closure for each call. */

@@ -16,6 +16,7 @@ export { readCheckpointBlocks } from './maintenance/checkpoint-file.js';
 export { openClientSnapshot, openPinSnapshot } from './maintenance/client-snapshot.js';
 export { Member } from './member/member.js';
 export { type MemberMetrics, MISMATCHES } from './metrics.js';
+export { type Phase, Phases } from './phases.js';
 export { TlsWait } from './reconcile/tls-wait.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
 export { ANONYMOUS } from './requests/call-identity.js';

@@ -16,6 +16,18 @@ const read = (text: string) => {
 };
 
 describe('a configuration file', () => {
+  test.each(['', 'experimental-'])('turns tracing on with keys that begin with "%s"', async (prefix) => {
+    const settings = ['address: 127.0.0.1:1', 'service-name: store', 'instance-id: a', 'sampling-rate: 5'];
+    const lines = ['enable-distributed-tracing: true', ...settings.map((line) => `distributed-tracing-${line}`)];
+    const { options } = serverConfig(await read(lines.map((line) => prefix + line).join('\n')));
+    expect(options.distributedTracing).toEqual({
+      address: '127.0.0.1:1',
+      serviceName: 'store',
+      instanceId: 'a',
+      samplingRate: 5,
+    });
+  });
+
   test('sets the same options as flags', async () => {
     const parsed = await read(`
 name: a   # a comment
@@ -217,7 +229,7 @@ discovery-config: { token: '', client: { dial-timeout: 1000, secure: { cert: '' 
     ['...\nname: a', 'error converting YAML to JSON: yaml: '],
     ['proxy: e1', 'proxy takes'],
     ['proxy: on', 'proxy takes "off" or "readonly" or "on", not true'],
-    ['experimental-enable-distributed-tracing: 1', 'takes true or false, not 1'],
+    ['enable-distributed-tracing: 1', 'takes true or false, not 1'],
     ['backup-url: 5', 'backup-url takes text'],
     ['proxy: "on"', '--proxy: there is no v2 proxy'],
   ])('%j is refused', async (text, why) => {

@@ -167,7 +167,6 @@ describe('the configuration of a member', () => {
     [['--discovery-srv=a', '--initial-cluster=default=http://h:1'], 'multiple discovery or bootstrap flags are set'],
     [['--discovery-token=a'], 'both --discovery-token and --discovery-endpoints must be set'],
     [['--discovery-token=a', '--discovery-endpoints=b'], '--discovery-token: Keel uses no discovery service'],
-    [['--experimental-enable-distributed-tracing'], 'Keel exports no traces'],
     [['--initial-cluster=a'], 'invalid element "a": want name=url'],
   ])('%j is refused', (args, text) => {
     expect(() => config(args)).toThrow(text);

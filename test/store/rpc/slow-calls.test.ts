@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { nullLogger } from '../../../src/base/util/log.js';
 import { describeRequest, KV } from '../../../src/base/wire/index.js';
 import { SlowCalls } from '../../../src/store/rpc/interceptors/slow-calls.js';
+import { Phases } from '../../../src/store/server/index.js';
 import { RawClient } from '../../support/raw-client.js';
 import { compared, put, putOp, txn } from '../auth/support/story.js';
 import { startTestMember } from './support/member.js';
@@ -51,7 +52,13 @@ test('fast calls are logged at the level debug only', async () => {
 test('a slow call is not even decoded if the log takes no warnings', () => {
   const decode = vi.fn();
   const calls = new SlowCalls(1, nullLogger, { wall: () => 0 });
-  calls.note({ ...KV.Put, request: { ...KV.Put.request, decode } }, { request: Buffer.alloc(0) }, 1000, 0);
+  calls.note(
+    { ...KV.Put, request: { ...KV.Put.request, decode } },
+    { request: Buffer.alloc(0), phases: new Phases() },
+    0,
+    1000,
+    0,
+  );
   expect(decode).not.toHaveBeenCalled();
 });
 

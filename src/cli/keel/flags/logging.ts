@@ -1,6 +1,5 @@
+import { TRACING_DEFAULTS } from '../../../store/embed/start-options.js';
 import { group } from './declare.js';
-
-const TRACING = { inert: 'distributed tracing is off' };
 
 export const MONITORING = group('Profiling and Monitoring', [
   ['enable-pprof', 'bool', 'false', 'Enable profiles at the client URLs + "/debug/pprof/".'],
@@ -45,9 +44,24 @@ export const LOGGING = group('Logging', [
 ]);
 
 export const TRACING_FLAGS = group('Distributed tracing', [
-  ['enable-distributed-tracing', 'bool', 'false', 'Enable distributed tracing.', { unbuilt: 'Keel exports no traces' }],
-  ['distributed-tracing-address', 'string', 'localhost:4317', 'Address of the collector.', TRACING],
-  ['distributed-tracing-service-name', 'string', 'etcd', 'Service name, the same across all members.', TRACING],
-  ['distributed-tracing-instance-id', 'string', '', 'Instance id, unique for each member.', TRACING],
-  ['distributed-tracing-sampling-rate', 'int', '0', 'Samples per million spans.', TRACING],
+  ['enable-distributed-tracing', 'bool', 'false', 'Send spans of calls to an OpenTelemetry collector.'],
+  [
+    'distributed-tracing-address',
+    'string',
+    TRACING_DEFAULTS.address,
+    'Address of the collector, which takes OTLP over gRPC without TLS.',
+  ],
+  [
+    'distributed-tracing-service-name',
+    'string',
+    TRACING_DEFAULTS.serviceName,
+    'Service name, the same across all members.',
+  ],
+  ['distributed-tracing-instance-id', 'string', '', 'Instance id, unique for each member.'],
+  [
+    'distributed-tracing-sampling-rate',
+    'int',
+    '0',
+    "Calls to sample per million. A call with a trace context follows its caller's decision instead.",
+  ],
 ]);

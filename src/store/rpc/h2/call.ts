@@ -3,7 +3,7 @@ import type { ClientReader } from '../../../base/memory/index.js';
 import type { PartListener, PartSink, ResponseOutline } from '../call.js';
 import { StreamCall, UnaryCall } from '../call.js';
 import type { Status } from '../errors.js';
-import { CLIENT_LEFT, Code } from '../errors.js';
+import { CLIENT_LEFT, OK } from '../errors.js';
 import type { CallMetrics } from '../interceptors/call-metrics.js';
 
 export class H2Unary extends UnaryCall {
@@ -34,6 +34,10 @@ export class H2Unary extends UnaryCall {
     return this.#call.remote;
   }
 
+  override get local(): string | undefined {
+    return this.#call.local;
+  }
+
   override get certificateName(): string {
     return certificateNameOf(this.#call);
   }
@@ -45,13 +49,13 @@ export class H2Unary extends UnaryCall {
   reply(response: Buffer): void {
     this.#callMetrics.give(response.length);
     // A call whose client has left, or whose deadline has passed, has failed whatever the member answers.
-    this.#callMetrics.endUnary(this.isOver ? Code.CANCELLED : Code.OK, this.#startedAt, this, response.length);
+    this.#callMetrics.endUnary(this.isOver ? CLIENT_LEFT : OK, this.#startedAt, this, response.length);
     this.#call.reply(response);
   }
 
   override replyInParts({ frames }: ResponseOutline, bytes: number, listener: PartListener): PartSink {
     this.#callMetrics.give(bytes);
-    this.#callMetrics.endUnary(Code.OK, this.#startedAt, this, bytes);
+    this.#callMetrics.endUnary(OK, this.#startedAt, this, bytes);
     const reply = this.#call.replyInParts(bytes, listener);
     return {
       reader: reply.reader,
@@ -63,7 +67,7 @@ export class H2Unary extends UnaryCall {
   }
 
   refuse(status: Status): void {
-    this.#callMetrics.endUnary(status.code, this.#startedAt, this, 0);
+    this.#callMetrics.endUnary(status, this.#startedAt, this, 0);
     this.#call.refuse(status);
   }
 }
@@ -90,6 +94,10 @@ export class H2Stream extends StreamCall implements StreamListener {
 
   override get remote(): string {
     return this.#call.remote;
+  }
+
+  override get local(): string | undefined {
+    return this.#call.local;
   }
 
   override get certificateName(): string {

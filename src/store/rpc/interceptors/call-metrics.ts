@@ -2,6 +2,7 @@ import { Durations, Histogram } from '../../../base/util/histogram.js';
 import type { Rpc } from '../../../base/wire/index.js';
 import { Maintenance } from '../../../base/wire/index.js';
 import type { UnaryCall } from '../call.js';
+import type { Status } from '../errors.js';
 import type { SlowCalls } from './slow-calls.js';
 import type { Traffic } from './top/traffic.js';
 
@@ -69,11 +70,16 @@ export class CallMetrics {
     return now;
   }
 
-  /** Like `end`, but also counts the unary call for `keelctl top`, and logs it if it was slow. @param bytes size of the response */
-  endUnary(code: number, startedAt: number, call: UnaryCall, bytes: number): void {
+  /**
+   * Like `end`, but also counts the unary call for `keelctl top`, ends its span, and logs it if it was slow.
+   * @param bytes size of the response
+   */
+  endUnary(status: Status, startedAt: number, call: UnaryCall, bytes: number): void {
+    const { code } = status;
     const now = this.end(code, startedAt);
     this.#traffic.unary(this.rpc, call, code !== 0, bytes, now);
-    this.#slow?.note(this.rpc, call, now - startedAt, bytes);
+    call.span?.endUnary(status, call, now);
+    this.#slow?.note(this.rpc, call, startedAt, now, bytes);
   }
 }
 

@@ -3,13 +3,18 @@ import type { Logger } from '../../../base/util/log.js';
 import { Sampler } from '../../../base/util/sampler.js';
 import type { Rpc } from '../../../base/wire/index.js';
 import { describeRequest } from '../../../base/wire/index.js';
+import type { Phases } from '../../server/index.js';
 
 interface TimedCall {
+  readonly phases: Phases;
   readonly request: Buffer;
   readonly remote?: string | undefined;
 }
 
-/** Logs unary calls that take longer than --warning-unary-request-duration, with etcd's text. At the level debug, quick calls too. */
+/**
+ * Logs unary calls that take longer than --warning-unary-request-duration, with etcd's text and with their phases. At the level debug,
+ * it logs quick calls too.
+ */
 export class SlowCalls {
   readonly #warningMs: number;
   readonly #log: Logger;
@@ -23,15 +28,18 @@ export class SlowCalls {
     this.#clock = clock;
   }
 
-  /** @param took duration of the call in ms @param bytes size of the response */
-  note(rpc: Rpc, { request, remote = '' }: TimedCall, took: number, bytes: number): void {
+  /** The times are ms on the monotonic clock. @param bytes size of the response */
+  note(rpc: Rpc, call: TimedCall, startedAt: number, endedAt: number, bytes: number): void {
+    const took = endedAt - startedAt;
     const level = took > this.#warningMs ? 'warn' : 'debug';
     if (!this.#log.enabled(level)) return;
     const wall = this.#clock.wall();
     if (!this.#samplers[level].take(wall)) return;
+    const { request, remote = '', phases } = call;
     this.#log[level]('request stats', {
       'start time': new Date(wall - took).toISOString(),
-      'time spent': `${took.toFixed(3)}ms`,
+      'time spent': durationOf(took),
+      ...Object.fromEntries(phases.until(endedAt).map(({ name, start, end }) => [name, durationOf(end - start)])),
       remote,
       'response type': rpc.path,
       'request size': request.length,
@@ -39,6 +47,10 @@ export class SlowCalls {
       'request content': contentOf(rpc, request),
     });
   }
+}
+
+function durationOf(ms: number): string {
+  return `${ms.toFixed(3)}ms`;
 }
 
 /** Describes the request without its values. Decoding it a second time is acceptable, since few calls are logged. */

@@ -12,7 +12,7 @@ import type { WatchStream } from '../../mvcc/index.js';
 import type { CallIdentity } from '../../server/index.js';
 import type { Status } from '../errors.js';
 import { Code, OK } from '../errors.js';
-import type { StreamObserver } from '../observers.js';
+import type { SpanObserver, StreamObserver } from '../observers.js';
 import type { Audit } from './audit/audit.js';
 import { NANOS, nanosToSend, readsKeys } from './top/costs.js';
 import type { Source } from './top/period.js';
@@ -26,6 +26,7 @@ interface TracedCall {
   readonly remote: string | undefined;
   readonly identity: CallIdentity;
   readonly isRecoded: boolean;
+  readonly span?: SpanObserver | null;
 }
 
 /**
@@ -105,6 +106,7 @@ export class StreamTrace implements Watching, StreamObserver {
 
   ended(status: Status): void {
     this.#hasEnded = true;
+    this.#call.span?.end(status);
     this.#traffic.endRun(this.run);
     if (!this.#hasCall) this.#traffic.count(this.source, undefined, { calls: 1 });
     if (!this.#isNoted) return this.served(status);

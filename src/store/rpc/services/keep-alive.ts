@@ -70,6 +70,7 @@ export class KeepAliveCall implements StreamHandlers {
 
   #renew(id: bigint, slot: Slot): void {
     const member = this.#member;
+    this.#call.span?.beginOperation(slot, { id });
     // As in etcd, the header is made before the renewal.
     const header = headerOf(member, member.revision);
     const respond = (ttl: number): void => this.#settle(slot, LeaseKeepAliveResponse.encode({ header, id, ttl }));
@@ -81,6 +82,7 @@ export class KeepAliveCall implements StreamHandlers {
 
   /** Records an outcome, and sends every response that no longer waits for an earlier renewal. */
   #settle(slot: Slot, outcome: Buffer | Status): void {
+    this.#call.span?.endOperation(slot);
     slot.outcome = outcome;
     if (!Buffer.isBuffer(outcome)) this.#input = 'over';
     for (let next = this.#slots.peek()?.outcome; next; next = this.#slots.peek()?.outcome) {

@@ -72,8 +72,7 @@ class WatchCall implements StreamHandlers {
   #create(request: WatchCreateRequest): void {
     const { guard } = this.#member;
     if (!guard.enabled && this.#permits === null) {
-      this.#call.trace?.served(OK);
-      this.#watchers.create(request);
+      this.#addWatcher(request);
       return this.#next();
     }
     const key = request.key === '' ? '\0' : request.key;
@@ -89,14 +88,21 @@ class WatchCall implements StreamHandlers {
       },
     };
     guard.toRead(key, request.rangeEnd, this.#call, refused, ({ username }) => {
-      this.#call.trace?.served(OK);
-      const id = this.#watchers.create(request);
+      const id = this.#addWatcher(request);
       if (id !== null) this.#permits?.add(id, { username, key, rangeEnd: request.rangeEnd });
       this.#next();
     });
   }
 
+  #addWatcher(request: WatchCreateRequest): WatchId | null {
+    this.#call.trace?.served(OK);
+    const id = this.#watchers.create(request);
+    if (id !== null) this.#call.span?.beginOperation(id, request);
+    return id;
+  }
+
   #cancel(id: WatchId): void {
+    this.#call.span?.endOperation(id);
     this.#permits?.delete(id);
     this.#watchers.cancel(id);
   }

@@ -12,6 +12,7 @@ import {
 import type { RangeResult } from '../../mvcc/index.js';
 import { checkRange, hasFilter } from '../../mvcc/index.js';
 import type { CallContext, MemberApi, ServerError } from '../../server/index.js';
+import { Phases } from '../../server/index.js';
 import type { ResponseEnv, StreamCall, StreamHandlers } from '../call.js';
 import type { Status } from '../errors.js';
 import { CHECK_STATUS, Code, NO_REQUEST, OK, statusOf, undecodableInStream } from '../errors.js';
@@ -42,6 +43,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   isOver = false;
   readonly #member: MemberApi;
   readonly #call: StreamCall;
+  readonly phases = new Phases();
   readonly #env: ResponseEnv;
   /** Request for the unread part of the range, with the remaining limit. */
   #rest!: RangeRequest;
@@ -99,6 +101,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     if (request.sortTarget !== SortTarget.KEY) this.pageSize = undefined;
     const refused = refusalOf(request);
     if (refused !== null) return this.#call.end(refused);
+    this.#call.span?.beginOperation(this, request, this.phases);
     this.#member.range(this.#rest, this, this);
   }
 

@@ -6,7 +6,9 @@ import { InternalKind } from '../../../base/wire/index.js';
 import type { CallContext, Completion } from '../api.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
+import { NOT_YET } from '../phases.js';
 import { isCallAbandoned, overError } from './call-over.js';
+import { CommitTimes } from './commit-times.js';
 
 /** Proposal of this member that is not applied yet. */
 export interface Pending {
@@ -67,6 +69,7 @@ export class Proposals {
   failedCount = 0;
   /** Time until own proposals were applied or failed, by InternalKind. */
   readonly durations = new DurationsBy<number>(0.001, 14);
+  readonly commitTimes = new CommitTimes();
   readonly #clock: Pick<Clock, 'now'>;
 
   constructor(bounds: ProposalBounds = UNBOUNDED, clock: Pick<Clock, 'now'> = { now: () => 0 }) {
@@ -105,6 +108,7 @@ export class Proposals {
     this.#table.set(id, { done, ctx, start: now, kind, queued, submitted: false, term: 0 });
     (isUrgent ? this.#urgent : this.#queue).push(queued);
     this.#pendingBytes += data.length;
+    if (ctx?.phases !== undefined) ctx.phases.queuedAt = now;
   }
 
   /** Tracks a configuration change, which does not pass through the queue. */
@@ -164,6 +168,7 @@ export class Proposals {
         }
         pending.submitted = true;
         pending.term = term;
+        if (pending.ctx?.phases !== undefined) pending.ctx.phases.submittedAt = now;
       }
       out.push(head);
       bytes += head.data.length;
@@ -180,6 +185,7 @@ export class Proposals {
       if (pending === undefined) continue;
       pending.submitted = false;
       pending.term = 0;
+      if (pending.ctx?.phases !== undefined) pending.ctx.phases.submittedAt = NOT_YET;
     }
   }
 
@@ -213,10 +219,22 @@ export class Proposals {
     pending.done.fail(err);
   }
 
-  /** Removes an applied proposal from the table. @returns undefined if it was not pending here */
-  applied(id: number): Pending | undefined {
+  /** Notes in the phases of its call that a proposal is committed, and waits for the apply. */
+  committed(id: number, at: number): void {
+    const phases = this.#table.get(id)?.ctx?.phases;
+    if (phases !== undefined) phases.committedAt = at;
+  }
+
+  /**
+   * Removes an applied proposal from the table.
+   * @param index of its entry, for the phases of its call
+   * @returns undefined if it was not pending here
+   */
+  applied(id: number, index = 0): Pending | undefined {
     const pending = this.#table.get(id);
-    if (pending !== undefined) this.#remove(id, pending, true);
+    if (pending === undefined) return undefined;
+    this.#remove(id, pending, true);
+    if (pending.ctx?.phases !== undefined) pending.ctx.phases.committedAt = this.commitTimes.of(index);
     return pending;
   }
 

@@ -126,6 +126,7 @@ export class Pump {
     this.#submit(now);
     this.#reads.startRound(now);
     while (!this.#installing && this.#raft.hasReady()) this.#handle(this.#raft.ready());
+    this.#proposals.commitTimes.note(this.#raft.commitIndex, this.#raft.appliedIndex, now);
     this.#parts.answering();
     try {
       this.#apply();

@@ -1,10 +1,11 @@
 import type { Clock } from '../../../base/util/env.js';
 import type { InternalRequest } from '../../../base/wire/index.js';
-import { encodeInternalRequest, InternalKind } from '../../../base/wire/index.js';
+import { decodeInternalRequest, encodeInternalRequest, InternalKind } from '../../../base/wire/index.js';
 import type { Identity } from '../../auth/index.js';
 import { NOBODY } from '../../auth/index.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
+import { EntryType } from '../../raft/index.js';
 import type { CallContext, Completion, Refused } from '../api.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
@@ -44,6 +45,8 @@ export class Proposer {
   #open = true;
   /** When the current leader became known; ms, monotonic. Used to find the cause of a timeout. */
   #leaderElectedAt = Number.NEGATIVE_INFINITY;
+  /** The last entry that `#findCommitted` has looked at. */
+  #searchedIndex = 0;
 
   constructor(parts: ProposerParts, limits: ProposerLimits) {
     this.#parts = parts;
@@ -95,7 +98,22 @@ export class Proposer {
 
   /** Fails the proposals that were not applied in time. */
   tick(now: number): void {
+    this.#findCommitted();
     this.#parts.proposals.expire(now, this.#limits.requestTimeoutMs, (start) => this.#cause(start));
+  }
+
+  /** Finds this member's proposals among the entries that wait for the apply, so that their timeout is not blamed on the quorum. */
+  #findCommitted(): void {
+    const { raft, proposals, ids } = this.#parts;
+    if (proposals.pendingCount === 0) return;
+    const first = Math.max(raft.appliedIndex + 1, raft.firstIndex, this.#searchedIndex + 1);
+    for (const [index, at] of proposals.commitTimes.from(first)) {
+      this.#searchedIndex = index;
+      const entry = raft.entryAt(index);
+      if (entry.type !== EntryType.NORMAL) continue;
+      const { id } = decodeInternalRequest(entry.data);
+      if (ids.isOwn(id)) proposals.committed(ids.low48(id), at);
+    }
   }
 
   #cause(start: number): ServerError {

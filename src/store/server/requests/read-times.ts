@@ -3,6 +3,8 @@ import { Durations } from '../../../base/util/histogram.js';
 import type { RangeRequest, TxnRequest } from '../../../base/wire/index.js';
 import type { CallContext, Completion } from '../api.js';
 import type { ServerError } from '../errors.js';
+import type { Phases } from '../phases.js';
+import { NOT_YET } from '../phases.js';
 import type { SlowApplies } from '../state/slow-applies.js';
 
 /** Times reads over the intervals that etcd uses (etcdserver/v3_server.go, etcdserver/txn/range.go). */
@@ -28,6 +30,7 @@ export class TimedRead<T> implements Completion<T> {
   readonly #request: RangeRequest | TxnRequest;
   readonly #isPage: boolean;
   readonly #done: Completion<T>;
+  readonly #phases: Phases | undefined;
   readonly #askedAt: number;
   /** Time at which the read from the store began; -1 until then. */
   #readAt = -1;
@@ -37,12 +40,15 @@ export class TimedRead<T> implements Completion<T> {
     this.#request = request;
     this.#isPage = ctx.pageSize !== undefined;
     this.#done = done;
+    this.#phases = ctx.phases;
     this.#askedAt = times.clock.now();
   }
 
   /** Called when the read has its quorum and its permission. */
   reading(): void {
     this.#readAt = this.#times.clock.now();
+    // The pages of a RangeStream are one phase.
+    if (this.#phases?.readAt === NOT_YET) this.#phases.readAt = this.#readAt;
   }
 
   ok(value: T): void {

@@ -41,6 +41,7 @@ export class ReadRequests {
       this.#serializableAt = now;
       return local.whenReadable(() => reader.ready(clock.now()));
     }
+    if (reader.ctx?.phases !== undefined) reader.ctx.phases.readIndexAt = now;
     indexer.add(reader, now);
     wake();
   }

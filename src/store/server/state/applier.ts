@@ -151,7 +151,7 @@ export class Applier {
     // The first entry of a leader's term is empty.
     if (entry.dataBytes === 0) return;
     const request = decodeInternalRequest(entry.data);
-    const pending = this.#pendingOf(request.id);
+    const pending = this.#pendingOf(request.id, entry.index);
     this.#kind = request.kind;
     const meter = pending?.ctx?.meter;
     meter?.add('entry-logged', 1);
@@ -184,9 +184,9 @@ export class Applier {
   }
 
   /** Finds the pending proposal of this process with this id. */
-  #pendingOf(id: bigint): PendingProposal | undefined {
+  #pendingOf(id: bigint, index: number): PendingProposal | undefined {
     const { ids, proposals } = this.#parts;
-    return ids.isOwn(id) ? proposals.applied(ids.low48(id)) : undefined;
+    return ids.isOwn(id) ? proposals.applied(ids.low48(id), index) : undefined;
   }
 
   #dispatch(request: InternalRequest, pending: PendingProposal | undefined, index: number): unknown {

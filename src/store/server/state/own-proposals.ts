@@ -9,6 +9,6 @@ export interface PendingProposal {
 
 /** This member's proposals, as the code that applies entries sees them. */
 export interface OwnProposals {
-  /** Removes and returns the proposal whose entry is being applied. @param id low 48 bits of the request's id */
-  applied(id: number): PendingProposal | undefined;
+  /** Removes and returns the proposal whose entry, at `index`, is being applied. @param id low 48 bits of the request's id */
+  applied(id: number, index?: number): PendingProposal | undefined;
 }

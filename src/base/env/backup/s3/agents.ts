@@ -9,7 +9,7 @@ import type * as HttpProxy from 'http-proxy-agent';
 import type * as HttpsProxy from 'https-proxy-agent';
 import { proxyFor } from '../../../dns/proxy-for.js';
 import { systemAuthorities } from '../../../pki/authorities.js';
-import { loadOptional } from './optional.js';
+import { loadOptional } from '../../optional.js';
 
 /** The SDK's own defaults. */
 const POOL = { keepAlive: true, maxSockets: 50 };
@@ -25,9 +25,9 @@ export async function makeAgents(
   const secureContext = trusting(caBundle);
   const direct = { httpAgent: new HttpAgent(POOL), httpsAgent: new HttpsAgent({ ...POOL, secureContext }) };
   if (!Object.keys(process.env).some((name) => /^(https?|all)_proxy$/i.test(name))) return direct;
-  const { Agent } = await loadOptional<typeof Base>('agent-base');
-  const { HttpProxyAgent } = await loadOptional<typeof HttpProxy>('http-proxy-agent');
-  const { HttpsProxyAgent } = await loadOptional<typeof HttpsProxy>('https-proxy-agent');
+  const { Agent } = await loadOptional<typeof Base>('agent-base', 'S3');
+  const { HttpProxyAgent } = await loadOptional<typeof HttpProxy>('http-proxy-agent', 'S3');
+  const { HttpsProxyAgent } = await loadOptional<typeof HttpsProxy>('https-proxy-agent', 'S3');
   /** One agent for each proxy, so that a tunnel serves many requests. */
   const tunnels = new Map<string, HttpAgent>();
   const warned = new Set<string>();

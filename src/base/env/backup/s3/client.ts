@@ -2,10 +2,10 @@
 import { Readable } from 'node:stream';
 import type * as S3 from '@aws-sdk/client-s3';
 import type * as Config from '@smithy/core/config';
+import { loadOptional } from '../../optional.js';
 import { makeAgents } from './agents.js';
 import { credentialFiles, whileFilesAnswer } from './credential-files.js';
 import { credentialSources, NoCredentials } from './credential-sources.js';
-import { loadOptional } from './optional.js';
 
 export type Sdk = typeof S3;
 
@@ -16,7 +16,10 @@ const SLICE_BYTES = 64 << 10;
 
 /** @throws Error that says what to install */
 export async function loadSdk(): Promise<{ sdk: Sdk; config: typeof Config }> {
-  return { sdk: await loadOptional('@aws-sdk/client-s3'), config: await loadOptional('@smithy/core/config') };
+  return {
+    sdk: await loadOptional('@aws-sdk/client-s3', 'S3'),
+    config: await loadOptional('@smithy/core/config', 'S3'),
+  };
 }
 
 /** @param silenceMs how long a connection may be silent before its request is tried again */

@@ -20,6 +20,7 @@ export class AuditedCall extends UnaryCall {
     this.env = call.env;
     this.identity = call.identity;
     this.meter = call.meter;
+    this.phases = call.phases;
   }
 
   get request(): Buffer {
@@ -66,6 +67,7 @@ export class AuditedCall extends UnaryCall {
     this.#isNoted = true;
     const { result } = this;
     const caller = this.#call;
+    caller.result = result;
     this.#audit.note({ rpc: this.#rpc, request: caller.decoded, result, status, caller });
   }
 }
