@@ -10,7 +10,7 @@ import { EVENTS } from './resources.js';
  */
 const SIMILAR_MAX = 10;
 const SIMILAR_SPAN_MS = 10 * 60_000;
-/** Limit for the events of one object: a burst, then one for each refill time. */
+/** Limit for the events of one object and type: a burst, then one for each refill time. */
 const SPAM_BURST = 25;
 const SPAM_REFILL_MS = 5 * 60_000;
 /** Entries in each cache; the oldest are dropped. */
@@ -65,7 +65,7 @@ export class ApiEventRecorder implements EventRecorder {
   event(related: KubeObject, type: 'Normal' | 'Warning', reason: string, message: string, fieldPath?: string): void {
     const now = this.#options.clock.now();
     const { uid = '', name = '', namespace = '' } = related.metadata;
-    if (!this.#allowed(`${uid}/${name}`, now)) return;
+    if (!this.#allowed(`${uid}/${name}/${type}`, now)) return;
     const group = [related.kind, namespace, name, uid, type, reason].join('|');
     const text = this.#folded(group, message, now);
     const key = `${group}|${fieldPath}|${text}`;

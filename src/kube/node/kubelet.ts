@@ -17,6 +17,7 @@ import { PodWorker } from './pod-worker.js';
 import { hasGrown, RESIZE_PENDING, sizedAs, sizedAsReported } from './resize.js';
 import type { Runtime } from './runtime.js';
 import { StatusWriter } from './status-writer.js';
+import { VolumeAttacher } from './volume-attacher.js';
 
 export interface NodeOptions {
   readonly backoff?: Partial<RestartBackoff>;
@@ -54,6 +55,7 @@ export class Kubelet {
   readonly #unsafeSysctls: readonly string[];
   readonly #events: EventRecorder;
   readonly #status: StatusWriter;
+  readonly #volumes: VolumeAttacher;
   readonly #heartbeat: NodeHeartbeat;
   readonly #workers = new Map<string, PodWorker>();
   /** Pods whose resize waits for room, by uid, with the resources that they ask for. */
@@ -83,6 +85,7 @@ export class Kubelet {
       host: facts.name,
     });
     this.#status = new StatusWriter(context);
+    this.#volumes = new VolumeAttacher(context);
     this.#heartbeat = new NodeHeartbeat({
       ...options,
       client,
@@ -240,6 +243,7 @@ export class Kubelet {
       hostIp: this.facts.address,
       ips: () => this.#ips ?? this.#spareIps ?? null,
       backoff: this.#backoff,
+      attach: (opened) => this.#volumes.attach(opened),
       remove: (gone) => this.#remove(gone),
     });
     this.#workers.set(uid, worker);

@@ -44,6 +44,8 @@ export interface PodWorkerOptions {
   /** Null while the node has no range; `sync` is called once it has one. */
   readonly ips: () => PodIps | null;
   readonly backoff: RestartBackoff;
+  /** Takes the pod's volumes for this node. @throws RuntimeError while another node uses one */
+  readonly attach?: (pod: Pod) => Promise<void>;
   /** Deletes the object for good, after the pod has ended. */
   readonly remove: (pod: Pod) => Promise<void>;
 }
@@ -257,7 +259,10 @@ export class PodWorker {
     const findings = this.#all().some((one) => one.hasRun) ? [] : sandboxFindings(this.#pod);
     const refusal = firstRefusal(this.#pod, findings, this.#options);
     if (refusal !== null) throw new RuntimeError(refusal.reason, refusal.message);
-    return this.#options.runtime.openPod(this.#pod, ips);
+    const sandbox = await this.#options.runtime.openPod(this.#pod, ips);
+    // Only now are the claims sure to be bound.
+    await this.#options.attach?.(this.#pod);
+    return sandbox;
   }
 
   #reportIgnored(): void {

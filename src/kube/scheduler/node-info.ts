@@ -15,6 +15,8 @@ export class NodeInfo {
   readonly #pods = new Map<string, PodInfo>();
   readonly #requested = new Map<string, number>();
   readonly #nonZeroRequested = new Map<string, number>();
+  /** Pods by the `namespace/name` of their claims. */
+  readonly #claimUsers = new Map<string, readonly PodInfo[]>();
 
   constructor(node: Node, pods: Iterable<PodInfo>) {
     const { allocatable, capacity, images = [] } = node.status;
@@ -59,6 +61,10 @@ export class NodeInfo {
     return false;
   }
 
+  usersOf(namespace: string, claim: string): readonly PodInfo[] {
+    return this.#claimUsers.get(`${namespace}/${claim}`) ?? [];
+  }
+
   add(pod: PodInfo): void {
     this.remove(pod.uid);
     this.#pods.set(pod.uid, pod);
@@ -79,7 +85,14 @@ export class NodeInfo {
     return new NodeInfo(this.node, pods);
   }
 
-  #count({ requests, nonZeroRequests }: PodInfo, sign: 1 | -1): void {
+  #count(pod: PodInfo, sign: 1 | -1): void {
+    const { requests, nonZeroRequests, namespace, claims } = pod;
+    for (const claim of claims) {
+      const users = this.usersOf(namespace, claim).filter((one) => one !== pod);
+      if (sign > 0) users.push(pod);
+      if (users.length > 0) this.#claimUsers.set(`${namespace}/${claim}`, users);
+      else this.#claimUsers.delete(`${namespace}/${claim}`);
+    }
     for (const [name, amount] of requests) this.#requested.set(name, this.requested(name) + sign * amount);
     for (const [name, amount] of nonZeroRequests) {
       this.#nonZeroRequested.set(name, this.nonZeroRequested(name) + sign * amount);

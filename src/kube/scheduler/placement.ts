@@ -4,6 +4,7 @@ import { withNode } from './cache.js';
 import type { NodeInfo } from './node-info.js';
 import type { ClusterEvent, FilterPlugin, Refusal } from './plugin.js';
 import { FILTERS, SCORES } from './plugins/index.js';
+import { nodesOfVolumes } from './plugins/volumes.js';
 import type { PodInfo } from './pod-info.js';
 
 /** Refusals of the first filter that rejects a node. */
@@ -54,11 +55,17 @@ export function placePod(
     for (const event of check.plugin.requeueOn) requeueOn.add(event);
     return { nodes: nodes.length, reason: check.reason, reasons, resolvable, requeueOn };
   }
+  const rejectionBy = (node: NodeInfo): Rejection | null => check(node) ?? checkWithNominated(pod, cache, node);
+  // This is no score, because other scores could outweigh it, and a large cluster is not searched whole.
+  for (const preferred of nodesOfVolumes(pod, cache)) {
+    const fitting = preferred.filter((node) => rejectionBy(node) === null);
+    if (fitting.length > 0) return { node: bestOf(pod, fitting, cache, random) };
+  }
   const fitting: NodeInfo[] = [];
   const enough = feasibleNodesToFind(nodes.length);
   for (let i = 0; i < nodes.length && fitting.length < enough; i++) {
     const node = nodes[(start + i) % nodes.length] as NodeInfo;
-    const rejection = check(node) ?? checkWithNominated(pod, cache, node);
+    const rejection = rejectionBy(node);
     if (rejection === null) {
       fitting.push(node);
       continue;
@@ -68,10 +75,14 @@ export function placePod(
     if (!rejection.refusals.some((one) => one.unresolvable)) resolvable.push(node);
   }
   if (fitting.length === 0) return { nodes: nodes.length, reason: '', reasons, resolvable, requeueOn };
-  const scores = scoresOf(pod, fitting, cache);
+  return { node: bestOf(pod, fitting, cache, random) };
+}
+
+function bestOf(pod: PodInfo, fitting: readonly NodeInfo[], snapshot: Snapshot, random: () => number): string {
+  const scores = scoresOf(pod, fitting, snapshot);
   const highest = Math.max(...scores);
   const best = fitting.filter((_, i) => scores[i] === highest);
-  return { node: (best[Math.floor(random() * best.length)] as NodeInfo).name };
+  return (best[Math.floor(random() * best.length)] as NodeInfo).name;
 }
 
 /** @returns the check of a single node, or the reason why none fits */

@@ -1,4 +1,5 @@
 import type { Pod, PodAffinity, PodAffinityTerm, PodSpec } from '../api/api-types.js';
+import { claimsOf } from '../api/pod-claims.js';
 import { podRequests } from '../api/pod-resources.js';
 import type { Quantity } from '../api/quantity.js';
 import { quantityMillis, quantityValue } from '../api/quantity.js';
@@ -34,6 +35,7 @@ export function podInfo(pod: Pod) {
       podRequests(pod, ({ resources }) => amountsOf({ ...SCORED_REQUESTS, ...resources?.requests })),
     ),
     hostPorts: hostPortsOf(spec),
+    claims: claimsOf(pod),
     affinity,
     antiAffinity,
     hasAffinity: [affinity, antiAffinity].some(({ required, preferred }) => required.length + preferred.length > 0),

@@ -12,6 +12,7 @@ import {
   PERSISTENT_VOLUMES,
   STORAGE_CLASSES,
 } from '../../kit/index.js';
+import { isOwnVolume } from '../../kit/own-volumes.js';
 import {
   BOUND_BY,
   bestMatch,
@@ -27,7 +28,7 @@ import {
   sizeOf,
 } from '../../kit/volume-match.js';
 import { updateStatus } from '../write-status.js';
-import { isOwnVolume, placeFor, unsupportedBy, volumeFor } from './provision.js';
+import { placeFor, unsupportedBy, volumeFor } from './provision.js';
 
 const BIND_COMPLETED = 'pv.kubernetes.io/bind-completed';
 const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';

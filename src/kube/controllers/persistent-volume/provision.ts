@@ -10,32 +10,12 @@ import type {
 } from '../../api/api-types.js';
 import { isOwnNode, NODE_SERVER, OWN_PROVISIONER, RUNTIME_LABEL } from '../../api/own-nodes.js';
 import type { Draft } from '../../kit/index.js';
+import { PROVISIONED_BY, PROVISIONERS } from '../../kit/own-volumes.js';
 import { BOUND_BY, claimReference, classOf, SELECTED_NODE, sizeOf } from '../../kit/volume-match.js';
 
-export const PROVISIONED_BY = 'pv.kubernetes.io/provisioned-by';
 const HOSTNAME = 'kubernetes.io/hostname';
 /** Default parent directory of volumes. A class can set another with `parameters.path`. */
 const FOLDER = '/var/lib/keel/volumes';
-/** Our provisioner, and those of other small clusters, for which it stands in so that their manifests work. */
-const PROVISIONERS = new Set([
-  OWN_PROVISIONER,
-  'kubernetes.io/host-path',
-  'k8s.io/minikube-hostpath',
-  'docker.io/hostpath',
-  'rancher.io/local-path',
-]);
-
-/**
- * Whether Keel provisioned the volume. The provisioner's name does not tell, since the real one may run too. Those
- * name their directories in other ways, or leave the binding to the control plane.
- */
-export function isOwnVolume({ metadata: { name, annotations = {} }, spec }: PersistentVolume): boolean {
-  return (
-    PROVISIONERS.has(annotations[PROVISIONED_BY] ?? '') &&
-    annotations[BOUND_BY] !== undefined &&
-    spec.hostPath?.path.endsWith(`/${name}`) === true
-  );
-}
 
 /** Returns the nodes that may use the claim's new volume, or undefined if Keel does not provision it. */
 export function placeFor(

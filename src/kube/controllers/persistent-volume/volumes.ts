@@ -1,9 +1,9 @@
 import type { ObjectReference, PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
 import type { ControllerContext, EventRecorder } from '../../kit/index.js';
 import { orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES } from '../../kit/index.js';
+import { isOwnVolume, PROVISIONED_BY } from '../../kit/own-volumes.js';
 import { BOUND_BY } from '../../kit/volume-match.js';
 import { updateStatus } from '../write-status.js';
-import { isOwnVolume, PROVISIONED_BY } from './provision.js';
 
 const MIGRATED_TO = 'pv.kubernetes.io/migrated-to';
 

@@ -1,9 +1,11 @@
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
-import { claimNameOf, claimsOf } from '../../api/pod-claims.js';
-import { controllerOf, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES } from '../../kit/index.js';
+import { claimNameOf } from '../../api/pod-claims.js';
+import { controllerOf, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES } from '../../kit/index.js';
+import { hasItsVolumes, servesOneNode } from '../../kit/own-volumes.js';
 import { classOf, isReachable } from '../../kit/volume-match.js';
 import type { Snapshot } from '../cache.js';
 import { claimPlanner, unboundClaims } from '../claim-binding.js';
+import type { NodeInfo } from '../node-info.js';
 import type { FilterPlugin } from '../plugin.js';
 import { refusal } from '../plugin.js';
 import type { PodInfo } from '../pod-info.js';
@@ -90,7 +92,24 @@ function isInZone(volume: PersistentVolume, { metadata: { labels = {} } }: Node)
 
 /** Whether a pod on any node uses one of the claims. */
 function isUsed(claims: ReadonlySet<string>, { namespace }: PodInfo, { nodes }: Snapshot): boolean {
-  const uses = (one: PodInfo): boolean =>
-    one.namespace === namespace && claimsOf(one.pod).some((name) => claims.has(name));
-  return nodes.some(({ pods }) => [...pods].some(uses));
+  return nodes.some((node) => [...claims].some((claim) => node.usersOf(namespace, claim).length > 0));
+}
+
+/**
+ * Returns the nodes that the pod should get before all others, because a volume of it serves one node at a time: first
+ * those where pods use the volume, then those where pods wait for it.
+ */
+export function nodesOfVolumes({ namespace, claims }: PodInfo, { nodes, informers }: Snapshot): NodeInfo[][] {
+  const exclusive = claims.filter((name) => {
+    const claim = informers.of(PERSISTENT_VOLUME_CLAIMS).get(namespace, name);
+    const volume = informers.of(PERSISTENT_VOLUMES).get('', claim?.spec.volumeName ?? '');
+    return volume !== undefined && servesOneNode(volume);
+  });
+  if (exclusive.length === 0) return [];
+  const usersOn = (node: NodeInfo): PodInfo[] => exclusive.flatMap((claim) => node.usersOf(namespace, claim));
+  // The scheduler's own copy of a pod does not follow its status.
+  const isServed = ({ pod }: PodInfo): boolean =>
+    hasItsVolumes(informers.of(PODS).get(namespace, pod.metadata.name ?? '') ?? pod);
+  const wanting = nodes.filter((node) => usersOn(node).length > 0);
+  return [wanting.filter((node) => usersOn(node).some(isServed)), wanting];
 }
