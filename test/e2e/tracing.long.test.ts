@@ -66,13 +66,12 @@ describe('the trace of a kube-apiserver', needs('go', 'kube-apiserver'), () => {
       await until(() => ancestry(txn()).at(-1)?.parent === '', 'the whole trace');
       const path = ancestry(txn()).map(({ resource, name }) => `${resource['service.name']}: ${name}`);
       expect(path.slice(0, 3)).toEqual(['etcd: txn', 'etcd: etcdserverpb.KV/Txn', 'apiserver: etcdserverpb.KV/Txn']);
-      expect(path.at(-1)).toMatch(/^apiserver: POST /);
+      expect(path).toContain('apiserver: Create');
       const phases = receiver.childrenOf(txn()!).map(({ name, ms }): [string, number] => [name, ms]);
       expect(longestOf(phases)).toBe('wait_for_quorum');
       const [warned] = warnedPhases(member.process.log(), key);
       expect(longestOf(Object.entries(warned!))).toBe('wait_for_quorum');
       expect(warned!.wait_for_quorum).toBeGreaterThanOrEqual(SYNC_MS);
-      console.log(path, phases, warned);
     },
   );
 });
