@@ -111,6 +111,7 @@ export interface SnapshotSource {
 
 /** Receiver of a snapshot. `write` calls back when the chunk is stored, for back-pressure. */
 export interface SnapshotSink {
+  /** The chunk's memory may be used again once the callback is called. */
   write(chunk: Buffer, cb: (err: Error | null) => void): void;
   /** Called after the last chunk. The callback's error is sent to the sender. */
   end(cb: (err: Error | null) => void): void;

@@ -57,6 +57,8 @@ export function frameHeader(type: number, payloadBytes: number): Buffer {
 export class PeerFrameReader {
   /** Length of the longest frame that is accepted. */
   bytesMax = FRAME_BYTES_MAX;
+  /** Returns the memory for a frame that came in several chunks. */
+  allocate: (bytes: number) => Buffer = Buffer.allocUnsafe;
   #chunks: Buffer[] = [];
   #bytes = 0;
   /** Bytes of the incomplete frame, with its header; 0 until its length is known. */
@@ -97,14 +99,22 @@ export class PeerFrameReader {
   }
 
   #take(n: number): Buffer {
-    let first = this.#chunks[0] as Buffer;
-    if (first.length < n) {
-      first = this.#chunks.length === 1 ? first : Buffer.concat(this.#chunks);
-      this.#chunks = [first];
-    }
+    const chunks = this.#chunks;
+    const first = chunks[0] as Buffer;
     this.#bytes -= n;
-    if (first.length === n) this.#chunks.shift();
-    else this.#chunks[0] = first.subarray(n);
-    return first.subarray(0, n);
+    if (first.length >= n) {
+      if (first.length === n) chunks.shift();
+      else chunks[0] = first.subarray(n);
+      return first.subarray(0, n);
+    }
+    const frame = this.allocate(n);
+    this.#chunks = [];
+    let at = 0;
+    for (const chunk of chunks) {
+      const copied = chunk.copy(frame, at);
+      at += copied;
+      if (copied < chunk.length) this.#chunks.push(chunk.subarray(copied));
+    }
+    return frame;
   }
 }

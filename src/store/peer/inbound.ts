@@ -1,5 +1,6 @@
 import type { Clock, Conn, Env } from '../../base/util/env.js';
 import type { PeerHandlers, PeerIdentity, SnapshotSink } from './api.js';
+import { ChunkBuffers } from './chunk-buffers.js';
 import { decodeForward, decodeForwardInTerm, decodeMessages, decodeRequest, packr } from './envelope.js';
 import type { ForeignClient } from './foreign-client.js';
 import { detectForeignClient, isHttp } from './foreign-client.js';
@@ -47,6 +48,7 @@ export class Inbound {
   #foreign: ForeignClient | null | undefined;
   #hello: Hello | null = null;
   #sink: SnapshotSink | null = null;
+  readonly #chunkBuffers = new ChunkBuffers();
   #wroteAt = 0;
   /** The dialer was admitted as a member. */
   #isMember = false;
@@ -163,6 +165,7 @@ export class Inbound {
     if (hello?.purpose === 'snapshot') {
       this.#sink = this.#owner.handlers.onSnapshot(hello.from);
       if (this.#sink === null) return this.close();
+      this.#reader.allocate = (bytes) => this.#chunkBuffers.take(bytes);
     }
     this.#write(FrameType.Welcome, encodeWelcome(this.#owner.identity));
     if (hello?.purpose === 'link') this.#owner.onLinked(hello);
@@ -187,6 +190,7 @@ export class Inbound {
 
   #chunk(payload: Buffer): void {
     this.#sink?.write(payload, (err) => {
+      this.#chunkBuffers.recycle(payload);
       this.#silence.progress();
       if (err === null) this.#write(FrameType.ChunkTaken, null);
       else this.#finish(err);
