@@ -9,6 +9,8 @@ import type { Progress } from '../progress.js';
 const CHUNK_BYTES = 256 << 10;
 /** Bytes that the hash reads by itself to keep up with a reader that has skipped some pages. */
 const GAP_BYTES_MAX = 1 << 20;
+/** Bytes that are read at once while a reader moves forward, since a system call for each page costs more than the copy. */
+const READ_AHEAD_BYTES = 64 << 10;
 
 /** An open database or snapshot file. */
 export class DatabaseFile implements RandomRead {
@@ -16,6 +18,12 @@ export class DatabaseFile implements RandomRead {
   readonly #fd: number;
   /** File size, including a trailer. */
   readonly bytes: number;
+  readonly #aheadMemory = Buffer.allocUnsafe(READ_AHEAD_BYTES);
+  /** The bytes that were read ahead, and their offset in the file. */
+  #ahead: Buffer = Buffer.alloc(0);
+  #aheadAt = 0;
+  /** End of the last read. */
+  #position = 0;
 
   /** @throws Error with Go's text */
   constructor(path: string) {
@@ -34,6 +42,19 @@ export class DatabaseFile implements RandomRead {
   }
 
   read(offset: number, length: number, memory?: Buffer): Buffer {
+    const isNext = offset === this.#position;
+    this.#position = offset + length;
+    if (offset < this.#aheadAt || offset + length > this.#aheadAt + this.#ahead.length) {
+      if (!isNext || length > READ_AHEAD_BYTES / 4) return this.#readFile(offset, length, memory);
+      this.#ahead = this.#readFile(offset, READ_AHEAD_BYTES, this.#aheadMemory);
+      this.#aheadAt = offset;
+    }
+    const into = memory ?? Buffer.allocUnsafe(length);
+    const start = offset - this.#aheadAt;
+    return into.subarray(0, this.#ahead.copy(into, 0, start, start + length));
+  }
+
+  #readFile(offset: number, length: number, memory?: Buffer): Buffer {
     const wanted = Math.max(0, Math.min(length, this.bytes - offset));
     const buf = memory ?? Buffer.allocUnsafe(wanted);
     let at = 0;
