@@ -5,6 +5,7 @@ export type { HistorySizes } from './history-sizes.js';
 export type { CheckpointWalk } from './keys/checkpoint.js';
 export type { Preload } from './load.js';
 export { hashRows, type OfflineRows } from './offline.js';
+export { OfflineIndex } from './offline-index.js';
 export type { StoreTraffic } from './op-counts.js';
 export { hasFilter } from './read/select.js';
 export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';

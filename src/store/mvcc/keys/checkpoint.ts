@@ -8,6 +8,8 @@ import { PackedLeaf } from './packed-leaf.js';
 const VARINT_BYTES_MAX = 8;
 const ENTRY_BYTES_MAX = 1 + 6 * VARINT_BYTES_MAX + 8;
 
+type KeyLeases = Pick<LeaseAttachments, 'attachedCount' | 'leaseOf'>;
+
 /**
  * Writes the index as of one revision, in slices, while writes continue. Newer revisions are left out, and the owner pauses
  * compaction until `close`.
@@ -16,7 +18,7 @@ export class CheckpointWalk implements CheckpointFacts {
   readonly revision: number;
   readonly compacted: number;
   readonly #space: Keyspace;
-  readonly #leases: LeaseAttachments | null;
+  readonly #leases: KeyLeases | null;
   #onClose: (() => void) | null;
   /** The last key that was written, or null before the first. */
   #after: string | null = null;
@@ -25,7 +27,7 @@ export class CheckpointWalk implements CheckpointFacts {
   /** Older revisions of the last key that are not written yet, the oldest last. */
   #older: Span[] = [];
 
-  constructor(space: Keyspace, leases: LeaseAttachments | null, onClose: () => void) {
+  constructor(space: Keyspace, leases: KeyLeases | null, onClose: () => void) {
     this.#space = space;
     this.#leases = leases;
     this.#onClose = onClose;

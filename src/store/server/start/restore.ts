@@ -12,8 +12,8 @@ import { continueCrc } from '../../storage/backend/row.js';
 import type { BboltReader } from '../../storage/bbolt/index.js';
 import { bucketNumber, checkFile, mustBeKnownVersion, mustBeReadable } from '../../storage/bbolt/index.js';
 import { segmentsAmong, Wal } from '../../storage/wal/index.js';
-import type { InitialMember } from '../config.js';
-import { ConfigError, memberDefaults } from '../config.js';
+import type { InitialMember, MemberTuning } from '../config.js';
+import { ConfigError, defaultTuning, memberDefaults } from '../config.js';
 import { bestEffort } from '../data-dir/damage.js';
 import { unfinishedTask } from '../data-dir/inspect.js';
 import {
@@ -34,6 +34,7 @@ import { MemberRecord } from '../state/member-record.js';
 import type { Bootstrap } from './bootstrap.js';
 import { bootstrapNew } from './bootstrap.js';
 import { buildStore } from './build-store.js';
+import { indexFor, writeFirstCheckpoint } from './first-checkpoint.js';
 
 export interface RestoreOptions {
   /** Must be empty or missing. */
@@ -49,6 +50,8 @@ export interface RestoreOptions {
    * told that its revision was compacted. With 0, nothing is bumped or marked.
    */
   readonly bumpRevision: number;
+  /** As in a member, a store with fewer rows than `checkpointRows` gets no index checkpoint. */
+  readonly tuning?: Pick<MemberTuning, 'checkpointRows'>;
   /** Called for each row, first while the file is checked and then while it is written. */
   readonly onProgress?: (step: 'check' | 'write', bytes: number, total: number) => void;
   /** Called when the whole file was read and found valid. It may throw, and then nothing is written. */
@@ -138,6 +141,7 @@ interface Plan extends Omit<Restored, 'clusterId'> {
   readonly boot: Bootstrap;
   readonly confState: { readonly voters: bigint[]; readonly learners: bigint[] };
   readonly bump: number;
+  readonly checkpointRows: number;
   /** Reports the bytes of the rows that are written. */
   readonly onWritten: (bytes: number) => void;
 }
@@ -157,6 +161,7 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
     boot,
     confState: { voters: members.map((member) => member.id), learners: [] },
     bump: bumpRevision,
+    checkpointRows: (options.tuning ?? defaultTuning).checkpointRows,
     onWritten: (bytes) => options.onProgress?.('write', bytes, total),
   };
 }
@@ -251,12 +256,15 @@ function notEmpty(dataDir: string): ConfigError {
 function* writeStore(env: Env, dir: string, plan: Plan, database: BboltReader): Task<bigint> {
   let hash = 0;
   let written = 0;
+  const last = plan.boot.entries.at(-1)!;
+  const index = indexFor(database);
   const clusterId = (): bigint =>
     clusterIdOf([...plan.members.map(({ id }) => id), BigInt(hash), BigInt(plan.revision)]);
   yield* buildStore(env, dir, {
     database,
     skipped: CLUSTER_BUCKETS,
     stateHash: 0,
+    revisions: index,
     onBucket: (name) => (hash = crc32c(Buffer.from(name), hash)),
     onRow: (bucket, bytes, crc) => {
       hash = continueCrc(hash, bucket, crc, bytes);
@@ -267,10 +275,12 @@ function* writeStore(env: Env, dir: string, plan: Plan, database: BboltReader): 
       backend.adopt({ memberId: plan.memberId, clusterId: clusterId() });
       putMembers(backend, plan.members);
       if (plan.bump > 0) bumpRevisionTo(backend, plan.revision);
-      const last = plan.boot.entries.at(-1)!;
       backend.setApplied(last.index, last.term);
     },
   });
+  // The row of a bump is newer than the checkpoint, so the start reads it from the store.
+  const walk = index.rows >= plan.checkpointRows ? index.checkpoint() : null;
+  if (walk !== null) yield* writeFirstCheckpoint(env.disk, dir, walk, last);
   return clusterId();
 }
 
