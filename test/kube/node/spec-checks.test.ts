@@ -68,6 +68,7 @@ const mount = (fields: object) => ({ volumeMounts: [{ name: 'v', mountPath: '/v'
 const volume = (source: object) => ({ volumes: [{ name: 'v', ...source }] });
 const exec = (...command: string[]) => ({ exec: { command }, periodSeconds: 1 });
 const unknownPort = { httpGet: { port: 'http' }, periodSeconds: 1 };
+const ofOtherContainer = { path: 'a', resourceFieldRef: { containerName: 'other', resource: 'limits.cpu' } };
 const longName = { hostname: 'h'.repeat(50), subdomain: 's', setHostnameAsFQDN: true };
 
 /** The container, the pod's spec, the state after five seconds, and a part of an event. */
@@ -87,6 +88,11 @@ const REFUSED: [object, object, string, string][] = [
     'Cwd must be an absolute path',
   ],
   [{ command: ['sleep 60'] }, {}, 'CrashLoopBackOff 1', 'executable file not found'],
+  [mount({ mountPath: '/proc/a' }), volume({ emptyDir: {} }), 'CrashLoopBackOff 1', 'is inside /proc'],
+  [{ env: [{ name: 'A', value: 'a\0' }] }, {}, 'CrashLoopBackOff 1', 'nul byte'],
+  [mount({}), volume({ gitRepo: {} }), 'ContainerCreating 0', 'has been disabled'],
+  [mount({}), volume({ downwardAPI: { items: [ofOtherContainer] } }), 'ContainerCreating 0', 'other not found'],
+  [{ lifecycle: { postStart: { tcpSocket: { port: 80 } } } }, {}, 'CrashLoopBackOff 1', 'FailedPostStartHook'],
   [{ readinessProbe: unknownPort }, {}, 'unready 0', 'Readiness probe errored'],
   [{ startupProbe: unknownPort }, {}, 'unready 0', 'port "http" not found'],
   [{ readinessProbe: exec('false') }, {}, 'unready 0', 'Readiness probe failed'],
@@ -121,6 +127,12 @@ test.each([
 ])('a pod with %j becomes ready', async (container) => {
   const { after } = await run(podWith(container, volume({ emptyDir: {} })));
   expect(await after(5)).toBe('ready 0');
+});
+
+test('an argument of 128 KiB keeps a container from starting, and a shorter one does not', async () => {
+  const stateWith = async (bytes: number) => (await run(podWith({ args: ['a'.repeat(bytes)] }))).after(5);
+  expect(await stateWith(128 * 1024)).toBe('CrashLoopBackOff 1');
+  expect(await stateWith(128 * 1024 - 1)).toBe('ready 0');
 });
 
 test.each(['Always', 'Never'])('a new image restarts its container under the policy %s', async (restartPolicy) => {
