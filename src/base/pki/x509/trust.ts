@@ -4,6 +4,8 @@ import { checkConstraints, checkHost } from './hosts.js';
 import { Certificate, idOf } from './parse.js';
 import { hasValidPolicies } from './policies.js';
 import { checkSignature, isSupported } from './signature.js';
+import type { Verified } from './verified-chains.js';
+import { keyOf, VerifiedChains } from './verified-chains.js';
 
 const USAGES = { server: idOf('1.3.6.1.5.5.7.3.1'), client: idOf('1.3.6.1.5.5.7.3.2') };
 const ANY_USAGE = idOf('2.5.29.37.0');
@@ -21,7 +23,8 @@ export type Role = { readonly usage: 'client' } | { readonly usage: 'server'; re
  */
 export class Trust {
   readonly #roots: Certificate[] = [];
-  /** Results of `intermediatesOf` that made a valid chain, by leaf: it is called once for each. */
+  readonly #verified = new VerifiedChains();
+  /** Results of `intermediatesOf` that made a valid chain, by the result of `presentedBy`: it is called once for each. */
   readonly #sentWith = new Map<string, Buffer[]>();
 
   /** @param pem each certificate in it is trusted by itself: an intermediate needs no root */
@@ -40,13 +43,13 @@ export class Trust {
    * @returns its certificate, followed by the issuers that it sent and those of the verified chain
    * @throws Error with Go's text
    */
-  verifyPeer(socket: TLSSocket, role: Role): Certificate[] {
-    const presented = presentedBy(socket);
+  verifyPeer(socket: TLSSocket, role: Role, presented = presentedBy(socket)): Certificate[] {
     if (presented.length === 0) throw new Error(`tls: ${role.usage} didn't provide a certificate`);
     const verified = (all: readonly Buffer[]): Certificate[] => {
       try {
-        const certificates = all.map((raw) => new Certificate(raw));
-        return [...new Set([...certificates, ...this.verify(certificates, role, RealDate.now())])];
+        const parse = (): Certificate[] => all.map((raw) => new Certificate(raw));
+        const result = this.#verifyCached(all, parse, role, RealDate.now());
+        return [...new Set([...result.presented, ...result.chain])];
       } catch (err) {
         throw new Error(`tls: failed to verify certificate: ${(err as Error).message}`);
       }
@@ -55,26 +58,43 @@ export class Trust {
       return verified(presented);
     } catch (err) {
       // The peer may have sent more: an intermediate that was renewed, or signed by a second root.
-      const leaf = presented[0]!.toString('latin1');
-      const sent = this.#sentWith.get(leaf) ?? intermediatesOf(socket);
+      const key = keyOf(role.usage, presented);
+      const sent = this.#sentWith.get(key) ?? intermediatesOf(socket);
       if (sent.length === 0) throw err;
-      this.#sentWith.delete(leaf);
+      this.#sentWith.delete(key);
       const chain = verified([presented[0]!, ...sent]);
-      this.#sentWith.set(leaf, sent);
+      this.#sentWith.set(key, sent);
       return chain;
     }
   }
 
   /** @param presented leaf first. @returns a chain from the leaf to a trusted certificate. @throws Error with Go's text */
-  verify(presented: readonly Certificate[], role: Role, now: number): Certificate[] {
+  verify(presented: readonly Certificate[], role: Role, now: number): readonly Certificate[] {
+    const raws = presented.map(({ raw }) => raw);
+    return this.#verifyCached(raws, () => presented, role, now).chain;
+  }
+
+  /** The leaf and a server's host are checked each time. Only the parsing and the search for a chain are saved. */
+  #verifyCached(raws: readonly Buffer[], parse: () => readonly Certificate[], role: Role, now: number): Verified {
+    const key = keyOf(role.usage, raws);
+    const cached = this.#verified.get(key, now);
+    const presented = cached?.presented ?? parse();
     const leaf = presented[0]!;
     const why = checkAlone(leaf, now) ?? (role.usage === 'server' ? checkHost(leaf, role.host) : null);
     if (why !== null) throw new Error(why);
+    if (cached !== undefined) return cached;
+    const verified = { presented, chain: this.#findChain(presented, USAGES[role.usage], now) };
+    this.#verified.set(key, verified);
+    return verified;
+  }
+
+  #findChain(presented: readonly Certificate[], usage: string, now: number): Certificate[] {
+    const leaf = presented[0]!;
     if (!isSupported(leaf.key)) throw new Error('x509: unsupported type or size of public key');
     let refusal: string | null = null;
     const search = { intermediates: presented.slice(1), now, signatures: 0, hint: '' };
     for (const chain of this.#roots.some(({ raw }) => raw.equals(leaf.raw)) ? [[leaf]] : this.#chains([leaf], search)) {
-      refusal = checkChain(chain, USAGES[role.usage]);
+      refusal = checkChain(chain, usage);
       if (refusal === null) return chain;
     }
     throw new Error(refusal ?? `x509: certificate signed by unknown authority${search.hint}`);
@@ -115,8 +135,8 @@ export function presentedBy(socket: TLSSocket): Buffer[] {
   for (let at = socket.getPeerCertificate(true); at?.raw !== undefined && !seen.has(at); at = at.issuerCertificate) {
     seen.add(at);
   }
-  // Deno gives plain Uint8Arrays.
-  return [...seen].map(({ raw }) => Buffer.from(raw));
+  // Deno gives plain Uint8Arrays. A copy would lie in Node's pool of buffers, and a cached certificate would retain that.
+  return [...seen].map(({ raw }) => Buffer.from(raw.buffer, raw.byteOffset, raw.length));
 }
 
 /** Bytes of certificates that `intermediatesOf` may still read in this process. Node 20 never frees them. */

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import type { Certificate } from '../../../base/pki/x509/parse.js';
 import { idOf } from '../../../base/pki/x509/parse.js';
-import { Trust } from '../../../base/pki/x509/trust.js';
+import { presentedBy, Trust } from '../../../base/pki/x509/trust.js';
 import { unauthorized } from '../../api/api-error.js';
 import type { Authenticator, CertificateAuthority, PeerCertificate } from './authenticator.js';
 import { firstOf, prefixed, valuesOf } from './headers.js';
@@ -43,8 +43,9 @@ export class CertificateAuthorities {
   /** Verifies signatures: call it once per connection. @returns null if the peer sent no certificate */
   identifyPeer(socket: TLSSocket): PeerCertificate | null {
     try {
-      if (socket.getPeerCertificate()?.raw === undefined) return null;
-      return this.identify(this.#any.verifyPeer(socket, AS_CLIENT));
+      const presented = presentedBy(socket);
+      if (presented.length === 0) return null;
+      return this.identify(this.#any.verifyPeer(socket, AS_CLIENT, presented));
     } catch {
       // The client gets a 401 without the reason, as from kube-apiserver.
       return UNTRUSTED;
