@@ -28,7 +28,15 @@ const requiredHttp = {
       : null,
 };
 
-await packPrograms(['keelctl', 'keelutl'], { ...small, chunkFileNames: named('') });
+// Each is packed by itself, so that all that it needs at its start is one file. The entry stays outside that file: it awaits
+// the command, whose code could not import from it meanwhile.
+for (const name of ['keelctl', 'keelutl']) {
+  await packPrograms([name], {
+    ...small,
+    chunkFileNames: named(`${name}-`),
+    codeSplitting: { groups: [{ name: 'start', tags: ['$initial'], test: (id) => !id.endsWith(`${name}.js`) }] },
+  });
+}
 // The output keeps its line breaks, for readable stack traces and profiles.
 // The program of a thread lies beside the code that names it.
 await packPrograms(['keel', 'keel/kube-controllers'], {

@@ -7,8 +7,8 @@ import { KEEL_PROGRAM, keelBuilt } from '../support/binaries.js';
 
 const cli = dirname(KEEL_PROGRAM);
 
-/** The packages that are loaded before the first line runs. */
-function packagesAtStart(entry: string): string[] {
+/** The files and packages that are loaded before the first line runs. */
+function loadedAtStart(entry: string): { files: string[]; packages: string[] } {
   const files = [entry];
   const packages = new Set<string>();
   for (const file of files) {
@@ -20,18 +20,20 @@ function packagesAtStart(entry: string): string[] {
       else if (!files.includes(join(dirname(file), from))) files.push(join(dirname(file), from));
     }
   }
-  return [...packages];
+  return { files, packages: [...packages] };
 }
 
 describe.skipIf(!keelBuilt())('packed programs', () => {
-  test.each(['keelctl', 'keelutl'])('load no packages for %s', (name) => {
-    expect(packagesAtStart(join(cli, `${name}-main.js`))).toEqual([]);
+  test.each(['keelctl', 'keelutl'])('load no packages and at most three files for %s', (name) => {
+    const { files, packages } = loadedAtStart(join(cli, `${name}-main.js`));
+    expect(packages).toEqual([]);
+    expect(files.length).toBeLessThanOrEqual(3);
   });
 
   test('load only classic-level, msgpackr and the registry of prom-client for keel server', () => {
     // The command and the member's code have the same name, so the bundler numbers one of their files.
     const files = readdirSync(join(cli, 'packed')).filter((name) => /^keel-server\d*\.js$/.test(name));
-    const packages = new Set(files.flatMap((name) => packagesAtStart(join(cli, 'packed', name))));
+    const packages = new Set(files.flatMap((name) => loadedAtStart(join(cli, 'packed', name)).packages));
     expect([...packages].sort()).toEqual(['classic-level', 'msgpackr', 'prom-client/lib/registry.js']);
   });
 
@@ -41,7 +43,8 @@ describe.skipIf(!keelBuilt())('packed programs', () => {
       .map((name) => readFileSync(join(cli, 'packed', name), 'utf8'));
 
   test('load the installed grpc-js, and hold no copy of it', () => {
-    expect(texts().filter((text) => /\([`'"]@grpc\/grpc-js[`'"]\)/.test(text))).toHaveLength(2);
+    // Each of the three programs loads it in one place.
+    expect(texts().filter((text) => /\([`'"]@grpc\/grpc-js[`'"]\)/.test(text))).toHaveLength(3);
     expect(texts().filter((text) => text.includes('GRPC_NODE_VERBOSITY'))).toHaveLength(0);
   });
 
