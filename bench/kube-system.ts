@@ -4,10 +4,13 @@ import { generateKeyPairSync } from 'node:crypto';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createSecureContext } from 'node:tls';
 import { FLUSH_MS } from '../src/cli/bench/method/rest.js';
 import { KEEL_PROGRAM } from '../test/support/binaries.js';
+import { Authority } from '../test/support/certificates.js';
 import { Cluster } from '../test/support/cluster.js';
 import { freePorts } from '../test/support/ports.js';
+import type { TlsTarget } from './connections.js';
 import { HttpsLoad } from './load/https.js';
 import type { BenchOptions, Side } from './options.js';
 import { cpuMicros, residentBytes } from './proc.js';
@@ -31,6 +34,8 @@ export class KubeSystem {
   readonly label: string;
   readonly load: HttpsLoad;
   readonly dir: string;
+  /** How an administrator with a client certificate reaches the server. */
+  readonly admin: TlsTarget;
   version = '';
   /** How long it took to be ready. */
   readyMs = 0;
@@ -41,6 +46,8 @@ export class KubeSystem {
     this.label = label;
     this.dir = dir;
     this.load = new HttpsLoad({ port, token: TOKEN });
+    const [cert, key] = ['admin.pem', 'admin.key'].map((name) => readFileSync(join(dir, name)));
+    this.admin = { port, secureContext: createSecureContext({ cert, key }) };
     this.#child = child;
     this.#store = store;
   }
@@ -53,10 +60,13 @@ export class KubeSystem {
     const [port] = (await freePorts(1)) as [number];
     const tokens = join(dir, 'tokens.csv');
     writeFileSync(tokens, `${TOKEN},bench,bench,"system:masters"\n`, { mode: 0o600 });
+    const ca = Authority.make('bench', dir);
+    ca.issue('admin', { commonName: 'admin', organization: 'system:masters' });
     const flags = [
       `--secure-port=${port}`,
       '--bind-address=127.0.0.1',
       `--token-auth-file=${tokens}`,
+      `--client-ca-file=${ca.caFile}`,
       '--authorization-mode=RBAC',
       // Without controllers, no namespace gets its default ServiceAccount.
       '--disable-admission-plugins=ServiceAccount',
@@ -155,6 +165,7 @@ function ownFlags(dir: string): string[] {
   return [
     `--cert-dir=${join(dir, 'certs')}`,
     '--service-account-issuer=https://kubernetes.default.svc.cluster.local',
+    '--advertise-address=127.0.0.1',
     // With a reconciler, kube-apiserver refuses to advertise a loopback address.
     '--endpoint-reconciler-type=none',
     `--service-account-key-file=${key}`,

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Histogram } from '../src/cli/bench/histogram.js';
 import { arrivals } from '../src/cli/bench/method/slices.js';
+import { getOnce, newConnections } from './connections.js';
 import type { KubeSubject } from './kube-system.js';
 import { KubeSystem } from './kube-system.js';
 import type { Call, Closed } from './load/https.js';
@@ -77,6 +78,11 @@ function kubeRounds({ durationMs, sliceMs }: BenchOptions): KubeRound[] {
       isPaced: true,
       slices: SLICES,
       run: (system) => watch(system, durationMs / 2),
+    },
+    {
+      name: 'a new connection with a client certificate for each get',
+      isReadOnly: true,
+      run: (system) => newConnections(system, () => getOnce(system.admin, '/api/v1/namespaces/bench')),
     },
     {
       name: 'memory of server and store after it',

@@ -7,6 +7,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findProgram, KEEL_PROGRAM, missing, missingProgram, REPO_ROOT } from '../test/support/binaries.js';
+import { connectionStage } from './connections.js';
 import { publishedTable, readDocs, writeDocs, writeJson } from './docs.js';
 import { fullStages } from './full.js';
 import { measureHops } from './hops.js';
@@ -102,6 +103,7 @@ function chosenStages(options: BenchOptions): Stage[] {
     ...slowDiskStages(options),
     ...(findProgram('benchmark') ? [...lightStages(options), ...toolStages(options), ...largeStages(options)] : []),
     kubeStage(options),
+    connectionStage(options),
     ...smallStages(options),
     ...fullStages(options),
     storeStage(options, [...manyRounds(options), ...scheduleRounds(options)]),

@@ -40,6 +40,7 @@ export const SLOW_DISK = {
   follower: "a follower's syncs take 50 ms longer",
   tenth: 'every tenth sync of the leader takes 80 ms longer',
 };
+export const CONNECTION = 'a new connection with a client certificate for each range';
 export const LIGHT = '1,000 puts a second of 3 KB';
 
 /** The published table. A row is named as its round, unless it says otherwise. */
@@ -79,6 +80,7 @@ const ROWS: readonly (readonly [round: string, quantity: Quantity, work?: string
   ['lease renewals, 200 clients', RATE],
   ['linearizable reads, 1,000 clients', RATE],
   ['puts of 256 B, 1,000 clients', CPU, 'CPU of three members for a put of 256 B'],
+  [CONNECTION, CPU, 'CPU for a new TLS connection with a client certificate'],
   ['puts of 256 B, 1,000 clients', PEAK, "the leader's peak memory, puts of 256 B"],
   ['puts of 4 KiB, 200 clients', PEAK, "the leader's peak memory, puts of 4 KiB"],
   ['puts of 16 KiB, 100 clients', DISK, 'written to three disks for a put of 16 KiB'],
