@@ -108,10 +108,10 @@ export class Site {
    */
   #refusedCertificate(exchange: HttpExchange): HttpResponse | null {
     if (exchange.header('origin') !== undefined) return null;
-    if (!this.#clientCertAuth || this.#gateway === null || !exchange.secure || exchange.certificateName === '')
-      return null;
+    if (!this.#clientCertAuth || this.#gateway === null || !exchange.secure) return null;
     if (!/^\/v3(?:beta)?\//.test(exchange.path) || !this.#member.guard.enabled) return null;
-    return httpError(400, BY_CERTIFICATE);
+    // The name is asked for last, because Node converts the whole certificate to tell it.
+    return exchange.certificateName === '' ? null : httpError(400, BY_CERTIFICATE);
   }
 }
 
