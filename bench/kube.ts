@@ -82,7 +82,8 @@ function kubeRounds({ durationMs, sliceMs }: BenchOptions): KubeRound[] {
     {
       name: 'a new connection with a client certificate for each get',
       isReadOnly: true,
-      run: (system) => newConnections(system, () => getOnce(system.admin, '/api/v1/namespaces/bench')),
+      warm: (system) => connectAnew(system, WARM_UP),
+      run: (system) => connectAnew(system),
     },
     {
       name: 'memory of server and store after it',
@@ -128,6 +129,10 @@ async function measured(system: KubeSystem, run: (load: KubeSystem['load']) => P
     generator: 'own',
     ...(problem === '' ? {} : { note: problem }),
   };
+}
+
+function connectAnew(system: KubeSystem, count?: number): Promise<Metrics> {
+  return newConnections(system, () => getOnce(system.admin, '/api/v1/namespaces/bench'), count);
 }
 
 const podCounts = new WeakMap<KubeSystem, number>();
