@@ -9,6 +9,7 @@ import type { Finding } from './checks/finding.js';
 import { firstRefusal } from './checks/finding.js';
 import { hookFindings, portError, withoutPassedHandlers } from './checks/handler-checks.js';
 import { ContainerProbes, PROOF_MS } from './container-probes.js';
+import { expandAll, variablesOf } from './process/environment.js';
 import type { ContainerRole, Exit, ProbeKind, ProbeOutcome, RunningContainer, Runtime } from './runtime.js';
 import { RuntimeError } from './runtime.js';
 
@@ -125,15 +126,17 @@ export class PodContainer {
       image: this.#image ?? this.spec.image ?? '',
       imageID: this.#imageId,
       ...(this.#id === '' ? {} : { containerID: this.#id }),
-      // An init container is ready once it has done its work.
-      ready: this.role === 'init' ? this.hasSucceeded : this.ready,
+      // An init container is ready once it has done its work, and an ephemeral one never is.
+      ready: this.role === 'init' ? this.hasSucceeded : this.ready && this.role !== 'ephemeral',
       started: this.started,
       restartCount: this.#restarts,
       // A resize takes effect as soon as the kubelet grants it.
       ...(requests && { allocatedResources: requests }),
       resources: { ...(requests && { requests }), ...(limits && { limits }) },
-      state: this.state,
-      lastState: this.#lastState,
+      // The API server lets no container leave the state `terminated` against its restart policy.
+      ...(this.#isReplaced && this.state.terminated && !this.isDone
+        ? { state: { waiting: { reason: 'ContainerCreating' } }, lastState: this.state }
+        : { state: this.state, lastState: this.#lastState }),
     };
   }
 
@@ -206,6 +209,14 @@ export class PodContainer {
     if (this.#endsBy !== null && by >= this.#endsBy) return;
     this.#endsBy = by;
     this.#stop(Math.max(0, by - this.#host.clock.elapsed()));
+  }
+
+  /** Ends the wait of a container that will not be started any more. */
+  giveUp(): void {
+    if (this.state.waiting === undefined) return;
+    const message = 'The container could not be located when the pod was terminated';
+    const unknown = { exitCode: 137, reason: 'ContainerStatusUnknown', message };
+    this.state = { terminated: this.#lastState.terminated ?? unknown };
   }
 
   /** Resolves when the container neither runs nor is being started. */
@@ -394,7 +405,8 @@ export class PodContainer {
     const { runtime, pod } = this.#host;
     const message = portError(pod(), this.name, probe);
     if (message !== null) return { ok: false, isError: true, message };
-    return runtime.probe(pod().metadata.uid ?? '', this.name, kind, probe);
+    const command = probe.exec?.command && expandAll(probe.exec.command, Object.fromEntries(variablesOf(this.spec)));
+    return runtime.probe(pod().metadata.uid ?? '', this.name, kind, command ? { ...probe, exec: { command } } : probe);
   }
 
   async #hook(hook: LifecycleHandler): Promise<void> {

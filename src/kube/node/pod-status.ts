@@ -73,7 +73,7 @@ function phaseOf({ inits, mains, failure, isIdle }: PodFacts): string {
       return 'Failed';
     if (mains.every((one) => one.isDone)) return mains.every((one) => one.hasSucceeded) ? 'Succeeded' : 'Failed';
   }
-  return mains.some((one) => one.hasRun) ? 'Running' : 'Pending';
+  return mains.every((one) => one.hasRun) ? 'Running' : 'Pending';
 }
 
 function conditionsOf({ pod, inits, mains, podIp, resizeDeferred }: PodFacts, phase: string): Condition[] {

@@ -178,6 +178,7 @@ export class PodWorker {
     if (isDeleted) this.#terminate();
     else if (this.#endsBy === null && !isFinal(this.#pod.status.phase)) this.#advance();
     if (this.#endsBy !== null) this.#endContainers(this.#endsBy);
+    if (isDeleted && this.#isIdle()) this.#giveUp();
     // A final phase never changes.
     if (!isFinal(this.#pod.status.phase)) this.#report();
     if (isDeleted && !this.#isRemoving && this.#isIdle()) {
@@ -211,6 +212,7 @@ export class PodWorker {
       if (left <= 0) {
         const message = 'Pod was active on the node longer than the specified deadline';
         this.#failure = { reason: 'DeadlineExceeded', message };
+        this.#options.events.event(this.#pod, 'Normal', this.#failure.reason, message);
         return this.#end(graceOf(this.#pod));
       }
       this.#after('deadline', left, () => this.sync());
@@ -299,6 +301,12 @@ export class PodWorker {
       sidecar.end(Math.max(by, now + SIDECAR_GRACE_MS));
       if (now < by && sidecar.isActive) return;
     }
+  }
+
+  /** Gives a deleted pod a final phase, by ending the containers whose turn it was. */
+  #giveUp(): void {
+    const init = this.#inits.find((one) => one.role === 'init' && !one.hasSucceeded);
+    for (const container of init === undefined ? this.#mains : [init]) container.giveUp();
   }
 
   #isIdle(): boolean {

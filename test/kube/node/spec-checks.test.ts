@@ -75,7 +75,7 @@ const longName = { hostname: 'h'.repeat(50), subdomain: 's', setHostnameAsFQDN: 
 const REFUSED: [object, object, string, string][] = [
   [{ image: 'app:1+2' }, {}, 'InvalidImageName 0', 'InspectFailed: Failed to apply default image tag'],
   [mount({}), volume({ image: { reference: 'A' } }), 'InvalidImageName 0', 'must be lowercase'],
-  [tiny, {}, 'ContainerCreating 0', 'FailedCreatePodSandBox'],
+  [tiny, { automountServiceAccountToken: false }, 'ContainerCreating 0', 'FailedCreatePodSandBox'],
   [{}, longName, 'ContainerCreating 0', 'is too long'],
   [{}, { securityContext: { runAsGroup: 5 } }, 'ContainerCreating 0', 'specified without user'],
   [mount({}), volume({ emptyDir: { medium: 'memory' } }), 'ContainerCreating 0', 'unknown storage medium'],

@@ -9,6 +9,7 @@ import type { Finding } from './finding.js';
 import { dottedSysctl, isSysctlAllowed, SAFE_SYSCTLS } from './sysctls.js';
 
 const FQDN_CHARS_MAX = 64;
+const PAGE_BYTES = 4096;
 /** With less memory than this, the kernel kills runc before the container's program starts. */
 const MEMORY_BYTES_MIN = 2n * 1024n * 1024n;
 export const TOO_LITTLE_MEMORY = 'container init was OOM-killed (memory limit too low?)';
@@ -38,11 +39,13 @@ export function* admissionFindings({ metadata, spec }: Pod, unsafeSysctls: reado
 
 /** Findings that leave the pod in ContainerCreating, because its volumes or its sandbox cannot be made. */
 export function* sandboxFindings(pod: Pod): Iterable<Finding> {
+  const memory = hasMemoryLimit(pod) ? podLimits(pod).get('memory') : undefined;
   for (const volume of mountedVolumes(pod)) {
     const error = volumeError(pod, volume);
-    if (error === null) continue;
-    const { reason, message } = mountError(volume, new Error(error));
-    yield { reason, message };
+    if (error !== null) yield noMount(volume, error);
+    if (lacksSpace(volume, memory)) {
+      yield { ...noMount(volume, 'no space left on device (memory limit too low?)'), about: 'memory' };
+    }
   }
   const { metadata, spec } = pod;
   const fqdn = `${hostnameOf(pod)}.${spec.subdomain}.${metadata.namespace}.svc.cluster.local`;
@@ -56,7 +59,7 @@ export function* sandboxFindings(pod: Pod): Iterable<Finding> {
   if (runAsGroup !== undefined && runAsUser === undefined) {
     yield noSandbox(`failed to generate user string: user group "${runAsGroup}" is specified without user`);
   }
-  if (hasMemoryLimit(pod) && isTooLittleMemory(podLimits(pod).get('memory'))) {
+  if (isTooLittleMemory(memory)) {
     yield { ...noSandbox(TOO_LITTLE_MEMORY), about: 'memory' };
   }
   for (const { name, value } of sysctls) {
@@ -79,6 +82,17 @@ function hasMemoryLimit({ spec }: Pod): boolean {
 
 function noSandbox(why: string): Finding {
   return { reason: 'FailedCreatePodSandBox', message: `Failed to create pod sandbox: ${why}` };
+}
+
+/** A projected volume, such as the token's, may not be larger than the pod's memory, and each file takes a page. */
+function lacksSpace({ projected }: Volume, memory: Quantity | undefined): boolean {
+  if (memory === undefined) return false;
+  return Math.ceil(Number(quantityValue(memory)) / PAGE_BYTES) < (projected?.sources?.length ?? 0);
+}
+
+function noMount(volume: Volume, why: string): Finding {
+  const { reason, message } = mountError(volume, new Error(why));
+  return { reason, message };
 }
 
 function volumeError(pod: Pod, { emptyDir, gitRepo, downwardAPI, projected }: Volume): string | null {

@@ -72,6 +72,11 @@ export function expand(text: string, env: Readonly<Record<string, string>>): str
   });
 }
 
+/** Returns the variables whose values stand in the spec itself. */
+export function variablesOf({ env = [] }: Container): ReadonlyMap<string, string> {
+  return new Map(env.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
+}
+
 /** Expands the words of a command. @throws RuntimeError if they grow too long together */
 export function expandAll(words: readonly string[], env: Readonly<Record<string, string>>): string[] {
   let chars = 0;

@@ -4,6 +4,7 @@
  */
 import type { Container, Pod } from '../../api/api-types.js';
 import { parseQuantity, quantityMillis, quantityValue } from '../../api/quantity.js';
+import { variablesOf } from '../process/environment.js';
 import type { ContainerRole } from '../runtime.js';
 import type { SimStep, Surroundings } from './sim-command.js';
 import { durationMs, stepsOf } from './sim-command.js';
@@ -94,10 +95,6 @@ export function setsReadiness(pod: Pod, container: Container): boolean {
       annotations[`${SIM_PREFIX}${rule}`] !== undefined ||
       annotations[`${SIM_PREFIX}${rule}.${container.name}`] !== undefined,
   );
-}
-
-export function variablesOf({ env = [] }: Container): Surroundings['variables'] {
-  return new Map(env.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
 }
 
 function surroundingsOf(pod: Pod, container: Container, role: ContainerRole): Surroundings {
