@@ -3,18 +3,20 @@ import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { rest } from '../src/cli/bench/method/rest.js';
 import { etcdctlBinary, etcdutlBinary, KEEL_PROGRAM } from '../test/support/binaries.js';
+import { Cluster } from '../test/support/cluster.js';
 import { delay, newCall, withConnections } from './load/drive.js';
 import { WATCH, watchMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
-import { childrenMicros } from './proc.js';
+import { childrenMicros, cpuMicros } from './proc.js';
 import type { Round, Stage } from './stage.js';
 import type { System } from './system.js';
 import { output, putsOf, runTool, toolStage } from './tool.js';
 
 const VALUE_BYTES = 16_384;
 const VALUES = Math.round(300e6 / VALUE_BYTES);
+const SMALL_VALUE_BYTES = 1500;
 const LEASED_KEYS = 30_000;
 const PATIENCE_MS = 60_000;
 /** Each of these slices takes seconds. */
@@ -38,7 +40,15 @@ export function largeStages(options: BenchOptions): Stage<System>[] {
     round('CPU for a new member, 300 MB', addMember),
   ];
   const filled = toolStage(options, rounds);
-  return [{ ...filled, prepare }, toolStage(options, [round('time to revoke a lease with 30,000 keys', revoke)])];
+  const recovery = { ...round('CPU from a snapshot file to a serving member, 200 MB', recover), isReadOnly: true };
+  const fillWithSmallValues = async (system: System): Promise<void> => {
+    await runTool(system, putsOf(SMALL_VALUE_BYTES), 10, 100, Math.round(200e6 / SMALL_VALUE_BYTES));
+  };
+  return [
+    { ...filled, prepare },
+    { ...toolStage(options, [recovery], { size: 1 }), prepare: fillWithSmallValues },
+    toolStage(options, [round('time to revoke a lease with 30,000 keys', revoke)]),
+  ];
 }
 
 const snapshots = new WeakMap<System, string>();
@@ -50,14 +60,33 @@ async function save(system: System): Promise<string> {
   return file;
 }
 
+function runRestore(system: System, file: string, flags: string[]): Promise<string> {
+  const args = ['snapshot', 'restore', file, ...flags];
+  const keelutl = join(dirname(system.cluster.members[0]!.process.spec.program ?? KEEL_PROGRAM), 'keelutl.js');
+  const isKeel = system.cluster.kind === 'keel';
+  return isKeel ? output(process.execPath, [keelutl, ...args]) : output(etcdutlBinary()!, args);
+}
+
 async function restore(system: System): Promise<Metrics> {
   const file = snapshots.get(system) ?? (await save(system));
   const folder = join(system.cluster.dir, 'restored');
-  const args = ['snapshot', 'restore', file, '--data-dir', folder];
-  const keelutl = join(dirname(system.cluster.members[0]!.process.spec.program ?? KEEL_PROGRAM), 'keelutl.js');
-  const isKeel = system.cluster.kind === 'keel';
-  const run = () => (isKeel ? output(process.execPath, [keelutl, ...args]) : output(etcdutlBinary()!, args));
+  const run = () => runRestore(system, file, ['--data-dir', folder]);
   return system.cpuOf(run, childrenMicros).finally(() => rmSync(folder, { recursive: true, force: true }));
+}
+
+/** Restores a new cluster of one member, and starts it. */
+async function recover(system: System): Promise<Metrics> {
+  const file = snapshots.get(system) ?? (await save(system));
+  const cluster = await Cluster.create(system.cluster.options);
+  const { name, dataDir, peerUrl, process: member } = cluster.first;
+  const urls = [`--initial-cluster=${name}=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`];
+  const run = async (): Promise<void> => {
+    await runRestore(system, file, ['--name', name, '--data-dir', dataDir, ...urls]);
+    member.start();
+    await system.healthy(cluster.first.endpoint, performance.now());
+  };
+  const micros = () => childrenMicros() + (member.pid === undefined ? 0 : cpuMicros(member.pid));
+  return system.cpuOf(run, micros).finally(() => cluster.dispose());
 }
 
 async function watchLate(system: System): Promise<Metrics> {

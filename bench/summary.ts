@@ -86,6 +86,7 @@ const ROWS: readonly (readonly [round: string, quantity: Quantity, work?: string
   ['puts of 16 KiB, 100 clients', DISK, 'written to three disks for a put of 16 KiB'],
   ['CPU to save 300 MB', TIME],
   ['CPU to restore 300 MB', TIME],
+  ['CPU from a snapshot file to a serving member, 200 MB', TIME],
   ['CPU for a new member, 300 MB', TIME],
   ['CPU for a watcher that reads 300 MB late', TIME],
   ['CPU for one range of 1,000,000 keys', TIME],
