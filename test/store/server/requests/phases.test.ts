@@ -9,7 +9,7 @@ import { Proposer } from '../../../../src/store/server/requests/proposer.js';
 function queuedWrite() {
   const proposals = new Proposals();
   const phases = new Phases();
-  const log = [Buffer.alloc(0)];
+  const log: Buffer[] = [Buffer.alloc(0)];
   const entryAt = (index: number) => ({ type: EntryType.NORMAL, data: log[index - 1] });
   const parts = {
     proposals,
