@@ -114,6 +114,9 @@ function isInstalled() {
   const present = readJson(join(root, 'node_modules', '.package-lock.json'))?.packages;
   if (!wanted) fail('package-lock.json is missing or damaged');
   if (!present) return false;
+  // The build needs the types of Keel's own optional dependencies.
+  const optional = Object.keys(wanted['']?.optionalDependencies ?? {});
+  if (optional.some((name) => present[`node_modules/${name}`] === undefined)) return false;
   for (const [path, pkg] of Object.entries(wanted)) {
     if (path === '') continue;
     const have = present[path];
