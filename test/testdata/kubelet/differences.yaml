@@ -25,20 +25,11 @@
   simulated: Failed, not ready; c ended with 1 (Error); events Created Pulled Started
   process: Failed, not ready; c ended with 1 (Error); events Created Pulled Started
 
-- manual: For the other causes it only warns
-  pods:
-    - group-without-user
-    - host-name-too-long
-    - os-label-windows
-    - os-windows
-    - sub-path-variable-absent
-    - sub-path-variable-empty
-    - sysctl-safe-with-a-word
-    - volume-of-unknown-medium
-    - working-directory-relative
+- manual: only warns of a sysctl that it ignores
+  pods: [sysctl-safe-with-a-word]
   process: Running, ready; c is ready; events Created Pulled Started
 
-- manual: It refuses an invalid image name only if it has no program for that name
+- manual: an invalid image name for which it has a program
   pods: [image-two-tags]
   process: Running, ready; c is ready; events Created Pulled Started
 

@@ -37,11 +37,14 @@ export function* startFindings(pod: Pod, container: Container): Iterable<Finding
     const message = subPathExpr ? subPathError(subPathExpr, pod, container) : null;
     if (message !== null) yield { reason: 'CreateContainerConfigError', message };
   }
-  if (isTooLittleMemory(amountsOf(container.resources?.limits).get('memory'))) {
-    yield { ...noStart(TOO_LITTLE_MEMORY), about: 'memory' };
-  }
+  if (isTooLittleMemory(amountsOf(container.resources?.limits).get('memory'))) yield noStart(TOO_LITTLE_MEMORY);
   const error = processError(container) ?? container.volumeMounts?.map(mountPathError).find(Boolean);
   if (error) yield noStart(error);
+  // No shell splits a command, so `["sleep 60"]` names a program that has a space in its name.
+  const [program] = container.command ?? [];
+  if (program === '' || /\s/.test(posix.basename(program ?? ''))) {
+    yield { ...noStart(`exec: ${JSON.stringify(program)}: executable file not found in $PATH`), about: 'program' };
+  }
 }
 
 function noStart(why: string): Finding {
@@ -53,11 +56,7 @@ function processError({ workingDir, command = [], args = [], env = [] }: Contain
   const broken = env.find(({ value }) => value?.includes('\0'));
   if (broken !== undefined) return `invalid environment variable ${JSON.stringify(broken.name)}: it has a nul byte`;
   const words = [...command, ...args, ...env.map(({ name, value = '' }) => `${name}=${value}`)];
-  if (words.some((word) => Buffer.byteLength(word) > WORD_BYTES_MAX)) return 'argument list too long';
-  // No shell splits a command, so `["sleep 60"]` names a program that has a space in its name.
-  const [program] = command;
-  const isNoProgram = program === '' || /\s/.test(posix.basename(program ?? ''));
-  return isNoProgram ? `exec: ${JSON.stringify(program)}: executable file not found in $PATH` : null;
+  return words.some((word) => Buffer.byteLength(word) > WORD_BYTES_MAX) ? 'argument list too long' : null;
 }
 
 function mountPathError({ mountPath }: VolumeMount): string | null {

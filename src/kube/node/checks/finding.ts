@@ -6,8 +6,8 @@ export interface Finding {
   /** The kubelet's reason, such as `SysctlForbidden`. */
   readonly reason: string;
   readonly message: string;
-  /** Set where a process node decides case by case whether it can run the pod. */
-  readonly about?: { readonly image: string } | 'sysctl' | 'memory';
+  /** Set where a process node may be able to run the pod all the same. */
+  readonly about?: { readonly image: string } | 'unsafe sysctl' | 'sysctl value' | 'program';
 }
 
 interface Judge {

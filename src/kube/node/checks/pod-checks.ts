@@ -22,7 +22,7 @@ export function* admissionFindings({ metadata, spec }: Pod, unsafeSysctls: reado
   for (const sysctl of spec.securityContext?.sysctls ?? []) {
     const name = dottedSysctl(sysctl.name);
     const forbidden = (why: string): Finding => {
-      return { reason: 'SysctlForbidden', message: `forbidden sysctl: "${name}" ${why}`, about: 'sysctl' };
+      return { reason: 'SysctlForbidden', message: `forbidden sysctl: "${name}" ${why}`, about: 'unsafe sysctl' };
     };
     if (!isSysctlAllowed(name, unsafeSysctls)) yield forbidden('not allowlisted');
     else if (name.startsWith('user.') && spec.hostUsers !== false)
@@ -43,9 +43,7 @@ export function* sandboxFindings(pod: Pod): Iterable<Finding> {
   for (const volume of mountedVolumes(pod)) {
     const error = volumeError(pod, volume);
     if (error !== null) yield noMount(volume, error);
-    if (lacksSpace(volume, memory)) {
-      yield { ...noMount(volume, 'no space left on device (memory limit too low?)'), about: 'memory' };
-    }
+    if (lacksSpace(volume, memory)) yield noMount(volume, 'no space left on device (memory limit too low?)');
   }
   const { metadata, spec } = pod;
   const fqdn = `${hostnameOf(pod)}.${spec.subdomain}.${metadata.namespace}.svc.cluster.local`;
@@ -59,12 +57,10 @@ export function* sandboxFindings(pod: Pod): Iterable<Finding> {
   if (runAsGroup !== undefined && runAsUser === undefined) {
     yield noSandbox(`failed to generate user string: user group "${runAsGroup}" is specified without user`);
   }
-  if (isTooLittleMemory(memory)) {
-    yield { ...noSandbox(TOO_LITTLE_MEMORY), about: 'memory' };
-  }
+  if (isTooLittleMemory(memory)) yield noSandbox(TOO_LITTLE_MEMORY);
   for (const { name, value } of sysctls) {
     if (!SAFE_SYSCTLS.has(dottedSysctl(name)) || /^[-,\s\d]*$|^0x[\da-f]+$/i.test(value)) continue;
-    yield noSandbox(`write /proc/sys/${name.replaceAll('.', '/')}: invalid argument`);
+    yield { ...noSandbox(`write /proc/sys/${name.replaceAll('.', '/')}: invalid argument`), about: 'sysctl value' };
   }
 }
 

@@ -89,12 +89,12 @@ export class ProcessRuntime implements Runtime {
     this.#usage = new UsageMeter(this.#now);
   }
 
-  /** People run real work on this node, so it refuses only what it cannot run. */
   excuses({ about }: Finding): boolean {
-    if (about === undefined) return true;
-    if (about === 'memory') return false;
+    if (about === undefined) return false;
+    // The start shows whether the machine has the program, and whether its kernel takes a value that is applied.
+    if (about === 'program' || about === 'sysctl value') return true;
     // Without namespaces of its own, a pod's sysctls are ignored.
-    if (about === 'sysctl') return !this.#options.namespaces?.shared;
+    if (about === 'unsafe sysctl') return !this.#options.namespaces?.shared;
     return this.#options.images.find(about.image) !== null;
   }
 
