@@ -1,9 +1,9 @@
 /** `keel bench`: throughput and latency of writes. */
 import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
+import { parseOptions, USAGE } from './flags.js';
 import { kubernetesWork } from './kubernetes/work.js';
 import { measure } from './measure.js';
 import type { BenchOptions } from './options.js';
-import { parseOptions, USAGE } from './options.js';
 import { putsWork } from './puts-work.js';
 import type { Session } from './store.js';
 import { ownStore, runningStore } from './store.js';

@@ -34,6 +34,10 @@ export function bytesOf(text: string): Buffer {
   );
 }
 
+export function keyOf(text: string): string {
+  return bytesOf(text).toString('latin1');
+}
+
 /** Reads the original arguments from /proc, because Node replaces invalid UTF-8 by U+FFFD. Linux only. */
 export function rawArguments(args: readonly string[]): readonly string[] {
   if (!args.some((arg) => arg.includes('\ufffd'))) return args;

@@ -7,9 +7,9 @@ import { openClientSnapshot } from '../../store/embed/offline.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
-import { targetOf, withState } from '../ctl/offline/backup-state.js';
+import { withState } from '../ctl/offline/backup-state.js';
 import { done } from '../ctl/offline/env.js';
-import { withBackup } from '../ctl/offline/open-backup.js';
+import { targetOf, withBackup } from '../ctl/offline/with-backup.js';
 import { Progress } from '../ctl/progress.js';
 import { writeSnapshotFile } from './save.js';
 

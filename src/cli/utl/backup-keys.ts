@@ -7,7 +7,6 @@ import { isoTime } from '../../base/util/iso-time.js';
 import type { KeyValue } from '../../base/wire/index.js';
 import type { KeelClient } from '../../client/index.js';
 import { KeelError, Op } from '../../client/index.js';
-import { keyOf } from '../ctl/commands/kv.js';
 import type { Context } from '../ctl/context.js';
 import { errorText } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
@@ -15,9 +14,10 @@ import { applyEnv } from '../ctl/globals.js';
 import type { Io } from '../ctl/io.js';
 import { writeIfUnchanged } from '../ctl/keys/guard.js';
 import { rangeOfPrefix } from '../ctl/keys/ranges.js';
-import { keysOf, targetOf, withState } from '../ctl/offline/backup-state.js';
-import { withBackup } from '../ctl/offline/open-backup.js';
+import { keysOf, withState } from '../ctl/offline/backup-state.js';
+import { targetOf, withBackup } from '../ctl/offline/with-backup.js';
 import { shownName } from '../ctl/printers/columns.js';
+import { keyOf } from '../ctl/raw-text.js';
 import { CLUSTER_FLAGS } from './flags.js';
 
 /** What happens to a key, with the words for it in the summary. */

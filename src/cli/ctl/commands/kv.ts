@@ -10,16 +10,12 @@ import type { Flags } from '../flags.js';
 import { flag } from '../flags.js';
 import type { Io } from '../io.js';
 import * as output from '../printers/kv.js';
-import { bytesOf } from '../raw-text.js';
+import { bytesOf, keyOf } from '../raw-text.js';
 import { deleteInParts } from './delete-in-parts.js';
 import { parseLeaseId } from './ids.js';
 import { call, callStream } from './rpc.js';
 
 const OPEN_END = '\0';
-
-export function keyOf(text: string): string {
-  return bytesOf(text).toString('latin1');
-}
 
 /** @returns key and range end, from the arguments and the flags --prefix and --from-key. @throws Fail (128) */
 function rangeOf(flags: Flags, args: readonly string[], command: string): { key: string; rangeEnd: string } {

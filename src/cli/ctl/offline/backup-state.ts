@@ -2,13 +2,11 @@
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parseZonedTime } from '../../../base/util/iso-time.js';
 import { causeOf } from '../../../base/util/system-error.js';
 import { KeyValue, makeRangeRequest } from '../../../base/wire/index.js';
 import type { Catalog, HistoryMark, Target } from '../../../store/embed/offline.js';
 import { Replica, rebuild } from '../../../store/embed/offline.js';
-import type { Context } from '../context.js';
-import { badArgs, Exit, Fail } from '../fail.js';
+import { Exit, Fail } from '../fail.js';
 import { formatBytes } from '../format-bytes.js';
 import type { Io } from '../io.js';
 import type { KeyRange } from '../keys/ranges.js';
@@ -18,20 +16,6 @@ import type { OpenBackup } from './open-backup.js';
 import { finish, listText } from './open-backup.js';
 
 const PAGE_KEYS = 10_000;
-
-export function targetOf({ flags }: Context): Target {
-  if (flags.changed('revision') && flags.changed('time')) throw badArgs('give --revision or --time, not both');
-  if (flags.changed('time')) return { time: parseTime(flags.string('time')) };
-  if (!flags.changed('revision')) return 'newest';
-  if (flags.int('revision') < 1) throw badArgs('--revision must be 1 or more');
-  return { revision: flags.int('revision') };
-}
-
-export function parseTime(text: string): number {
-  const time = parseZonedTime(text);
-  if (typeof time === 'string') throw badArgs(`--time ${time}`);
-  return time;
-}
 
 export interface StateJob {
   readonly io: Io;

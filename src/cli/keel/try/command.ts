@@ -95,7 +95,15 @@ export async function tryCommand(args: readonly string[]): Promise<never> {
     const stop = new AbortController();
     for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => stop.abort());
     const output = new Output(io, flags.string('write-out') === 'json');
-    status = EXIT[await runTrial(optionsOf(flags), new Etcd(context), output, stop.signal)];
+    status =
+      EXIT[
+        await runTrial(
+          optionsOf(flags),
+          new Etcd(context.client, context.endpoints, context.clientOptions().tls),
+          output,
+          stop.signal,
+        )
+      ];
   } catch (err) {
     if (err instanceof HelpRequested) {
       process.stdout.write(USAGE);

@@ -1,5 +1,4 @@
 import type { KeelClient, StatusResult, TlsOptions } from '../../../client/index.js';
-import type { Context } from '../../ctl/context.js';
 import { memberPage, memberQuota, metricOf } from '../../member-metrics.js';
 
 export interface EndpointStatus extends StatusResult {
@@ -18,11 +17,10 @@ export class Etcd {
   readonly endpoints: readonly string[];
   readonly #tls: TlsOptions | undefined;
 
-  /** @throws Fail for wrong flags */
-  constructor(context: Context) {
-    this.client = context.client;
-    this.endpoints = context.endpoints;
-    this.#tls = context.clientOptions().tls;
+  constructor(client: KeelClient, endpoints: readonly string[], tls: TlsOptions | undefined) {
+    this.client = client;
+    this.endpoints = endpoints;
+    this.#tls = tls;
   }
 
   async status(endpoint: string): Promise<EndpointStatus> {

@@ -1,5 +1,4 @@
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import type { Context } from '../../../../src/cli/ctl/context.js';
 import { Comparisons } from '../../../../src/cli/keel/try/comparisons.js';
 import { Etcd } from '../../../../src/cli/keel/try/etcd.js';
 import { Guard } from '../../../../src/cli/keel/try/guard.js';
@@ -15,7 +14,7 @@ test('a comparison with a learner that has stopped, as after its removal, is no 
   const endpoints = reference.clientUrls;
   const client = new KeelClient({ endpoints });
   onTestFinished(() => client.close());
-  const etcd = new Etcd({ client, endpoints, clientOptions: () => ({}) } as unknown as Context);
+  const etcd = new Etcd(client, endpoints, undefined);
   const comparisons = new Comparisons(etcd, learner.member, new Guard(etcd, 2 ** 30, 60_000));
   const compareOnce = () => comparisons.run(0, AbortSignal.abort(), () => {});
 

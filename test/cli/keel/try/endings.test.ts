@@ -3,7 +3,6 @@ import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Context } from '../../../../src/cli/ctl/context.js';
 import { Etcd } from '../../../../src/cli/keel/try/etcd.js';
 import { Guard } from '../../../../src/cli/keel/try/guard.js';
 import { KeelClient } from '../../../../src/client/index.js';
@@ -69,7 +68,7 @@ describe('keel try', { ...needs('etcd', 'etcd-3.7'), timeout: 240_000 }, () => {
     withCluster({ kind: 'etcd', size: 2, peerProxies: true }, async ({ endpoints, net }) => {
       const client = new KeelClient({ endpoints });
       onTestFinished(() => client.close());
-      const etcd = new Etcd({ client, endpoints, clientOptions: () => ({}) } as unknown as Context);
+      const etcd = new Etcd(client, endpoints, undefined);
       const [reads, hashes] = [new Guard(etcd, 2 ** 30, 1000), new Guard(etcd, 2 ** 30, 1000)];
       onTestFinished(() => reads.stop());
       net?.delay(150, 0);

@@ -4,7 +4,7 @@ import type { Context } from '../../context.js';
 import { orFail } from '../../context.js';
 import { badArgs, Exit, Fail } from '../../fail.js';
 import { RANGE } from '../../printers/kv.js';
-import { keyOf } from '../kv.js';
+import { keyOf } from '../../raw-text.js';
 import { call } from '../rpc.js';
 import type { Interruption } from './interruption.js';
 import { interruption } from './interruption.js';

@@ -4,7 +4,7 @@ import { bytePrefixEnd } from '../../../../client/messages/bytes.js';
 import type { Context } from '../../context.js';
 import { connect, errorText } from '../../context.js';
 import { badArgs, Exit, Fail } from '../../fail.js';
-import { keyOf } from '../kv.js';
+import { keyOf } from '../../raw-text.js';
 import { ExtraKeys } from './extra-keys.js';
 
 const COUNT_MS = 30_000;

@@ -1,18 +1,9 @@
 import { badArgs, Exit, Fail } from '../../../fail.js';
 import type { Flags } from '../../../flags.js';
-import type { KeyRange } from '../../../keys/ranges.js';
 import { rangeOfKey, rangeOfPrefix } from '../../../keys/ranges.js';
 import { shownName } from '../../../printers/columns.js';
-import { keyOf } from '../../kv.js';
-
-/** The key or the prefix that a command works on. */
-export interface Selection {
-  readonly range: KeyRange;
-  /** Such as "the prefix /routes/". */
-  readonly label: string;
-  /** Ends a message which says that nothing was found. */
-  readonly hint: string;
-}
+import { keyOf } from '../../../raw-text.js';
+import type { Selection } from './selection.js';
 
 export function selectionOf(flags: Flags, args: readonly string[], command: string): Selection {
   if (args.length !== 1) throw badArgs(`${command} command needs one argument, a key or with --prefix a prefix`);

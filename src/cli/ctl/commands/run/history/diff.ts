@@ -10,7 +10,7 @@ import { Progress } from '../../../progress.js';
 import { revisionFlag, selectionOf, wantsJson } from './arguments.js';
 import { base64, printJson } from './output.js';
 import { checkSourceFlags, withSource } from './sources/choose.js';
-import { withLive } from './sources/live.js';
+import { withLive } from './sources/open-live.js';
 import type { Pair, Source, State } from './sources/state.js';
 import { absenceText, isSame, pairs } from './sources/state.js';
 import { exitOnInterrupt } from './sources/work-folder.js';

@@ -4,13 +4,14 @@ import { Exit, Fail } from '../../../fail.js';
 import type { KeyRange } from '../../../keys/ranges.js';
 import { shownName } from '../../../printers/columns.js';
 import { Progress } from '../../../progress.js';
-import type { Selection } from './arguments.js';
 import { revisionFlag, selectionOf, wantsJson } from './arguments.js';
 import type { Entry, Listing, Query } from './listing.js';
 import { KINDS, listCluster, listFile } from './listing.js';
 import { base64, keyCount, printJson } from './output.js';
+import type { Selection } from './selection.js';
 import { checkFileFlags, readsFile, withPast } from './sources/choose.js';
-import { compacted, mustHaveReached, withLive } from './sources/live.js';
+import { compacted, mustHaveReached } from './sources/live.js';
+import { withLive } from './sources/open-live.js';
 import { exitOnInterrupt } from './sources/work-folder.js';
 
 /** If a revision has more changes of one kind, they are summed up in one line. */

@@ -1,21 +1,17 @@
 import { join } from 'node:path';
 import { KeyValue } from '../../../../../../base/wire/index.js';
 import type { Catalog, HistoryMark, Replica, Target } from '../../../../../../store/embed/offline.js';
-import type { Context } from '../../../../context.js';
 import { Exit, Fail } from '../../../../fail.js';
 import type { Io } from '../../../../io.js';
 import type { KeyRange } from '../../../../keys/ranges.js';
 import type { StateJob } from '../../../../offline/backup-state.js';
-import { keysOf, parseTime, withState } from '../../../../offline/backup-state.js';
+import { keysOf, withState } from '../../../../offline/backup-state.js';
 import type { OpenBackup } from '../../../../offline/open-backup.js';
-import { finish, withBackup } from '../../../../offline/open-backup.js';
+import { finish } from '../../../../offline/open-backup.js';
 import type { Extent, Past, PastReader } from './past.js';
 import { eventOfRow } from './rows.js';
 import { SortedStore } from './sorted-store.js';
 import type { Source, State } from './state.js';
-
-/** Each command takes a revision with the first of these flags that it has. */
-const REVISION_FLAGS = ['rev', 'from', 'to'];
 
 export interface BackupJob {
   /** Null takes the state at --time, or else the newest state. */
@@ -24,37 +20,8 @@ export interface BackupJob {
   readonly dir: string;
 }
 
-/** Rebuilds the store of --backup up to a revision or a time, and gives `work` its states. */
-export function withRebuiltBackup(
-  context: Context,
-  job: BackupJob,
-  work: (source: Source) => Promise<void>,
-): Promise<void> {
-  return withBackupReader(context, job, (reader) => reader.withSource(work));
-}
-
-/** Gives `work` the changes in --backup up to a revision or a time. */
-export function withBackupPast(context: Context, job: BackupJob, work: (past: Past) => Promise<void>): Promise<void> {
-  return withBackupReader(context, job, work);
-}
-
-function withBackupReader(
-  context: Context,
-  job: BackupJob,
-  work: (reader: BackupReader) => Promise<void>,
-): Promise<void> {
-  const { flags, io } = context;
-  const byTime = flags.changed('time') ? { time: parseTime(flags.string('time')) } : 'newest';
-  const target = job.revision === null ? byTime : { revision: job.revision };
-  const flag = `--${REVISION_FLAGS.find((name) => flags.specs.some((spec) => spec.name === name))}`;
-  const flagNames = { identity: '--identity', target: `${flag} or --time`, exactTarget: flag };
-  return withBackup(context, flags.string('backup'), (backup) =>
-    work(new BackupReader(io, { ...backup, archive: { ...backup.archive, flagNames } }, job, target)),
-  );
-}
-
 /** A rebuilt store has applied the cluster's compactions. So an older revision may need a rebuild of its own. */
-class BackupReader implements Past {
+export class BackupReader implements Past {
   readonly label = 'the backup';
   readonly flag = '--backup';
   readonly #io: Io;

@@ -48,7 +48,7 @@ export function withSource(
   return withWorkFolder(io, async (dir) =>
     flags.changed('snapshot')
       ? (await import('./snapshot.js')).withSnapshot({ io, path: flags.string('snapshot'), parts, dir }, refreshed)
-      : (await import('./backup.js')).withRebuiltBackup(context, { revision, parts, dir }, refreshed),
+      : (await import('./open-backup.js')).withRebuiltBackup(context, { revision, parts, dir }, refreshed),
   );
 }
 
@@ -66,6 +66,6 @@ export function withPast(
       ? (await import('./snapshot.js')).withSnapshot({ io, path: flags.string('snapshot'), parts, dir }, ({ past }) =>
           work(past),
         )
-      : (await import('./backup.js')).withBackupPast(context, { revision, parts, dir }, work),
+      : (await import('./open-backup.js')).withBackupPast(context, { revision, parts, dir }, work),
   );
 }

@@ -1,5 +1,5 @@
 import type { KeyValue } from '../../../../../../base/wire/index.js';
-import type { Selection } from '../arguments.js';
+import type { Selection } from '../selection.js';
 import type { Past } from './past.js';
 import { lastPresence } from './past.js';
 

@@ -3,10 +3,10 @@ import { EventType, FilterType } from '../../../../../../base/wire/index.js';
 import type { KeyRange } from '../../../../keys/ranges.js';
 import { overlap, ZERO } from '../../../../keys/ranges.js';
 import type { Progress } from '../../../../progress.js';
+import type { Revisions } from '../selection.js';
 import type { Live } from '../sources/live.js';
 import type { Past } from '../sources/past.js';
 import type { Plan } from './plan.js';
-import type { Revisions } from './request.js';
 
 /** Up to this many revisions cost etcd one pass over them, whatever is watched. Beyond that, busy keys would add passes (see EventReader). */
 const ONE_PASS_REVISIONS = 1000;

@@ -1,11 +1,11 @@
 /** Decides what an undo does with each key. Nothing here writes to the cluster. */
 import type { KeyValue } from '../../../../../../base/wire/index.js';
+import type { Revisions } from '../selection.js';
 import type { Live } from '../sources/live.js';
 import { compacted } from '../sources/live.js';
 import type { Pair, Source, State } from '../sources/state.js';
 import { isSame, pairs } from '../sources/state.js';
 import type { Action, Step } from './plan.js';
-import type { Revisions } from './request.js';
 
 /** Number of keys whose values are in memory at a time. */
 const BATCH_KEYS = 128;

@@ -1,14 +1,8 @@
 import { badArgs } from '../../../../fail.js';
 import type { Flags } from '../../../../flags.js';
-import type { Selection } from '../arguments.js';
 import { revisionFlag, selectionOf, wantsJson } from '../arguments.js';
+import type { Revisions, Selection } from '../selection.js';
 import { checkSourceFlags } from '../sources/choose.js';
-
-/** The revisions after `from`, up to `to`. */
-export interface Revisions {
-  readonly from: number;
-  readonly to: number;
-}
 
 /** A selection of null stands for all keys. */
 export type NewRequest = { readonly selection: Selection | null } & (
