@@ -4,7 +4,7 @@ import { connect } from 'node:http2';
 import { get } from 'node:https';
 import type { SecureContext } from 'node:tls';
 import { createSecureContext } from 'node:tls';
-import { Histogram } from '../src/cli/bench/histogram.js';
+import { Histogram } from '../src/tools/bench/histogram.js';
 import type { Metrics } from './metrics.js';
 import { quantiles } from './metrics.js';
 import type { BenchOptions } from './options.js';

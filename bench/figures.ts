@@ -1,7 +1,7 @@
 /** The figures that are computed from the slices of a round. */
-import { cost, peak, percentile, rate } from '../src/cli/bench/method/figures.js';
-import type { Figure, Pair } from '../src/cli/bench/method/statistics.js';
-import { pairsOf } from '../src/cli/bench/method/statistics.js';
+import { cost, peak, percentile, rate } from '../src/tools/bench/method/figures.js';
+import type { Figure, Pair } from '../src/tools/bench/method/statistics.js';
+import { pairsOf } from '../src/tools/bench/method/statistics.js';
 import type { Metrics } from './metrics.js';
 
 type Read = (slice: Metrics) => number | undefined;

@@ -1,4 +1,4 @@
-import { Histogram } from '../src/cli/bench/histogram.js';
+import { Histogram } from '../src/tools/bench/histogram.js';
 import type { Request } from './load/drive.js';
 import { delay, driveAtRate, driveClosed, newCall, withConnections } from './load/drive.js';
 import { PUT, putMessage, RANGE, rangeMessage, TXN, txnPutsMessage } from './load/requests.js';

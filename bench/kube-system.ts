@@ -5,7 +5,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { FLUSH_MS } from '../src/cli/bench/method/rest.js';
+import { FLUSH_MS } from '../src/tools/bench/method/rest.js';
 import { KEEL_PROGRAM } from '../test/support/binaries.js';
 import { Authority } from '../test/support/certificates.js';
 import { Cluster } from '../test/support/cluster.js';

@@ -1,7 +1,7 @@
 /** The Kubernetes API: creates, lists, watches and memory, beside a real kube-apiserver where one is named. */
 import type { IncomingMessage } from 'node:http';
-import { Histogram } from '../src/cli/bench/histogram.js';
-import { arrivals } from '../src/cli/bench/method/slices.js';
+import { Histogram } from '../src/tools/bench/histogram.js';
+import { arrivals } from '../src/tools/bench/method/slices.js';
 import { getOnce, newConnections } from './connections.js';
 import type { KubeSubject } from './kube-system.js';
 import { KubeSystem } from './kube-system.js';

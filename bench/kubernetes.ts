@@ -1,9 +1,10 @@
 /** The works `kubernetes` and `ordinary` of `keel bench`, with the CPU time and the memory that the members need for it. */
-import { countCosts } from '../src/cli/bench/costs.js';
-import { parseOptions } from '../src/cli/bench/flags.js';
-import { EVENT_TTL_SECONDS, slicesOf, Traffic } from '../src/cli/bench/kubernetes/traffic.js';
-import { threadMicros } from '../src/cli/bench/method/rest.js';
-import type { KubernetesLoad } from '../src/cli/bench/options.js';
+
+import { parseOptions } from '../src/cli/keel/bench-flags.js';
+import { countCosts } from '../src/tools/bench/costs.js';
+import { EVENT_TTL_SECONDS, slicesOf, Traffic } from '../src/tools/bench/kubernetes/traffic.js';
+import { threadMicros } from '../src/tools/bench/method/rest.js';
+import type { KubernetesLoad } from '../src/tools/bench/options.js';
 import type { Metrics } from './metrics.js';
 import { toMetrics } from './metrics.js';
 import type { BenchOptions } from './options.js';

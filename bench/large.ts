@@ -1,7 +1,7 @@
 /** Rounds in which one call moves much: backups, a new member, a late watcher, a lease with many keys. */
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { rest } from '../src/cli/bench/method/rest.js';
+import { rest } from '../src/tools/bench/method/rest.js';
 import { etcdctlBinary, etcdutlBinary, KEEL_PROGRAM } from '../test/support/binaries.js';
 import { Cluster } from '../test/support/cluster.js';
 import { delay, newCall, withConnections } from './load/drive.js';

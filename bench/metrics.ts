@@ -1,6 +1,6 @@
-import type { Histogram } from '../src/cli/bench/histogram.js';
-import type { Background } from '../src/cli/bench/method/slices.js';
-import type { Comparison } from '../src/cli/bench/method/statistics.js';
+import type { Histogram } from '../src/tools/bench/histogram.js';
+import type { Background } from '../src/tools/bench/method/slices.js';
+import type { Comparison } from '../src/tools/bench/method/statistics.js';
 import type { DriveResult } from './load/drive.js';
 
 /** What one slice of a round has measured on one system. */

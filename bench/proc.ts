@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem } from 'node:os';
-import { cpuMicros, statMicros } from '../src/cli/bench/costs.js';
+import { cpuMicros, statMicros } from '../src/tools/bench/costs.js';
 
-export { cpuMicros, writtenBytes } from '../src/cli/bench/costs.js';
+export { cpuMicros, writtenBytes } from '../src/tools/bench/costs.js';
 
 /** @returns CPU time of the children of this process that have ended */
 export const childrenMicros = (): number => statMicros(process.pid, 16);

@@ -1,6 +1,6 @@
-import { Histogram } from '../src/cli/bench/histogram.js';
-import type { Figure } from '../src/cli/bench/method/statistics.js';
-import { compare, intervalText } from '../src/cli/bench/method/statistics.js';
+import { Histogram } from '../src/tools/bench/histogram.js';
+import type { Figure } from '../src/tools/bench/method/statistics.js';
+import { compare, intervalText } from '../src/tools/bench/method/statistics.js';
 import { CPU, pairsWithResults, resultFigure } from './figures.js';
 import type { Metrics, RoundReport } from './metrics.js';
 import { medianOf, quantiles } from './metrics.js';

@@ -1,4 +1,4 @@
-import { threadsMicros } from '../src/cli/bench/method/rest.js';
+import { threadsMicros } from '../src/tools/bench/method/rest.js';
 import { onPath } from '../test/support/binaries.js';
 import type { Request } from './load/drive.js';
 import { delay, driveAtRate, driveClosed } from './load/drive.js';

@@ -1,6 +1,6 @@
 /** Rounds in which the disk of one member is slow, while every member has clients. */
 
-import { Histogram } from '../src/cli/bench/histogram.js';
+import { Histogram } from '../src/tools/bench/histogram.js';
 import type { SlowDisk } from './conditions.js';
 import { driveAtRate, driveClosed } from './load/drive.js';
 import { PUT, putMessage } from './load/requests.js';

@@ -1,7 +1,7 @@
-import { rest } from '../src/cli/bench/method/rest.js';
-import type { Plan } from '../src/cli/bench/method/slices.js';
-import { inSlices } from '../src/cli/bench/method/slices.js';
-import { compare, isPrecise } from '../src/cli/bench/method/statistics.js';
+import { rest } from '../src/tools/bench/method/rest.js';
+import type { Plan } from '../src/tools/bench/method/slices.js';
+import { inSlices } from '../src/tools/bench/method/slices.js';
+import { compare, isPrecise } from '../src/tools/bench/method/statistics.js';
 import { CPU, pairsWithResults, resultFigure } from './figures.js';
 import type { Metrics } from './metrics.js';
 import { FAILED, withBackground } from './metrics.js';

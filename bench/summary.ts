@@ -1,5 +1,5 @@
-import type { Comparison, Figure } from '../src/cli/bench/method/statistics.js';
-import { compare, intervalText } from '../src/cli/bench/method/statistics.js';
+import type { Comparison, Figure } from '../src/tools/bench/method/statistics.js';
+import { compare, intervalText } from '../src/tools/bench/method/statistics.js';
 import * as figures from './figures.js';
 import { latency, memory, pairsWithResults, perOperation } from './figures.js';
 import type { Metrics, RoundReport, Row } from './metrics.js';

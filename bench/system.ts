@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { FLUSH_MS } from '../src/cli/bench/method/rest.js';
-import type { Target } from '../src/cli/bench/options.js';
+import { FLUSH_MS } from '../src/tools/bench/method/rest.js';
+import type { Target } from '../src/tools/bench/options.js';
 import { Authority } from '../test/support/certificates.js';
 import { Cluster } from '../test/support/cluster.js';
 import { sleep } from '../test/support/member-process.js';

@@ -1,4 +1,4 @@
-import { LoadConnection } from '../src/cli/bench/connection.js';
+import { LoadConnection } from '../src/tools/bench/connection.js';
 import { delay, newCall } from './load/drive.js';
 import { PUT, putMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';

@@ -1,7 +1,7 @@
 /** Rounds that etcd's own `benchmark` drives: a Go client, as most users have. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { threadMicros } from '../src/cli/bench/method/rest.js';
+import { threadMicros } from '../src/tools/bench/method/rest.js';
 import { findProgram } from '../test/support/binaries.js';
 import type { Metrics } from './metrics.js';
 import type { BenchOptions } from './options.js';

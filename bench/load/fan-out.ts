@@ -1,4 +1,4 @@
-import { Histogram } from '../../src/cli/bench/histogram.js';
+import { Histogram } from '../../src/tools/bench/histogram.js';
 import { delay, newCall, withConnections } from './drive.js';
 import { eventTails, MessageReader, PUT, putMessage, WATCH, watchMessage } from './requests.js';
 

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { ClientHttp2Session } from 'node:http2';
 import { connect } from 'node:http2';
 import { Agent, request } from 'node:https';
-import { Histogram } from '../../src/cli/bench/histogram.js';
+import { Histogram } from '../../src/tools/bench/histogram.js';
 
 /** How to reach one API server. */
 export interface Target {

@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { builtFile, code, importBuilt, page, prose, table } from './pages.mjs';
 
 export async function flagsPage() {
-  const { serverFlags } = await importBuilt('src/cli/keel/server-flags.ts');
-  const { acceptedKubeFlags } = await importBuilt('src/cli/keel/kube-flags.ts');
-  const { ROOT } = await importBuilt('src/cli/ctl/tree.ts');
-  const { UTILITY } = await importBuilt('src/cli/utl/tree.ts');
+  const { serverFlags } = await importBuilt('src/cli/keel/server/server-flags.ts');
+  const { acceptedKubeFlags } = await importBuilt('src/cli/keel/kube/kube-flags.ts');
+  const { ROOT } = await importBuilt('src/cli/keelctl/tree.ts');
+  const { UTILITY } = await importBuilt('src/cli/keelutl/tree.ts');
   const keel = await builtFile('src/cli/keel.ts');
   const helpOf = (...words) => execFileSync(process.execPath, [keel, ...words, '--help'], { encoding: 'utf8' }).trim();
   const fenced = (text) => `\`\`\`text\n${text}\n\`\`\``;

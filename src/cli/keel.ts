@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/user-signals.js';
-import { isStartedAs, showAs } from './as-etcd.js';
-import { obeyNohup, obeyStopSignalsAsPid1 } from './stop-signals.js';
+import { isStartedAs, showAs } from '../tools/terminal/as-etcd.js';
+import { obeyNohup, obeyStopSignalsAsPid1 } from '../tools/terminal/stop-signals.js';
 
 ignoreUserSignals();
 obeyNohup();
@@ -43,10 +43,10 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
     await serverCommand(command === 'server' || command === undefined ? rest : words);
   }
 } else if (command === 'init') {
-  const { initCommand } = await import('./keel/init/command.js');
+  const { initCommand } = await import('./keel/init.js');
   await initCommand(rest);
 } else if (command === 'try') {
-  const { tryCommand } = await import('./keel/try/command.js');
+  const { tryCommand } = await import('./keel/try.js');
   await tryCommand(rest);
 } else if (command === 'cluster') {
   const { clusterCommand } = await import('./keel/cluster.js');
@@ -55,7 +55,7 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
   const { kubeCommand } = await import('./keel/kube.js');
   await kubeCommand(rest);
 } else if (command === 'bench') {
-  const [{ benchCommand }, { fileURLToPath }] = await Promise.all([import('./bench/main.js'), import('node:url')]);
+  const [{ benchCommand }, { fileURLToPath }] = await Promise.all([import('./keel/bench.js'), import('node:url')]);
   await benchCommand(rest, fileURLToPath(new URL('keel.js', import.meta.url)));
 } else if (command === 'ui') {
   const { uiCommand } = await import('./keel/ui.js');
@@ -88,7 +88,7 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
 
 async function unknown(word: string): Promise<string> {
   const { didYouMean } = await import('../base/util/did-you-mean.js');
-  const { ROOT } = await import('./ctl/tree.js');
+  const { ROOT } = await import('./keelctl/tree.js');
   const isClients = ROOT.commands?.some(({ name }) => name === word);
   const meant = isClients
     ? `\nDid you mean keelctl ${word}?`

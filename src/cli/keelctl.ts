@@ -1,13 +1,13 @@
 #!/usr/bin/env node
 import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/user-signals.js';
-import { showAs } from './as-etcd.js';
-import { processIo } from './ctl/io.js';
-import { runCommandLine } from './ctl/main.js';
-import { rawArguments } from './ctl/raw-text.js';
-import { ROOT } from './ctl/tree.js';
-import { movedCommand, runMovedCommand } from './moved-commands.js';
-import { obeyNohup, obeyStopSignalsAsPid1 } from './stop-signals.js';
+import { showAs } from '../tools/terminal/as-etcd.js';
+import { processIo } from '../tools/terminal/io.js';
+import { rawArguments } from '../tools/terminal/raw-text.js';
+import { obeyNohup, obeyStopSignalsAsPid1 } from '../tools/terminal/stop-signals.js';
+import { runCommandLine } from './keelctl/main.js';
+import { movedCommand, runMovedCommand } from './keelctl/moved-commands.js';
+import { ROOT } from './keelctl/tree.js';
 
 ignoreUserSignals();
 obeyNohup();

@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/user-signals.js';
-import { showAs } from './as-etcd.js';
-import { processIo } from './ctl/io.js';
-import { obeyNohup, obeyStopSignalsAsPid1 } from './stop-signals.js';
-import { runUtility } from './utl/main.js';
-import { UTILITY } from './utl/tree.js';
+import { showAs } from '../tools/terminal/as-etcd.js';
+import { processIo } from '../tools/terminal/io.js';
+import { obeyNohup, obeyStopSignalsAsPid1 } from '../tools/terminal/stop-signals.js';
+import { runUtility } from './keelutl/main.js';
+import { UTILITY } from './keelutl/tree.js';
 
 ignoreUserSignals();
 obeyNohup();

@@ -5,7 +5,7 @@ import { amountOf, FAILED, toMetrics, withBackground } from '../../bench/metrics
 import { parseOptions, sidesOf } from '../../bench/options.js';
 import { withFigures } from '../../bench/report.js';
 import { rowsOf } from '../../bench/summary.js';
-import { Histogram } from '../../src/cli/bench/histogram.js';
+import { Histogram } from '../../src/tools/bench/histogram.js';
 
 const RENEWALS = 'lease renewals, 200 clients';
 const rate = (perSecond: number): Metrics => ({ ...FAILED, failed: 0, note: '', operations: 1000, perSecond });

@@ -2,12 +2,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Event, RangeResponse, TxnRequest } from '../../src/base/wire/index.js';
 import * as wire from '../../src/base/wire/index.js';
-import { parseOptions } from '../../src/cli/bench/flags.js';
-import type { TrafficOptions } from '../../src/cli/bench/kubernetes/traffic.js';
-import { bytesOf, Traffic } from '../../src/cli/bench/kubernetes/traffic.js';
-import type { KubernetesLoad } from '../../src/cli/bench/options.js';
+import { parseOptions } from '../../src/cli/keel/bench-flags.js';
 import type { TestMember } from '../../src/testing/index.js';
 import { startTestMember } from '../../src/testing/index.js';
+import type { TrafficOptions } from '../../src/tools/bench/kubernetes/traffic.js';
+import { bytesOf, Traffic } from '../../src/tools/bench/kubernetes/traffic.js';
+import type { KubernetesLoad } from '../../src/tools/bench/options.js';
 import type { Tampering } from './tampering-proxy.js';
 import { tamperingProxy } from './tampering-proxy.js';
 

@@ -7,7 +7,7 @@ import { driveAtRate, driveClosed } from '../../bench/load/drive.js';
 import { eventTails, MessageReader, PUT, putMessage, RANGE, rangeMessage } from '../../bench/load/requests.js';
 import { parseOptions } from '../../bench/options.js';
 import { grpcMessage, HeaderBlocks } from '../../src/base/h2/client-frames.js';
-import { Histogram } from '../../src/cli/bench/histogram.js';
+import { Histogram } from '../../src/tools/bench/histogram.js';
 import { decode, encode } from '../support/etcd-proto.js';
 
 /** Node's own HTTP/2 is the judge of what the generator sends. */

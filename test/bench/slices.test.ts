@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import type { Plan } from '../../src/cli/bench/method/slices.js';
-import { arrivals, inSlices } from '../../src/cli/bench/method/slices.js';
+import type { Plan } from '../../src/tools/bench/method/slices.js';
+import { arrivals, inSlices } from '../../src/tools/bench/method/slices.js';
 
 /** Runs a plan on the stores a and b, and notes when each step begins and ends. */
 async function run(plan: Plan<string>): Promise<{ steps: string[]; results: string[][] }> {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../src/base/util/rng.js';
-import { Histogram } from '../../src/cli/bench/histogram.js';
-import { cost, peak, percentile, rate } from '../../src/cli/bench/method/figures.js';
-import type { Comparison, Figure, Pair } from '../../src/cli/bench/method/statistics.js';
-import { compare, isPrecise } from '../../src/cli/bench/method/statistics.js';
+import { Histogram } from '../../src/tools/bench/histogram.js';
+import { cost, peak, percentile, rate } from '../../src/tools/bench/method/figures.js';
+import type { Comparison, Figure, Pair } from '../../src/tools/bench/method/statistics.js';
+import { compare, isPrecise } from '../../src/tools/bench/method/statistics.js';
 
 /** A slice is the milliseconds that 1,000 calls took. */
 const calls = () => 1000;

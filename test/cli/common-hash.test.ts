@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Hash, HashSource } from '../../src/cli/ctl/common-hash.js';
-import { compareHashes } from '../../src/cli/ctl/common-hash.js';
+import type { Hash, HashSource } from '../../src/tools/members/common-hash.js';
+import { compareHashes } from '../../src/tools/members/common-hash.js';
 
 /** A source that gives the answers in turn, and then repeats the last one. A string is the code of an error. */
 function source(revisions: number[], answers: (Hash | string)[]): HashSource & { asked: number[] } {

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { formatDurationMs, parseDurationMs } from '../../src/base/go/duration.js';
 import { quote, unquote } from '../../src/base/go/quote.js';
 import { parseBool, parseInteger } from '../../src/base/go/strconv.js';
-import { parseCompare } from '../../src/cli/ctl/commands/txn.js';
-import { splitWords } from '../../src/cli/ctl/commands/words.js';
-import { formatBytes } from '../../src/cli/ctl/format-bytes.js';
-import { bytesOf, textOf } from '../../src/cli/ctl/raw-text.js';
+import { parseCompare } from '../../src/cli/keelctl/kv/txn.js';
+import { splitWords } from '../../src/cli/keelctl/kv/words.js';
+import { formatBytes } from '../../src/tools/terminal/format-bytes.js';
+import { bytesOf, textOf } from '../../src/tools/terminal/raw-text.js';
 import { check } from '../support/fc.js';
 
 describe('textOf()', () => {

@@ -1,7 +1,7 @@
 /** Every page of keelctl's help has the commands, flags, types and defaults of etcdctl's, in its layout. */
 import { expect, it } from 'vitest';
-import type { Command } from '../../src/cli/ctl/command.js';
-import { ROOT } from '../../src/cli/ctl/tree.js';
+import type { Command } from '../../src/cli/common/command.js';
+import { ROOT } from '../../src/cli/keelctl/tree.js';
 import { runEtcdctl, runKeelctl, withoutOwnCommands } from '../support/ctl.js';
 import { describeNewestEtcd } from '../support/stores.js';
 

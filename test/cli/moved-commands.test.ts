@@ -1,6 +1,6 @@
 // @module-tag extended
 import { expect, test } from 'vitest';
-import { movedCommand } from '../../src/cli/moved-commands.js';
+import { movedCommand } from '../../src/cli/keelctl/moved-commands.js';
 import { ctl, useMembers } from '../store/embed/members.js';
 import { runKeelctlProgram } from '../support/ctl.js';
 

@@ -1,11 +1,11 @@
 // @module-tag extended
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { UsageReader } from '../../src/cli/ctl/commands/run/usage/reader.js';
-import { measure } from '../../src/cli/ctl/commands/run/usage/run.js';
-import { Stretch } from '../../src/cli/ctl/commands/run/usage/tally.js';
-import { rangeOfPrefix } from '../../src/cli/ctl/keys/ranges.js';
+import { UsageReader } from '../../src/cli/keelctl/usage/reader.js';
+import { measure } from '../../src/cli/keelctl/usage/run.js';
+import { Stretch } from '../../src/cli/keelctl/usage/tally.js';
 import { KeelClient, Op } from '../../src/client/index.js';
+import { rangeOfPrefix } from '../../src/tools/keys/ranges.js';
 import { Cluster } from '../support/cluster.js';
 import { runKeelctl } from '../support/ctl.js';
 import { checkAsync } from '../support/fc.js';

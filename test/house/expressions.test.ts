@@ -20,7 +20,7 @@ interface Expression {
 function expressions(): Expression[] {
   const found = new Map<string, Expression>();
   for (const file of sourceFiles()) {
-    if (/^src\/(cli\/|base\/env\/gofail)/.test(file.path)) continue;
+    if (/^src\/(cli\/|tools\/|base\/env\/gofail)/.test(file.path)) continue;
     walk(file, (node, line) => {
       const regex = node.regex as { pattern: string; flags: string } | undefined;
       if (node.type !== 'Literal' || !regex) return;

@@ -34,6 +34,8 @@ describe('the direction of imports', () => {
     ['base/h2/frame.ts', '../wire/index.js', 'base/h2 does not see base/wire'],
     ['cli/keel.ts', '../sim/main.js', 'cli does not see sim'],
     ['cli/keel.ts', '../store/rpc/kv.js', 'cli sees only '],
+    ['cli/keelutl/save.ts', '../keelctl/rpc.js', 'cli/keelutl does not see cli/keelctl'],
+    ['tools/undo/plan.ts', '../../cli/common/context.js', 'tools does not see cli'],
     ['sim/cluster.ts', '../base/env/real-env.js', 'base/env is for '],
     ['sim/cluster.ts', '../ui/api/kv.js', 'ui is for itself'],
     ['client/namespace.ts', '../store/server/api.js', 'client does not see store'],

@@ -9,7 +9,9 @@ import { importsOf } from './house.js';
  * each other, unless `+` joins them. `*` stands for all that is not named. A folder that is not listed has no layers.
  */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
-  '': ['sim', 'cli', 'testing', 'kube', 'cluster', 'index', 'store', 'client', 'base', 'ui'],
+  '': ['sim', 'cli', 'tools', 'testing', 'kube', 'cluster', 'index', 'store', 'client', 'base', 'ui'],
+  cli: ['launcher keel', 'keelctl', 'keelutl', 'common'],
+  tools: ['bench init trial undo', 'offline v8', 'config keys members', 'terminal'],
   store: ['embed', 'gateway', 'rpc', 'server', 'peer', 'auth lease mvcc', 'storage', 'raft'],
   'store/rpc': [
     'index',
@@ -55,13 +57,16 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
 
 const HELPERS = ['base/dns', 'base/pki', 'base/go', 'base/util'];
 
+/** A member is started through index.ts and embed. The offline commands read the store's files. */
+const BELOW_PROGRAMS = [
+  ...['index', 'cluster', 'client', 'base'],
+  ...['store/embed', 'store/auth', 'store/lease', 'store/mvcc', 'store/storage', 'store/raft'],
+];
+
 /** Folders for which lower is not enough, and all that they see outside of themselves. */
 const SEES_ONLY: Readonly<Record<string, readonly string[]>> = {
-  // A member is started through index.ts and embed; the offline tools of keelutl read the store's files.
-  cli: [
-    ...['index', 'kube', 'cluster', 'client', 'base'],
-    ...['store/embed', 'store/auth', 'store/lease', 'store/mvcc', 'store/storage', 'store/raft'],
-  ],
+  cli: ['tools', 'kube', ...BELOW_PROGRAMS],
+  tools: BELOW_PROGRAMS,
   // Servers are child processes. A cut between members reads the handshake of peer.
   testing: ['kube', 'cluster', 'client', 'store/peer', ...HELPERS],
   // A client of the store, so that it runs on a real etcd as well. Its server speaks HTTP/2.
@@ -74,10 +79,10 @@ const SEES_ONLY: Readonly<Record<string, readonly string[]>> = {
 /** Folders that not all above them may import, and those that may. */
 const SEEN_ONLY_BY: Readonly<Record<string, readonly string[]>> = {
   // The real machine is chosen at the top and handed down as an Env.
-  'base/env': ['cli', 'cluster', 'index', 'store/embed'],
+  'base/env': ['cli', 'tools', 'cluster', 'index', 'store/embed'],
   'base/leveldb': ['cli', 'store/embed', 'base/env'],
-  'base/h2': ['sim', 'cli/bench', 'kube', 'store/embed', 'store/gateway', 'store/rpc'],
-  client: ['sim', 'cli', 'testing', 'kube', 'cluster', 'index', 'store/embed'],
+  'base/h2': ['sim', 'tools/bench', 'kube', 'store/embed', 'store/gateway', 'store/rpc'],
+  client: ['sim', 'cli', 'tools', 'testing', 'kube', 'cluster', 'index', 'store/embed'],
   // The page's code runs in browsers.
   ui: [],
 };
@@ -98,7 +103,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   'agent-base': ['base/env/backup/s3'],
   'http-proxy-agent': ['base/env/backup/s3'],
   'https-proxy-agent': ['base/env/backup/s3'],
-  bcryptjs: ['base/env', 'cli'],
+  bcryptjs: ['base/env', 'tools'],
   '@preact/signals': ['ui'],
   'classic-level': ['base/env', 'base/leveldb'],
   diff: ['cli', 'ui'],
@@ -110,7 +115,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   re2js: ['kube'],
   protobufjs: ['store/embed'],
   ws: ['kube', 'store/gateway'],
-  yaml: ['cli', 'kube'],
+  yaml: ['tools', 'kube'],
 };
 
 /**
@@ -149,6 +154,8 @@ function fileOffence(from: string, target: string, typeOnly: boolean): string | 
 function layerOffence(from: string, to: string): string | undefined {
   const [own, other] = [from.split('/'), to.split('/')];
   const depth = own.findIndex((name, i) => name !== other[i]);
+  // A file sees the folder of its own name.
+  if (depth < 0) return undefined;
   const rows = LAYERS[own.slice(0, depth).join('/')];
   if (rows === undefined) return undefined;
   const [a, b] = [own, other].map((names) => {

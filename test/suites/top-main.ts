@@ -1,7 +1,7 @@
 /** `npm run suite -- top`: holds the load that `keelctl top` shows against measured CPU time, for the actions of drawn workloads. */
 
 import { Keel } from '../../src/base/wire/index.js';
-import { threadsMicros } from '../../src/cli/bench/method/rest.js';
+import { threadsMicros } from '../../src/tools/bench/method/rest.js';
 import { KEEL_PROGRAM } from '../support/binaries.js';
 import type { Cluster } from '../support/cluster.js';
 import { H2Client } from '../support/h2-client.js';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import type { Command } from '../../src/cli/ctl/command.js';
-import type { Context } from '../../src/cli/ctl/context.js';
-import type { Io } from '../../src/cli/ctl/io.js';
-import { runCommandLine } from '../../src/cli/ctl/main.js';
-import { ROOT } from '../../src/cli/ctl/tree.js';
+import type { Command } from '../../src/cli/common/command.js';
+import type { Context } from '../../src/cli/common/context.js';
+import { runCommandLine } from '../../src/cli/keelctl/main.js';
+import { ROOT } from '../../src/cli/keelctl/tree.js';
+import type { Io } from '../../src/tools/terminal/io.js';
 import { etcdctlBinary, REPO_ROOT } from './binaries.js';
 import type { CtlResult, CtlRun } from './run-program.js';
 import { matches, runProgram } from './run-program.js';

@@ -1,6 +1,6 @@
-import type { Io } from '../../src/cli/ctl/io.js';
-import { runUtility } from '../../src/cli/utl/main.js';
-import { UTILITY } from '../../src/cli/utl/tree.js';
+import { runUtility } from '../../src/cli/keelutl/main.js';
+import { UTILITY } from '../../src/cli/keelutl/tree.js';
+import type { Io } from '../../src/tools/terminal/io.js';
 import { etcdutlBinary } from './binaries.js';
 import type { CtlResult } from './ctl.js';
 import { runProgram } from './ctl.js';

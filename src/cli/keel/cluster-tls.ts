@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterConfig } from '../../cluster/index.js';
 import { ClusterConfigError } from '../../cluster/index.js';
-import { STORE_PKI, storePki } from './kube-store.js';
+import { STORE_PKI, storePki } from './kube/kube-store.js';
 
 export interface SecuredCluster {
   readonly config: ClusterConfig;

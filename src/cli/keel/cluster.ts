@@ -5,11 +5,11 @@ import { didYouMean } from '../../base/util/did-you-mean.js';
 import { requireNode } from '../../base/util/node-version.js';
 import type { ClusterConfig } from '../../cluster/index.js';
 import { ClusterConfigError, loadClusterConfig, readRunFile, Supervisor, sendControl } from '../../cluster/index.js';
-import { outliveReaders } from '../closed-pipes.js';
-import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
-import { FlagError, parseLine, UsageError } from './flag-set.js';
-import { acceptedKubeFlags } from './kube-flags.js';
-import { serverFlags } from './server-flags.js';
+import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
+import { outliveReaders } from './closed-pipes.js';
+import { FlagError, parseLine, UsageError } from './flags/flag-set.js';
+import { acceptedKubeFlags } from './kube/kube-flags.js';
+import { serverFlags } from './server/server-flags.js';
 
 /** Simulated nodes of the API beside the cluster, so that a first deployment runs. */
 const KUBE_NODES = 3;

@@ -1,12 +1,12 @@
-import type { Command } from '../ctl/command.js';
-import { completionOf } from '../ctl/commands/completion.js';
-import type { FlagSpec } from '../ctl/flags.js';
-import { flag } from '../ctl/flags.js';
-import { processIo } from '../ctl/io.js';
-import { runUtility } from '../utl/main.js';
-import type { Flag } from './flag-set.js';
-import { kubeFlags } from './kube-flags.js';
-import { currentFlags } from './server-flags.js';
+import { processIo } from '../../tools/terminal/io.js';
+import type { Command } from '../common/command.js';
+import { completionOf } from '../common/completion.js';
+import type { FlagSpec } from '../common/flags.js';
+import { flag } from '../common/flags.js';
+import { runUtility } from '../keelutl/main.js';
+import type { Flag } from './flags/flag-set.js';
+import { kubeFlags } from './kube/kube-flags.js';
+import { currentFlags } from './server/server-flags.js';
 
 /**
  * `keel completion`, and the hidden commands that its scripts call. Sets the process's exit status.
@@ -14,8 +14,8 @@ import { currentFlags } from './server-flags.js';
  */
 export async function completionCommand(words: readonly string[], usage: string): Promise<void> {
   const cluster = words[1] === 'cluster' ? (await import('./cluster.js')).USAGE : '';
-  const init = words[1] === 'init' ? (await import('./init/command.js')).USAGE : '';
-  const tryFlags = words[1] === 'try' ? (await import('./try/command.js')).TRY_FLAGS : [];
+  const init = words[1] === 'init' ? (await import('./init.js')).USAGE : '';
+  const tryFlags = words[1] === 'try' ? (await import('./try.js')).TRY_FLAGS : [];
   const details: Readonly<Record<string, Partial<Command>>> = {
     server: { flags: specsOf(currentFlags) },
     kube: { flags: specsOf(kubeFlags) },

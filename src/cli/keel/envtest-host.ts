@@ -12,7 +12,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, mkdirSync, openSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
-import { STOP_SIGNALS } from '../stop-signals.js';
+import { STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
 
 /** The part of the `kube-apiserver` script that takes the offer. It falls through if there is none. */
 export const TAKE_OFFER = `for arg; do case $arg in --etcd-servers=*) store=$arg ;; esac; done

@@ -4,8 +4,8 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { writeDurably } from '../../base/util/durable-file.js';
 import { hostCommand, TAKE_OFFER } from './envtest-host.js';
-import { kubeUsage } from './kube-flags.js';
-import { serverUsage } from './server-flags.js';
+import { kubeUsage } from './kube/kube-flags.js';
+import { serverUsage } from './server/server-flags.js';
 
 const USAGE = `Usage:
 

@@ -9,14 +9,14 @@ import { KUBERNETES_VERSION } from '../../kube/api/types/version.js';
 import { isLoopbackAddress } from '../../kube/apiserver/http/proxy/address-guard.js';
 import type { AuthorizationMode, KubeOptions, LeaseTiming, RunningKube } from '../../kube/app/index.js';
 import { KubeConfigError, startKube } from '../../kube/app/index.js';
-import { outliveReaders } from '../closed-pipes.js';
-import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
-import type { Parsed } from './flag-set.js';
-import { FlagError, parseLine, UsageError } from './flag-set.js';
-import { acceptedKubeFlags, BACKUP_FLAGS, kubeUsage } from './kube-flags.js';
-import { printJoinCommand } from './kube-join.js';
-import type { EmbeddedStore } from './kube-store.js';
-import { startEmbeddedStore } from './kube-store.js';
+import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
+import { outliveReaders } from './closed-pipes.js';
+import type { Parsed } from './flags/flag-set.js';
+import { FlagError, parseLine, UsageError } from './flags/flag-set.js';
+import { acceptedKubeFlags, BACKUP_FLAGS, kubeUsage } from './kube/kube-flags.js';
+import { printJoinCommand } from './kube/kube-join.js';
+import type { EmbeddedStore } from './kube/kube-store.js';
+import { startEmbeddedStore } from './kube/kube-store.js';
 
 /** Random factor by which attempts to lead are spread, as in Kubernetes leader election. */
 const JITTER = 1.2;

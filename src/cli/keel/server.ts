@@ -6,17 +6,17 @@ import { redactedArgs } from '../../base/util/redact.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import type { RunningMember, StartOptions } from '../../index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
-import { outliveReaders } from '../closed-pipes.js';
-import { STOP_SIGNALS } from '../stop-signals.js';
-import { overriddenByFile, readConfigFile } from './config-file.js';
-import type { Parsed } from './flag-set.js';
-import { FlagError, parseLine, ShadowedError, UsageError, withVariables } from './flag-set.js';
-import { createLogger, toggleDebug } from './logging.js';
-import type { ServerConfig } from './server-config.js';
-import { ConfigError, serverConfig } from './server-config.js';
-import { SHORT_USAGE, serverFlags, serverUsage } from './server-flags.js';
-import { notifySystemd } from './systemd.js';
-import { sizeHeapFor } from './v8/size-heap.js';
+import { STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
+import { sizeHeapFor } from '../../tools/v8/size-heap.js';
+import { outliveReaders } from './closed-pipes.js';
+import type { Parsed } from './flags/flag-set.js';
+import { FlagError, parseLine, ShadowedError, UsageError, withVariables } from './flags/flag-set.js';
+import { overriddenByFile, readConfigFile } from './server/config-file.js';
+import { createLogger, toggleDebug } from './server/logging.js';
+import type { ServerConfig } from './server/server-config.js';
+import { ConfigError, serverConfig } from './server/server-config.js';
+import { SHORT_USAGE, serverFlags, serverUsage } from './server/server-flags.js';
+import { notifySystemd } from './server/systemd.js';
 
 /** `keel server`, and plain `keel --name …`. Sets the process's exit status; returns when the member has stopped. */
 export async function serverCommand(args: readonly string[]): Promise<void> {
@@ -190,7 +190,7 @@ async function serve(member: RunningMember, log: Logger): Promise<'stopped' | 'r
  * @throws GofailError for a wrong setting
  */
 async function startFailpoints(log: Logger): Promise<void> {
-  const { Gofail } = await import('./gofail/gofail.js');
+  const { Gofail } = await import('./server/gofail/gofail.js');
   const gofail = await Gofail.start(process.env);
   log.warn('failpoints are on: for tests only', { 'gofail-http': gofail?.address ?? '' });
 }

@@ -4,8 +4,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { PageFile } from '../../base/util/page-file.js';
-import { outliveReaders } from '../closed-pipes.js';
-import { requestMember } from '../member-request.js';
+import { requestMember } from '../../tools/members/member-request.js';
+import { outliveReaders } from './closed-pipes.js';
 
 const USAGE = `Usage:
 

@@ -31,7 +31,7 @@ function onAndOff(trick: Trick, program: string): Promise<string[]> {
 test('the trick heap-growth makes V8 set a higher limit for the next full collection', async () => {
   const program = `import { setFlagsFromString } from 'node:v8';
      import { runInNewContext } from 'node:vm';
-     import { growHeapFreely } from ${built('dist/cli/keel/v8/heap-flags.js')};
+     import { growHeapFreely } from ${built('dist/tools/v8/heap-flags.js')};
      growHeapFreely(() => 96 << 20);
      globalThis.kept = new Array(2 << 20).fill(0);
      setFlagsFromString('--trace-gc-verbose');
@@ -47,7 +47,7 @@ test('the trick heap-growth makes V8 set a higher limit for the next full collec
 test('the trick heap-growth allows no more garbage than it is given now, also right after the heap has grown', async () => {
   const program = `import { setFlagsFromString } from 'node:v8';
      import { runInNewContext } from 'node:vm';
-     import { growHeapFreely, keepYoungGenerationSmall } from ${built('dist/cli/keel/v8/heap-flags.js')};
+     import { growHeapFreely, keepYoungGenerationSmall } from ${built('dist/tools/v8/heap-flags.js')};
      keepYoungGenerationSmall(8 << 20);
      let allowed = 500 << 20;
      growHeapFreely(() => allowed);
@@ -69,7 +69,7 @@ test('the trick heap-growth allows no more garbage than it is given now, also ri
 
 test('the trick small-young keeps the young generation of a member from growing to its limit', async () => {
   const program = `import { getHeapSpaceStatistics } from 'node:v8';
-     import { keepYoungGenerationSmall } from ${built('dist/cli/keel/v8/heap-flags.js')};
+     import { keepYoungGenerationSmall } from ${built('dist/tools/v8/heap-flags.js')};
      keepYoungGenerationSmall(8 << 20);
      const kept = [];
      let most = 0;
@@ -84,7 +84,7 @@ test('the trick small-young keeps the young generation of a member from growing 
 
 test('the trick buffer-gc makes V8 begin to mark the heap after a few MiB of old buffers', async () => {
   const program = `import { constants, PerformanceObserver } from 'node:perf_hooks';
-     import { collectBuffers } from ${built('dist/cli/keel/v8/buffer-gc.js')};
+     import { collectBuffers } from ${built('dist/tools/v8/buffer-gc.js')};
      let hasBegun = false;
      new PerformanceObserver((list) => {
        hasBegun ||= list.getEntries().some(({ detail }) => detail.kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL);
@@ -105,7 +105,7 @@ test('the trick buffer-gc makes V8 begin to mark the heap after a few MiB of old
 
 test('the trick buffer-gc frees young objects that have outgrown the room for garbage in a budget', async () => {
   const program = `import { getHeapSpaceStatistics } from 'node:v8';
-     import { collectBuffers } from ${built('dist/cli/keel/v8/buffer-gc.js')};
+     import { collectBuffers } from ${built('dist/tools/v8/buffer-gc.js')};
      const youngBytes = () => getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_used_size;
      let look = null;
      globalThis.setTimeout = (fn) => ((look = fn), { unref() {} });

@@ -7,11 +7,11 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { selfSigned } from '../../../src/base/env/tls/self-signed.js';
 import type { TlsSettings } from '../../../src/base/env/tls/settings.js';
 import { nullLogger } from '../../../src/base/util/log.js';
-import type { Progress } from '../../../src/cli/ctl/progress.js';
-import { writeSnapshotFile } from '../../../src/cli/utl/save.js';
+import { writeSnapshotFile } from '../../../src/cli/keelutl/save.js';
 import type { SnapshotFile } from '../../../src/index.js';
 import { openPki } from '../../../src/kube/app/pki.js';
 import { openStorePki } from '../../../src/kube/app/store-pki.js';
+import type { Progress } from '../../../src/tools/terminal/progress.js';
 import { skipFor } from '../../support/tiers.js';
 
 /** Records the syncs and renames of the running test. @returns a function that tells whether a path would survive a power cut */

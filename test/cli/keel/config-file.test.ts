@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { readConfigFile } from '../../../src/cli/keel/config-file.js';
-import { serverConfig } from '../../../src/cli/keel/server-config.js';
-import { serverFlags } from '../../../src/cli/keel/server-flags.js';
+import { readConfigFile } from '../../../src/cli/keel/server/config-file.js';
+import { serverConfig } from '../../../src/cli/keel/server/server-config.js';
+import { serverFlags } from '../../../src/cli/keel/server/server-flags.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-config-'));
 const path = join(folder, 'keel.yaml');

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { parseFlags } from '../../../src/cli/keel/flag-set.js';
-import { serverConfig } from '../../../src/cli/keel/server-config.js';
-import { serverFlags, serverUsage } from '../../../src/cli/keel/server-flags.js';
+import { parseFlags } from '../../../src/cli/keel/flags/flag-set.js';
+import { serverConfig } from '../../../src/cli/keel/server/server-config.js';
+import { serverFlags, serverUsage } from '../../../src/cli/keel/server/server-flags.js';
 import { filesUnder } from '../../house/house.js';
 
 function parse(args: string[], env: Record<string, string> = {}) {

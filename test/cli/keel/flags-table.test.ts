@@ -1,8 +1,8 @@
 /** Every flag of a real etcd is known, with its default. */
 import { spawnSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
-import { parseValue } from '../../../src/cli/keel/flag-value.js';
-import { currentFlags, serverFlags } from '../../../src/cli/keel/server-flags.js';
+import { parseValue } from '../../../src/cli/keel/flags/flag-value.js';
+import { currentFlags, serverFlags } from '../../../src/cli/keel/server/server-flags.js';
 import { memberDefaults } from '../../../src/index.js';
 import { findProgram } from '../../support/binaries.js';
 import { needs } from '../../support/tiers.js';

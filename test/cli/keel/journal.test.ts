@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { JsonLogger } from '../../../src/base/env/logs/json-logger.js';
-import { journal } from '../../../src/cli/keel/journal.js';
+import { journal } from '../../../src/cli/keel/server/journal.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-journal-'));
 const path = join(dir, 'stdout');

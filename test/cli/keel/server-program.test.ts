@@ -195,7 +195,7 @@ describe.skipIf(!keelBuilt())('keel server', () => {
   );
 
   test('logs an error if no command can notify systemd', async () => {
-    const { notifySystemd } = await import('../../../src/cli/keel/systemd.js');
+    const { notifySystemd } = await import('../../../src/cli/keel/server/systemd.js');
     const said: string[] = [];
     const note = (level: string) => (msg: string, fields?: object) =>
       void said.push(`${level} ${msg} ${JSON.stringify(fields)}`);

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Command } from '../../../src/cli/ctl/command.js';
-import { findCommand } from '../../../src/cli/ctl/command.js';
-import { ROOT } from '../../../src/cli/ctl/tree.js';
+import type { Command } from '../../../src/cli/common/command.js';
+import { findCommand } from '../../../src/cli/common/command.js';
+import { ROOT } from '../../../src/cli/keelctl/tree.js';
 import { REPO_ROOT } from '../../support/binaries.js';
 import { LINES } from './lines.js';
 import { split } from './mask.js';

@@ -4,7 +4,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { FALLBACK_RETENTION } from '../../../src/cli/keel/fallback-retention.js';
+import { FALLBACK_RETENTION } from '../../../src/tools/config/fallback-retention.js';
 import { REPO_ROOT } from '../../support/binaries.js';
 import { needsSystem } from '../../support/systems.js';
 import { needs } from '../../support/tiers.js';

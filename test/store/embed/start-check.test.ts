@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { serverFlags } from '../../../src/cli/keel/server-flags.js';
+import { serverFlags } from '../../../src/cli/keel/server/server-flags.js';
 import { ConfigError, memberDefaults, startMember } from '../../../src/index.js';
 import { checkedOptions } from '../../../src/store/embed/start-check.js';
 

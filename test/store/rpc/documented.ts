@@ -168,7 +168,7 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Election/Resign': { errors: ['"leader" field must be provided'] },
   'Keel/BackupNow': {
     errors: [NO_BACKUP],
-    elsewhere: { OK: 'test/cli/utl/backup-keys.test.ts', [NO_BACKUP]: 'test/cli/utl/backup-keys.test.ts' },
+    elsewhere: { OK: 'test/cli/keelutl/backup-keys.test.ts', [NO_BACKUP]: 'test/cli/keelutl/backup-keys.test.ts' },
   },
   'Health/Check': { errors: ['unknown service'] },
   'Health/Watch': { errors: [] },

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { driveClosed, newCall } from '../../../bench/load/drive.js';
 import { PUT, putMessage, RANGE, rangeMessage } from '../../../bench/load/requests.js';
-import { LoadConnection } from '../../../src/cli/bench/connection.js';
 import type { Op, Response } from '../../../src/sim/checkers/index.js';
+import { LoadConnection } from '../../../src/tools/bench/connection.js';
 import type { Cluster, Member } from '../../support/cluster.js';
 import type { RawClient } from '../../support/raw-client.js';
 import { clientAddress, hostOf } from './network.js';

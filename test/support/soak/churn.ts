@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { newCall } from '../../../bench/load/drive.js';
 import { GRANT, KEEP_ALIVE, PUT, RANGE, REVOKE, TXN, WATCH, watchMessage } from '../../../bench/load/requests.js';
 import { grpcMessage } from '../../../src/base/h2/client-frames.js';
-import type { Call } from '../../../src/cli/bench/connection.js';
-import { LoadConnection } from '../../../src/cli/bench/connection.js';
+import type { Call } from '../../../src/tools/bench/connection.js';
+import { LoadConnection } from '../../../src/tools/bench/connection.js';
 import type { Cluster } from '../cluster.js';
 import { encode } from '../etcd-proto.js';
 

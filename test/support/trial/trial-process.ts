@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { Report, TrialEvent } from '../../../src/cli/keel/try/events.js';
+import type { Report, TrialEvent } from '../../../src/tools/trial/events.js';
 import { KEEL_PROGRAM } from '../binaries.js';
 import { COMPILE_CACHE } from '../compile-cache.js';
 import { until } from '../until.js';

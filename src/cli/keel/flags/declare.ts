@@ -1,7 +1,7 @@
 import { formatDurationMs } from '../../../base/go/duration.js';
 import type { MemberConfig, moved, StartOptions } from '../../../store/embed/start-options.js';
 import { memberDefaults } from '../../../store/embed/start-options.js';
-import type { Flag, FlagKind } from '../flag-set.js';
+import type { Flag, FlagKind } from './flag-set.js';
 
 export interface Extra
   extends Partial<Pick<Flag, 'shown' | 'choices' | 'repeats' | 'takesDays' | 'inert' | 'unbuilt'>> {

@@ -1,5 +1,5 @@
-import { GATE_NAMES } from '../feature-gates.js';
 import { group } from './declare.js';
+import { GATE_NAMES } from './feature-gates.js';
 
 export const FEATURES = group('Features', [
   [

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseSettings, parseTerms, sleepMs } from '../../../../src/cli/keel/gofail/gofail-terms.js';
+import { parseSettings, parseTerms, sleepMs } from '../../../../src/cli/keel/server/gofail/gofail-terms.js';
 
 const acts = (text: string, times: number, random = () => 0.5) => {
   const terms = parseTerms(text);

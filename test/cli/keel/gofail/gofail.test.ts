@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { FAILPOINTS, failpoint } from '../../../../src/base/util/failpoints.js';
-import { Gofail } from '../../../../src/cli/keel/gofail/gofail.js';
+import { Gofail } from '../../../../src/cli/keel/server/gofail/gofail.js';
 
 const first = () => failpoint('afterCommit');
 /** Returns a function that lists the timeouts, in ms, with which this thread has blocked since. */

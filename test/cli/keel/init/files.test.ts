@@ -9,10 +9,10 @@ import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } fro
 import { compareSync } from 'bcryptjs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { lockFile } from '../../../../src/base/env/disk/file-lock.js';
-import { readConfigFile } from '../../../../src/cli/keel/config-file.js';
-import { init } from '../../../../src/cli/keel/init/command.js';
-import { serverConfig } from '../../../../src/cli/keel/server-config.js';
-import { serverFlags } from '../../../../src/cli/keel/server-flags.js';
+import { init } from '../../../../src/cli/keel/init.js';
+import { readConfigFile } from '../../../../src/cli/keel/server/config-file.js';
+import { serverConfig } from '../../../../src/cli/keel/server/server-config.js';
+import { serverFlags } from '../../../../src/cli/keel/server/server-flags.js';
 import { findProgram, KEEL_PROGRAM, onPath, REPO_ROOT } from '../../../support/binaries.js';
 import { needsSystem } from '../../../support/systems.js';
 import { extended, needs, skipFor } from '../../../support/tiers.js';

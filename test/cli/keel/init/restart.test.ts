@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { CertificateSpec } from '../../../../src/base/pki/certificate.js';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
-import { check } from '../../../../src/cli/keel/init/check/index.js';
+import { check } from '../../../../src/tools/init/check/index.js';
 import { takeAddresses } from '../../../support/fixed-addresses.js';
 import { needsSystem } from '../../../support/systems.js';
 import { commandsIn, Machines } from './machines.js';

@@ -1,8 +1,8 @@
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { Comparisons } from '../../../../src/cli/keel/try/comparisons.js';
-import { Etcd } from '../../../../src/cli/keel/try/etcd.js';
-import { Guard } from '../../../../src/cli/keel/try/guard.js';
 import { KeelClient } from '../../../../src/client/index.js';
+import { Comparisons } from '../../../../src/tools/trial/comparisons.js';
+import { Etcd } from '../../../../src/tools/trial/etcd.js';
+import { Guard } from '../../../../src/tools/trial/guard.js';
 import { Members } from '../../../support/members.js';
 
 const members = new Members();

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { Facts } from '../../../../src/cli/keel/try/inspect.js';
-import { checkVersion, memoryBudgetFor, refusalOf } from '../../../../src/cli/keel/try/inspect.js';
-import { isOwnMember } from '../../../../src/cli/keel/try/learner.js';
-import { planOf } from '../../../../src/cli/keel/try/plan.js';
-import type { Findings } from '../../../../src/cli/keel/try/report.js';
-import { reportOf } from '../../../../src/cli/keel/try/report.js';
+import type { Facts } from '../../../../src/tools/trial/inspect.js';
+import { checkVersion, memoryBudgetFor, refusalOf } from '../../../../src/tools/trial/inspect.js';
+import { isOwnMember } from '../../../../src/tools/trial/learner.js';
+import { planOf } from '../../../../src/tools/trial/plan.js';
+import type { Findings } from '../../../../src/tools/trial/report.js';
+import { reportOf } from '../../../../src/tools/trial/report.js';
 
 const GiB = 2 ** 30;
 const member = (id: bigint, name: string) => ({

@@ -1,0 +1,207 @@
+import { execFileSync } from 'node:child_process';
+import { accessSync, constants, readFileSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { createSecureContext } from 'node:tls';
+import { parseArgs } from 'node:util';
+import { parseDurationMs } from '../../base/go/duration.js';
+import type { BenchOptions, KubernetesLoad, PutsLoad, SizeRange, Target } from '../../tools/bench/options.js';
+import { addressOf, VALUE_BYTES_MAX } from '../../tools/bench/options.js';
+
+export const USAGE = `Usage:
+
+  keel bench [flags]    measure the throughput and latency of writes
+
+Without --endpoints it starts three members on this machine, and removes them afterwards.
+
+  --work WORK           puts, kubernetes for the traffic of its API servers, or ordinary. Default puts
+  --tls                 clients and peers of the members use TLS, with certificates on both sides
+  --etcd PATH           run three members of this etcd beside them, and compare the two with confidence intervals
+  --dir FOLDER          for the members' data: the disk that is measured. Default: the one for temporary files
+
+  --endpoints URL,...   measure a running Keel or etcd instead, below a prefix that is removed afterwards
+  --user NAME:PASSWORD  for those endpoints; so are --cacert FILE, --cert FILE and --key FILE
+
+--work puts sends plain puts.
+
+  --value-size SIZE     of each value: 256, 4KiB, 1MiB. Default 256
+  --clients N           puts in flight. Default 1000, and fewer for values above 16 KiB
+  --duration TIME       of the measurement: 30s, 2m. Default 8s, after 2s to warm up
+
+--work kubernetes sends guarded writes of node leases, pods and events to all members, beside watches, a list and a
+compaction. It fails unless every watcher gets every event once and in order, with the right previous value.
+
+  --nodes N             nodes, each of which renews a lease. Default 5000
+  --pods N              pods. Default 20000
+  --pod-size SIZE       of each pod, or a range such as 1KB-20KB from which each size is drawn. Default 6000
+  --writes N            measured writes, after the node leases and the pods have been created. Default 40000
+  --clients N           writes in flight. Default 200, and fewer for few nodes, few pods or large pods
+  --rate N              measured writes a second, at random moments. Default: as many as the members take
+  --warm N              writes at full speed before the measured ones, so that Node has compiled its code. Default 0
+  --compact             compact the cluster of --endpoints too. This discards the history of ALL its keys
+
+--work ordinary is that traffic as most clusters have it, and takes about a minute. Its defaults are --tls --nodes 100
+--pods 2000 --pod-size 1KB-20KB --rate 40 --writes 1600 --warm 20000 --clients 50.
+
+On Linux, both also show what the three members together spend on a write: CPU time, bytes written to disk, and syncs.
+`;
+
+const UNITS: Readonly<Record<string, number>> = {
+  '': 1,
+  b: 1,
+  kb: 1e3,
+  mb: 1e6,
+  k: 1024,
+  kib: 1024,
+  m: 2 ** 20,
+  mib: 2 ** 20,
+};
+const VERSION_MS = 30_000;
+const CLIENTS_MAX = 100_000;
+/** Bytes that the default number of clients keeps in flight at most. */
+const IN_FLIGHT_BYTES = 16 << 20;
+/** Smallest pod. A value has to hold the serial number of its write. */
+const POD_BYTES_MIN = 16;
+/** Most nodes, pods or writes. The checks keep a record of every write in memory. */
+const COUNT_MAX = 2_000_000;
+const TEXT = { type: 'string' } as const;
+const FLAGS = {
+  work: TEXT,
+  clients: TEXT,
+  etcd: TEXT,
+  dir: TEXT,
+  endpoints: TEXT,
+  user: TEXT,
+  cacert: TEXT,
+  cert: TEXT,
+  key: TEXT,
+  'value-size': TEXT,
+  duration: TEXT,
+  nodes: TEXT,
+  pods: TEXT,
+  'pod-size': TEXT,
+  writes: TEXT,
+  rate: TEXT,
+  warm: TEXT,
+  tls: { type: 'boolean' },
+  compact: { type: 'boolean' },
+} as const;
+const ORDINARY = { nodes: '100', pods: '2000', 'pod-size': '1KB-20KB', rate: '40', writes: '1600', warm: '20000' };
+const ORDINARY_CLIENTS = 50;
+const KUBERNETES_CLIENTS = 200;
+
+type Given = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>['values'];
+
+/** @throws Error with a line for the user */
+export function parseOptions(args: readonly string[]): BenchOptions {
+  const given: Given = parseArgs({ args: [...args], options: FLAGS }).values;
+  const { work = 'puts', endpoints } = given;
+  const load = loadOf(work, given);
+  if (endpoints === undefined) refuse(given, ['user', 'cacert', 'cert', 'key', 'compact'], 'without --endpoints');
+  else refuse(given, ['dir', 'tls'], 'with --endpoints');
+  const target = endpoints === undefined ? null : { endpoints: endpoints.split(','), ...accessOf(given) };
+  for (const endpoint of target?.endpoints ?? []) addressOf(endpoint, target!);
+  const { etcd, dir = tmpdir() } = given;
+  if (target === null || etcd !== undefined) checkFolder(dir);
+  if (etcd !== undefined) checkEtcd(etcd);
+  return { load, etcd, dir, hasTls: given.tls === true || work === 'ordinary', target };
+}
+
+function loadOf(work: string, given: Given): PutsLoad | KubernetesLoad {
+  if (work === 'puts') return putsLoad(given);
+  if (work === 'kubernetes') return kubernetesLoad(given, KUBERNETES_CLIENTS);
+  if (work === 'ordinary') return kubernetesLoad({ ...ORDINARY, ...given }, ORDINARY_CLIENTS);
+  throw new Error(`--work ${work}: write puts, kubernetes or ordinary`);
+}
+
+function putsLoad(given: Given): PutsLoad {
+  refuse(given, ['nodes', 'pods', 'pod-size', 'writes', 'rate', 'warm', 'compact'], 'without --work kubernetes');
+  const { 'value-size': size = '256', duration = '8s' } = given;
+  const valueBytes = bytesOf(size);
+  if (!(valueBytes <= VALUE_BYTES_MAX)) throw new Error(`--value-size ${size}: write 256, 4KiB or so, up to 10MiB`);
+  const clientsDefault = Math.min(1000, Math.ceil(IN_FLIGHT_BYTES / valueBytes));
+  const clients = countOf('clients', given.clients ?? clientsDefault, CLIENTS_MAX);
+  const durationMs = parseDurationMs(/^[\d.]+$/.test(duration) ? `${duration}s` : duration);
+  if (typeof durationMs === 'string' || durationMs <= 0) throw new Error(`--duration ${duration}: write 30s, 2m or so`);
+  return { work: 'puts', valueBytes, clients, durationMs };
+}
+
+function kubernetesLoad(given: Given, usualClients: number): KubernetesLoad {
+  refuse(given, ['value-size', 'duration'], `with --work ${given.work}`);
+  const nodes = countOf('nodes', given.nodes ?? 5000, COUNT_MAX);
+  const pods = countOf('pods', given.pods ?? 20_000, COUNT_MAX);
+  const writes = countOf('writes', given.writes ?? 40_000, COUNT_MAX);
+  const rate = given.rate === undefined ? Number.POSITIVE_INFINITY : countOf('rate', given.rate, COUNT_MAX);
+  const { warm = '0', 'pod-size': size = '6000' } = given;
+  const warmWrites = warm === '0' ? 0 : countOf('warm', warm, COUNT_MAX);
+  const podBytes = podSizesOf(size);
+  const clientsDefault = Math.min(usualClients, nodes, pods, Math.ceil(IN_FLIGHT_BYTES / podBytes.max));
+  const clients = countOf('clients', given.clients ?? clientsDefault, CLIENTS_MAX);
+  if (clients > Math.min(nodes, pods))
+    throw new Error(`--clients ${clients}: no two clients write the same object, so use as many --nodes and --pods`);
+  const compacts = given.endpoints === undefined || given.compact === true;
+  return { work: 'kubernetes', nodes, pods, podBytes, writes, rate, warmWrites, clients, compacts };
+}
+
+function podSizesOf(text: string): SizeRange {
+  const sizes = text.split('-').map(bytesOf);
+  const [min = Number.NaN, max = min] = sizes;
+  if (sizes.length <= 2 && POD_BYTES_MIN <= min && min <= max && max <= VALUE_BYTES_MAX) return { min, max };
+  throw new Error(`--pod-size ${text}: write 6000, 20KiB, 1KB-20KB or so, from ${POD_BYTES_MIN} up to 10MiB`);
+}
+
+/** @throws if one of these flags is given */
+function refuse(given: Given, names: readonly (keyof Given)[], when: string): void {
+  const name = names.find((one) => given[one] !== undefined);
+  if (name !== undefined) throw new Error(`--${name} has no effect ${when}`);
+}
+
+/** @returns NaN if the text is no size */
+function bytesOf(size: string): number {
+  const [, digits, unit = ''] = /^(\d+) ?([a-z]*)$/i.exec(size) ?? [];
+  return Number(digits) * Number(UNITS[unit.toLowerCase()]);
+}
+
+function countOf(name: string, value: string | number, max: number): number {
+  const count = Number(value);
+  if (!Number.isInteger(count) || count < 1 || count > max)
+    throw new Error(`--${name} ${value}: write a whole number from 1 to ${max}`);
+  return count;
+}
+
+function checkFolder(dir: string): void {
+  try {
+    accessSync(dir, constants.W_OK);
+    if (statSync(dir).isDirectory()) return;
+  } catch {
+    // The advice is the same for every cause.
+  }
+  throw new Error(`--dir ${dir}: name a folder that exists, and in which you may write`);
+}
+
+function checkEtcd(program: string): void {
+  let version: string;
+  try {
+    version = execFileSync(program, ['--version'], { encoding: 'utf8', stdio: 'pipe', timeout: VERSION_MS });
+  } catch (err) {
+    const { code = 'it does not take --version' } = err as NodeJS.ErrnoException;
+    throw new Error(`--etcd ${program}: cannot run it (${code}); name the program etcd`);
+  }
+  if (!version.includes('etcd Version')) throw new Error(`--etcd ${program}: that is not the program etcd`);
+}
+
+function accessOf({ user, cacert, cert, key }: Given): Omit<Target, 'endpoints'> {
+  const [, name, password] = /^([^:]+):(.*)$/s.exec(user ?? '') ?? [];
+  if (user !== undefined && name === undefined) throw new Error('--user: write NAME:PASSWORD');
+  if ((cert === undefined) !== (key === undefined)) throw new Error('--cert and --key go together');
+  const files = Object.entries({ ca: cacert, cert, key }).filter(([, path]) => path !== undefined);
+  const tls = Object.fromEntries(files.map(([field, path]) => [field, readFileSync(path!)]));
+  try {
+    if (cert !== undefined) createSecureContext(tls);
+  } catch (err) {
+    throw new Error(`--cert ${cert} and --key ${key} are no certificate with its key: ${(err as Error).message}`);
+  }
+  return {
+    ...(name !== undefined && { auth: { name, password: password! } }),
+    ...(files.length > 0 && { tls }),
+  };
+}

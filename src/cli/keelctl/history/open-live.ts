@@ -1,0 +1,78 @@
+import type { ResponseHeader } from '../../../base/wire/index.js';
+import type { KeelClient } from '../../../client/index.js';
+import { EventReader } from '../../../tools/keys/event-reader.js';
+import { KeyReader } from '../../../tools/keys/key-reader.js';
+import type { KeyRange } from '../../../tools/keys/ranges.js';
+import { rangeOfKey } from '../../../tools/keys/ranges.js';
+import { hasCode } from '../../../tools/keys/retry.js';
+import type { Live } from '../../../tools/undo/sources/live.js';
+import { compacted, mustHaveReached } from '../../../tools/undo/sources/live.js';
+import type { State } from '../../../tools/undo/sources/state.js';
+import type { Context } from '../../common/context.js';
+import { connect } from '../../common/context.js';
+import { findReadable } from '../readable.js';
+
+/** Largest message in either direction, unless a flag says otherwise. The events of a million deleted keys usually fit. */
+const MESSAGE_BYTES_MAX = 64 << 20;
+/** If a watch has not caught up, etcd before 3.4.31 and 3.5.13 answers its progress request too early, or never again. */
+const HAS_UNRELIABLE_PROGRESS = /^3\.([0-3]\.\d+|4\.([12]?\d|30)|5\.(\d|1[0-2]))\b/;
+/** With those releases, a silence of this length counts as the end of the history. */
+const SILENCE_MS = 3000;
+
+/** Connects for `work`. If that reads a revision which is compacted meanwhile, the command fails. */
+export async function withLive(context: Context, range: KeyRange, work: (live: Live) => Promise<void>): Promise<void> {
+  const limits = { maxReceiveBytes: MESSAGE_BYTES_MAX, maxRequestBytes: MESSAGE_BYTES_MAX };
+  const client = connect({ ...limits, ...context.clientOptions() });
+  try {
+    await work(await openLive(context, client, range));
+  } catch (err) {
+    throw hasCode(err, 'ERR_COMPACTED') ? compacted('a revision that this command was reading') : err;
+  } finally {
+    await client.close();
+  }
+}
+
+async function openLive(context: Context, client: KeelClient, range: KeyRange): Promise<Live> {
+  const keys = new KeyReader(client);
+  const { parts, isPartial } = await findReadable(context, range, (part) => keys.mustBeReadable(part));
+  if (isPartial) context.io.err('Only the keys that this user may read are included.\n');
+  const headerAt = async (revision: number): Promise<ResponseHeader> =>
+    (await keys.page(rangeOfKey(parts[0]!.start), revision)).header as ResponseHeader;
+  const isCompacted = async (revision: number): Promise<boolean> => {
+    try {
+      await headerAt(revision);
+      return false;
+    } catch (err) {
+      if (hasCode(err, 'ERR_COMPACTED')) return true;
+      throw err;
+    }
+  };
+  const at = async (revision: number): Promise<State> => {
+    mustHaveReached(live, revision);
+    if (await isCompacted(revision)) throw compacted(`revision ${revision}`);
+    return {
+      revision,
+      label: `revision ${revision}`,
+      async *keys() {
+        for (const part of parts) yield* keys.scan(part, revision);
+      },
+    };
+  };
+  const history = await eventReaderOf(context, client);
+  const { clusterId, revision } = await headerAt(0);
+  const refresh = async (): Promise<void> => {
+    live.revision = (await headerAt(0)).revision;
+  };
+  const live: Live = { client, clusterId, revision, parts, isPartial, keys, history, at, isCompacted, refresh };
+  return live;
+}
+
+async function eventReaderOf({ io, timeoutMs }: Context, client: KeelClient): Promise<EventReader> {
+  // Some later releases tell their status only to root.
+  const { version } = await client.maintenance.status().catch(() => ({ version: '' }));
+  if (!HAS_UNRELIABLE_PROGRESS.test(version)) return new EventReader(client, timeoutMs);
+  io.err(
+    `Warning: etcd ${version} does not tell when it has sent all of its history, so a slow server may leave out changes\n`,
+  );
+  return new EventReader(client, timeoutMs, SILENCE_MS);
+}

@@ -1,0 +1,178 @@
+import { TOP_SORTS } from '../../base/wire/index.js';
+import type { Command } from '../common/command.js';
+import type { Context } from '../common/context.js';
+import { flag } from '../common/flags.js';
+
+/**
+ * Rarely used commands. Their flags and help are here; their code is loaded when they run, so that other commands start
+ * faster.
+ */
+
+type Run = (context: Context, args: string[]) => Promise<void>;
+
+export function lazy(load: () => Promise<Run>): Run {
+  return async (context, args) => (await load())(context, args);
+}
+
+export const LOCK: Command = {
+  name: 'lock',
+  use: 'lock <lockname> [exec-command arg1 arg2 ...]',
+  short: 'Acquires a named lock',
+  flags: [flag('ttl', 'int', '10', 'timeout for session')],
+  run: lazy(async () => (await import('./lease/lock.js')).runLock),
+};
+
+export const ELECT: Command = {
+  name: 'elect',
+  use: 'elect <election-name> [proposal]',
+  short: 'Observes and participates in leader election',
+  flags: [flag('listen', 'bool', 'false', 'observation mode', 'l')],
+  run: lazy(async () => (await import('./lease/elect.js')).runElect),
+};
+
+export const MAKE_MIRROR: Command = {
+  name: 'make-mirror',
+  use: 'make-mirror [options] <destination>',
+  short: 'Makes a mirror at the destination etcd cluster',
+  long: `Copies all keys, and then follows their changes. After the copy it warns of keys that only the destination has, and deletes none of them.
+With --rev it only follows the changes, and does not look for such keys.`,
+  flags: [
+    flag('prefix', 'string', '', 'Key-value prefix to mirror'),
+    flag('rev', 'int', '0', 'Specify the kv revision to start to mirror'),
+    flag(
+      'max-txn-ops',
+      'uint',
+      '128',
+      'Maximum number of operations permitted in a transaction during syncing updates',
+    ),
+    flag(
+      'dest-prefix',
+      'string',
+      '',
+      'destination prefix to mirror a prefix to a different prefix in the destination cluster',
+    ),
+    flag('no-dest-prefix', 'bool', 'false', 'mirror key-values to the root of the destination cluster'),
+    flag(
+      'dest-cert',
+      'string',
+      '',
+      'Identify secure client using this TLS certificate file for the destination cluster',
+    ),
+    flag('dest-key', 'string', '', 'Identify secure client using this TLS key file'),
+    flag('dest-cacert', 'string', '', 'Verify certificates of TLS enabled secure servers using this CA bundle'),
+    flag('dest-insecure-transport', 'bool', 'true', 'Disable transport security for client connections'),
+    flag(
+      'dest-user',
+      'string',
+      '',
+      'Destination username[:password] for authentication (prompt if password is not supplied)',
+    ),
+    flag(
+      'dest-password',
+      'string',
+      '',
+      "Destination password for authentication (if this option is used, --user option shouldn't include password)",
+    ),
+  ],
+  run: lazy(async () => (await import('./mirror/make-mirror.js')).runMakeMirror),
+};
+
+export const USAGE: Command = {
+  name: 'usage',
+  use: 'usage [options] [prefix]',
+  short: 'Shows keys, bytes and old revisions by prefix, largest first',
+  long: 'Reads all keys below the prefix and their history since the last compaction, and groups them at their slashes.',
+  isOwn: true,
+  flags: [
+    flag('depth', 'int', '1', 'Number of path segments behind the prefix by which keys are grouped'),
+    flag('limit', 'int', '20', 'Number of prefixes to list; the others are summed up in one line'),
+  ],
+  run: lazy(async () => (await import('./usage/run.js')).runUsage),
+};
+
+export const TOP: Command = {
+  name: 'top',
+  use: 'top [options]',
+  short: 'Shows the clients, users, calls and key prefixes that load the cluster most',
+  long: 'Adds up the last minute of all members. Refreshes on a terminal, and prints once otherwise. Needs Keel, and with authentication the role root.',
+  isOwn: true,
+  flags: [
+    flag('limit', 'int', '5', 'Number of rows in each table; on a terminal, the default is as many as fit'),
+    {
+      ...flag('sort', 'string', 'load', `Figure to rank by: ${Object.keys(TOP_SORTS).join(', ')}`),
+      choices: Object.keys(TOP_SORTS),
+    },
+  ],
+  run: lazy(async () => (await import('./top/run.js')).runTop),
+};
+
+export const LIMIT: Command = {
+  name: 'limit',
+  use: 'limit <subcommand>',
+  short: 'Slows down or cuts off a user or an address',
+  long: 'Acts on all members at once. Needs Keel, and with authentication the role root.',
+  isOwn: true,
+  commands: [
+    {
+      name: 'set',
+      use: 'set [options] <user:NAME=CALLS | address:IP=CALLS>...',
+      short: 'Limits clients to so many calls a second at each member; 0 also ends their streams',
+      long: 'Calls beyond a limit fail with "too many requests". Creating a watch is a call. Lease renewals and health probes pass. A member forgets these limits when it restarts.',
+      flags: [flag('for', 'duration', '1h', 'Time after which the limits end')],
+      run: lazy(async () => (await import('./limit/run.js')).runLimitSet),
+    },
+    {
+      name: 'list',
+      use: 'list',
+      short: 'Lists the limits of each member',
+      run: lazy(async () => (await import('./limit/run.js')).runLimitList),
+    },
+    {
+      name: 'remove',
+      use: 'remove <user:NAME | address:IP>...',
+      short: 'Removes the limits that were set on clients',
+      long: "A standing limit of a member's --client-limits stays. To lift it for a while, set a higher one.",
+      run: lazy(async () => (await import('./limit/run.js')).runLimitRemove),
+    },
+  ],
+};
+
+function checkFlags(what: string, prefix: string) {
+  return [
+    {
+      ...flag(
+        'load',
+        'string',
+        's',
+        `The ${what} check's workload model. Accepted workloads: s(small), m(medium), l(large), xl(xLarge)`,
+      ),
+      choices: ['small', 'medium', 'large', 'xLarge'],
+    },
+    flag('prefix', 'string', prefix, `The prefix for writing the ${what} check's keys.`),
+    flag('auto-compact', 'bool', 'false', 'Compact storage with last revision after test is finished.'),
+    flag('auto-defrag', 'bool', 'false', 'Defragment storage after test is finished.'),
+  ];
+}
+
+export const CHECK: Command = {
+  name: 'check',
+  use: 'check <subcommand>',
+  short: 'commands for checking properties of the etcd cluster',
+  commands: [
+    {
+      name: 'datascale',
+      use: 'datascale [options]',
+      short: 'Check the memory usage of holding data for different workloads on a given server endpoint.',
+      long: 'If no endpoint is provided, localhost will be used. If multiple endpoints are provided, first endpoint will be used.',
+      flags: checkFlags('datascale', '/etcdctl-check-datascale/'),
+      run: lazy(async () => (await import('./check/check-datascale.js')).runCheckDatascale),
+    },
+    {
+      name: 'perf',
+      use: 'perf [options]',
+      short: 'Check the performance of the etcd cluster',
+      flags: checkFlags('performance', '/etcdctl-check-perf/'),
+      run: lazy(async () => (await import('./check/check-perf.js')).runCheckPerf),
+    },
+  ],
+};

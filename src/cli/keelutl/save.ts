@@ -1,0 +1,83 @@
+import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
+import { renameDurably } from '../../base/util/durable-file.js';
+import { Sha256 } from '../../base/util/sha.js';
+import { causeOf, withFile } from '../../base/util/system-error.js';
+import type { SnapshotFile } from '../../index.js';
+import { openPinSnapshot } from '../../store/embed/offline.js';
+import type { ReadOnlyStore } from '../../store/storage/backend/index.js';
+import { done, withEnv } from '../../tools/offline/env.js';
+import { badArgs, Exit, Fail } from '../../tools/terminal/fail.js';
+import { formatBytes } from '../../tools/terminal/format-bytes.js';
+import { Progress } from '../../tools/terminal/progress.js';
+import type { Context } from '../common/context.js';
+import { log } from './log.js';
+import { withReadOnlyStore } from './read-store.js';
+import { withSalvagedStore } from './salvage.js';
+
+/** Runs `snapshot save`: writes the store of a stopped member to a snapshot file. */
+export async function runSave(context: Context, args: string[]): Promise<void> {
+  const { flags, io } = context;
+  if (args.length !== 1) throw badArgs('snapshot save requires exactly one argument');
+  const dataDir = flags.string('data-dir');
+  if (dataDir === '') throw badArgs('--data-dir is required; for a running member, use `keelctl snapshot save`');
+  const path = args[0]!;
+  await withEnv(async (env) => {
+    const save = async (store: ReadOnlyStore): Promise<void> => {
+      const file = await done<SnapshotFile>((cb) =>
+        openPinSnapshot(store, env.timers, { ok: (f) => cb(null, f), fail: (err) => cb(err, null) }),
+      );
+      const progress = new Progress(io);
+      try {
+        await writeSnapshotFile(path, file, progress);
+      } finally {
+        progress.clear();
+        file.close();
+      }
+      log(io, 'info', 'saved', { path, size: formatBytes(file.size), 'applied-index': file.index });
+      io.out(`Snapshot saved at ${path}\nServer version ${file.version}\n`);
+    };
+    if (flags.bool('skip-damaged')) return withSalvagedStore(env, context, dataDir, save);
+    await withReadOnlyStore(env, context, dataDir, save).catch((err: Error & { code?: string }) => {
+      if (err instanceof Fail || NOT_DAMAGE.has(err.code)) throw err;
+      throw new Fail(Exit.ERROR, `${err.message}; --skip-damaged saves all that is intact, and lists what is lost`);
+    });
+  });
+}
+
+/** Codes of errors that --skip-damaged does not get past. */
+const NOT_DAMAGE: ReadonlySet<unknown> = new Set(['ERR_LOCKED', 'ERR_FORMAT', 'EACCES', 'ENOSPC', 'EDQUOT', 'EISDIR']);
+
+/** Writes to <file>.part, and renames it when it is complete and synced. */
+export async function writeSnapshotFile(path: string, file: SnapshotFile, progress: Progress): Promise<void> {
+  const part = `${path}.part`;
+  let fd: number;
+  try {
+    fd = openSync(part, 'w', 0o600);
+  } catch (err) {
+    throw new Fail(Exit.INTERRUPTED, `could not open ${part} (open ${part}: ${causeOf(err)})`);
+  }
+  try {
+    const hash = new Sha256();
+    for (let size = 0; ; ) {
+      progress.show('Saving', size, file.size, formatBytes);
+      const pages = await done<Buffer[] | null>((cb) => file.next(cb));
+      if (pages === null) break;
+      for (const page of pages) {
+        hash.update(page);
+        writeAll(fd, page);
+        size += page.length;
+      }
+    }
+    writeAll(fd, hash.digest());
+    fsyncSync(fd);
+    closeSync(fd);
+  } catch (err) {
+    unlinkSync(part);
+    throw withFile(err, part);
+  }
+  renameDurably(part, path);
+}
+
+function writeAll(fd: number, bytes: Buffer): void {
+  for (let rest = bytes; rest.length > 0; ) rest = rest.subarray(writeSync(fd, rest));
+}

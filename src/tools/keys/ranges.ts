@@ -1,0 +1,37 @@
+import { bytePrefixEnd } from '../../client/messages/bytes.js';
+
+/** Keys from `start` up to, but without, `end`; null is no end. */
+export interface KeyRange {
+  readonly start: string;
+  readonly end: string | null;
+}
+
+/** The lowest key, and as the end of a request's range, no end. */
+export const ZERO = '\0';
+
+export function rangeOfPrefix(prefix: string): KeyRange {
+  return rangeOf(prefix, bytePrefixEnd(prefix));
+}
+
+export function rangeOfKey(key: string): KeyRange {
+  return rangeOf(key, '');
+}
+
+export function onWire({ start, end }: KeyRange): { key: string; rangeEnd: string } {
+  return { key: start, rangeEnd: end ?? ZERO };
+}
+
+export function contains({ start, end }: KeyRange, key: string): boolean {
+  return start <= key && (end === null || key < end);
+}
+
+export function rangeOf(key: string, rangeEnd: string): KeyRange {
+  return { start: key || ZERO, end: rangeEnd === ZERO ? null : rangeEnd || key + ZERO };
+}
+
+/** @returns null if the ranges have no key in common */
+export function overlap(a: KeyRange, b: KeyRange): KeyRange | null {
+  const { start } = a.start > b.start ? a : b;
+  const end = a.end === null || (b.end !== null && b.end < a.end) ? b.end : a.end;
+  return end === null || start < end ? { start, end } : null;
+}

@@ -1,0 +1,155 @@
+import type { KeyValue } from '../../base/wire/index.js';
+import { KeelError, Op } from '../../client/index.js';
+import type { GuardedWrite } from '../keys/guard.js';
+import { writeIfUnchanged } from '../keys/guard.js';
+import { ZERO } from '../keys/ranges.js';
+import { backOff, hasCode } from '../keys/retry.js';
+import type { Plan, Step } from './plan.js';
+import { isWrite } from './plan.js';
+import type { Live } from './sources/live.js';
+
+/** Bytes that a write and its guard take in a request, beyond the value and twice the key. */
+const FRAMING_BYTES = 32;
+
+export interface TxnLimits {
+  readonly ops: number;
+  readonly bytes: number;
+}
+
+export interface WriterEvents {
+  onProgress(): void;
+  /** The server has refused a plan that was announced as one transaction. */
+  onSplit(reason: KeelError): void;
+}
+
+type Write = Step & { readonly value: Buffer };
+
+/** Carries out a plan in transactions. A key is written with the guard of the plan or not at all, however often it is tried. */
+export class PlanWriter {
+  readonly #live: Live;
+  readonly #plan: Plan;
+  readonly #events: WriterEvents;
+  #limits: TxnLimits;
+
+  constructor(live: Live, plan: Plan, limits: TxnLimits, events: WriterEvents) {
+    this.#live = live;
+    this.#plan = plan;
+    this.#limits = limits;
+    this.#events = events;
+  }
+
+  /** Whether the whole plan fits into one transaction. */
+  async isAtomic(): Promise<boolean> {
+    return (await this.#nextBatch()).length === this.#plan.writes;
+  }
+
+  async run(): Promise<void> {
+    const plan = this.#plan;
+    for (let attempt = 0; ; ) {
+      const batch = await this.#nextBatch();
+      if (batch.length === 0 && plan.journal.sentKey === null) return plan.save();
+      if (batch.length < plan.writes) await plan.keep();
+      if (plan.journal.sentKey !== null) {
+        await this.#compare(batch);
+        continue;
+      }
+      try {
+        await this.#send(batch);
+        attempt = 0;
+      } catch (err) {
+        // A slow link needs smaller transactions. A plan that was announced as atomic stays so, since the cause may be an election.
+        if (plan.isKept && hasCode(err, 'ERR_DEADLINE_EXCEEDED'))
+          this.#limits = { ...this.#limits, bytes: this.#limits.bytes / 2 };
+        if (isTooLarge(err)) await this.#shrink(batch, err);
+        else await backOff(err, attempt++);
+      }
+      this.#events.onProgress();
+    }
+  }
+
+  /** Returns the writes whose outcome is unknown if there are any, and otherwise those of the next transaction. */
+  async #nextBatch(): Promise<Write[]> {
+    const { nextKey, sentKey } = this.#plan.journal;
+    const batch: Write[] = [];
+    let bytes = 0;
+    for await (const step of this.#plan.steps(nextKey)) {
+      if (!isWrite(step)) continue;
+      const write = { ...step, value: this.#plan.value(step) };
+      bytes += sizeOf(write);
+      const isFull = batch.length >= this.#limits.ops || (batch.length > 0 && bytes > this.#limits.bytes);
+      if (sentKey === null ? isFull : step.key > sentKey) break;
+      batch.push(write);
+    }
+    return batch;
+  }
+
+  async #send(batch: readonly Write[]): Promise<void> {
+    const { journal } = this.#plan;
+    journal.sentKey = batch.at(-1)!.key;
+    await this.#plan.save();
+    const revision = await writeIfUnchanged(this.#live.client, batch.map(guarded)).catch((err) => {
+      if (err instanceof KeelError && !err.mayHaveHappened) journal.sentKey = null;
+      throw err;
+    });
+    journal.sentKey = null;
+    if (revision === null) await this.#compare(batch);
+    else this.#noteWritten(batch, batch.length, revision);
+  }
+
+  /** Reads the keys of a transaction that has failed or whose outcome is unknown, and takes the changed ones out of the plan. */
+  async #compare(batch: readonly Write[]): Promise<void> {
+    const plan = this.#plan;
+    const keys = batch.map(({ key }) => key);
+    const currents = await this.#live.keys.getMany(keys, 0);
+    const fulfilled = batch.map((write, i) => isFulfilled(write, currents[i]));
+    // A transaction is atomic. So if one key has its planned state, a key that is absent again was deleted afterwards.
+    const wasApplied = plan.journal.sentKey !== null && fulfilled.includes(true);
+    for (const [i, write] of batch.entries()) {
+      const hasChanged = wasApplied || (currents[i]?.modRevision ?? 0) !== write.modRevision;
+      if (hasChanged && !fulfilled[i]) plan.leaveAlone(write, 'conflict');
+      else if (hasChanged && !wasApplied) plan.leaveAlone(write, 'unchanged');
+    }
+    if (wasApplied) this.#noteWritten(batch, fulfilled.filter(Boolean).length, 0);
+    plan.journal.sentKey = null;
+    await plan.save();
+  }
+
+  #noteWritten(batch: readonly Write[], count: number, revision: number): void {
+    const { journal } = this.#plan;
+    journal.nextKey = batch.at(-1)!.key + ZERO;
+    journal.written += count;
+    journal.transactions++;
+    journal.lastRevision = revision;
+  }
+
+  /** A server does not tell its limits, other than by refusing a request. */
+  async #shrink(batch: readonly Write[], refusal: KeelError): Promise<void> {
+    const plan = this.#plan;
+    plan.journal.sentKey = null;
+    if (batch.length === 1) {
+      plan.leaveAlone(batch[0]!, 'oversized');
+      return plan.save();
+    }
+    if (!plan.isKept) this.#events.onSplit(refusal);
+    const bytes = batch.reduce((sum, write) => sum + sizeOf(write), 0);
+    const half = refusal.code === 'ERR_TOO_MANY_OPS' ? { ops: Math.ceil(batch.length / 2) } : { bytes: bytes / 2 };
+    this.#limits = { ...this.#limits, ...half };
+  }
+}
+
+function guarded({ key: name, action, modRevision, value }: Write): GuardedWrite {
+  const key = Buffer.from(name, 'latin1');
+  return { key, modRevision, op: action === 'delete' ? Op.delete(key) : Op.put(key, value) };
+}
+
+function isFulfilled({ action, value }: Write, current: KeyValue | undefined): boolean {
+  return action === 'delete' ? current === undefined : current?.lease === 0n && current.value.equals(value);
+}
+
+function sizeOf({ key, value }: Write): number {
+  return 2 * key.length + value.length + FRAMING_BYTES;
+}
+
+function isTooLarge(err: unknown): err is KeelError {
+  return hasCode(err, 'ERR_TOO_MANY_OPS', 'ERR_REQUEST_TOO_LARGE', 'ERR_RESOURCE_EXHAUSTED');
+}
