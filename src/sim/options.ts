@@ -12,9 +12,9 @@ export interface SimOptions {
   readonly seed: number;
   readonly profile: Profile;
   readonly members: number;
-  /** Whether the members follow lists that change during the run (lists/list-actor.ts). */
+  /** Whether the members follow lists that change during the run (scenarios/lists/list-actor.ts). */
   readonly lists: boolean;
-  /** Whether the run ends with a cluster beside copies and strangers (worlds/worlds-drill.ts). */
+  /** Whether the run ends with a cluster beside copies and strangers (scenarios/worlds/). */
   readonly secondWorld: boolean;
   /** Whether the members start from a snapshot of another cluster. */
   readonly restored: boolean;
@@ -22,7 +22,7 @@ export interface SimOptions {
   readonly beginning: 'together' | 'late-member' | 'early-learner';
   /** Whether one member reports the minor version before Keel's. */
   readonly olderMember: boolean;
-  /** Whether the members write a backup, and whether its destination has trouble (checks/backups.ts). */
+  /** Whether the members write a backup, and whether its destination has trouble (invariants/backup/). */
   readonly backup: 'none' | 'steady' | 'troubled';
   /** Virtual ms of load with faults. Healing and final checks follow. */
   readonly loadMs: number;
@@ -43,7 +43,7 @@ export interface SimOptions {
   /** Limit of the members' clock drift, in parts per million. */
   readonly driftPpm: number;
   readonly faultKinds: readonly FaultKind[];
-  /** Whether progress is checked while the last faults stay (checks/progress.ts). */
+  /** Whether progress is checked while the last faults stay (invariants/progress.ts). */
   readonly progress: boolean;
   /** Mean time between two faults, in ms. */
   readonly faultEveryMs: number;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { RULES } from '../../src/sim/checkers/rules.js';
+import { RULES } from '../../src/sim/history/rules.js';
 import { REPO_ROOT } from '../support/binaries.js';
 
 test('the manual explains every rule that a failing run can name', () => {

@@ -10,6 +10,20 @@ import { importsOf } from './house.js';
  */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   '': ['sim', 'cli', 'tools', 'testing', 'kube', 'cluster', 'index', 'store', 'client', 'base', 'ui'],
+  sim: [
+    'lines',
+    'main',
+    'runner',
+    'mutants',
+    'run',
+    'scenarios',
+    'invariants',
+    'workload',
+    'options',
+    'faults rpc',
+    'env',
+    'caller history',
+  ],
   cli: ['launcher keel', 'keelctl', 'keelutl', 'common'],
   tools: ['bench init trial undo', 'offline v8', 'config keys members', 'terminal'],
   store: ['embed', 'gateway', 'rpc', 'server', 'peer', 'auth lease mvcc', 'storage', 'raft'],

@@ -1,6 +1,6 @@
 // @module-tag extended
 import { expect, test } from 'vitest';
-import { drawOptions } from '../../src/sim/draw-options.js';
+import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';
 
 /** Without faults, where many get the lock, and with: whether two ever do at once. */

@@ -1,6 +1,6 @@
 // @module-tag extended
 import { expect, test } from 'vitest';
-import { drawOptions } from '../../src/sim/draw-options.js';
+import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';
 
 // Members that accept one or two pending proposals, and ranges above their limits: refused requests have no effect,

@@ -1,7 +1,7 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
-import type { DataDirState } from '../../src/sim/checks/data-dir-drill.js';
-import { DATA_DIR_STATES, dataDirDrill } from '../../src/sim/checks/data-dir-drill.js';
+import type { DataDirState } from '../../src/sim/scenarios/data-dir/scenario.js';
+import { DATA_DIR_STATES, dataDirDrill } from '../../src/sim/scenarios/data-dir/scenario.js';
 import { TESTS_ALL } from '../support/slow.js';
 
 const SEEDS = Number(process.env.KEEL_DATA_DIR_SEEDS ?? (TESTS_ALL ? 20 : 1));

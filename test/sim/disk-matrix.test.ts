@@ -31,8 +31,8 @@ describe('damage on disk is detected and never served', () => {
   test('and these tests find a member that treats rot as a torn tail', async () => {
     const rot = CASES.filter((one) => one.row === 'WAL record' && ['flip', 'zero', 'misdirect'].includes(one.fault));
     expect(rot).toHaveLength(3);
-    type Module = typeof import('../../src/sim/cluster.js');
-    const { SimCluster: Cluster } = await mutated<Module>('wal-rot-as-torn', 'sim/cluster.js');
+    type Module = typeof import('../../src/sim/env/cluster.js');
+    const { SimCluster: Cluster } = await mutated<Module>('wal-rot-as-torn', 'sim/env/cluster.js');
     for (const one of rot) {
       expect(() => runCase({ ...one, lab: { Cluster } }, SEED), one.title).toThrow('rot taken for a torn tail');
     }

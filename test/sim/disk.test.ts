@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { DiskFile } from '../../src/base/util/env.js';
 import { Rng } from '../../src/base/util/rng.js';
-import type { CrashMode, SimDiskOptions } from '../../src/sim/disk.js';
-import { SimDisk } from '../../src/sim/disk.js';
+import type { CrashMode, SimDiskOptions } from '../../src/sim/env/disk/disk.js';
+import { SimDisk } from '../../src/sim/env/disk/disk.js';
 import { check } from '../support/fc.js';
 import { VirtualTime } from '../support/virtual-time.js';
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { CompactionRequest, encodePutRequest, makePutRequest } from '../../src/base/wire/index.js';
-import { dataDirDrill } from '../../src/sim/checks/data-dir-drill.js';
-import { SimCluster } from '../../src/sim/cluster.js';
-import type { SimNode } from '../../src/sim/node.js';
+import { SimCluster } from '../../src/sim/env/cluster.js';
+import type { SimNode } from '../../src/sim/env/node.js';
+import { dataDirDrill } from '../../src/sim/scenarios/data-dir/scenario.js';
 import type { Member } from '../../src/store/server/index.js';
 import { Bucket } from '../../src/store/storage/backend/index.js';
 

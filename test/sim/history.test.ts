@@ -1,8 +1,8 @@
 // @module-tag extended
 import { expect, test } from 'vitest';
-import type { Op, Response } from '../../src/sim/checkers/index.js';
-import { SimCluster } from '../../src/sim/cluster.js';
-import { drawOptions } from '../../src/sim/draw-options.js';
+import { SimCluster } from '../../src/sim/env/cluster.js';
+import type { Op, Response } from '../../src/sim/history/index.js';
+import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';
 import { CLIENT_KINDS } from '../../src/sim/workload/client-kinds.js';
 import { History } from '../../src/sim/workload/history.js';

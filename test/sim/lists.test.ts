@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { drawOptions } from '../../src/sim/draw-options.js';
-import type { ListSituation } from '../../src/sim/lists/list-drill.js';
-import { LIST_SITUATIONS, listDrill } from '../../src/sim/lists/list-drill.js';
+import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';
+import type { ListSituation } from '../../src/sim/scenarios/lists/scenario.js';
+import { LIST_SITUATIONS, listDrill } from '../../src/sim/scenarios/lists/scenario.js';
 import { extended } from '../support/tiers.js';
 
 describe('with --members-file', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Conn } from '../../src/base/util/env.js';
 import { Rng } from '../../src/base/util/rng.js';
-import { Engine, Incarnation } from '../../src/sim/engine.js';
-import { SimNet } from '../../src/sim/net.js';
+import { Engine, Incarnation } from '../../src/sim/env/engine.js';
+import { SimNet } from '../../src/sim/env/net/net.js';
 
 const THIN = { bytesPerSecond: 100_000, delayUs: 50_000, queueUs: 100_000 };
 

@@ -1,6 +1,6 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
-import { drawOptions } from '../../src/sim/draw-options.js';
+import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { parseArguments, reproduceLine } from '../../src/sim/runner/arguments.js';
 import { withTrap } from '../../src/sim/runner/trap.js';
 import { mutated } from '../support/mutants.js';

@@ -1,6 +1,6 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
-import { drawOptions } from '../../src/sim/draw-options.js';
+import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';
 import { defaultSeed, TESTS_ALL } from '../support/slow.js';
 

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import type { LogLine } from '../../src/base/util/log.js';
 import { memoryLogger } from '../../src/base/util/log.js';
 import { decodeKeyValue, encodePutRequest, makePutRequest, makeRangeRequest } from '../../src/base/wire/index.js';
-import { SimCluster } from '../../src/sim/cluster.js';
-import type { SimNode } from '../../src/sim/node.js';
+import { SimCluster } from '../../src/sim/env/cluster.js';
+import type { SimNode } from '../../src/sim/env/node.js';
 import type { Completion } from '../../src/store/server/index.js';
 
 const SEEDS = process.env.KEEL_SIM_SEED === undefined ? [1, 2, 3, 4, 5] : [Number(process.env.KEEL_SIM_SEED)];

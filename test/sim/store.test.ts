@@ -1,7 +1,7 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
 import type { KvStore } from '../../src/base/util/env.js';
-import type { SimLevelOptions } from '../../src/sim/store.js';
+import type { SimLevelOptions } from '../../src/sim/env/store.js';
 import { b, storeSuite } from '../base/env/backup/store-suite.js';
 import { SimWorld } from '../store/storage/support/sim-world.js';
 import { defaultSeed } from '../support/slow.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { drawOptions } from '../../src/sim/draw-options.js';
-import { worldsDrill } from '../../src/sim/worlds/worlds-drill.js';
+import { drawOptions } from '../../src/sim/run/draw-options.js';
+import { worldsDrill } from '../../src/sim/scenarios/worlds/scenario.js';
 import { mutated } from '../support/mutants.js';
 import { extended } from '../support/tiers.js';
 
@@ -16,7 +16,7 @@ describe('the second world', () => {
     ['rejoin-asks-dialers', /has lost its seat|has keys of the/],
     ['tls-believes-plaintext', /takes itself for removed[\s\S]*a forced copy without TLS/],
   ])('finds the known bug %s', extended, async (name, harm) => {
-    const broken = await mutated<{ worldsDrill: typeof worldsDrill }>(name, 'sim/worlds/worlds-drill.js');
+    const broken = await mutated<{ worldsDrill: typeof worldsDrill }>(name, 'sim/scenarios/worlds/scenario.js');
     const seeds = Array.from({ length: 100 }, (_, i) => i + 1);
     const seed = seeds.find((one) => harm.test(broken.worldsDrill(one) ?? ''));
     expect(seed).toBeDefined();

@@ -8,7 +8,7 @@ import type {
   SimpleOp,
   SimpleResponse,
   TxnOp,
-} from '../../src/sim/checkers/index.js';
+} from '../../src/sim/history/index.js';
 import type { Decoded } from './etcd-proto.js';
 
 /** Empty bytes are left out, not sent as an empty field: to an etcd before 3.7.5 a range_end that is there but empty is an open end. */

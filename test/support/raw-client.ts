@@ -1,5 +1,5 @@
 import * as grpc from '@grpc/grpc-js';
-import type { Kv, KvEvent, LogRevision, Op, Response } from '../../src/sim/checkers/index.js';
+import type { Kv, KvEvent, LogRevision, Op, Response } from '../../src/sim/history/index.js';
 import type { Decoded, Method } from './etcd-proto.js';
 import { decode, encode, methodOf } from './etcd-proto.js';
 import {

@@ -1,5 +1,5 @@
 import { EntryType, Role } from '../../store/raft/index.js';
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
 import type { FaultSpec } from './kinds.js';
 import type { FaultScene } from './scene.js';
 

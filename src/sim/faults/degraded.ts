@@ -1,6 +1,6 @@
 /** Faults that leave a machine running, but slow or half reachable. `long-line` is the slow link. */
-import type { LineShape } from '../net-line.js';
-import type { SimNode } from '../node.js';
+import type { LineShape } from '../env/net/net-line.js';
+import type { SimNode } from '../env/node.js';
 import type { FaultSpec } from './kinds.js';
 import { LASTING_MS } from './kinds.js';
 import type { FaultScene } from './scene.js';

@@ -1,5 +1,5 @@
-import { diskDefaults } from '../disk-faults.js';
-import type { SimNode } from '../node.js';
+import { diskDefaults } from '../env/disk/disk-faults.js';
+import type { SimNode } from '../env/node.js';
 import type { FaultSpec } from './kinds.js';
 import { LASTING_MS } from './kinds.js';
 import { rotAtRest } from './rot.js';

@@ -1,6 +1,6 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { SimCluster } from '../cluster.js';
-import type { SimNode } from '../node.js';
+import type { SimCluster } from '../env/cluster.js';
+import type { SimNode } from '../env/node.js';
 import type { FaultEvent, FaultKind } from './kinds.js';
 import { FAULTS, faultOf } from './registry.js';
 import { FaultScene } from './scene.js';

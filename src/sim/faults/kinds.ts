@@ -1,5 +1,5 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
 import type { FaultScene } from './scene.js';
 
 /** A fault, drawn before the run. The shrinker bisects the list of them. */

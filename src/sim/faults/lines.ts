@@ -1,5 +1,5 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { LineShape } from '../net-line.js';
+import type { LineShape } from '../env/net/net-line.js';
 import type { FaultSpec } from './kinds.js';
 import { LASTING_MS } from './kinds.js';
 

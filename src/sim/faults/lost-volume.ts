@@ -1,6 +1,6 @@
 import { parseConfState } from '../../store/server/state/conf-changes.js';
-import type { SimCluster } from '../cluster.js';
-import type { SimNode } from '../node.js';
+import type { SimCluster } from '../env/cluster.js';
+import type { SimNode } from '../env/node.js';
 import type { FaultSpec } from './kinds.js';
 import type { FaultScene } from './scene.js';
 

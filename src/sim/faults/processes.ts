@@ -1,4 +1,4 @@
-import type { CrashMode } from '../disk.js';
+import type { CrashMode } from '../env/disk/disk.js';
 import type { FaultSpec } from './kinds.js';
 
 const MODES: readonly CrashMode[] = ['process', 'none', 'prefix', 'sectors', 'mixed'];

@@ -1,5 +1,5 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
 
 /** Kills a member and damages its stored log or store. @returns a description for the timeline */
 export function rotAtRest(node: SimNode, rng: Rng): string {

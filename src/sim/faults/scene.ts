@@ -1,7 +1,7 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { SimCluster } from '../cluster.js';
-import type { LineShape } from '../net-line.js';
-import type { SimNode } from '../node.js';
+import type { SimCluster } from '../env/cluster.js';
+import type { LineShape } from '../env/net/net-line.js';
+import type { SimNode } from '../env/node.js';
 import { mayStillDiverge } from './skew-row.js';
 
 /** Access of faults to the cluster, with helpers for effects that end by themselves. */

@@ -1,6 +1,6 @@
 import { Bucket } from '../../store/storage/backend/index.js';
-import type { SimCluster } from '../cluster.js';
-import type { SimNode } from '../node.js';
+import type { SimCluster } from '../env/cluster.js';
+import type { SimNode } from '../env/node.js';
 
 /** Key and value of a row that no entry has written, and that neither etcd nor Keel reads. */
 export const SKEW: Buffer = Buffer.from('skew');

@@ -3,8 +3,8 @@ import { noteDamage } from '../../store/server/data-dir/damage.js';
 import { memberFolder } from '../../store/server/data-dir/paths.js';
 import { Bucket } from '../../store/storage/backend/index.js';
 import { AS_ROOT } from '../caller.js';
-import type { SimCluster } from '../cluster.js';
-import type { SimNode } from '../node.js';
+import type { SimCluster } from '../env/cluster.js';
+import type { SimNode } from '../env/node.js';
 import type { FaultSpec } from './kinds.js';
 import { hasSkew, SKEW } from './skew-row.js';
 

@@ -1,5 +1,5 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
 import { inLog } from './disks.js';
 import type { FaultEvent, FaultSpec } from './kinds.js';
 import { rotTail } from './rot.js';

@@ -1,4 +1,4 @@
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
 import type { FaultSpec } from './kinds.js';
 import { LASTING_MS } from './kinds.js';
 import { drawThinLine } from './lines.js';

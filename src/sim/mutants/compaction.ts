@@ -1,6 +1,6 @@
 /** Mutants of --adaptive-compaction. Some give up history too soon, and the others let writes fail. */
-import type { CompactionSituation } from '../checks/compaction-scenario.js';
-import { drawnCompactionSituation } from '../checks/compaction-scenario.js';
+import type { CompactionSituation } from '../scenarios/compaction.js';
+import { drawnCompactionSituation } from '../scenarios/compaction.js';
 import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 

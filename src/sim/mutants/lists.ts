@@ -1,6 +1,6 @@
 /** One mutant for each rule of store/server/reconcile/DESIGN.md, and more where a rule has several parts. */
-import type { ListSituation } from '../lists/list-drill.js';
-import { drawnSituation } from '../lists/list-drill.js';
+import type { ListSituation } from '../scenarios/lists/scenario.js';
+import { drawnSituation } from '../scenarios/lists/scenario.js';
 import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 

@@ -1,4 +1,4 @@
-import { hasMemoryDrill } from '../checks/memory-drill.js';
+import { hasMemoryDrill } from '../scenarios/memory.js';
 import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 

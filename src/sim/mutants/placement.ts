@@ -1,6 +1,6 @@
 /** Mutants of the rules in store/server/replication/placement/DESIGN.md. */
-import type { LeaderSituation } from '../checks/leader-drill.js';
-import { drawnLeaderSituation } from '../checks/leader-drill.js';
+import type { LeaderSituation } from '../scenarios/hand-over/scenario.js';
+import { drawnLeaderSituation } from '../scenarios/hand-over/scenario.js';
 import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 

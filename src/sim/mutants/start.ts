@@ -1,5 +1,5 @@
-import type { DataDirState } from '../checks/data-dir-drill.js';
-import { drawnState } from '../checks/data-dir-drill.js';
+import type { DataDirState } from '../scenarios/data-dir/scenario.js';
+import { drawnState } from '../scenarios/data-dir/scenario.js';
 import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 

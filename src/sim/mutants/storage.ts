@@ -1,4 +1,4 @@
-import { drawnState } from '../checks/data-dir-drill.js';
+import { drawnState } from '../scenarios/data-dir/scenario.js';
 import type { Edit, Mutant } from './mutant.js';
 import { focus, keepsShortLog } from './mutant.js';
 

@@ -12,7 +12,7 @@ export type Frame =
   | { readonly kind: 'message' | 'half-close' | 'cancel'; readonly id: number }
   | { readonly kind: 'end'; readonly id: number; readonly code: number; readonly message: string };
 
-/** Encodes a frame. One frame is one write and arrives as one chunk, since sim/net.ts keeps writes apart. */
+/** Encodes a frame. One frame is one write and arrives as one chunk, since sim/env/net/net.ts keeps writes apart. */
 export function encodeFrame(frame: Frame, body: Buffer = EMPTY): Buffer[] {
   const head = Buffer.from(JSON.stringify(frame));
   const length = Buffer.alloc(4);

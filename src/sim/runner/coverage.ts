@@ -1,5 +1,5 @@
 import { FAULT_KINDS } from '../faults/registry.js';
-import type { RunResult } from '../run.js';
+import type { RunResult } from '../run/run.js';
 
 /** Totals of all runs. */
 export class Coverage {

@@ -1,4 +1,4 @@
-import { drawOptions } from '../draw-options.js';
+import { drawOptions } from '../run/draw-options.js';
 import { runSeed } from './seed.js';
 
 /**

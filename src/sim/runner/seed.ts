@@ -1,9 +1,9 @@
 import type { Logger } from '../../base/util/log.js';
-import type { Rule } from '../checkers/rules.js';
 import type { FaultEvent } from '../faults/kinds.js';
+import type { Rule } from '../history/rules.js';
 import type { SimOptions } from '../options.js';
-import type { RunResult } from '../run.js';
-import { run } from '../run.js';
+import type { RunResult } from '../run/run.js';
+import { run } from '../run/run.js';
 import { withTrap } from './trap.js';
 
 export interface SeedInput {

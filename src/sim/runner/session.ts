@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs';
-import { drawOptions } from '../draw-options.js';
 import type { FaultEvent } from '../faults/kinds.js';
 import type { SimOptions } from '../options.js';
+import { drawOptions } from '../run/draw-options.js';
 import type { SimArguments } from './arguments.js';
 import { reproduceLine } from './arguments.js';
 import { Coverage, hours } from './coverage.js';

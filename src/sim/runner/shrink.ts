@@ -1,7 +1,7 @@
 import { Rng } from '../../base/util/rng.js';
-import { drawFaults } from '../faults/draw.js';
 import type { FaultEvent } from '../faults/kinds.js';
 import type { Overrides, SimOptions } from '../options.js';
+import { drawFaults } from '../run/draw-faults.js';
 import type { Failure } from './seed.js';
 import { runSeed } from './seed.js';
 

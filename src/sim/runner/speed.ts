@@ -1,5 +1,5 @@
-import { drawOptions } from '../draw-options.js';
 import type { Overrides } from '../options.js';
+import { drawOptions } from '../run/draw-options.js';
 import { runSeed } from './seed.js';
 
 /** Fixed length and load of all measured runs. The seed draws the other options. */

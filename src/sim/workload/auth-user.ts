@@ -1,7 +1,7 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { CallContext, Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
-import type { GrantOp, Op, OpRecord, Response, SimpleOp, TxnOp } from '../checkers/index.js';
+import type { GrantOp, Op, OpRecord, Response, SimpleOp, TxnOp } from '../history/index.js';
 import { send } from './requests.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';

@@ -1,5 +1,5 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { Response } from '../checkers/index.js';
+import type { Response } from '../history/index.js';
 import { send } from './requests.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import { rarely } from './sim-client.js';

@@ -1,8 +1,8 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { Completion, Member, ServerError } from '../../store/server/index.js';
-import type { Engine, SimTimer } from '../engine.js';
+import type { Engine, SimTimer } from '../env/engine.js';
+import type { SimNode } from '../env/node.js';
 import type { FaultInjector } from '../faults/injector.js';
-import type { SimNode } from '../node.js';
 
 /** Result of a call, as its client sees it. */
 export interface Reply<T> {

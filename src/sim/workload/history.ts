@@ -1,7 +1,7 @@
 import { assert } from '../../base/util/assert.js';
-import { isLinearizable } from '../checkers/history.js';
-import type { Op, OpRecord, Response } from '../checkers/index.js';
-import type { Engine } from '../engine.js';
+import type { Engine } from '../env/engine.js';
+import { isLinearizable } from '../history/history.js';
+import type { Op, OpRecord, Response } from '../history/index.js';
 import type { Reply } from './client-port.js';
 
 /** Records of all clients for the checkers. Times are virtual µs. */

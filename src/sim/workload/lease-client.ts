@@ -1,8 +1,8 @@
 import type { Rng } from '../../base/util/rng.js';
 import { leaseTtlMin } from '../../store/server/config.js';
 import { AS_ROOT } from '../caller.js';
-import type { GrantOp, OpRecord, Response } from '../checkers/index.js';
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
+import type { GrantOp, OpRecord, Response } from '../history/index.js';
 import { send } from './requests.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';

@@ -2,7 +2,7 @@ import type { Rng } from '../../base/util/rng.js';
 import type { Completion, Member, SnapshotFile } from '../../store/server/index.js';
 import { ServerError } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
-import type { Violation } from '../checkers/index.js';
+import type { Violation } from '../history/index.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';

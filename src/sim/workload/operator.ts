@@ -1,7 +1,7 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { MemberInfo } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';

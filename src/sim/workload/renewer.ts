@@ -1,7 +1,7 @@
 import type { Rng } from '../../base/util/rng.js';
 import { AS_ROOT } from '../caller.js';
-import { Conditions } from '../checks/conditions.js';
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
+import { Conditions } from '../faults/conditions.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';

@@ -32,7 +32,7 @@ import type {
   SimpleOp,
   TxnResponse as TxnAnswer,
   TxnOp,
-} from '../checkers/index.js';
+} from '../history/index.js';
 
 /** Encodes an operation for a member's client port. */
 export function encodeOp(op: SimpleOp | TxnOp): { path: string; request: Buffer } {

@@ -1,6 +1,6 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { Violation } from '../checkers/index.js';
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
+import type { Violation } from '../history/index.js';
 import type { Workload } from './workload.js';
 
 /** A client besides those for keys, leases and watches. It reaches members through `work.port`. */

@@ -1,6 +1,6 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { Response } from '../checkers/index.js';
-import type { SimNode } from '../node.js';
+import type { SimNode } from '../env/node.js';
+import type { Response } from '../history/index.js';
 import { send } from './requests.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';

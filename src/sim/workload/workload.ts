@@ -1,8 +1,8 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { LogRevision } from '../checkers/index.js';
-import type { Rule } from '../checkers/rules.js';
-import type { SimCluster } from '../cluster.js';
-import type { SimNode } from '../node.js';
+import type { SimCluster } from '../env/cluster.js';
+import type { SimNode } from '../env/node.js';
+import type { LogRevision } from '../history/index.js';
+import type { Rule } from '../history/rules.js';
 import type { SimOptions } from '../options.js';
 import type { ClientPort } from './client-port.js';
 import type { History } from './history.js';

@@ -5,12 +5,12 @@ import type { Env } from '../../../src/base/util/env.js';
 import { Rng } from '../../../src/base/util/rng.js';
 import type { HeldLock, KeelError } from '../../../src/client/index.js';
 import { KeelClient, Mutex, Session } from '../../../src/client/index.js';
-import { SimCluster } from '../../../src/sim/cluster.js';
-import type { SimTimer } from '../../../src/sim/engine.js';
-import { Incarnation } from '../../../src/sim/engine.js';
-import { readerOf } from '../../../src/sim/restored.js';
+import { SimCluster } from '../../../src/sim/env/cluster.js';
+import type { SimTimer } from '../../../src/sim/env/engine.js';
+import { Incarnation } from '../../../src/sim/env/engine.js';
 import { SimDialer } from '../../../src/sim/rpc/dialer.js';
 import { serveClients } from '../../../src/sim/rpc/service.js';
+import { readerOf } from '../../../src/sim/scenarios/restored.js';
 import { Line } from './line.js';
 
 /** A test that has not ended after this much virtual time waits for something that never happens. */

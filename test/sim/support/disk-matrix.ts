@@ -1,7 +1,7 @@
-import type { SimNode } from '../../../src/sim/node.js';
+import type { SimNode } from '../../../src/sim/env/node.js';
 import type { Member } from '../../../src/store/server/index.js';
-import type { LabOptions } from './disk-lab.js';
-import { DiskLab } from './disk-lab.js';
+import type { LabOptions } from './disk-harness.js';
+import { DiskLab } from './disk-harness.js';
 
 export const ROWS = [
   'WAL record',

@@ -1,11 +1,11 @@
 /** The whole cluster as a property: fast-check draws clients and faults, and the simulator runs and checks them. */
 import fc from 'fast-check';
 import { Rng } from '../../../src/base/util/rng.js';
-import { drawOptions, SIZES } from '../../../src/sim/draw-options.js';
-import { drawFault } from '../../../src/sim/faults/draw.js';
 import type { FaultEvent, FaultKind } from '../../../src/sim/faults/kinds.js';
 import { importMutated } from '../../../src/sim/mutants/build-copy.js';
 import type { Overrides } from '../../../src/sim/options.js';
+import { drawFault } from '../../../src/sim/run/draw-faults.js';
+import { drawOptions, SIZES } from '../../../src/sim/run/draw-options.js';
 import { reproduceLine } from '../../../src/sim/runner/arguments.js';
 import { Coverage } from '../../../src/sim/runner/coverage.js';
 import type { Failure } from '../../../src/sim/runner/seed.js';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { SlowCrypto } from '../../../src/base/util/env.js';
 import { Rng } from '../../../src/base/util/rng.js';
 import { AuthUserAddRequest, AuthUserChangePasswordRequest } from '../../../src/base/wire/index.js';
-import { simCrypto } from '../../../src/sim/crypto.js';
+import { simCrypto } from '../../../src/sim/env/crypto.js';
 import { AuthStore, SimpleTokens } from '../../../src/store/auth/index.js';
 import type { Completion } from '../../../src/store/server/api.js';
 import type { AuthCallsParts } from '../../../src/store/server/requests/auth-calls.js';

@@ -1,7 +1,7 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
 import { encodePutRequest, makePutRequest, makeRangeRequest } from '../../../src/base/wire/index.js';
-import type { SimNode } from '../../../src/sim/node.js';
+import type { SimNode } from '../../../src/sim/env/node.js';
 import type { Member, MemberConfig } from '../../../src/store/server/index.js';
 import { NO_DEADLINE, Serving } from './requests/members-support.js';
 

@@ -1,6 +1,6 @@
 // @module-tag extended
 import { expect, test } from 'vitest';
-import { DiskLab } from '../../sim/support/disk-lab.js';
+import { DiskLab } from '../../sim/support/disk-harness.js';
 
 test('a defragmentation waits for a snapshot that is being installed', () => {
   let asked = 0;

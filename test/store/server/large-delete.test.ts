@@ -10,9 +10,9 @@ import {
   makeTxnRequest,
   OpKind,
 } from '../../../src/base/wire/index.js';
-import type { SimNode } from '../../../src/sim/node.js';
+import type { SimNode } from '../../../src/sim/env/node.js';
 import type { Completion, Member } from '../../../src/store/server/index.js';
-import { DiskLab } from '../../sim/support/disk-lab.js';
+import { DiskLab } from '../../sim/support/disk-harness.js';
 
 const ALL = { key: '\0', rangeEnd: '\0' };
 const CTX = { deadline: 0 };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { SimNode } from '../../../src/sim/node.js';
-import { DiskLab } from '../../sim/support/disk-lab.js';
+import type { SimNode } from '../../../src/sim/env/node.js';
+import { DiskLab } from '../../sim/support/disk-harness.js';
 
 const NO_DEADLINE = { deadline: 0 };
 const ID = 77n;

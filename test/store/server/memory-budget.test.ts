@@ -11,7 +11,7 @@ import {
   PutRequest,
   TxnRequest,
 } from '../../../src/base/wire/index.js';
-import type { SimNode } from '../../../src/sim/node.js';
+import type { SimNode } from '../../../src/sim/env/node.js';
 import { MessageKind } from '../../../src/store/raft/index.js';
 import type { Member } from '../../../src/store/server/index.js';
 import { PeerInbox } from '../../../src/store/server/replication/peer-inbox.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { encodePutRequest, makePutRequest, makeRangeRequest } from '../../../src/base/wire/index.js';
-import type { SimNode } from '../../../src/sim/node.js';
+import type { SimNode } from '../../../src/sim/env/node.js';
 import { NO_DEADLINE, Serving } from './requests/members-support.js';
 
 class Cluster extends Serving {

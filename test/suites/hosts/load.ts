@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { driveClosed, newCall } from '../../../bench/load/drive.js';
 import { PUT, putMessage, RANGE, rangeMessage } from '../../../bench/load/requests.js';
-import type { Op, Response } from '../../../src/sim/checkers/index.js';
+import type { Op, Response } from '../../../src/sim/history/index.js';
 import { LoadConnection } from '../../../src/tools/bench/connection.js';
 import type { Cluster, Member } from '../../support/cluster.js';
 import type { RawClient } from '../../support/raw-client.js';

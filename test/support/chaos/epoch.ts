@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Kv, LogRevision, ModelState, OpRecord, Violation } from '../../../src/sim/checkers/index.js';
-import { applyEvents, checkHistory, checkSameLogs, checkWatch, emptyModel } from '../../../src/sim/checkers/index.js';
+import type { Kv, LogRevision, ModelState, OpRecord, Violation } from '../../../src/sim/history/index.js';
+import { applyEvents, checkHistory, checkSameLogs, checkWatch, emptyModel } from '../../../src/sim/history/index.js';
 import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import { upTo } from './up-to.js';

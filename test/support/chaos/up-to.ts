@@ -1,4 +1,4 @@
-import type { WatchRecord } from '../../../src/sim/checkers/index.js';
+import type { WatchRecord } from '../../../src/sim/history/index.js';
 
 /** Cuts a watch record at a revision: a lease may end after the log was read, and its watchers get those events. */
 export function upTo(watch: WatchRecord, revision: number): WatchRecord {

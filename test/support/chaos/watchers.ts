@@ -1,4 +1,4 @@
-import type { WatchRecord } from '../../../src/sim/checkers/index.js';
+import type { WatchRecord } from '../../../src/sim/history/index.js';
 import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import type { RawClient } from '../raw-client.js';

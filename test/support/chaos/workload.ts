@@ -1,5 +1,5 @@
 import { status as Code } from '@grpc/grpc-js';
-import type { CompareOp, Kv, Op, OpRecord, Outcome, Response } from '../../../src/sim/checkers/index.js';
+import type { CompareOp, Kv, Op, OpRecord, Outcome, Response } from '../../../src/sim/history/index.js';
 import type { Cluster, Member } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import type { RawClient, WireError } from '../raw-client.js';

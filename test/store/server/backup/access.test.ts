@@ -1,8 +1,8 @@
 /** A backup in a destination that denies some calls, or loses the history. */
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
-import { startCopy } from '../../../../src/sim/checks/backup-copy.js';
-import type { Verb } from '../../../../src/sim/objects.js';
+import type { Verb } from '../../../../src/sim/env/objects.js';
+import { startCopy } from '../../../../src/sim/invariants/backup/backup-copy.js';
 import { World } from './world.js';
 
 const MINUTE = 60_000;

@@ -7,11 +7,11 @@ import type { Packer } from '../../../../src/base/util/packer.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { Task } from '../../../../src/base/util/task.js';
 import { runTask } from '../../../../src/base/util/task.js';
-import { simCrypto } from '../../../../src/sim/crypto.js';
-import { SimDisk } from '../../../../src/sim/disk.js';
-import type { SimTimer } from '../../../../src/sim/engine.js';
-import { Engine } from '../../../../src/sim/engine.js';
-import { SimLevel } from '../../../../src/sim/store.js';
+import { simCrypto } from '../../../../src/sim/env/crypto.js';
+import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
+import type { SimTimer } from '../../../../src/sim/env/engine.js';
+import { Engine } from '../../../../src/sim/env/engine.js';
+import { SimLevel } from '../../../../src/sim/env/store.js';
 import type { TestFile } from './files.js';
 import { packed } from './files.js';
 

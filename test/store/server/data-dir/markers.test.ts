@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
-import { SimDisk } from '../../../../src/sim/disk.js';
+import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import { makeMemberFolder } from '../../../../src/store/server/data-dir/markers.js';
 
 function disk(): SimDisk {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../../../../src/base/wire/index.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { MemberConfig } from '../../../../src/store/server/index.js';
 import { putCost } from '../../../../src/store/server/index.js';
 import { NO_DEADLINE, Serving } from '../requests/members-support.js';

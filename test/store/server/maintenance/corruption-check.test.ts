@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { CompactionRequest } from '../../../../src/base/wire/index.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { MemberConfig } from '../../../../src/store/server/index.js';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket } from '../../../../src/store/storage/backend/index.js';
-import { DiskLab } from '../../../sim/support/disk-lab.js';
+import { DiskLab } from '../../../sim/support/disk-harness.js';
 
 const NO_DEADLINE = { deadline: 0 };
 

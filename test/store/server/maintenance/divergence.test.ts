@@ -1,10 +1,10 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { MvccStore } from '../../../../src/store/mvcc/index.js';
 import type { HashPoint } from '../../../../src/store/server/maintenance/hash-trail.js';
 import { HashTrail, judge } from '../../../../src/store/server/maintenance/hash-trail.js';
-import { DiskLab } from '../../../sim/support/disk-lab.js';
+import { DiskLab } from '../../../sim/support/disk-harness.js';
 
 describe('HashTrail', () => {
   test('keeps hashes densely for recent entries and sparsely for old ones', () => {

@@ -1,7 +1,7 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
-import type { SimNode } from '../../../../src/sim/node.js';
-import { DiskLab } from '../../../sim/support/disk-lab.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
+import { DiskLab } from '../../../sim/support/disk-harness.js';
 
 const WROTE = 'wrote an index checkpoint';
 const UNUSED = 'the index checkpoint is not used; every row is read';

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import * as wire from '../../../../src/base/wire/index.js';
-import { SimCluster } from '../../../../src/sim/cluster.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import { SimCluster } from '../../../../src/sim/env/cluster.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { Member } from '../../../../src/store/server/index.js';
 import { DowngradeAction } from '../../../../src/store/server/state/downgrade.js';
 import { NO_DEADLINE, Serving } from '../requests/members-support.js';

@@ -7,10 +7,10 @@ import {
   InternalKind,
   PutRequest,
 } from '../../../../src/base/wire/index.js';
-import type { ClusterOptions } from '../../../../src/sim/cluster.js';
-import { SimCluster } from '../../../../src/sim/cluster.js';
-import type { SimNode } from '../../../../src/sim/node.js';
-import { restoreMembers } from '../../../../src/sim/restored.js';
+import type { ClusterOptions } from '../../../../src/sim/env/cluster.js';
+import { SimCluster } from '../../../../src/sim/env/cluster.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
+import { restoreMembers } from '../../../../src/sim/scenarios/restored.js';
 import { writeFile } from '../../../../src/store/server/data-dir/markers.js';
 import type { Completion, Member } from '../../../../src/store/server/index.js';
 import { extended } from '../../../support/tiers.js';

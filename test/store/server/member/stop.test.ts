@@ -1,8 +1,8 @@
 // @module-tag extended
 import { expect, test, vi } from 'vitest';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import { send } from '../../../../src/sim/workload/requests.js';
-import { DiskLab } from '../../../sim/support/disk-lab.js';
+import { DiskLab } from '../../../sim/support/disk-harness.js';
 import { Serving } from '../requests/members-support.js';
 
 /** A removed member stops by itself, and its owner may call stop() at the same time. */

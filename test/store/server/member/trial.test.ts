@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { encodePutRequest } from '../../../../src/base/wire/index.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { Member } from '../../../../src/store/server/index.js';
 import { put } from '../../mvcc/support/requests.js';
 import { NO_DEADLINE, Serving } from '../requests/members-support.js';

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { LogLine } from '../../../../src/base/util/log.js';
 import { memoryLogger } from '../../../../src/base/util/log.js';
-import { SimCluster } from '../../../../src/sim/cluster.js';
-import type { List } from '../../../../src/sim/lists/fleet.js';
-import { Fleet, giveFile, listOf } from '../../../../src/sim/lists/fleet.js';
-import { first } from '../../../../src/sim/lists/list-lab.js';
+import { SimCluster } from '../../../../src/sim/env/cluster.js';
+import type { List } from '../../../../src/sim/scenarios/lists/fleet.js';
+import { Fleet, giveFile, listOf } from '../../../../src/sim/scenarios/lists/fleet.js';
+import { first } from '../../../../src/sim/scenarios/lists/harness.js';
 
 let lines: LogLine[];
 let cluster: SimCluster;

@@ -1,11 +1,11 @@
 /** The limits of --stateful-set and --allow-peer-tls-change. test/sim/lists.test.ts draws the updates that they make possible. */
 import { beforeEach, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
-import type { List } from '../../../../src/sim/lists/fleet.js';
-import { giveFile, listOf, NAMES } from '../../../../src/sim/lists/fleet.js';
-import { first, ListLab } from '../../../../src/sim/lists/list-lab.js';
-import { StatefulSet } from '../../../../src/sim/lists/stateful-set.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
+import type { List } from '../../../../src/sim/scenarios/lists/fleet.js';
+import { giveFile, listOf, NAMES } from '../../../../src/sim/scenarios/lists/fleet.js';
+import { first, ListLab } from '../../../../src/sim/scenarios/lists/harness.js';
+import { StatefulSet } from '../../../../src/sim/scenarios/lists/stateful-set.js';
 import { send } from '../../../../src/sim/workload/requests.js';
 import { setNote } from '../../../../src/store/server/data-dir/markers.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { encodePutRequest, makePutRequest, makeRangeRequest } from '../../../../src/base/wire/index.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { Raft } from '../../../../src/store/raft/index.js';
 import { MessageKind } from '../../../../src/store/raft/index.js';
 import { NO_DEADLINE, Serving } from '../requests/members-support.js';

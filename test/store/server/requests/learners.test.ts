@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ConfChangeType } from '../../../../src/base/wire/index.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { Member } from '../../../../src/store/server/index.js';
 import { MemberRecord } from '../../../../src/store/server/state/member-record.js';
 import { Serving } from './members-support.js';

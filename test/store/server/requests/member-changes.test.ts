@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { Member, MemberInfo } from '../../../../src/store/server/index.js';
 import { NO_DEADLINE, Serving } from './members-support.js';
 

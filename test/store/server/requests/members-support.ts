@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
 import type { LogLine } from '../../../../src/base/util/log.js';
 import { memoryLogger } from '../../../../src/base/util/log.js';
-import type { ClusterOptions } from '../../../../src/sim/cluster.js';
-import { SimCluster } from '../../../../src/sim/cluster.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { ClusterOptions } from '../../../../src/sim/env/cluster.js';
+import { SimCluster } from '../../../../src/sim/env/cluster.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { Completion, Member } from '../../../../src/store/server/index.js';
 
 export const NO_DEADLINE = { deadline: 0 };

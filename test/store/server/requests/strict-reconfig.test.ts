@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { Completion } from '../../../../src/store/server/index.js';
-import { DiskLab } from '../../../sim/support/disk-lab.js';
+import { DiskLab } from '../../../sim/support/disk-harness.js';
 
 const CTX = { deadline: 0 };
 

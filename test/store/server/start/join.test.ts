@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimCluster } from '../../../../src/sim/cluster.js';
+import { SimCluster } from '../../../../src/sim/env/cluster.js';
 
 /** Starts a cluster, and adds a fourth member while m3 is partitioned from it. */
 function added(seed: number, url = 'http://m4:2380'): SimCluster {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimCluster } from '../../../../src/sim/cluster.js';
+import { SimCluster } from '../../../../src/sim/env/cluster.js';
 
 test('a member whose disk was wiped refuses to start, since it could vote twice in a term', () => {
   const cluster = new SimCluster({ seed: 3 });

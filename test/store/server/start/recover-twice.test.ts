@@ -3,9 +3,9 @@ import type { LogLine } from '../../../../src/base/util/log.js';
 import { memoryLogger } from '../../../../src/base/util/log.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import { PutRequest } from '../../../../src/base/wire/index.js';
-import { SimCluster } from '../../../../src/sim/cluster.js';
-import type { SimNode } from '../../../../src/sim/node.js';
-import { readerOf, snapshotOf } from '../../../../src/sim/restored.js';
+import { SimCluster } from '../../../../src/sim/env/cluster.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
+import { readerOf, snapshotOf } from '../../../../src/sim/scenarios/restored.js';
 
 const SNAPSHOT = snapshotOf(new Rng(1), [], () => {});
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { ioError } from '../../../../src/sim/disk.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import { ioError } from '../../../../src/sim/env/disk/disk.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import { SegmentReader } from '../../../../src/store/storage/wal/segment-reader.js';
-import { DiskLab } from '../../../sim/support/disk-lab.js';
+import { DiskLab } from '../../../sim/support/disk-harness.js';
 import { TESTS_ALL } from '../../../support/slow.js';
 
 const SEEDS = Number(process.env.KEEL_REPAIR_SEEDS ?? (TESTS_ALL ? 15 : 5));

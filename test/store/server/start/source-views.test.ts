@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
-import { DataDirLab } from '../../../../src/sim/checks/data-dir-lab.js';
-import type { SimNode } from '../../../../src/sim/node.js';
-import { SimObjects } from '../../../../src/sim/objects.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
+import { SimObjects } from '../../../../src/sim/env/objects.js';
+import { DataDirLab } from '../../../../src/sim/scenarios/harness.js';
 import { readNote } from '../../../../src/store/server/data-dir/markers.js';
 import { memberIdOf } from '../../../../src/store/server/index.js';
 import { databaseOf, putAt } from './database.js';

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { RequestOp } from '../../../../src/base/wire/index.js';
 import * as wire from '../../../../src/base/wire/index.js';
-import type { SimNode } from '../../../../src/sim/node.js';
+import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { CallContext, Member } from '../../../../src/store/server/index.js';
 import { AlarmAction, AlarmType } from '../../../../src/store/server/state/alarms.js';
 import { agrees } from '../../../../src/store/server/state/disputed-entries.js';

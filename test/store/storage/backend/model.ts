@@ -1,7 +1,7 @@
 import assert from 'node:assert';
 import fc from 'fast-check';
 import type { KvRow } from '../../../../src/base/util/env.js';
-import type { SimLevelOptions } from '../../../../src/sim/store.js';
+import type { SimLevelOptions } from '../../../../src/sim/env/store.js';
 import type { BackendCursor, BackendOptions, StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { SimWorld } from '../support/sim-world.js';

@@ -1,8 +1,8 @@
 import type { Env, TimerHandle, Timers } from '../../../../src/base/util/env.js';
 import { nullLogger } from '../../../../src/base/util/log.js';
 import { Rng } from '../../../../src/base/util/rng.js';
-import type { SimLevelOptions } from '../../../../src/sim/store.js';
-import { SimLevel } from '../../../../src/sim/store.js';
+import type { SimLevelOptions } from '../../../../src/sim/env/store.js';
+import { SimLevel } from '../../../../src/sim/env/store.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 import { MemDisk } from './mem-disk.js';
 

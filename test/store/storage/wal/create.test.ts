@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ioError } from '../../../../src/sim/disk.js';
+import { ioError } from '../../../../src/sim/env/disk/disk.js';
 import { segmentName } from '../../../../src/store/storage/wal/format.js';
 import { fsyncIfAllowed, readMark, Wal } from '../../../../src/store/storage/wal/index.js';
 import { encodeBoth, encodePromise } from '../../../../src/store/storage/wal/mark.js';

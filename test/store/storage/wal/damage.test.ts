@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import { WalRecordType } from '../../../../src/base/wire/index.js';
-import type { SimDisk } from '../../../../src/sim/disk.js';
+import type { SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import { WalEncoder } from '../../../../src/store/storage/wal/encoder.js';
 import { segmentName } from '../../../../src/store/storage/wal/format.js';
 import type { WalOpened } from '../../../../src/store/storage/wal/index.js';

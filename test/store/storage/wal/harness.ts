@@ -1,8 +1,8 @@
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { HardState, WalSnapshot } from '../../../../src/base/wire/index.js';
 import { Entry } from '../../../../src/base/wire/index.js';
-import type { SimDiskOptions } from '../../../../src/sim/disk.js';
-import { SimDisk } from '../../../../src/sim/disk.js';
+import type { SimDiskOptions } from '../../../../src/sim/env/disk/disk.js';
+import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import type { WalOptions } from '../../../../src/store/storage/wal/index.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
 import { VirtualTime } from '../../../support/virtual-time.js';

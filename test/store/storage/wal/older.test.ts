@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import { Entry, entryWire } from '../../../../src/base/wire/index.js';
-import { SimDisk } from '../../../../src/sim/disk.js';
+import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 

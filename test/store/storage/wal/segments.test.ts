@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { IoCallback } from '../../../../src/base/util/env.js';
-import { ioError } from '../../../../src/sim/disk.js';
+import { ioError } from '../../../../src/sim/env/disk/disk.js';
 import { segmentName } from '../../../../src/store/storage/wal/format.js';
 import { readMark, Wal } from '../../../../src/store/storage/wal/index.js';
 import { crcRecord, framesOf, namesOf, ownerRecord, START, stateRecord } from './by-hand.js';

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import type { DiskFile } from '../../../../src/base/util/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
-import { SimDisk } from '../../../../src/sim/disk.js';
+import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** A simulated disk that tells what it was asked to do. */

@@ -1,6 +1,6 @@
 /** While any member encrypts, none uploads in the clear. */
 import { expect, test } from 'vitest';
-import type { SimNode } from '../../../../../src/sim/node.js';
+import type { SimNode } from '../../../../../src/sim/env/node.js';
 import { log, snapshot } from '../files.js';
 import { Member, URL } from '../member.js';
 import { OURS, start } from '../roles-setup.js';

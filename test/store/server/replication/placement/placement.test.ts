@@ -2,13 +2,13 @@ import { describe, expect, test } from 'vitest';
 import type { LogFields, Logger } from '../../../../../src/base/util/log.js';
 import { nullLogger } from '../../../../../src/base/util/log.js';
 import { Rng } from '../../../../../src/base/util/rng.js';
-import type { LeaderSituation } from '../../../../../src/sim/checks/leader-drill.js';
-import { LEADER_SITUATIONS, leaderDrill } from '../../../../../src/sim/checks/leader-drill.js';
-import type { Degradation } from '../../../../../src/sim/checks/leader-lab.js';
-import { LeaderLab } from '../../../../../src/sim/checks/leader-lab.js';
+import type { SimNode } from '../../../../../src/sim/env/node.js';
 import { CLEAR_LINE } from '../../../../../src/sim/faults/degraded.js';
 import { LASTING_MS } from '../../../../../src/sim/faults/kinds.js';
-import type { SimNode } from '../../../../../src/sim/node.js';
+import type { Degradation } from '../../../../../src/sim/scenarios/hand-over/harness.js';
+import { LeaderLab } from '../../../../../src/sim/scenarios/hand-over/harness.js';
+import type { LeaderSituation } from '../../../../../src/sim/scenarios/hand-over/scenario.js';
+import { LEADER_SITUATIONS, leaderDrill } from '../../../../../src/sim/scenarios/hand-over/scenario.js';
 
 const FAR = { delayUs: 50_000 };
 const QUIET = { maxDelayUs: 300, slowOneIn: 0 };

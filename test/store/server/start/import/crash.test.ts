@@ -1,13 +1,13 @@
 // @module-tag extended
 import { dirname } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { SimCluster } from '../../../../../src/sim/cluster.js';
-import type { CrashMode } from '../../../../../src/sim/disk.js';
-import type { SimNode } from '../../../../../src/sim/node.js';
+import { SimCluster } from '../../../../../src/sim/env/cluster.js';
+import type { CrashMode } from '../../../../../src/sim/env/disk/disk.js';
+import type { SimNode } from '../../../../../src/sim/env/node.js';
 import { readMarker } from '../../../../../src/store/server/data-dir/markers.js';
 import { logFolder } from '../../../../../src/store/server/data-dir/paths.js';
 import { Wal } from '../../../../../src/store/storage/wal/index.js';
-import { DiskLab } from '../../../../sim/support/disk-lab.js';
+import { DiskLab } from '../../../../sim/support/disk-harness.js';
 import { extended } from '../../../../support/tiers.js';
 import type { Files } from './support.js';
 import { asEtcd, changed, ENDED, filesOf, importUntil, keptAs, putFiles, wait } from './support.js';

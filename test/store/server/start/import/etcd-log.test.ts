@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../../src/base/util/rng.js';
-import { SimDisk } from '../../../../../src/sim/disk.js';
+import { SimDisk } from '../../../../../src/sim/env/disk/disk.js';
 import { readEnd, readOutline } from '../../../../../src/store/server/start/import/etcd-log.js';
 import { segmentName } from '../../../../../src/store/storage/wal/format.js';
 import { Log } from './etcd-files.js';

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { Entry, EntryType, V2Request } from '../../../../../src/base/wire/index.js';
-import { SimCluster } from '../../../../../src/sim/cluster.js';
-import { ioError } from '../../../../../src/sim/disk.js';
-import type { SimNode } from '../../../../../src/sim/node.js';
+import { SimCluster } from '../../../../../src/sim/env/cluster.js';
+import { ioError } from '../../../../../src/sim/env/disk/disk.js';
+import type { SimNode } from '../../../../../src/sim/env/node.js';
 import type { MemberConfig } from '../../../../../src/store/server/index.js';
 import { asInRaft, membershipOf, v2Keys } from '../../../../../src/store/server/start/import/etcd-members.js';
 import { MemberRecord } from '../../../../../src/store/server/state/member-record.js';
-import { DiskLab } from '../../../../sim/support/disk-lab.js';
+import { DiskLab } from '../../../../sim/support/disk-harness.js';
 import { NO_DEADLINE, Serving } from '../../requests/members-support.js';
 import type { Files } from './support.js';
 import { asEtcd, changed, filesOf, importUntil, putFiles } from './support.js';

@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
 import type { Disk } from '../../../../../src/base/util/env.js';
 import { runTask } from '../../../../../src/base/util/task.js';
-import type { SimCluster } from '../../../../../src/sim/cluster.js';
-import type { CrashMode } from '../../../../../src/sim/disk.js';
-import type { SimNode } from '../../../../../src/sim/node.js';
+import type { SimCluster } from '../../../../../src/sim/env/cluster.js';
+import type { CrashMode } from '../../../../../src/sim/env/disk/disk.js';
+import type { SimNode } from '../../../../../src/sim/env/node.js';
 import { logFolder } from '../../../../../src/store/server/data-dir/paths.js';
 import type { SnapshotFile } from '../../../../../src/store/server/index.js';
 import { openClientSnapshot } from '../../../../../src/store/server/index.js';
