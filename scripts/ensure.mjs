@@ -25,7 +25,7 @@ import { alone, SIGNALS } from './alone.mjs';
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 const isWindows = process.platform === 'win32';
-// At SIGUSR1 Node would open its debugger, also while `npm start` is still building (src/base/util/user-signals.ts).
+// At SIGUSR1 Node would open its debugger, also while `npm start` is still building (src/base/util/runtime/user-signals.ts).
 if (!isWindows && !/--inspect/.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`)) process.on('SIGUSR1', () => {});
 const NODE_MAJOR_MIN = 20;
 /** Silence of a child process after which a progress message is printed. */

@@ -11,7 +11,7 @@
 export { JsonLogger, type JsonLoggerOptions } from './base/env/logs/json-logger.js';
 export type { Rotation } from './base/env/logs/rotating-file.js';
 export { TlsError, tlsVersions } from './base/env/tls/index.js';
-export { type LogFields, type Logger, type LogLevel, nullLogger } from './base/util/log.js';
+export { type LogFields, type Logger, type LogLevel, nullLogger } from './base/util/interfaces/log.js';
 export { ListenError } from './store/embed/listen-url.js';
 export type { TlsOptions } from './store/embed/listeners.js';
 export { type RunningMember, startMember } from './store/embed/start-member.js';

@@ -15,5 +15,5 @@ export const KEEL_VERSION: string = '${version}';
   const chart = readFileSync(join(root, CHART), 'utf8')
     .replaceAll('\r\n', '\n')
     .replace(/^(version|appVersion): .*/gm, `$1: ${version}`);
-  return { 'src/base/util/keel-version.ts': text, [CHART]: chart };
+  return { 'src/base/release/keel-version.ts': text, [CHART]: chart };
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { useOwnResolver } from '../base/dns/own-resolver.js';
-import { ignoreUserSignals } from '../base/util/user-signals.js';
+import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { isStartedAs, showAs } from '../tools/terminal/as-etcd.js';
 import { obeyNohup, obeyStopSignalsAsPid1 } from '../tools/terminal/stop-signals.js';
 
@@ -87,7 +87,7 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
 }
 
 async function unknown(word: string): Promise<string> {
-  const { didYouMean } = await import('../base/util/did-you-mean.js');
+  const { didYouMean } = await import('../base/util/text/did-you-mean.js');
   const { ROOT } = await import('./keelctl/tree.js');
   const isClients = ROOT.commands?.some(({ name }) => name === word);
   const meant = isClients

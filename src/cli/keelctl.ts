@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { useOwnResolver } from '../base/dns/own-resolver.js';
-import { ignoreUserSignals } from '../base/util/user-signals.js';
+import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { showAs } from '../tools/terminal/as-etcd.js';
 import { processIo } from '../tools/terminal/io.js';
 import { rawArguments } from '../tools/terminal/raw-text.js';

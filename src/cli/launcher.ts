@@ -4,7 +4,7 @@
  *
  * Many commands work on Node 18, so none is refused here. A program that fails on such a Node says which Node it needs.
  */
-import { nodeProblem } from '../base/util/node-version.js';
+import { nodeProblem } from '../base/release/node-version.js';
 
 /** Node's exit status for a top-level await that never ends. */
 const UNFINISHED = 13;

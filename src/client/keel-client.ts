@@ -1,5 +1,5 @@
-import type { OptionNames } from '../base/util/option-check.js';
-import { optionCheck } from '../base/util/option-check.js';
+import type { OptionNames } from '../base/util/objects/option-check.js';
+import { optionCheck } from '../base/util/objects/option-check.js';
 import { AuthenticateRequest } from '../base/wire/index.js';
 import { shareClass } from './across-packages.js';
 import type { CallOptions } from './calls/caller.js';

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path';
-import { readText } from '../base/util/text-file.js';
+import { readText } from '../base/util/files/text-file.js';
 import type { TlsOptions } from '../client/index.js';
 
 /** Invalid configuration. The message is one line with the file, the place in it and the reason. */

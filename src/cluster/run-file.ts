@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { makeFolderDurably } from '../base/util/durable-file.js';
+import { makeFolderDurably } from '../base/util/files/durable-file.js';
 
 /** Address of a running `keel cluster up` for the other commands, in `<dataDir>/cluster.run.json`. */
 export interface RunFile {

@@ -4,7 +4,7 @@ import type { RequestOptions } from 'node:https';
 import { get as getSecure } from 'node:https';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { canonicalUrl } from '../base/util/addresses.js';
+import { canonicalUrl } from '../base/util/net/addresses.js';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
 
 const TIMEOUT_MS = 3000;

@@ -1,5 +1,5 @@
 /** `npm run sim`: the simulator as a command. */
-import { ignoreUserSignals } from '../base/util/user-signals.js';
+import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { importMutated } from './mutants/build-copy.js';
 import { parseArguments, USAGE } from './runner/arguments.js';
 import { printHashes } from './runner/hashes.js';

@@ -1,6 +1,6 @@
 /** Real servers for tests: `import { startTestCluster } from 'keel/testing'`. See docs/store/testing.md. */
 
-import { RealDate } from '../base/util/real-timers.js';
+import { RealDate } from '../base/util/time/real-timers.js';
 import { useGrpc } from '../client/transport/grpc-transport.js';
 import { loadRealTimeGrpc } from './real-time-grpc.js';
 

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ignoreUserSignals } from '../base/util/user-signals.js';
+import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { ClientLinks } from './client-links.js';
 import type { KeeperApi, KeeperReply, KeeperRequest } from './keeper-api.js';
 import { KeptCluster } from './kept-cluster.js';

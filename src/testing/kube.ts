@@ -1,4 +1,4 @@
-import { optionCheck } from '../base/util/option-check.js';
+import { optionCheck } from '../base/util/objects/option-check.js';
 import type { HttpApiClient } from '../kube/kit/index.js';
 import { checkFlags } from './flags.js';
 import { Keeper } from './keeper.js';

@@ -1,4 +1,4 @@
-import { hex } from '../base/util/hex.js';
+import { hex } from '../base/util/bytes/hex.js';
 import { isHttp } from '../store/peer/foreign-client.js';
 import { decodeHello } from '../store/peer/handshake.js';
 import { TcpProxy } from './tcp-proxy.js';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { runInThisContext } from 'node:vm';
-import * as timers from '../base/util/real-timers.js';
+import * as timers from '../base/util/time/real-timers.js';
 import type { Grpc } from '../client/transport/grpc-channel.js';
 
 /**

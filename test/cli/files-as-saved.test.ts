@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { read, readPair } from '../../src/base/env/tls/files.js';
 import { makeCertificate } from '../../src/base/pki/certificate.js';
-import { readText } from '../../src/base/util/text-file.js';
+import { readText } from '../../src/base/util/files/text-file.js';
 import { readConfigFile } from '../../src/cli/keel/server/config-file.js';
 import { serverFlags } from '../../src/cli/keel/server/server-flags.js';
 import { loadClusterConfig } from '../../src/cluster/cluster-config.js';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nullLogger } from '../../src/base/util/log.js';
+import { nullLogger } from '../../src/base/util/interfaces/log.js';
 import { KeelClient } from '../../src/client/index.js';
 import { startMember } from '../../src/index.js';
 import type { TestMember } from '../store/rpc/support/member.js';

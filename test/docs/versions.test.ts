@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ETCD_VERSION, KEEL_VERSION } from '../../src/base/util/versions.js';
+import { ETCD_VERSION, KEEL_VERSION } from '../../src/base/release/versions.js';
 import { KUBERNETES_VERSION } from '../../src/kube/api/types/version.js';
 import { KEEL_FORMAT } from '../../src/store/storage/backend/keel-file.js';
 import { REPO_ROOT } from '../support/binaries.js';

@@ -9,7 +9,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { crc32c } from '../../src/base/util/crc32c.js';
+import { crc32c } from '../../src/base/util/bytes/crc32c.js';
 import { KeelClient } from '../../src/client/index.js';
 import { KEEL_FORMAT } from '../../src/store/storage/backend/keel-file.js';
 import { REPO_ROOT, reportIfMissing } from '../support/binaries.js';

@@ -5,7 +5,7 @@
  * nothing that the client may try again comes out as an error, and nothing is lost.
  */
 import { expect, onTestFinished, test } from 'vitest';
-import { minorPlus, STORAGE_VERSION } from '../../src/base/util/versions.js';
+import { minorPlus, STORAGE_VERSION } from '../../src/base/release/versions.js';
 import { KeelClient, KeelError } from '../../src/client/index.js';
 import { findProgram, KEEL_PROGRAM, kindUnderTest, reportIfMissing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { RealNet } from '../../src/base/env/real-net.js';
 import type { TlsDialer } from '../../src/base/env/tls/index.js';
-import type { Conn, NetListener } from '../../src/base/util/env.js';
+import type { Conn, NetListener } from '../../src/base/util/interfaces/env.js';
 import { NameServer } from '../support/name-server.js';
 import { needsSystem } from '../support/systems.js';
 

@@ -66,10 +66,10 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'errors',
     'across-packages core',
   ],
-  base: ['h2 wire', 'env', 'dns leveldb memory pki', 'go', 'util'],
+  base: ['h2 wire', 'env', 'dns leveldb memory pki', 'go', 'release store', 'util'],
 };
 
-const HELPERS = ['base/dns', 'base/pki', 'base/go', 'base/util'];
+const HELPERS = ['base/dns', 'base/pki', 'base/go', 'base/release', 'base/util'];
 
 /** A member is started through index.ts and embed. The offline commands read the store's files. */
 const BELOW_PROGRAMS = [

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { DiskFile } from '../../src/base/util/env.js';
+import type { DiskFile } from '../../src/base/util/interfaces/env.js';
 import { Rng } from '../../src/base/util/rng.js';
 import type { CrashMode, SimDiskOptions } from '../../src/sim/env/disk/disk.js';
 import { SimDisk } from '../../src/sim/env/disk/disk.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Conn } from '../../src/base/util/env.js';
+import type { Conn } from '../../src/base/util/interfaces/env.js';
 import { Rng } from '../../src/base/util/rng.js';
 import { Engine, Incarnation } from '../../src/sim/env/engine.js';
 import { SimNet } from '../../src/sim/env/net/net.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { LogLine } from '../../src/base/util/log.js';
-import { memoryLogger } from '../../src/base/util/log.js';
+import type { LogLine } from '../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../src/base/util/interfaces/log.js';
 import { decodeKeyValue, encodePutRequest, makePutRequest, makeRangeRequest } from '../../src/base/wire/index.js';
 import { SimCluster } from '../../src/sim/env/cluster.js';
 import type { SimNode } from '../../src/sim/env/node.js';

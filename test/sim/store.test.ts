@@ -1,6 +1,6 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
-import type { KvStore } from '../../src/base/util/env.js';
+import type { KvStore } from '../../src/base/util/interfaces/env.js';
 import type { SimLevelOptions } from '../../src/sim/env/store.js';
 import { b, storeSuite } from '../base/env/backup/store-suite.js';
 import { SimWorld } from '../store/storage/support/sim-world.js';

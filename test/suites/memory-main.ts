@@ -1,6 +1,6 @@
 /** `npm run suite -- memory`: members that are told of a memory limit must stay below it under load. */
 import { spawnSync } from 'node:child_process';
-import { parseByteSize } from '../../src/base/util/byte-size.js';
+import { parseByteSize } from '../../src/base/util/text/byte-size.js';
 import { KeelClient } from '../../src/client/index.js';
 import { Cluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';

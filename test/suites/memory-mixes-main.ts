@@ -1,6 +1,6 @@
 /** `npm run suite -- memory-mixes`: members must stay within their memory budget under drawn mixes of requests and slow readers. */
 import fc from 'fast-check';
-import { parseByteSize } from '../../src/base/util/byte-size.js';
+import { parseByteSize } from '../../src/base/util/text/byte-size.js';
 import { Gauge } from '../support/memory/gauge.js';
 import type { Mix } from '../support/memory/mix.js';
 import { anyMix } from '../support/memory/mix.js';

@@ -2,7 +2,7 @@
 import type { KeyObject, KeyPairKeyObjectResult } from 'node:crypto';
 import { constants, generateKeyPairSync, randomBytes, sign } from 'node:crypto';
 import { bitString, der, explicit, integer, oid, pem, sequence, Tag, time, utf8 } from '../../src/base/pki/der.js';
-import { addressBytes } from '../../src/base/util/addresses.js';
+import { addressBytes } from '../../src/base/util/net/addresses.js';
 
 const HOUR_MS = 3_600_000;
 const TRUE = der(Tag.BOOLEAN, Buffer.from([0xff]));

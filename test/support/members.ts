@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { LogLine } from '../../src/base/util/log.js';
-import { memoryLogger } from '../../src/base/util/log.js';
+import type { LogLine } from '../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../src/base/util/interfaces/log.js';
 import type { RunningMember, StartOptions } from '../../src/index.js';
 import { startMember } from '../../src/index.js';
 

@@ -1,4 +1,4 @@
-import type { Clock, TimerHandle, Timers } from '../../src/base/util/env.js';
+import type { Clock, TimerHandle, Timers } from '../../src/base/util/interfaces/env.js';
 import { Rng } from '../../src/base/util/rng.js';
 
 interface Scheduled {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
-import { fileNames } from '../../src/base/util/file-names.js';
+import { fileNames } from '../../src/base/util/files/file-names.js';
 import { ListenError, nullLogger, startMember } from '../../src/index.js';
 import { REPO_ROOT } from '../support/binaries.js';
 import { needsSystem } from '../support/systems.js';

@@ -2,7 +2,7 @@
  * The few DNS messages of a look-up (RFC 1035 section 4). The package dns-packet would add 30 ms to the start of every program
  * with a client, and loaded on demand it could not be bundled into one file.
  */
-import { addressText } from '../util/addresses.js';
+import { addressText } from '../util/net/addresses.js';
 
 const TYPES = { A: 1, PTR: 12, AAAA: 28, SRV: 33 } as const;
 export type RecordType = keyof typeof TYPES;

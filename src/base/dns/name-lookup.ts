@@ -3,7 +3,7 @@ import dns from 'node:dns';
 import { setMaxListeners } from 'node:events';
 import type { LookupFunction } from 'node:net';
 import { isIP } from 'node:net';
-import { addressBytes, canonicalHost } from '../util/addresses.js';
+import { addressBytes, canonicalHost } from '../util/net/addresses.js';
 import { usesOwnResolver } from './own-resolver.js';
 import { queryDns } from './query.js';
 import type { ResolverSettings } from './resolver-settings.js';

@@ -1,4 +1,4 @@
-import { usesTrick } from '../util/tricks.js';
+import { usesTrick } from '../util/runtime/tricks.js';
 
 let isOwnProgram = false;
 

@@ -2,7 +2,7 @@ import { Resolver } from 'node:dns';
 import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
-import { canonicalHost } from '../util/addresses.js';
+import { canonicalHost } from '../util/net/addresses.js';
 
 /** How this machine looks names up: hosts(5), resolv.conf(5) and nsswitch.conf(5). */
 export interface ResolverSettings {

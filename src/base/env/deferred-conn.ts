@@ -1,4 +1,4 @@
-import type { Conn, IoError } from '../util/env.js';
+import type { Conn, IoError } from '../util/interfaces/env.js';
 
 /** A connection that is dialed only once `ready` has resolved. It keeps earlier calls until then. */
 export class DeferredConn implements Conn {

@@ -5,9 +5,9 @@ import type * as Otlp from '@opentelemetry/exporter-trace-otlp-grpc';
 import type * as Grpc from '@opentelemetry/otlp-grpc-exporter-base';
 import type * as Resources from '@opentelemetry/resources';
 import type * as Sdk from '@opentelemetry/sdk-trace';
-import type { Span, SpanAttributes, Tracer } from '../util/env.js';
-import type { Logger } from '../util/log.js';
-import { KEEL_VERSION } from '../util/versions.js';
+import { KEEL_VERSION } from '../release/versions.js';
+import type { Span, SpanAttributes, Tracer } from '../util/interfaces/env.js';
+import type { Logger } from '../util/interfaces/log.js';
 import { loadOptional } from './optional.js';
 
 export interface TracingSettings {

@@ -1,11 +1,11 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
-import type { Clock, Env, SlowCrypto, TimerHandle, Timers } from '../util/env.js';
-import type { Logger } from '../util/log.js';
-import type { ObjectStore, ObjectStoreOptions } from '../util/object-store.js';
-import type { Packer } from '../util/packer.js';
+import type { Clock, Env, SlowCrypto, TimerHandle, Timers } from '../util/interfaces/env.js';
+import type { Logger } from '../util/interfaces/log.js';
+import type { ObjectStore, ObjectStoreOptions } from '../util/interfaces/object-store.js';
+import type { Packer } from '../util/interfaces/packer.js';
 import { Rng } from '../util/rng.js';
-import { setLongTimeout } from '../util/timeout.js';
+import { setLongTimeout } from '../util/time/timeout.js';
 import { BcryptThread } from './auth/bcrypt.js';
 import { makeTokenSigner } from './auth/token-signer.js';
 import { FolderStore } from './backup/folder-store.js';

@@ -1,5 +1,5 @@
 /** Go's time.Duration: nanoseconds in 64 bits, written as `1h30m`, `-1.5s` or `250ms`. */
-import { trimEnd } from '../util/trim-end.js';
+import { trimEnd } from '../util/text/trim-end.js';
 
 const UNITS = new Map([
   ['ns', 1],

@@ -1,5 +1,5 @@
 /** Integers and booleans as Go's strconv reads them. */
-import { INT64_MAX, INT64_MIN, UINT64_MAX } from '../util/int64.js';
+import { INT64_MAX, INT64_MIN, UINT64_MAX } from '../util/bytes/int64.js';
 import { quote } from './quote.js';
 
 export type IntKind = 'ParseInt' | 'ParseUint';

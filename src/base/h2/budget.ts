@@ -1,4 +1,4 @@
-import type { Clock } from '../util/env.js';
+import type { Clock } from '../util/interfaces/env.js';
 
 /** Tokens that return with time and with calls. A client that runs out of them is abusive. */
 export class Budget {

@@ -1,8 +1,8 @@
 import type { Admission, ClientMonitor } from '../memory/index.js';
 import { SendWindow } from '../memory/index.js';
-import { CallTable } from '../util/call-table.js';
-import type { Clock } from '../util/env.js';
-import { RingBuffer } from '../util/ring-buffer.js';
+import { CallTable } from '../util/collections/call-table.js';
+import { RingBuffer } from '../util/collections/ring-buffer.js';
+import type { Clock } from '../util/interfaces/env.js';
 import { Budget } from './budget.js';
 import type { CutOff, Reason } from './cut-off.js';
 import type { DeadlineWheel } from './deadline-wheel.js';

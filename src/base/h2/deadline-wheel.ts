@@ -1,4 +1,4 @@
-import type { Clock, TimerHandle, Timers } from '../util/env.js';
+import type { Clock, TimerHandle, Timers } from '../util/interfaces/env.js';
 
 /** Object with a deadline, linked into the list of one slot. */
 export interface Timed {

@@ -1,4 +1,4 @@
-import { putUint32 } from '../util/uint32.js';
+import { putUint32 } from '../util/bytes/uint32.js';
 
 /**
  * Format of a frame (RFC 9113 section 4.1):

@@ -1,4 +1,4 @@
-import { RingBuffer } from '../util/ring-buffer.js';
+import { RingBuffer } from '../util/collections/ring-buffer.js';
 import { ErrorCode } from './error-code.js';
 import type { HttpListener, HttpRequest } from './handlers.js';
 import type { HpackEncoder } from './hpack/encoder.js';

@@ -1,5 +1,5 @@
-import type { Clock, Timers } from '../util/env.js';
-import { RingBuffer } from '../util/ring-buffer.js';
+import { RingBuffer } from '../util/collections/ring-buffer.js';
+import type { Clock, Timers } from '../util/interfaces/env.js';
 
 /** Connection with received bytes that it must not process yet. */
 export interface Waiting {

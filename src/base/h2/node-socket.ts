@@ -1,6 +1,6 @@
 import type { Socket as NetSocket } from 'node:net';
-import { remoteOf } from '../util/addresses.js';
-import { resetConnection } from '../util/tcp-reset.js';
+import { remoteOf } from '../util/net/addresses.js';
+import { resetConnection } from '../util/net/tcp-reset.js';
 import type { Socket, SocketListener } from './socket.js';
 
 /** Socket on a net.Socket or tls.TLSSocket. */

@@ -1,4 +1,4 @@
-import type { Clock } from '../util/env.js';
+import type { Clock } from '../util/interfaces/env.js';
 import type { DeadlineWheel, Timed } from './deadline-wheel.js';
 import type { Sender } from './sender.js';
 

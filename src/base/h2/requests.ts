@@ -1,4 +1,4 @@
-import type { CallTable } from '../util/call-table.js';
+import type { CallTable } from '../util/collections/call-table.js';
 import type { Budget } from './budget.js';
 import type { Reason } from './cut-off.js';
 import type { ErrorCode } from './error-code.js';

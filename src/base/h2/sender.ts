@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { SendWindow } from '../memory/index.js';
-import { RingBuffer } from '../util/ring-buffer.js';
-import { putUint32 } from '../util/uint32.js';
+import { putUint32 } from '../util/bytes/uint32.js';
+import { RingBuffer } from '../util/collections/ring-buffer.js';
 import type { Budget } from './budget.js';
 import type { ErrorCode } from './error-code.js';
 import { ErrorCode as Code } from './error-code.js';

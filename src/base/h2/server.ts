@@ -1,6 +1,6 @@
 import type { AdmissionLimits } from '../memory/index.js';
 import { Admission, ClientMonitor } from '../memory/index.js';
-import type { Clock, TimerHandle, Timers } from '../util/env.js';
+import type { Clock, TimerHandle, Timers } from '../util/interfaces/env.js';
 import type { ConnectionHost } from './connection.js';
 import { Connection } from './connection.js';
 import type { CutOff } from './cut-off.js';

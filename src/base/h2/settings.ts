@@ -1,4 +1,4 @@
-import { putUint32, uint32 } from '../util/uint32.js';
+import { putUint32, uint32 } from '../util/bytes/uint32.js';
 import {
   Flag,
   FRAME_BYTES_DEFAULT,

@@ -1,6 +1,6 @@
 import type { ClientMonitor, SendQueue } from '../memory/index.js';
 import { ClientReader, TRUNCATED_BYTES } from '../memory/index.js';
-import { RingBuffer } from '../util/ring-buffer.js';
+import { RingBuffer } from '../util/collections/ring-buffer.js';
 import type { Timed } from './deadline-wheel.js';
 import { ErrorCode } from './error-code.js';
 import type { HpackEncoder } from './hpack/encoder.js';

@@ -1,6 +1,6 @@
 import { closeSync, fsyncSync, ftruncateSync, openSync, readdirSync, readFileSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import type { KvChange, KvOpenOptions } from '../util/env.js';
+import type { KvChange, KvOpenOptions } from '../util/interfaces/env.js';
 import { logRecords, Varints } from './manifest.js';
 
 /*

@@ -1,5 +1,5 @@
-import { crc32c } from '../util/crc32c.js';
-import { withoutFlippedBit } from '../util/flipped-bit.js';
+import { crc32c } from '../util/bytes/crc32c.js';
+import { withoutFlippedBit } from '../util/bytes/flipped-bit.js';
 
 /*
  * Reads the list of live tables from the MANIFEST of a LevelDB store (LevelDB 1.20: log_format.h, version_edit.cc).

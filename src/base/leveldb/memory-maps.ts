@@ -9,9 +9,9 @@ import { linkSync, mkdirSync, readFileSync, rmSync, truncateSync, unlinkSync, wr
 import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { ClassicLevel } from 'classic-level';
-import { crc32c } from '../util/crc32c.js';
-import type { Logger } from '../util/log.js';
-import { usesTrick } from '../util/tricks.js';
+import { crc32c } from '../util/bytes/crc32c.js';
+import type { Logger } from '../util/interfaces/log.js';
+import { usesTrick } from '../util/runtime/tricks.js';
 import { masked } from './manifest.js';
 import { TABLE_MAGIC } from './tables.js';
 

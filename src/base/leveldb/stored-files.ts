@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { KvRow } from '../util/env.js';
+import type { KvRow } from '../util/interfaces/env.js';
 import { readLoggedBatches } from './log.js';
 import { parseManifest } from './manifest.js';
 import type { Version } from './table-file.js';

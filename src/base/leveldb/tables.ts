@@ -1,8 +1,8 @@
 import type { FileHandle } from 'node:fs/promises';
 import { open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { crc32c } from '../util/crc32c.js';
-import { withFile } from '../util/system-error.js';
+import { crc32c } from '../util/bytes/crc32c.js';
+import { withFile } from '../util/files/system-error.js';
 import { liveTables, masked, Varints } from './manifest.js';
 import { unsnappy } from './snappy.js';
 

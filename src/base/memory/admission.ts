@@ -1,5 +1,5 @@
-import type { Clock, TimerHandle, Timers } from '../util/env.js';
-import { RingBuffer } from '../util/ring-buffer.js';
+import { RingBuffer } from '../util/collections/ring-buffer.js';
+import type { Clock, TimerHandle, Timers } from '../util/interfaces/env.js';
 import { Semaphore } from './semaphore.js';
 
 export interface AdmissionLimits {

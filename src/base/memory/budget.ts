@@ -1,4 +1,4 @@
-import type { Logger } from '../util/log.js';
+import type { Logger } from '../util/interfaces/log.js';
 import type { AdmissionLimits } from './admission.js';
 import { ClientMonitor } from './client-monitor.js';
 import type { BudgetConfig, Pools } from './pools.js';

@@ -1,5 +1,5 @@
-import { crc32c } from '../util/crc32c.js';
-import type { Disk } from '../util/env.js';
+import { crc32c } from '../util/bytes/crc32c.js';
+import type { Disk } from '../util/interfaces/env.js';
 
 /** All spill files together take at most so many bytes, and at most this part of the disk's free space. */
 const BYTES_MAX = 1 << 30;

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { rootCertificates } from 'node:tls';
-import { utf8Of } from '../util/text-file.js';
+import { utf8Of } from '../util/files/text-file.js';
 import { Trust } from './x509/trust.js';
 
 /** Paths of trusted authorities on common systems, as in Go (crypto/x509/root_linux.go). */

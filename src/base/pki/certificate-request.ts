@@ -1,7 +1,7 @@
 /** Parses certificate requests, PKCS #10 (RFC 2986). Approval and signing both use this parser, so they see the same request. */
 import { verify } from 'node:crypto';
-import { addressText } from '../util/addresses.js';
-import { isBase64 } from '../util/base64.js';
+import { isBase64 } from '../util/bytes/base64.js';
+import { addressText } from '../util/net/addresses.js';
 import type { Element } from './der.js';
 import { der, oid, readAll, readElement, Tag } from './der.js';
 import { NameKind, publicKeyOf } from './x509/parse.js';

@@ -9,7 +9,7 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { isIP } from 'node:net';
-import { addressBytes } from '../util/addresses.js';
+import { addressBytes } from '../util/net/addresses.js';
 import { bitString, der, explicit, integer, oid, pem, readAll, sequence, Tag, time, utf8 } from './der.js';
 import { Certificate } from './x509/parse.js';
 

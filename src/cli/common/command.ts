@@ -1,4 +1,4 @@
-import { similarNames } from '../../base/util/did-you-mean.js';
+import { similarNames } from '../../base/util/text/did-you-mean.js';
 import type { Context } from './context.js';
 import type { FlagSpec } from './flags.js';
 import { takesNext } from './flags.js';

@@ -1,4 +1,4 @@
-import { redactedVariable } from '../../base/util/redact.js';
+import { redactedVariable } from '../../base/util/text/redact.js';
 import type { FlagSpec, Flags } from './flags.js';
 import { flag, WRITE_OUT } from './flags.js';
 

@@ -1,10 +1,10 @@
 /** Opens the backup that the flags of a command name, and reads which of its states they ask for. */
 import { readFileSync } from 'node:fs';
 import { findBadIdentity } from '../../base/env/backup/real-packer.js';
-import { backupUrlError } from '../../base/util/backup-url.js';
-import { parseZonedTime } from '../../base/util/iso-time.js';
-import { identitiesIn } from '../../base/util/packer.js';
-import { causeOf } from '../../base/util/system-error.js';
+import { backupUrlError } from '../../base/store/backup-url.js';
+import { causeOf } from '../../base/util/files/system-error.js';
+import { identitiesIn } from '../../base/util/interfaces/packer.js';
+import { parseZonedTime } from '../../base/util/text/iso-time.js';
 import type { Target } from '../../store/embed/offline.js';
 import { readCatalogs } from '../../store/embed/offline.js';
 import { withEnv } from '../../tools/offline/env.js';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { didYouMean } from '../../base/util/did-you-mean.js';
-import { requireNode } from '../../base/util/node-version.js';
+import { requireNode } from '../../base/release/node-version.js';
+import { didYouMean } from '../../base/util/text/did-you-mean.js';
 import type { ClusterConfig } from '../../cluster/index.js';
 import { ClusterConfigError, loadClusterConfig, readRunFile, Supervisor, sendControl } from '../../cluster/index.js';
 import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';

@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { writeDurably } from '../../base/util/durable-file.js';
+import { writeDurably } from '../../base/util/files/durable-file.js';
 import { hostCommand, TAKE_OFFER } from './envtest-host.js';
 import { kubeUsage } from './kube/kube-flags.js';
 import { serverUsage } from './server/server-flags.js';

@@ -1,7 +1,7 @@
 /** `keel init`: writes the files of a cluster for production, and prints the commands that start it. */
 
-import { didYouMean } from '../../base/util/did-you-mean.js';
-import { requireNode } from '../../base/util/node-version.js';
+import { requireNode } from '../../base/release/node-version.js';
+import { didYouMean } from '../../base/util/text/did-you-mean.js';
 import type { Round } from '../../tools/init/cluster.js';
 import { ROUNDS } from '../../tools/init/cluster.js';
 import { Folder } from '../../tools/init/folder.js';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
-import type { LogLevel } from '../../base/util/log.js';
-import { readPem, readText } from '../../base/util/text-file.js';
+import { readPem, readText } from '../../base/util/files/text-file.js';
+import type { LogLevel } from '../../base/util/interfaces/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/member-process.js';
 import type { MemberConfig } from '../../index.js';
 import { KUBERNETES_VERSION } from '../../kube/api/types/version.js';

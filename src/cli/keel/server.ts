@@ -1,8 +1,8 @@
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
 import { prefetch } from '../../base/env/reread/file-reader.js';
-import type { Logger } from '../../base/util/log.js';
-import { requireNode } from '../../base/util/node-version.js';
-import { redactedArgs } from '../../base/util/redact.js';
+import { requireNode } from '../../base/release/node-version.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
+import { redactedArgs } from '../../base/util/text/redact.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import type { RunningMember, StartOptions } from '../../index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';

@@ -1,7 +1,7 @@
 /** `keel try`: a learner that runs beside a real etcd for a while, and compares its data with etcd's. */
 
 import { resolve } from 'node:path';
-import { requireNode } from '../../base/util/node-version.js';
+import { requireNode } from '../../base/release/node-version.js';
 import type { Io } from '../../tools/terminal/io.js';
 import { processIo } from '../../tools/terminal/io.js';
 import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';

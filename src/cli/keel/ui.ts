@@ -3,7 +3,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { PageFile } from '../../base/util/page-file.js';
+import { PageFile } from '../../base/release/page-file.js';
 import { requestMember } from '../../tools/members/member-request.js';
 import { outliveReaders } from './closed-pipes.js';
 

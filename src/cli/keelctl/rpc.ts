@@ -1,4 +1,4 @@
-import { setLongTimeout } from '../../base/util/timeout.js';
+import { setLongTimeout } from '../../base/util/time/timeout.js';
 import type * as wire from '../../base/wire/index.js';
 import { KeelError } from '../../client/index.js';
 import { Exit, Fail } from '../../tools/terminal/fail.js';

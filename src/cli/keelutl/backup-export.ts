@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { renameDurably } from '../../base/util/durable-file.js';
-import { isoTime } from '../../base/util/iso-time.js';
+import { renameDurably } from '../../base/util/files/durable-file.js';
+import { isoTime } from '../../base/util/text/iso-time.js';
 import type { SnapshotFile } from '../../index.js';
 import { openClientSnapshot } from '../../store/embed/offline.js';
 import { withState } from '../../tools/offline/backup-state.js';

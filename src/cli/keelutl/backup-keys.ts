@@ -3,7 +3,7 @@
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isoTime } from '../../base/util/iso-time.js';
+import { isoTime } from '../../base/util/text/iso-time.js';
 import type { KeyValue } from '../../base/wire/index.js';
 import type { KeelClient } from '../../client/index.js';
 import { KeelError, Op } from '../../client/index.js';

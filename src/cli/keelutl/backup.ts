@@ -1,4 +1,4 @@
-import { isoTime } from '../../base/util/iso-time.js';
+import { isoTime } from '../../base/util/text/iso-time.js';
 import type { Catalog, Range } from '../../store/embed/offline.js';
 import { verifyHistory } from '../../store/embed/offline.js';
 import { finish, listText } from '../../tools/offline/open-backup.js';

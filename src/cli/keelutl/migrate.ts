@@ -1,4 +1,4 @@
-import { compareVersions, STORAGE_VERSION, storageVersionOf } from '../../base/util/versions.js';
+import { compareVersions, STORAGE_VERSION, storageVersionOf } from '../../base/release/versions.js';
 import { Bucket } from '../../store/storage/backend/index.js';
 import { withEnv } from '../../tools/offline/env.js';
 import { badArgs, Exit, Fail } from '../../tools/terminal/fail.js';

@@ -1,7 +1,7 @@
 import type { RealEnv } from '../../base/env/real-env.js';
 import { parseUrl } from '../../base/go/url.js';
-import { canonicalUrl } from '../../base/util/addresses.js';
-import { hex } from '../../base/util/hex.js';
+import { hex } from '../../base/util/bytes/hex.js';
+import { canonicalUrl } from '../../base/util/net/addresses.js';
 import type { InitialMember, Restored, RestoreOptions } from '../../index.js';
 import { asListed, beginRestore, restoreMember } from '../../index.js';
 import { logFolder, storeFolder } from '../../store/embed/offline.js';

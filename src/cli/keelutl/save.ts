@@ -1,7 +1,7 @@
 import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
-import { renameDurably } from '../../base/util/durable-file.js';
-import { Sha256 } from '../../base/util/sha.js';
-import { causeOf, withFile } from '../../base/util/system-error.js';
+import { Sha256 } from '../../base/util/bytes/sha.js';
+import { renameDurably } from '../../base/util/files/durable-file.js';
+import { causeOf, withFile } from '../../base/util/files/system-error.js';
 import type { SnapshotFile } from '../../index.js';
 import { openPinSnapshot } from '../../store/embed/offline.js';
 import type { ReadOnlyStore } from '../../store/storage/backend/index.js';

@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RealEnv } from '../../base/env/real-env.js';
-import type { LockMode } from '../../base/util/env.js';
+import type { LockMode } from '../../base/util/interfaces/env.js';
 import { lockFile, storeFolder } from '../../store/embed/offline.js';
 import type { StoredBackend } from '../../store/storage/backend/index.js';
 import { BackendError, OFFLINE_RULES, openBackend } from '../../store/storage/backend/index.js';

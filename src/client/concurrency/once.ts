@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { RealDate } from '../../base/util/real-timers.js';
+import { RealDate } from '../../base/util/time/real-timers.js';
 import { GrpcCode } from '../core/status.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';

@@ -1,5 +1,5 @@
 /** The key of a job holds the claim of its newest tick, as JSON. A caller claims a tick by replacing the claim that it has read. */
-import { RealDate } from '../../base/util/real-timers.js';
+import { RealDate } from '../../base/util/time/real-timers.js';
 import { KeelError } from '../errors.js';
 import { fromKey, quoted } from '../messages/bytes.js';
 import { guardFailed } from '../messages/guard.js';

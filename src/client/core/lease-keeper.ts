@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../base/util/env.js';
+import type { TimerHandle } from '../../base/util/interfaces/env.js';
 import type { LeaseKeepAliveResponse } from '../../base/wire/index.js';
 import { decodeKeepAlive, encodeKeepAlive } from './codec.js';
 import type { Status } from './status.js';

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../base/util/env.js';
+import type { TimerHandle } from '../../base/util/interfaces/env.js';
 import { AuthenticateRequest, AuthenticateResponse } from '../../base/wire/index.js';
 import type { ClientEnv } from './env.js';
 import type { Status } from './status.js';

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../base/util/env.js';
+import type { TimerHandle } from '../../base/util/interfaces/env.js';
 import type { ClientEnv } from './env.js';
 import { checkHealth } from './health.js';
 import type { Call, Connection, Dialer } from './transport.js';

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../base/util/env.js';
+import type { TimerHandle } from '../../base/util/interfaces/env.js';
 import type { Endpoint } from './endpoints.js';
 import { checkHealth } from './health.js';
 import type { ConnectionUser } from './redialer.js';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/util/env.js';
+import type { Clock } from '../../base/util/interfaces/env.js';
 import type { Endpoints } from './endpoints.js';
 import type { ClientEnv } from './env.js';
 import type { Status } from './status.js';

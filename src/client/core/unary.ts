@@ -1,5 +1,5 @@
 import { assert } from '../../base/util/assert.js';
-import type { TimerHandle } from '../../base/util/env.js';
+import type { TimerHandle } from '../../base/util/interfaces/env.js';
 import type { Endpoint } from './endpoints.js';
 import type { ConnectionUser } from './redialer.js';
 import type { Repeat, Status } from './status.js';

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../base/util/env.js';
+import type { TimerHandle } from '../../base/util/interfaces/env.js';
 import type { Event, WatchId, WatchResponse } from '../../base/wire/index.js';
 import { decodeWatch, encodeWatchCancel, encodeWatchCreate, WATCH_PROGRESS } from './codec.js';
 import type { Status } from './status.js';

@@ -1,5 +1,5 @@
-import type { OptionNames, OptionRules } from '../../base/util/option-check.js';
-import { optionCheck } from '../../base/util/option-check.js';
+import type { OptionNames, OptionRules } from '../../base/util/objects/option-check.js';
+import { optionCheck } from '../../base/util/objects/option-check.js';
 import { KeelError } from '../errors.js';
 import { wrongType } from './encode.js';
 import type { Rules } from './option-values.js';

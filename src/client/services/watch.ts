@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
-import { setImmediate } from '../../base/util/real-timers.js';
+import { setImmediate } from '../../base/util/time/real-timers.js';
 import { FilterType, WatchCreateRequest } from '../../base/wire/index.js';
 import { addAbortListener, removeAbortListener } from '../calls/abort-listeners.js';
 import { tell, tellStopped } from '../calls/listeners.js';

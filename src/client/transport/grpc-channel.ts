@@ -4,8 +4,8 @@ import { isIP } from 'node:net';
 import type { ChannelCredentials, ClientOptions, experimental, Client as GrpcClient } from '@grpc/grpc-js';
 import type { Names } from '../../base/dns/name-lookup.js';
 import { connectTls } from '../../base/pki/x509/connect.js';
-import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '../../base/util/real-timers.js';
-import { TIMEOUT_MS_MAX } from '../../base/util/timeout.js';
+import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '../../base/util/time/real-timers.js';
+import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
 import { batchStreamWrites } from './batched-writes.js';
 import type { TlsSettings } from './tls.js';
 

@@ -1,8 +1,8 @@
 import { createRequire } from 'node:module';
 import type { ClientDuplexStream, Metadata as GrpcMetadata, StatusObject } from '@grpc/grpc-js';
 import { Names } from '../../base/dns/name-lookup.js';
-import { clearImmediate, performance, setImmediate } from '../../base/util/real-timers.js';
-import { TIMEOUT_MS_MAX } from '../../base/util/timeout.js';
+import { clearImmediate, performance, setImmediate } from '../../base/util/time/real-timers.js';
+import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
 import type { Status } from '../core/status.js';
 import { GrpcCode, makeStatus, OK } from '../core/status.js';
 import type {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { clearTimeout, performance, RealDate, setImmediate, setTimeout } from '../../base/util/real-timers.js';
 import { Rng } from '../../base/util/rng.js';
-import { setLongTimeout } from '../../base/util/timeout.js';
+import { clearTimeout, performance, RealDate, setImmediate, setTimeout } from '../../base/util/time/real-timers.js';
+import { setLongTimeout } from '../../base/util/time/timeout.js';
 import type { ClientEnv } from '../core/env.js';
 
 /** Environment of the core in Node. Its timers keep the process alive while a call is pending. */

@@ -3,7 +3,7 @@ import type { SecureContext } from 'node:tls';
 import { createSecureContext } from 'node:tls';
 import { trustIn } from '../../base/pki/authorities.js';
 import type { Trust } from '../../base/pki/x509/trust.js';
-import { utf8Of } from '../../base/util/text-file.js';
+import { utf8Of } from '../../base/util/files/text-file.js';
 
 /** The content of a PEM file, or a function that returns the current content. It is called for each new connection. */
 export type PemSource = Buffer | (() => Buffer | string | Promise<Buffer | string>);

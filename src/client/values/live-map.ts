@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { InspectOptions } from 'node:util';
 import { inspect } from 'node:util';
-import { sha256 } from '../../base/util/sha.js';
+import { sha256 } from '../../base/util/bytes/sha.js';
 import { tell, tellStopped } from '../calls/listeners.js';
 import type { KeelError } from '../errors.js';
 import { timedOut } from '../errors.js';

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import type { TimerHandle } from '../../base/util/env.js';
+import type { TimerHandle } from '../../base/util/interfaces/env.js';
 import { tell, tellStopped } from '../calls/listeners.js';
 import { GrpcCode } from '../core/status.js';
 import { KeelError, timedOut } from '../errors.js';

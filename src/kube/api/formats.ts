@@ -3,7 +3,7 @@
 import { isIPv6 } from 'node:net';
 import { parseDuration } from '../../base/go/duration.js';
 import { requestUriProblem } from '../../base/go/net-url.js';
-import { isBase64 } from '../../base/util/base64.js';
+import { isBase64 } from '../../base/util/bytes/base64.js';
 import { checkDnsLabel, checkDnsSubdomain } from './names.js';
 import { parseTimeText } from './time-text.js';
 

@@ -2,7 +2,7 @@
  * Resource quantities: `500m`, `1.5Gi`, `12e6`. Stored in nano units, the precision of Kubernetes. Smaller fractions
  * are rounded away from zero; values beyond 2^63-1 whole units are capped.
  */
-import { INT64_MAX } from '../../base/util/int64.js';
+import { INT64_MAX } from '../../base/util/bytes/int64.js';
 
 export type QuantityFormat = 'decimal' | 'binary' | 'exponent';
 

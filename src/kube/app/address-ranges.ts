@@ -4,7 +4,7 @@
  */
 import type { Server } from 'node:net';
 import { createServer } from 'node:net';
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { KeelClient } from '../../client/index.js';
 import { numberToIpv4, parseIpv4Range } from '../apiserver/kinds/index.js';
 import type { EncryptionOf } from '../apiserver/registry/index.js';

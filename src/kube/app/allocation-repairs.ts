@@ -1,5 +1,5 @@
 /** Repairs the records of Services' addresses and node ports, at the start and every few minutes. */
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { RepairOptions } from '../apiserver/kinds/index.js';
 import { repairAllocations } from '../apiserver/kinds/index.js';
 

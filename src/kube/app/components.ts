@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { KeyAndCertificate } from '../../base/pki/certificate.js';
-import { given } from '../../base/util/given.js';
+import { given } from '../../base/util/objects/given.js';
 import { isLoopback, parseIpv4Range } from '../apiserver/kinds/index.js';
 import type { JoinSettings } from '../controllers/joining/kubeadm-objects.js';
 import type { ApiClientOptions } from '../kit/index.js';

@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { MessagePort } from 'node:worker_threads';
 import { isMainThread, MessageChannel, parentPort, Worker, workerData } from 'node:worker_threads';
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { ControllerSettings } from './controllers.js';
 import { ownControllers, startControllers } from './controllers.js';
 import type { LeaseTiming } from './options.js';

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { KeyAndCertificate } from '../../base/pki/certificate.js';
-import { given } from '../../base/util/given.js';
+import { given } from '../../base/util/objects/given.js';
 import { parseIpv4Range } from '../apiserver/kinds/ip.js';
 import type { ApprovalSettings } from '../controllers/certificates/approving.js';
 import { certificateApproving } from '../controllers/certificates/approving.js';

@@ -2,7 +2,7 @@
 import { createHash, randomInt, X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
-import { canonicalHost } from '../../base/util/addresses.js';
+import { canonicalHost } from '../../base/util/net/addresses.js';
 import { timeText } from '../api/time-text.js';
 import { BOOTSTRAP_SECRET, BOOTSTRAP_TOKEN_TYPE, JOINING_GROUP } from '../apiserver/authn/bootstrap-tokens.js';
 import { SIGNATURE_KEY } from '../controllers/joining/tokens.js';

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { KeyAndCertificate } from '../../base/pki/certificate.js';
-import { writeDurably } from '../../base/util/durable-file.js';
+import { writeDurably } from '../../base/util/files/durable-file.js';
 import { KUBERNETES_VERSION } from '../api/types/version.js';
 import { ChildProgram } from './child-program.js';
 import { controllersFor, KEPT_CONTROLLERS, selectControllers } from './controllers.js';

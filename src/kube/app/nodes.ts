@@ -1,5 +1,5 @@
 /** Nodes that run in this process, beside the server and its controllers. */
-import { given } from '../../base/util/given.js';
+import { given } from '../../base/util/objects/given.js';
 import type { NodeAgent, NodeAgents } from '../apiserver/http/index.js';
 import { KUBERNETES_VERSION } from '../apiserver/http/index.js';
 import type { ApiClientOptions, Logger } from '../kit/index.js';

@@ -1,6 +1,6 @@
 /** Options of `keel kube`, after its flags were parsed. */
 
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { Dialer, TlsOptions } from '../../client/index.js';
 import type { NodeAgents } from '../apiserver/http/index.js';
 

@@ -9,7 +9,7 @@ import type { CertificateSpec, KeyAndCertificate } from '../../base/pki/certific
 import { makeCertificate, parseCertificate } from '../../base/pki/certificate.js';
 import { checkHost } from '../../base/pki/x509/hosts.js';
 import { Trust } from '../../base/pki/x509/trust.js';
-import { makeFolderDurably, renameDurably, writeDurably } from '../../base/util/durable-file.js';
+import { makeFolderDurably, renameDurably, writeDurably } from '../../base/util/files/durable-file.js';
 import { newTokenKey } from '../apiserver/authn/index.js';
 import { KUBELET_CLIENT } from '../apiserver/authz/index.js';
 import { KubeConfigError } from './options.js';

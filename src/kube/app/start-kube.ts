@@ -2,9 +2,9 @@
 
 import { join, resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { makeFolderDurably, writeDurably } from '../../base/util/durable-file.js';
-import { given } from '../../base/util/given.js';
-import type { Logger } from '../../base/util/log.js';
+import { makeFolderDurably, writeDurably } from '../../base/util/files/durable-file.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
+import { given } from '../../base/util/objects/given.js';
 import type { KeelClient } from '../../client/index.js';
 import type { ApiError } from '../api/api-error.js';
 import {

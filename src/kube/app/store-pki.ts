@@ -1,6 +1,6 @@
 /** Certificates for a store that requires them of its clients. File names are those of kubeadm's `etcd/`. */
 import { join } from 'node:path';
-import { makeFolderDurably } from '../../base/util/durable-file.js';
+import { makeFolderDurably } from '../../base/util/files/durable-file.js';
 import type { PkiOptions } from './pki.js';
 import { loadOrCreateCertificate, validity } from './pki.js';
 

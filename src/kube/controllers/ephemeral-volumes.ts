@@ -1,5 +1,5 @@
 /** Creates the claims for ephemeral volumes of pods. Source: Kubernetes generic ephemeral volumes. */
-import { given } from '../../base/util/given.js';
+import { given } from '../../base/util/objects/given.js';
 import type { PersistentVolumeClaimTemplate, Pod } from '../api/api-types.js';
 import type { StartController } from '../kit/index.js';
 import {

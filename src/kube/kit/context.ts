@@ -1,4 +1,4 @@
-import { optionCheck } from '../../base/util/option-check.js';
+import { optionCheck } from '../../base/util/objects/option-check.js';
 import { guardedClock } from '../util/clock.js';
 import { KeyQueue } from '../util/work-queue.js';
 import type { ApiClient, ControllerContext, KubeClock, Logger } from './api.js';

@@ -1,5 +1,5 @@
 /** Turns the calls of a ResourceClient into paths, queries and bodies. */
-import { given } from '../../base/util/given.js';
+import { given } from '../../base/util/objects/given.js';
 import { parseWhole } from '../api/encoding/whole-json.js';
 import type { JsonObject, KubeObject } from '../api/object.js';
 import type {

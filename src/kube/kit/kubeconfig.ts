@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
-import { given } from '../../base/util/given.js';
-import { readPem, readText } from '../../base/util/text-file.js';
+import { readPem, readText } from '../../base/util/files/text-file.js';
+import { given } from '../../base/util/objects/given.js';
 import type { ApiClientOptions } from './http-client.js';
 import type { ExecPlugin } from './login.js';
 

@@ -1,9 +1,9 @@
 /** Credentials that change while a client runs. */
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
-import { given } from '../../base/util/given.js';
-import { clearTimeout, RealDate, setTimeout } from '../../base/util/real-timers.js';
-import { readText } from '../../base/util/text-file.js';
+import { readText } from '../../base/util/files/text-file.js';
+import { given } from '../../base/util/objects/given.js';
+import { clearTimeout, RealDate, setTimeout } from '../../base/util/time/real-timers.js';
 
 export interface Credentials {
   readonly token?: string;

@@ -1,6 +1,6 @@
-import { given } from '../../base/util/given.js';
-import { clearTimeout, performance, setTimeout } from '../../base/util/real-timers.js';
-import { TIMEOUT_MS_MAX } from '../../base/util/timeout.js';
+import { given } from '../../base/util/objects/given.js';
+import { clearTimeout, performance, setTimeout } from '../../base/util/time/real-timers.js';
+import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
 import type { Status } from '../api/api-error.js';
 import type { KubeObject } from '../api/object.js';
 import { sleep } from '../util/clock.js';

@@ -2,9 +2,9 @@
  * Frame of a controller: changes of objects queue keys, and `sync` compares the state behind a key with what it should
  * be. Work begins once all informers have their first list.
  */
-import { optionCheck } from '../../base/util/option-check.js';
-import { clearInterval, setInterval } from '../../base/util/real-timers.js';
-import { TIMEOUT_MS_MAX } from '../../base/util/timeout.js';
+import { optionCheck } from '../../base/util/objects/option-check.js';
+import { clearInterval, setInterval } from '../../base/util/time/real-timers.js';
+import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
 import type { KubeObject } from '../api/object.js';
 import type { Controller, ControllerContext, Informer, WorkQueue } from './api.js';
 import { isConflict } from './api-status-error.js';

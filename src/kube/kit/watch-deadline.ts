@@ -1,5 +1,5 @@
-import { clearTimeout, setTimeout } from '../../base/util/real-timers.js';
-import { TIMEOUT_MS_MAX } from '../../base/util/timeout.js';
+import { clearTimeout, setTimeout } from '../../base/util/time/real-timers.js';
+import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
 
 /**
  * Decides when a watch has been silent for too long. A healthy watch may say nothing for hours, so silence counts only

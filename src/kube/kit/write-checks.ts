@@ -3,7 +3,7 @@
  * and `..` in a name, and the server ignores options that it does not know. A check throws a TypeError, or warns.
  */
 import { inspect } from 'node:util';
-import { nearest } from '../../base/util/did-you-mean.js';
+import { nearest } from '../../base/util/text/did-you-mean.js';
 
 /** Options that narrow a write, each with other spellings that people use for it, in lower case. */
 type Narrowing = Readonly<Record<string, readonly string[]>>;

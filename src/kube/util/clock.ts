@@ -1,4 +1,4 @@
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import { stackOf } from './thrown.js';
 
 /** Time in milliseconds. Tests pass a simulated clock. */

@@ -1,5 +1,5 @@
-import type { Logger } from '../../base/util/log.js';
-import { nullLogger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
+import { nullLogger } from '../../base/util/interfaces/log.js';
 import { Rng } from '../../base/util/rng.js';
 import type { InitialMember, Member, MemberConfig, MemberTuning } from '../../store/server/index.js';
 import { defaultTuning, memberDefaults } from '../../store/server/index.js';

@@ -1,6 +1,6 @@
-import type { SlowCrypto, TokenSigner } from '../../base/util/env.js';
+import { sha256 } from '../../base/util/bytes/sha.js';
+import type { SlowCrypto, TokenSigner } from '../../base/util/interfaces/env.js';
 import type { Rng } from '../../base/util/rng.js';
-import { sha256 } from '../../base/util/sha.js';
 
 const HASH_US = 50_000;
 

@@ -1,5 +1,5 @@
-import type { HeapItem } from '../../base/util/heap.js';
-import { Heap } from '../../base/util/heap.js';
+import type { HeapItem } from '../../base/util/collections/heap.js';
+import { Heap } from '../../base/util/collections/heap.js';
 import type { Rng } from '../../base/util/rng.js';
 
 /** Event at a point in virtual time. */

@@ -1,6 +1,6 @@
-import type { Env } from '../../base/util/env.js';
-import type { Logger } from '../../base/util/log.js';
-import { nullLogger } from '../../base/util/log.js';
+import type { Env } from '../../base/util/interfaces/env.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
+import { nullLogger } from '../../base/util/interfaces/log.js';
 import type { Rng } from '../../base/util/rng.js';
 import type { InitialMember, Member, MemberConfig } from '../../store/server/index.js';
 import { openMember, restoreMember, TlsWait } from '../../store/server/index.js';

@@ -1,6 +1,6 @@
-import type { IoCallback } from '../../base/util/env.js';
-import type { ObjectStore } from '../../base/util/object-store.js';
-import type { ByteSource, Packer } from '../../base/util/packer.js';
+import type { IoCallback } from '../../base/util/interfaces/env.js';
+import type { ObjectStore } from '../../base/util/interfaces/object-store.js';
+import type { ByteSource, Packer } from '../../base/util/interfaces/packer.js';
 import type { Rng } from '../../base/util/rng.js';
 import type { Engine } from './engine.js';
 

@@ -12,7 +12,7 @@ import type {
   KvSnapshot,
   KvStore,
   KvStores,
-} from '../../base/util/env.js';
+} from '../../base/util/interfaces/env.js';
 import type { Rng } from '../../base/util/rng.js';
 import type { SimOp, SimRow } from './store-rows.js';
 import { SimRows } from './store-rows.js';

@@ -1,4 +1,4 @@
-import { crc32c } from '../../base/util/crc32c.js';
+import { crc32c } from '../../base/util/bytes/crc32c.js';
 import type { Rule } from '../history/rules.js';
 
 /** Fields of an entry that are checked. */

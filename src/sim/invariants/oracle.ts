@@ -1,4 +1,4 @@
-import { crc32c } from '../../base/util/crc32c.js';
+import { crc32c } from '../../base/util/bytes/crc32c.js';
 import { decodeInternalRequest } from '../../base/wire/index.js';
 import { EntryType, Role } from '../../store/raft/index.js';
 import type { Member } from '../../store/server/index.js';

@@ -1,4 +1,4 @@
-import { compareVersions, ETCD_VERSION, minorPlus } from '../../base/util/versions.js';
+import { compareVersions, ETCD_VERSION, minorPlus } from '../../base/release/versions.js';
 import { ClusterVersionSetRequest, decodeInternalRequest, InternalKind } from '../../base/wire/index.js';
 import type { Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';

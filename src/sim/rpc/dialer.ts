@@ -1,4 +1,4 @@
-import type { Conn, Net, TimerHandle, Timers } from '../../base/util/env.js';
+import type { Conn, Net, TimerHandle, Timers } from '../../base/util/interfaces/env.js';
 import type { Status } from '../../client/core/status.js';
 import { GrpcCode, makeStatus, OK } from '../../client/core/status.js';
 import type {

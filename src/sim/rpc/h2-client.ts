@@ -4,7 +4,7 @@ import { FrameReader } from '../../base/h2/frame-reader.js';
 import { HpackDecoder } from '../../base/h2/hpack/decoder.js';
 import type { Field } from '../../base/h2/hpack/field.js';
 import type { Socket, SocketListener } from '../../base/h2/index.js';
-import { RingBuffer } from '../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../base/util/collections/ring-buffer.js';
 import type { SimNode } from '../env/node.js';
 
 /** Most bytes that one read of a socket returns. */

@@ -1,5 +1,5 @@
 import { Admission } from '../../base/memory/index.js';
-import type { Conn, Env } from '../../base/util/env.js';
+import type { Conn, Env } from '../../base/util/interfaces/env.js';
 import { StreamCall, UnaryCall } from '../../store/rpc/call.js';
 import type { Status, StreamRoute, UnaryRoute } from '../../store/rpc/index.js';
 import { Router } from '../../store/rpc/router.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { Worker } from 'node:worker_threads';
-import { ignoreUserSignals } from '../../base/util/user-signals.js';
+import { ignoreUserSignals } from '../../base/util/runtime/user-signals.js';
 import { MUTANTS, mutantNamed } from '../mutants/index.js';
 import type { Mutant } from '../mutants/mutant.js';
 import { drawOptions } from '../run/draw-options.js';

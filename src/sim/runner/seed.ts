@@ -1,4 +1,4 @@
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { FaultEvent } from '../faults/kinds.js';
 import type { Rule } from '../history/rules.js';
 import type { SimOptions } from '../options.js';

@@ -1,4 +1,4 @@
-import type { LogFields, Logger, LogLevel } from '../../base/util/log.js';
+import type { LogFields, Logger, LogLevel } from '../../base/util/interfaces/log.js';
 
 /** Prints a timeline of the cluster: virtual seconds, member, event. */
 export class Timeline {

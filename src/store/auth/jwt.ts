@@ -1,4 +1,4 @@
-import type { Clock, TokenSigner } from '../../base/util/env.js';
+import type { Clock, TokenSigner } from '../../base/util/interfaces/env.js';
 import type { Identity, TokenProvider } from './types.js';
 
 interface Verified extends Identity {

@@ -1,4 +1,4 @@
-import { sha256 } from '../../base/util/sha.js';
+import { sha256 } from '../../base/util/bytes/sha.js';
 
 interface Attempts {
   failures: number;

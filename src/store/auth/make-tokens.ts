@@ -1,4 +1,4 @@
-import type { Env } from '../../base/util/env.js';
+import type { Env } from '../../base/util/interfaces/env.js';
 import { JwtTokens } from './jwt.js';
 import { SimpleTokens } from './simple-tokens.js';
 import { parseTokenOptions, unknownTokenOptions } from './token-options.js';

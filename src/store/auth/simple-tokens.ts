@@ -1,4 +1,4 @@
-import type { Clock, SlowCrypto } from '../../base/util/env.js';
+import type { Clock, SlowCrypto } from '../../base/util/interfaces/env.js';
 import type { Identity, TokenProvider } from './types.js';
 
 /** Bounds the memory of a client that logs in for every call. Logins with a verified password can come by the thousand a second. */

@@ -1,5 +1,5 @@
-import type { Env, TimerHandle } from '../../base/util/env.js';
-import { hmacSha256 } from '../../base/util/sha.js';
+import { hmacSha256 } from '../../base/util/bytes/sha.js';
+import type { Env, TimerHandle } from '../../base/util/interfaces/env.js';
 import type { User } from '../../base/wire/index.js';
 
 const LIFETIME_MS = 3 * 60_000;

@@ -1,5 +1,5 @@
 import { backupBytesOf, MEMORY_BUDGET_MIN } from '../../base/memory/index.js';
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { MemberConfig } from '../server/index.js';
 
 /** Warns if the backup does not fit into the memory budget. The member still starts, since a small store may need less memory. */

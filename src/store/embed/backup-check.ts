@@ -1,6 +1,6 @@
 import { findBadRecipient } from '../../base/env/backup/real-packer.js';
 import { loadSdk } from '../../base/env/backup/s3/client.js';
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import { recipientsOf } from '../server/config.js';
 import type { MemberConfig } from '../server/index.js';
 import { ConfigError } from '../server/index.js';

@@ -1,5 +1,5 @@
 import { findSrvUrls } from '../../base/dns/srv.js';
-import type { Env } from '../../base/util/env.js';
+import type { Env } from '../../base/util/interfaces/env.js';
 import type { MemberConfig } from '../server/index.js';
 import { ConfigError, findSameUrls } from '../server/index.js';
 

@@ -1,7 +1,7 @@
 import type { ClientMonitor, SendQueue } from '../../base/memory/index.js';
 import { ClientReader } from '../../base/memory/index.js';
-import type { Clock, Timers } from '../../base/util/env.js';
-import { RingBuffer } from '../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../base/util/collections/ring-buffer.js';
+import type { Clock, Timers } from '../../base/util/interfaces/env.js';
 import type {
   Status as ClientStatus,
   Connection,

@@ -1,7 +1,7 @@
 import { RealEnv } from '../../base/env/real-env.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
-import type { LogFields, Logger } from '../../base/util/log.js';
-import { nullLogger } from '../../base/util/log.js';
+import type { LogFields, Logger } from '../../base/util/interfaces/log.js';
+import { nullLogger } from '../../base/util/interfaces/log.js';
 import { ANONYMOUS, ask, WaitingPort } from '../peer/index.js';
 import type { TlsOptions } from './listeners.js';
 import { reservePeerPorts } from './listeners.js';

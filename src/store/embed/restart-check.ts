@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { prefetch } from '../../base/env/reread/file-reader.js';
 import { TlsServer, tlsDefaults } from '../../base/env/tls/index.js';
-import type { Env } from '../../base/util/env.js';
-import { hex } from '../../base/util/hex.js';
-import { nullLogger } from '../../base/util/log.js';
+import { hex } from '../../base/util/bytes/hex.js';
+import type { Env } from '../../base/util/interfaces/env.js';
+import { nullLogger } from '../../base/util/interfaces/log.js';
 import { TopMember } from '../../base/wire/index.js';
 import { makeTokens, parseTokenOptions } from '../auth/index.js';
 import type { RestartFindings } from '../rpc/index.js';

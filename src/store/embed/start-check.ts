@@ -1,12 +1,12 @@
 /** Checks the options of startMember. A JavaScript caller has no type checks, and often writes names and values as in the flags. */
 import { fileURLToPath } from 'node:url';
 import { tlsDefaults } from '../../base/env/tls/settings.js';
-import { parseByteSize } from '../../base/util/byte-size.js';
-import type { LimitRule } from '../../base/util/client-limits.js';
-import { LIMITS_MAX, LimitSyntaxError, parseLimit, splitLimits } from '../../base/util/client-limits.js';
-import { nullLogger } from '../../base/util/log.js';
-import type { OptionNames } from '../../base/util/option-check.js';
-import { optionCheck } from '../../base/util/option-check.js';
+import type { LimitRule } from '../../base/store/client-limits.js';
+import { LIMITS_MAX, LimitSyntaxError, parseLimit, splitLimits } from '../../base/store/client-limits.js';
+import { nullLogger } from '../../base/util/interfaces/log.js';
+import type { OptionNames } from '../../base/util/objects/option-check.js';
+import { optionCheck } from '../../base/util/objects/option-check.js';
+import { parseByteSize } from '../../base/util/text/byte-size.js';
 import { ConfigError } from '../server/index.js';
 import type { StartOptions } from './start-options.js';
 import { memberDefaults, TRACING_DEFAULTS } from './start-options.js';

@@ -7,10 +7,10 @@ import { readSendQueues } from '../../base/env/system/tcp-queues.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
 import { cutOffOf } from '../../base/h2/index.js';
 import { poolsOf } from '../../base/memory/index.js';
-import type { LimitRule } from '../../base/util/client-limits.js';
-import { unknownUsersOf, unknownUserWarning } from '../../base/util/client-limits.js';
-import type { Logger } from '../../base/util/log.js';
-import { requireNode } from '../../base/util/node-version.js';
+import { requireNode } from '../../base/release/node-version.js';
+import type { LimitRule } from '../../base/store/client-limits.js';
+import { unknownUsersOf, unknownUserWarning } from '../../base/store/client-limits.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { Dialer } from '../../client/index.js';
 import type { PortServers, SiteOptions } from '../gateway/index.js';
 import {

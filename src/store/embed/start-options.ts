@@ -1,5 +1,5 @@
 import type { Rotation } from '../../base/env/logs/rotating-file.js';
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import * as server from '../server/config.js';
 import type { TlsOptions } from './listeners.js';
 

@@ -1,5 +1,5 @@
 import { OtlpTracer, SAMPLING_RATE_MAX } from '../../base/env/otlp-tracer.js';
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import { ConfigError } from '../server/index.js';
 import type { StartOptions } from './start-options.js';
 import { TRACING_DEFAULTS } from './start-options.js';

@@ -1,4 +1,4 @@
-import type { TimerHandle, Timers } from '../../base/util/env.js';
+import type { TimerHandle, Timers } from '../../base/util/interfaces/env.js';
 
 const INTERVAL_MS = 30_000;
 /** Bytes of a body that must arrive in each interval. */

@@ -1,8 +1,8 @@
 import type { Server as HttpServer } from 'node:http';
 import * as net from 'node:net';
-import { readAsStream } from '../../base/util/http-over-tls.js';
-import { readHead } from '../../base/util/read-head.js';
-import { rememberBelowTls } from '../../base/util/tcp-reset.js';
+import { readAsStream } from '../../base/util/net/http-over-tls.js';
+import { readHead } from '../../base/util/net/read-head.js';
+import { rememberBelowTls } from '../../base/util/net/tcp-reset.js';
 import { maxFiles } from './metrics/process.js';
 
 /** Servers for the connections of a client port. */

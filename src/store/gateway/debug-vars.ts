@@ -1,4 +1,4 @@
-import { hex } from '../../base/util/hex.js';
+import { hex } from '../../base/util/bytes/hex.js';
 import type { MemberApi } from '../server/index.js';
 import type { HttpHandler } from './http.js';
 import { onlyGet } from './http.js';

@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '../../base/util/env.js';
+import type { Clock, Timers } from '../../base/util/interfaces/env.js';
 import type { Router, Status } from '../rpc/index.js';
 import { Code } from '../rpc/index.js';
 import type { HttpExchange } from './http.js';

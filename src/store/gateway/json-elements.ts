@@ -1,4 +1,4 @@
-import type { Timers } from '../../base/util/env.js';
+import type { Timers } from '../../base/util/interfaces/env.js';
 import type { AnyCodec } from '../../base/wire/index.js';
 import { escapeHtml, toJson } from './json/encode.js';
 

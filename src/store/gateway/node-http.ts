@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ClientReader } from '../../base/memory/index.js';
-import { remoteOf } from '../../base/util/addresses.js';
+import { remoteOf } from '../../base/util/net/addresses.js';
 import type { ExchangeListener, HttpExchange } from './http.js';
 import { httpError } from './http.js';
 import type { Target } from './node-request.js';

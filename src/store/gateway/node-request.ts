@@ -1,7 +1,7 @@
 import { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { remoteOf } from '../../base/util/addresses.js';
+import { remoteOf } from '../../base/util/net/addresses.js';
 import type { HttpRequest } from './http.js';
 
 /**

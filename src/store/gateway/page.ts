@@ -1,4 +1,4 @@
-import { PageFile } from '../../base/util/page-file.js';
+import { PageFile } from '../../base/release/page-file.js';
 import type { MemberApi } from '../server/index.js';
 import type { HttpHandler, HttpRequest, HttpResponse } from './http.js';
 import { httpError, onlyGet, plain } from './http.js';

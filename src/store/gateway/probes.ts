@@ -1,4 +1,4 @@
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import { AlarmType } from '../../base/wire/index.js';
 import type { MemberApi } from '../server/index.js';
 import type { HttpHandler } from './http.js';

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import type { SendQueue } from '../../base/memory/index.js';
 import { ClientReader, TRUNCATED_BYTES } from '../../base/memory/index.js';
-import { remoteOf } from '../../base/util/addresses.js';
-import { RingBuffer } from '../../base/util/ring-buffer.js';
-import { resetConnection } from '../../base/util/tcp-reset.js';
+import { RingBuffer } from '../../base/util/collections/ring-buffer.js';
+import { remoteOf } from '../../base/util/net/addresses.js';
+import { resetConnection } from '../../base/util/net/tcp-reset.js';
 import type { SocketWindows } from './socket-windows.js';
 
 /** Maximum size of one write. Node reports a write only when all of it is sent, and a slow link must still show progress. */

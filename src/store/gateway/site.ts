@@ -1,4 +1,4 @@
-import type { Logger } from '../../base/util/log.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { MemberApi } from '../server/index.js';
 import { Access } from './access.js';
 import { varsHandler } from './debug-vars.js';

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import type { ClientMonitor } from '../../base/memory/index.js';
 import { SendWindow } from '../../base/memory/index.js';
-import { remoteOf } from '../../base/util/addresses.js';
-import { endsOf, resetConnection } from '../../base/util/tcp-reset.js';
+import { remoteOf } from '../../base/util/net/addresses.js';
+import { endsOf, resetConnection } from '../../base/util/net/tcp-reset.js';
 
 /** Bounds of the time for which a blocked socket waits for the next poll. */
 const POLL_MS_MIN = 2;

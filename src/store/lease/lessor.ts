@@ -1,6 +1,6 @@
 import { assert } from '../../base/util/assert.js';
-import { Heap } from '../../base/util/heap.js';
-import { exponential } from '../../base/util/histogram.js';
+import { Heap } from '../../base/util/collections/heap.js';
+import { exponential } from '../../base/util/collections/histogram.js';
 import type { Backend } from '../storage/backend/index.js';
 import { Lease } from './lease.js';
 import { delLeaseRow, putLeaseRow } from './lease-rows.js';

@@ -1,4 +1,4 @@
-import { failpoint } from '../../base/util/failpoints.js';
+import { failpoint } from '../../base/store/failpoints.js';
 import { Bucket } from '../storage/backend/index.js';
 import type { Cut } from './keys/histories.js';
 import type { Leaf } from './keys/leaf.js';

@@ -1,5 +1,5 @@
-import { crc32c } from '../../base/util/crc32c.js';
-import type { KvRow } from '../../base/util/env.js';
+import { crc32c } from '../../base/util/bytes/crc32c.js';
+import type { KvRow } from '../../base/util/interfaces/env.js';
 import { decodeKeyValue } from '../../base/wire/key-value.js';
 import type { BackendCursor, BackendError } from '../storage/backend/index.js';
 import { Bucket } from '../storage/backend/index.js';

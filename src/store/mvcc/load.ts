@@ -1,4 +1,4 @@
-import type { KvRow } from '../../base/util/env.js';
+import type { KvRow } from '../../base/util/interfaces/env.js';
 import { decodeKeyValue } from '../../base/wire/key-value.js';
 import type { Backend, BackendError } from '../storage/backend/index.js';
 import { Bucket } from '../storage/backend/index.js';

@@ -1,5 +1,5 @@
 import { assert } from '../../base/util/assert.js';
-import { putUint32, uint32 } from '../../base/util/uint32.js';
+import { putUint32, uint32 } from '../../base/util/bytes/uint32.js';
 
 /**
  * A revision is (main, sub): main grows by one with every transaction that changes something, sub counts its changes.

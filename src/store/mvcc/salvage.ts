@@ -1,7 +1,7 @@
 /** Separates the intact rows of a damaged store from the damaged rows, and finds out which keys the damaged rows belonged to. */
-import { crc32c } from '../../base/util/crc32c.js';
-import type { KvRow } from '../../base/util/env.js';
-import { withoutFlippedBit } from '../../base/util/flipped-bit.js';
+import { crc32c } from '../../base/util/bytes/crc32c.js';
+import { withoutFlippedBit } from '../../base/util/bytes/flipped-bit.js';
+import type { KvRow } from '../../base/util/interfaces/env.js';
 import { decodeKeyValue, encodeKeyValueKeyOnly } from '../../base/wire/key-value.js';
 import { Reader } from '../../base/wire/reader.js';
 import type { StoredRows } from '../storage/backend/index.js';

@@ -1,5 +1,5 @@
+import type { CostMeter } from '../../base/store/cost-meter.js';
 import { assert } from '../../base/util/assert.js';
-import type { CostMeter } from '../../base/util/cost-meter.js';
 import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
 import type { PutRequest } from '../../base/wire/put.js';
 import type { RangeRequest } from '../../base/wire/range.js';

@@ -1,5 +1,5 @@
 import type { ClientReader, SpillFolder } from '../../base/memory/index.js';
-import type { CostMeter } from '../../base/util/cost-meter.js';
+import type { CostMeter } from '../../base/store/cost-meter.js';
 import type { RangeRequest } from '../../base/wire/range.js';
 import type { ResponsePart } from '../../base/wire/txn.js';
 import type { WatchId } from '../../base/wire/watch.js';

@@ -1,4 +1,4 @@
-import type { Histogram } from '../../base/util/histogram.js';
+import type { Histogram } from '../../base/util/collections/histogram.js';
 import type { Message, SnapshotMeta } from '../raft/index.js';
 import type { Lineage } from './lineage.js';
 import type { RequestKind, RequestOf, ResponseOf } from './requests.js';

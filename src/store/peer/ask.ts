@@ -1,4 +1,4 @@
-import type { Env } from '../../base/util/env.js';
+import type { Env } from '../../base/util/interfaces/env.js';
 import { addressesOf } from './address.js';
 import type { PeerIdentity, PeerReply } from './api.js';
 import { Channel, SPEAKS_HTTP } from './channel.js';

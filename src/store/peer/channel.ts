@@ -1,4 +1,4 @@
-import type { IoError } from '../../base/util/env.js';
+import type { IoError } from '../../base/util/interfaces/env.js';
 import type { PeerIdentity } from './api.js';
 import type { DialEnv } from './dial.js';
 import { Dial } from './dial.js';

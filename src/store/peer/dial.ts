@@ -1,4 +1,4 @@
-import type { Conn, IoError, Net, TimerHandle, Timers } from '../../base/util/env.js';
+import type { Conn, IoError, Net, TimerHandle, Timers } from '../../base/util/interfaces/env.js';
 import { PendingConn } from './pending-conn.js';
 
 /** The part of the environment that a dial needs. */

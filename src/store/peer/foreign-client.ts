@@ -1,4 +1,4 @@
-import { isTlsHandshake } from '../../base/util/read-head.js';
+import { isTlsHandshake } from '../../base/util/net/read-head.js';
 
 /** Response to clients that connect to the peer port. */
 export const FOR_MEMBERS = 'this port is for the members of the cluster; clients are served at --listen-client-urls';

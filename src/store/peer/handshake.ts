@@ -1,5 +1,5 @@
-import { hex, parseHex } from '../../base/util/hex.js';
-import { compareVersions } from '../../base/util/versions.js';
+import { compareVersions } from '../../base/release/versions.js';
+import { hex, parseHex } from '../../base/util/bytes/hex.js';
 import type { PeerIdentity } from './api.js';
 import { packr, unpack } from './envelope.js';
 import type { Stamp } from './lineage.js';

@@ -1,6 +1,6 @@
-import type { Conn, Env, NetListener } from '../../base/util/env.js';
-import { hex } from '../../base/util/hex.js';
-import type { Logger } from '../../base/util/log.js';
+import { hex } from '../../base/util/bytes/hex.js';
+import type { Conn, Env, NetListener } from '../../base/util/interfaces/env.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import { ConfChange, EntryType } from '../../base/wire/index.js';
 import type { Message } from '../raft/index.js';
 import type {

@@ -1,4 +1,4 @@
-import type { Clock, Conn, Env } from '../../base/util/env.js';
+import type { Clock, Conn, Env } from '../../base/util/interfaces/env.js';
 import type { PeerHandlers, PeerIdentity, SnapshotSink } from './api.js';
 import { ChunkBuffers } from './chunk-buffers.js';
 import { decodeForward, decodeForwardInTerm, decodeMessages, decodeRequest, packr } from './envelope.js';

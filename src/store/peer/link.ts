@@ -1,5 +1,5 @@
-import type { Env, TimerHandle } from '../../base/util/env.js';
-import type { Logger } from '../../base/util/log.js';
+import type { Env, TimerHandle } from '../../base/util/interfaces/env.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { Message } from '../raft/index.js';
 import { MessageKind } from '../raft/index.js';
 import { addressesOf, addressOf, rotated } from './address.js';

@@ -2,7 +2,7 @@
  * A member is the process that answers at a URL which the operator has given to this cluster. DESIGN.md, "Who is a member", explains this
  * rule and its limits. The functions are pure.
  */
-import { canonicalUrl } from '../../base/util/addresses.js';
+import { canonicalUrl } from '../../base/util/net/addresses.js';
 import type { Dialer } from './handshake.js';
 import type { MembersResponse } from './members-response.js';
 import type { PeerLink } from './peer-link.js';

@@ -1,6 +1,6 @@
-import { hex } from '../../base/util/hex.js';
-import { exponential } from '../../base/util/histogram.js';
-import type { Logger } from '../../base/util/log.js';
+import { hex } from '../../base/util/bytes/hex.js';
+import { exponential } from '../../base/util/collections/histogram.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { Message } from '../raft/index.js';
 import type { PeerReply } from './api.js';
 import type { Traffic } from './channel.js';

@@ -1,4 +1,4 @@
-import type { Conn, IoError } from '../../base/util/env.js';
+import type { Conn, IoError } from '../../base/util/interfaces/env.js';
 
 /** A connection that is handed out before its socket exists. */
 export class PendingConn implements Conn {

@@ -1,4 +1,4 @@
-import type { TimerHandle, Timers } from '../../base/util/env.js';
+import type { TimerHandle, Timers } from '../../base/util/interfaces/env.js';
 import type { PeerError, PeerReply } from './api.js';
 
 interface Pending {

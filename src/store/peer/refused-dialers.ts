@@ -1,6 +1,6 @@
-import type { Env, TimerHandle } from '../../base/util/env.js';
-import { hex } from '../../base/util/hex.js';
-import type { Logger } from '../../base/util/log.js';
+import { hex } from '../../base/util/bytes/hex.js';
+import type { Env, TimerHandle } from '../../base/util/interfaces/env.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { Dialer, Refuse } from './handshake.js';
 
 /** A real member is refused too, until our own dial has reached it. So a dialer is reported only after this time, ms. */

@@ -3,8 +3,9 @@
  * dial back instead, and then treats the connection as its own outgoing one. etcd gets through such a move because each side dials the
  * streams that it reads.
  */
-import type { Conn, Env } from '../../base/util/env.js';
-import { hex } from '../../base/util/hex.js';
+
+import { hex } from '../../base/util/bytes/hex.js';
+import type { Conn, Env } from '../../base/util/interfaces/env.js';
 import type { PeerIdentity } from './api.js';
 import { Dial } from './dial.js';
 import { FrameType, frameHeader } from './frame.js';

@@ -1,4 +1,4 @@
-import { RingBuffer } from '../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../base/util/collections/ring-buffer.js';
 import type { PeerIdentity, SnapshotSource } from './api.js';
 import { Channel } from './channel.js';
 import type { DialEnv } from './dial.js';

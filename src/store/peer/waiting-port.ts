@@ -1,5 +1,5 @@
-import type { Conn, Env, NetListener } from '../../base/util/env.js';
-import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../base/util/versions.js';
+import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../base/release/versions.js';
+import type { Conn, Env, NetListener } from '../../base/util/interfaces/env.js';
 import type { PeerHandlers, PeerIdentity, PeerResponder } from './api.js';
 import type { Hello, Refuse } from './handshake.js';
 import type { InboundOwner } from './inbound.js';

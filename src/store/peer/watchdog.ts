@@ -1,4 +1,4 @@
-import type { TimerHandle, Timers } from '../../base/util/env.js';
+import type { TimerHandle, Timers } from '../../base/util/interfaces/env.js';
 
 /** Number of checks within one time limit. */
 const CHECKS = 3;

@@ -1,5 +1,5 @@
 import { assert } from '../../base/util/assert.js';
-import { RingBuffer } from '../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../base/util/collections/ring-buffer.js';
 import type { Entry } from './entry.js';
 import { EntryType } from './entry.js';
 import type { SnapshotMeta } from './types.js';

@@ -1,4 +1,4 @@
-import { RingBuffer } from '../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../base/util/collections/ring-buffer.js';
 import type { NodeId } from './types.js';
 
 /** Read that waits for a round of heartbeats. */

@@ -1,6 +1,6 @@
 import type { ClientReader } from '../../base/memory/index.js';
-import type { Timers } from '../../base/util/env.js';
-import type { Logger } from '../../base/util/log.js';
+import type { Timers } from '../../base/util/interfaces/env.js';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import type { CallContext, CallIdentity, Completion, MemberApi, ServerError } from '../server/index.js';
 import { ANONYMOUS, Phases } from '../server/index.js';
 import type { Status } from './errors.js';

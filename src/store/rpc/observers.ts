@@ -1,5 +1,5 @@
 /** The observers that the router attaches to each call, for `keelctl top`, the audit log and tracing. interceptors/ implements them. */
-import type { CostMeter } from '../../base/util/cost-meter.js';
+import type { CostMeter } from '../../base/store/cost-meter.js';
 import type { WatchId } from '../../base/wire/index.js';
 import type { WatchStream } from '../mvcc/index.js';
 import type { Phases } from '../server/index.js';

@@ -1,8 +1,8 @@
+import type { LimitRule } from '../../base/store/client-limits.js';
 import { AssertionError } from '../../base/util/assert.js';
-import { CallTable } from '../../base/util/call-table.js';
-import type { LimitRule } from '../../base/util/client-limits.js';
-import type { Env, Tracer } from '../../base/util/env.js';
-import { nullLogger } from '../../base/util/log.js';
+import { CallTable } from '../../base/util/collections/call-table.js';
+import type { Env, Tracer } from '../../base/util/interfaces/env.js';
+import { nullLogger } from '../../base/util/interfaces/log.js';
 import type { Rpc } from '../../base/wire/index.js';
 import { decodeRequest, TOP_LIMIT_MAX, TopMember, TopResponse, WireError } from '../../base/wire/index.js';
 import type { MemberApi } from '../server/index.js';

@@ -1,4 +1,4 @@
-import type { CostMeter } from '../../base/util/cost-meter.js';
+import type { CostMeter } from '../../base/store/cost-meter.js';
 import type { Identity } from '../auth/index.js';
 import type { WatchHub } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';

@@ -1,5 +1,5 @@
-import { backupUrlError } from '../../base/util/backup-url.js';
-import { parseZonedTime } from '../../base/util/iso-time.js';
+import { backupUrlError } from '../../base/store/backup-url.js';
+import { parseZonedTime } from '../../base/util/text/iso-time.js';
 
 /** Configuration of a member, after flags, environment variables and files are merged. Times in ms, sizes in bytes. */
 export interface MemberConfig {

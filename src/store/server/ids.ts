@@ -1,6 +1,6 @@
-import { canonicalUrl } from '../../base/util/addresses.js';
-import { hex } from '../../base/util/hex.js';
-import { sha1 } from '../../base/util/sha.js';
+import { hex } from '../../base/util/bytes/hex.js';
+import { sha1 } from '../../base/util/bytes/sha.js';
+import { canonicalUrl } from '../../base/util/net/addresses.js';
 
 /**
  * Member id, equal to etcd's: the first 8 bytes, big endian, of a SHA-1 over the sorted peer URLs and the cluster token.

@@ -1,4 +1,4 @@
-export { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../../base/util/versions.js';
+export { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../../base/release/versions.js';
 export type * from './api.js';
 export {
   ConfigError,

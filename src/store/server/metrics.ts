@@ -1,4 +1,4 @@
-import type { Durations, Histogram } from '../../base/util/histogram.js';
+import type { Durations, Histogram } from '../../base/util/collections/histogram.js';
 import type { StoreTraffic } from '../mvcc/index.js';
 import type { PeerMetrics } from '../peer/index.js';
 

@@ -2,8 +2,8 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, posix, resolve } from 'node:path';
 import { lockFile } from '../../base/env/disk/file-lock.js';
-import { makeFolderDurably, renameDurably, writeDurably } from '../../base/util/durable-file.js';
-import { readText } from '../../base/util/text-file.js';
+import { makeFolderDurably, renameDurably, writeDurably } from '../../base/util/files/durable-file.js';
+import { readText } from '../../base/util/files/text-file.js';
 import { InitError } from './init-error.js';
 import { hasControlCharacter } from './names.js';
 

@@ -3,8 +3,8 @@
  * shell, in a path or in `initial-cluster`.
  */
 import { isIP } from 'node:net';
-import { canonicalHost, isEveryAddress } from '../../base/util/addresses.js';
-import { backupUrlError } from '../../base/util/backup-url.js';
+import { backupUrlError } from '../../base/store/backup-url.js';
+import { canonicalHost, isEveryAddress } from '../../base/util/net/addresses.js';
 import { InitError } from './init-error.js';
 
 export interface Machine {

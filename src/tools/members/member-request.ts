@@ -5,7 +5,7 @@ import type { LookupFunction } from 'node:net';
 import { connect } from 'node:net';
 import { trustIn } from '../../base/pki/authorities.js';
 import { connectTls } from '../../base/pki/x509/connect.js';
-import { canonicalHost } from '../../base/util/addresses.js';
+import { canonicalHost } from '../../base/util/net/addresses.js';
 import type { TlsOptions } from '../../client/index.js';
 
 interface RequestOptions {

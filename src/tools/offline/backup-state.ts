@@ -2,7 +2,7 @@
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { causeOf } from '../../base/util/system-error.js';
+import { causeOf } from '../../base/util/files/system-error.js';
 import { KeyValue, makeRangeRequest } from '../../base/wire/index.js';
 import type { Catalog, HistoryMark, Target } from '../../store/embed/offline.js';
 import { Replica, rebuild } from '../../store/embed/offline.js';

@@ -1,5 +1,5 @@
 import { RealEnv } from '../../base/env/real-env.js';
-import { nullLogger } from '../../base/util/log.js';
+import { nullLogger } from '../../base/util/interfaces/log.js';
 
 /** Runs offline work in a real environment, and closes it afterwards. */
 export async function withEnv<T>(work: (env: RealEnv) => Promise<T>): Promise<T> {

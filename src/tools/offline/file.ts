@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { Sha256 } from '../../base/util/sha.js';
-import { causeOf, onFile } from '../../base/util/system-error.js';
+import { Sha256 } from '../../base/util/bytes/sha.js';
+import { causeOf, onFile } from '../../base/util/files/system-error.js';
 import type { RandomRead } from '../../store/storage/bbolt/index.js';
 import { BboltError, hasTrailer, TRAILER_BYTES } from '../../store/storage/bbolt/index.js';
 import { formatBytes } from '../terminal/format-bytes.js';

@@ -1,5 +1,5 @@
 import type { RealEnv } from '../../base/env/real-env.js';
-import { isoTime } from '../../base/util/iso-time.js';
+import { isoTime } from '../../base/util/text/iso-time.js';
 import type { Archive, Catalog, Task } from '../../store/embed/offline.js';
 import { rangeText, runTask } from '../../store/embed/offline.js';
 import { formatBytes } from '../terminal/format-bytes.js';

@@ -1,4 +1,4 @@
-import { ETCD_VERSION } from '../../base/util/versions.js';
+import { ETCD_VERSION } from '../../base/release/versions.js';
 import { isStartedAs } from './as-etcd.js';
 
 /** Name in help, errors and completion scripts. */

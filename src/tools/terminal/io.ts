@@ -1,6 +1,6 @@
 import { writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { withFile } from '../../base/util/system-error.js';
+import { withFile } from '../../base/util/files/system-error.js';
 import { textOf } from './raw-text.js';
 import { STOP_SIGNALS } from './stop-signals.js';
 

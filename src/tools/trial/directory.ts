@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { lockFile } from '../../base/env/disk/file-lock.js';
-import { makeFolderDurably, renameDurably, writeDurably } from '../../base/util/durable-file.js';
+import { makeFolderDurably, renameDurably, writeDurably } from '../../base/util/files/durable-file.js';
 import type { InitialMember } from '../../index.js';
 import { messageOf, TrialError } from './trial-error.js';
 

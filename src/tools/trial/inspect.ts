@@ -2,8 +2,8 @@
 import { freemem } from 'node:os';
 import { memoryLimit } from '../../base/env/system/process-memory.js';
 import { poolsOf } from '../../base/memory/index.js';
-import { hex } from '../../base/util/hex.js';
-import { compareVersions, ETCD_VERSION, OLDEST_VERSION } from '../../base/util/versions.js';
+import { compareVersions, ETCD_VERSION, OLDEST_VERSION } from '../../base/release/versions.js';
+import { hex } from '../../base/util/bytes/hex.js';
 import type { Member } from '../../client/index.js';
 import { KeelError } from '../../client/index.js';
 import { defaultQuotaBytes } from '../../store/embed/trial.js';

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { hex } from '../../base/util/hex.js';
+import { hex } from '../../base/util/bytes/hex.js';
 import type { Member } from '../../client/index.js';
 import { KeelError } from '../../client/index.js';
 import type { RunningMember, TlsOptions } from '../../index.js';

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { TIMEOUT_MS_MAX } from '../../base/util/timeout.js';
+import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
 
 /** Waits for this time, or until `stop`. */
 export function pause(ms: number, stop?: AbortSignal): Promise<void> {

@@ -1,5 +1,5 @@
 import { formatDurationMs } from '../../base/go/duration.js';
-import { hex } from '../../base/util/hex.js';
+import { hex } from '../../base/util/bytes/hex.js';
 import { formatBytes } from '../terminal/format-bytes.js';
 import { PREFETCH_FROM_BYTES } from './comparisons.js';
 import type { Plan } from './events.js';

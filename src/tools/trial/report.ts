@@ -1,5 +1,5 @@
 import { formatDurationMs } from '../../base/go/duration.js';
-import { compareVersions } from '../../base/util/versions.js';
+import { compareVersions } from '../../base/release/versions.js';
 import type { Dispute } from '../../store/embed/trial.js';
 import { agrees, DISPUTES, defaultQuotaBytes } from '../../store/embed/trial.js';
 import { formatBytes } from '../terminal/format-bytes.js';

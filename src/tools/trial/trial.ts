@@ -1,6 +1,6 @@
 /** The steps of a trial, in their order. */
 import { once } from 'node:events';
-import { hex } from '../../base/util/hex.js';
+import { hex } from '../../base/util/bytes/hex.js';
 import type { TrialRecord } from './directory.js';
 import { TrialDirectory } from './directory.js';
 import type { Etcd } from './etcd.js';

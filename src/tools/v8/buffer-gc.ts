@@ -3,7 +3,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { anonymousBytes } from '../../base/env/system/process-memory.js';
-import { usesTrick } from '../../base/util/tricks.js';
+import { usesTrick } from '../../base/util/runtime/tricks.js';
 
 /** Intervals between looks at the buffers at rest. With a budget, a sudden load must be seen before it takes too much. */
 const REST_MS = 1000;

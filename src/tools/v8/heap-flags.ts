@@ -1,6 +1,6 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { usesTrick } from '../../base/util/tricks.js';
+import { usesTrick } from '../../base/util/runtime/tricks.js';
 
 const GROWTH_PERCENT_MAX = 400;
 /** V8's own rule allows at least this growth too. */

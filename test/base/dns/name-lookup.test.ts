@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { decodeResponse, encodeQuery } from '../../../src/base/dns/message.js';
 import { Names } from '../../../src/base/dns/name-lookup.js';
 import { parseNameSettings } from '../../../src/base/dns/resolver-settings.js';
-import { canonicalUrl, isEveryAddress, remoteOf } from '../../../src/base/util/addresses.js';
+import { canonicalUrl, isEveryAddress, remoteOf } from '../../../src/base/util/net/addresses.js';
 import { NameServer } from '../../support/name-server.js';
 
 let server: NameServer;

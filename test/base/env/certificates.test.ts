@@ -10,7 +10,7 @@ import { connect, createServer as createTlsServer } from 'node:tls';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { RealNet } from '../../../src/base/env/real-net.js';
 import { TlsDialer, TlsServer, tlsDefaults } from '../../../src/base/env/tls/index.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { KeelClient } from '../../../src/client/index.js';
 import type { Chain } from '../../support/certificate-chains.js';
 import { CHAINS, ip, makeChain, names } from '../../support/certificate-chains.js';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { whileFilesAnswer } from '../../../src/base/env/backup/s3/credential-files.js';
 import { bytesOf, FileReader } from '../../../src/base/env/reread/file-reader.js';
-import { Refresher } from '../../../src/base/util/refresher.js';
+import { Refresher } from '../../../src/base/util/time/refresher.js';
 import { skipFor } from '../../support/tiers.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-reread-'));

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Trick } from '../../../src/base/util/tricks.js';
+import type { Trick } from '../../../src/base/util/runtime/tricks.js';
 import { skipFor } from '../../support/tiers.js';
 
 const built = (file: string): string => JSON.stringify(pathToFileURL(resolve(file)).href);
@@ -170,7 +170,7 @@ test('the trick pod-net preloads its file into Node programs', async () => {
 });
 
 test('the trick wasm-crc makes a module that V8 accepts, and gives the same checksum', async () => {
-  const program = `import { crc32c } from ${built('dist/base/util/crc32c.js')};
+  const program = `import { crc32c } from ${built('dist/base/util/bytes/crc32c.js')};
      let instances = 0;
      WebAssembly.Instance = class extends WebAssembly.Instance { counted = instances++; };
      console.log(crc32c(Buffer.alloc(4096)).toString(16), instances);`;

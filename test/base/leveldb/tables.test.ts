@@ -17,7 +17,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { LevelStores } from '../../../src/base/env/disk/level-store.js';
 import { unsnappy } from '../../../src/base/leveldb/snappy.js';
 import { verifyTables } from '../../../src/base/leveldb/tables.js';
-import type { KvStore } from '../../../src/base/util/env.js';
+import type { KvStore } from '../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../src/base/util/rng.js';
 import { TESTS_ALL } from '../../support/slow.js';
 

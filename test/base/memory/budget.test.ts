@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MEMORY_BUDGET_MIN, MemoryBudget, poolsOf } from '../../../src/base/memory/index.js';
-import type { LogLine } from '../../../src/base/util/log.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 
 const MiB = 1 << 20;
 

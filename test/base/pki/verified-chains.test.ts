@@ -10,7 +10,7 @@ import type { CertificateSpec } from '../../../src/base/pki/certificate.js';
 import { makeCertificate, parseCertificate } from '../../../src/base/pki/certificate.js';
 import { Trust } from '../../../src/base/pki/x509/trust.js';
 import { CHAIN_BYTES_MAX } from '../../../src/base/pki/x509/verified-chains.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { CertificateAuthorities } from '../../../src/kube/apiserver/authn/certificates.js';
 import type { CertFiles } from '../../support/certificates.js';
 import { Authority } from '../../support/certificates.js';

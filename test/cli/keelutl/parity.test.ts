@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { sha256 } from '../../../src/base/util/sha.js';
+import { sha256 } from '../../../src/base/util/bytes/sha.js';
 import { KeyValue } from '../../../src/base/wire/index.js';
 import { encodeRevision } from '../../../src/store/mvcc/index.js';
 import type { Row } from '../../store/storage/bbolt/support.js';

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { sha256 } from '../../../src/base/util/sha.js';
+import { sha256 } from '../../../src/base/util/bytes/sha.js';
 import { KeyValue } from '../../../src/base/wire/index.js';
 import { encodeRevision } from '../../../src/store/mvcc/index.js';
 import type { Row } from '../../store/storage/bbolt/support.js';

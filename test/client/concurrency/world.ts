@@ -1,7 +1,7 @@
 /** Real clients and one real member on the simulator, so that a test can wait for leases and timeouts at no cost. */
 import { getEventListeners } from 'node:events';
 import { setImmediate as settled } from 'node:timers/promises';
-import type { Env } from '../../../src/base/util/env.js';
+import type { Env } from '../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../src/base/util/rng.js';
 import type { HeldLock, KeelError } from '../../../src/client/index.js';
 import { KeelClient, Mutex, Session } from '../../../src/client/index.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { STORAGE_VERSION } from '../../../src/base/util/versions.js';
+import { STORAGE_VERSION } from '../../../src/base/release/versions.js';
 import { KeyValue } from '../../../src/base/wire/index.js';
 import { encodeRevision } from '../../../src/store/mvcc/index.js';
 import {

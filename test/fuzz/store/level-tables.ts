@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { liveTables, masked } from '../../../src/base/leveldb/manifest.js';
 import { LevelFiles } from '../../../src/base/leveldb/stored-files.js';
 import { TABLE_MAGIC, verifyTables } from '../../../src/base/leveldb/tables.js';
-import { crc32c } from '../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../src/base/util/bytes/crc32c.js';
 import { varint } from '../mutate.js';
 import type { FuzzTarget } from '../target.js';
 import { anyOf, bytes, joinParts, mostly, part, SEPARATOR, splitParts } from './parts.js';

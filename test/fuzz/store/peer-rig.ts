@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import type { Conn, Env } from '../../../src/base/util/env.js';
-import { nullLogger } from '../../../src/base/util/log.js';
+import type { Conn, Env } from '../../../src/base/util/interfaces/env.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { Entry } from '../../../src/base/wire/index.js';
 import type { PeerHandlers, PeerIdentity, SnapshotSink } from '../../../src/store/peer/api.js';
 import { NetPeerHub } from '../../../src/store/peer/hub.js';

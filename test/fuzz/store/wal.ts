@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { crc32c } from '../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../src/base/util/bytes/crc32c.js';
 import { Entry, entryWire, HardState, Metadata, WalRecordType, WalSnapshot } from '../../../src/base/wire/index.js';
 import { WalEncoder } from '../../../src/store/storage/wal/encoder.js';
 import { segmentName } from '../../../src/store/storage/wal/format.js';

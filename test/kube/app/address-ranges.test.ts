@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { LogLine } from '../../../src/base/util/log.js';
-import { memoryLogger, nullLogger } from '../../../src/base/util/log.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger, nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { localRanges, usualRanges } from '../../../src/kube/app/address-ranges.js';
 
 const NEW = { kubernetesIp: undefined, log: nullLogger };

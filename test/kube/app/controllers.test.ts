@@ -1,6 +1,6 @@
 // @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { memorySockets } from '../../../src/kube/apiserver/http/memory-socket.js';
 import type { RunningControllers } from '../../../src/kube/app/controllers.js';
 import { controllersFor, selectControllers, startControllers } from '../../../src/kube/app/controllers.js';

@@ -1,7 +1,7 @@
 // @module-tag extended
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { LocalAgents, startLocalNodes } from '../../../src/kube/app/nodes.js';
 import { fromKubeconfig, NODES, PODS, SERVICES } from '../../../src/kube/kit/index.js';
 import { KubeWorld } from '../support/kube-world.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startJobs } from '../../../src/kube/controllers/job/index.js';
 import { controllerContext } from '../../../src/kube/kit/index.js';

@@ -1,7 +1,7 @@
 /** Replicas on one Lease in simulated time. `npm run suite -- kube-faults` runs them against real servers. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { ApiClient, KubeObject, LeaderElectionOptions } from '../../../src/kube/kit/index.js';
 import { ApiStatusError, LeaderElection, sleep } from '../../../src/kube/kit/index.js';
 import { checkAsync } from '../../support/fc.js';

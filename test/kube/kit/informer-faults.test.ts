@@ -1,7 +1,7 @@
 /** An informer on a scripted server: answers that a real one gives too seldom for `npm run suite -- kube-faults`. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { LogLine } from '../../../src/base/util/log.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject, ListQuery, ResourceClient, WatchEventFromServer } from '../../../src/kube/kit/index.js';
 import { ApiStatusError, KeyQueue, ListWatchInformer, NODES } from '../../../src/kube/kit/index.js';
 import { until } from '../../support/until.js';

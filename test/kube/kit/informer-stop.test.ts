@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { ResourceClient } from '../../../src/kube/kit/index.js';
 import { ListWatchInformer, NODES, REAL_CLOCK } from '../../../src/kube/kit/index.js';
 

@@ -1,6 +1,6 @@
 /** What is measured is the time that has passed, and not what the wall's clock says. */
 import { expect, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ApiClient } from '../../../src/kube/kit/index.js';
 import { LeaderElection, LOST } from '../../../src/kube/kit/index.js';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ApiClient, Gvr } from '../../../src/kube/kit/index.js';
 import { LEASES, REAL_CLOCK } from '../../../src/kube/kit/index.js';

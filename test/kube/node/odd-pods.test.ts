@@ -1,7 +1,7 @@
 /** Pods that the API accepts cannot end or occupy the process of their node. */
 import { expect, test, vi } from 'vitest';
-import type { LogLine } from '../../../src/base/util/log.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { Pod } from '../../../src/kube/api/api-types.js';
 import type { ApiClient } from '../../../src/kube/kit/index.js';
 import { controllerContext, REAL_CLOCK } from '../../../src/kube/kit/index.js';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import { PodIps, SimRuntime } from '../../../src/kube/node/index.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';

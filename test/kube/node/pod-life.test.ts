@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { PodStatus } from '../../../src/kube/api/api-types.js';
 import type { Exit, Runtime, StartRequest } from '../../../src/kube/node/index.js';
 import { PodIps } from '../../../src/kube/node/index.js';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { Pod, PodStatus } from '../../../src/kube/api/api-types.js';
 import { imageNameError } from '../../../src/kube/node/checks/image-name.js';
 import { admissionFindings } from '../../../src/kube/node/checks/pod-checks.js';

@@ -1,4 +1,4 @@
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ControllerContext, Gvr, Informer, InformerHandler, ResourceClient } from '../../../src/kube/kit/api.js';
 import { ApiStatusError } from '../../../src/kube/kit/index.js';

@@ -1,5 +1,5 @@
-import type { LogLine } from '../../../src/base/util/log.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { KubeOptions } from '../../../src/kube/app/index.js';
 import type {

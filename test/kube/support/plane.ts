@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { LogLine } from '../../../src/base/util/log.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeOptions, RunningKube } from '../../../src/kube/app/index.js';
 import { startKube } from '../../../src/kube/app/index.js';
 import { fromKubeconfig, HttpApiClient, orNull, SERVICE_ACCOUNTS } from '../../../src/kube/kit/index.js';

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startKube } from '../../../src/kube/app/index.js';
 import { nodeIpam } from '../../../src/kube/controllers/node-ipam.js';

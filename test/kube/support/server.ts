@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeOptions, RunningKube } from '../../../src/kube/app/index.js';
 import { freePorts } from '../../support/ports.js';
 import { until } from '../../support/until.js';

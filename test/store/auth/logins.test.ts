@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { SlowCrypto } from '../../../src/base/util/env.js';
+import type { SlowCrypto } from '../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../src/base/util/rng.js';
 import { AuthUserAddRequest, AuthUserChangePasswordRequest } from '../../../src/base/wire/index.js';
 import { simCrypto } from '../../../src/sim/env/crypto.js';

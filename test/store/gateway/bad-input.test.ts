@@ -3,7 +3,7 @@
 import * as net from 'node:net';
 import { createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { httpServerOf, JsonGateway, Site } from '../../../src/store/gateway/index.js';
 import type { VirtualTime } from '../../support/virtual-time.js';
 import { fakeMember, fakeRouter } from '../rpc/support/fake.js';

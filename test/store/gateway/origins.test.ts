@@ -1,6 +1,6 @@
 /** Pages of other sites are kept from the API. */
 import { describe, expect, test } from 'vitest';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { HttpExchange, HttpResponse, JsonGateway, SiteOptions } from '../../../src/store/gateway/index.js';
 import { Site } from '../../../src/store/gateway/index.js';
 import type { MemberApi } from '../../../src/store/server/index.js';

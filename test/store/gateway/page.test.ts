@@ -1,6 +1,6 @@
 /** The page for browsers, as a member sends it. */
 import { describe, expect, test } from 'vitest';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { HttpExchange, HttpResponse, JsonGateway, SiteOptions } from '../../../src/store/gateway/index.js';
 import { Site } from '../../../src/store/gateway/index.js';
 import type { AuthGuard, MemberApi } from '../../../src/store/server/index.js';

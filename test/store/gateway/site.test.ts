@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { LogLine } from '../../../src/base/util/log.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { AlarmType } from '../../../src/base/wire/index.js';
 import type { HttpResponse } from '../../../src/store/gateway/index.js';
 import { Site } from '../../../src/store/gateway/index.js';

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ClientMonitor } from '../../../src/base/memory/index.js';
-import { endsOf } from '../../../src/base/util/tcp-reset.js';
+import { endsOf } from '../../../src/base/util/net/tcp-reset.js';
 import { SocketWindows } from '../../../src/store/gateway/index.js';
 
 test('a reader of HTTP/1.1 gets 5 MB in 70 polls beside 300 clients whose kernels took 512 KiB before they stalled', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { setFailpointListener } from '../../../src/base/util/failpoints.js';
+import { setFailpointListener } from '../../../src/base/store/failpoints.js';
 import { Bucket } from '../../../src/store/storage/backend/index.js';
 import { keyOf, numbers } from './support/indexes.js';
 import { del } from './support/requests.js';

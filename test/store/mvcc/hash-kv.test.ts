@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { crc32c } from '../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../src/base/util/bytes/crc32c.js';
 import { hashRows } from '../../../src/store/mvcc/index.js';
 import type { BackendCursor } from '../../../src/store/storage/backend/index.js';
 import { BackendError, Bucket } from '../../../src/store/storage/backend/index.js';

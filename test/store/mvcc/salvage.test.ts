@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { KvRow } from '../../../src/base/util/env.js';
+import type { KvRow } from '../../../src/base/util/interfaces/env.js';
 import { decodeKeyValue } from '../../../src/base/wire/index.js';
 import type { Salvage } from '../../../src/store/mvcc/index.js';
 import { salvage } from '../../../src/store/mvcc/index.js';

@@ -3,7 +3,7 @@ import { request } from 'node:http';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { RealEnv } from '../../../src/base/env/real-env.js';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { KeelClient } from '../../../src/client/index.js';
 import { ask } from '../../../src/store/peer/index.js';
 import type { TestMember } from '../rpc/support/member.js';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { Env } from '../../../src/base/util/env.js';
-import type { LogLine } from '../../../src/base/util/log.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import type { Env } from '../../../src/base/util/interfaces/env.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { Rng } from '../../../src/base/util/rng.js';
 import type { SimTimer } from '../../../src/sim/env/engine.js';
 import { Engine, Incarnation } from '../../../src/sim/env/engine.js';

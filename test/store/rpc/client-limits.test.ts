@@ -7,8 +7,8 @@ import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { Etcd3 } from 'etcd3';
 import { expect, onTestFinished, test } from 'vitest';
-import type { LogLine } from '../../../src/base/util/log.js';
-import { memoryLogger } from '../../../src/base/util/log.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { Rpc } from '../../../src/base/wire/index.js';
 import {
   Auth,

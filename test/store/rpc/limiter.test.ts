@@ -1,7 +1,7 @@
 /** Limits on clients in virtual time, on a member that only pretends. client-limits.test.ts has real members. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseLimit } from '../../../src/base/util/client-limits.js';
+import { parseLimit } from '../../../src/base/store/client-limits.js';
 import type { Input } from '../../../src/base/wire/index.js';
 import { KV, LimitRequest, TopMember, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
 import type { StreamRoute, UnaryRoute } from '../../../src/store/rpc/index.js';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { describeRequest, KV } from '../../../src/base/wire/index.js';
 import { SlowCalls } from '../../../src/store/rpc/interceptors/slow-calls.js';
 import { Phases } from '../../../src/store/server/index.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { sha256 } from '../../../src/base/util/sha.js';
+import { sha256 } from '../../../src/base/util/bytes/sha.js';
 import { Maintenance, SnapshotResponse } from '../../../src/base/wire/index.js';
 import type { StreamRoute } from '../../../src/store/rpc/index.js';
 import type { SnapshotFile } from '../../../src/store/server/index.js';

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
-import { PASSWORD_BYTES_MAX } from '../../util/env.js';
-import { packageThreadOptions } from '../../util/thread-options.js';
+import { PASSWORD_BYTES_MAX } from '../../util/interfaces/env.js';
+import { packageThreadOptions } from '../../util/runtime/thread-options.js';
 import { threadProgram } from '../thread-program.js';
 import type { BcryptJob, BcryptResult } from './bcrypt-worker.js';
 import { bcryptWorker } from './bcrypt-worker.js';

@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { constants, createHmac, createPrivateKey, createPublicKey, sign, timingSafeEqual, verify } from 'node:crypto';
-import type { TokenSigner } from '../../util/env.js';
-import { utf8Of } from '../../util/text-file.js';
+import { utf8Of } from '../../util/files/text-file.js';
+import type { TokenSigner } from '../../util/interfaces/env.js';
 
 const CURVES: Readonly<Record<string, string>> = { ES256: 'prime256v1', ES384: 'secp384r1', ES512: 'secp521r1' };
 

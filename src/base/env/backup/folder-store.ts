@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
-import type { IoCallback } from '../../util/env.js';
-import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/object-store.js';
-import { errorFrom } from '../../util/system-error.js';
+import { errorFrom } from '../../util/files/system-error.js';
+import type { IoCallback } from '../../util/interfaces/env.js';
+import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/interfaces/object-store.js';
 import { threadProgram } from '../thread-program.js';
 import type { FolderCall, FolderResponse } from './folder-worker.js';
 import { folderWorker } from './folder-worker.js';

@@ -1,8 +1,8 @@
 import type * as Fs from 'node:fs';
 import type * as Path from 'node:path';
 import type * as Threads from 'node:worker_threads';
-import type { ListPage, StoredObject } from '../../util/object-store.js';
-import type { ErrorFields } from '../../util/system-error.js';
+import type { ErrorFields } from '../../util/files/system-error.js';
+import type { ListPage, StoredObject } from '../../util/interfaces/object-store.js';
 
 /** `part` is the name under which an object is written until it is complete. */
 export type FolderCall =

@@ -3,7 +3,7 @@ import type { Transform } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { constants, createBrotliCompress, createBrotliDecompress } from 'node:zlib';
-import type { ByteSource, Packer } from '../../util/packer.js';
+import type { ByteSource, Packer } from '../../util/interfaces/packer.js';
 
 type Bytes = AsyncGenerator<Uint8Array, void>;
 

@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import type { BulkFile, SyncCallback } from '../../util/env.js';
-import { withFile } from '../../util/system-error.js';
+import { withFile } from '../../util/files/system-error.js';
+import type { BulkFile, SyncCallback } from '../../util/interfaces/env.js';
 import { syncFolderLater } from './open-folder.js';
 import { timePoolWork } from './pool-timer.js';
 

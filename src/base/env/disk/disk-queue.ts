@@ -1,8 +1,8 @@
 import { Worker } from 'node:worker_threads';
-import type { SyncCallback } from '../../util/env.js';
-import { fileNames } from '../../util/file-names.js';
-import { RingBuffer } from '../../util/ring-buffer.js';
-import { errorFrom } from '../../util/system-error.js';
+import { RingBuffer } from '../../util/collections/ring-buffer.js';
+import { fileNames } from '../../util/files/file-names.js';
+import { errorFrom } from '../../util/files/system-error.js';
+import type { SyncCallback } from '../../util/interfaces/env.js';
 import { threadProgram } from '../thread-program.js';
 import type { DiskReport, DiskShared } from './disk-runner.js';
 import { diskRunner, HEAD, OP_STOP, OP_WRITE, SLOT_COUNT, SLOT_WIDTH, TAIL, WANT } from './disk-runner.js';

@@ -1,6 +1,6 @@
 import type * as Fs from 'node:fs';
-import type { FileNames } from '../../util/file-names.js';
-import type { ErrorFields } from '../../util/system-error.js';
+import type { FileNames } from '../../util/files/file-names.js';
+import type { ErrorFields } from '../../util/files/system-error.js';
 
 /**
  * Memory shared by the main thread and the disk's worker. `slots` is a ring of SLOT_COUNT operations of SLOT_WIDTH numbers,

@@ -1,6 +1,6 @@
 import type * as Fs from 'node:fs';
 import type * as Threads from 'node:worker_threads';
-import type { fileNames } from '../../util/file-names.js';
+import type { fileNames } from '../../util/files/file-names.js';
 import type { DiskShared, diskRunner } from './disk-runner.js';
 
 /**

@@ -6,8 +6,8 @@
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
-import type { LockMode, Unlock } from '../../util/env.js';
-import { causeOf, withFile } from '../../util/system-error.js';
+import { causeOf, withFile } from '../../util/files/system-error.js';
+import type { LockMode, Unlock } from '../../util/interfaces/env.js';
 
 interface Addon {
   tryLock(fd: number, options: { shared: boolean }): boolean;

@@ -1,5 +1,5 @@
 import type { BatchOperation, ClassicLevel } from 'classic-level';
-import type { KvBatch } from '../../util/env.js';
+import type { KvBatch } from '../../util/interfaces/env.js';
 
 type Level = ClassicLevel<Buffer, Buffer>;
 

@@ -7,6 +7,7 @@ import { middleKey } from '../../leveldb/middle-key.js';
 import { markTables } from '../../leveldb/table-marks.js';
 import { verifyTables } from '../../leveldb/tables.js';
 import { forgetUnfinishedStore } from '../../leveldb/unfinished-store.js';
+import { withFile } from '../../util/files/system-error.js';
 import type {
   CompactOptions,
   IoCallback,
@@ -20,11 +21,10 @@ import type {
   KvStore,
   KvStores,
   SyncCallback,
-} from '../../util/env.js';
-import type { Logger } from '../../util/log.js';
-import { nullLogger } from '../../util/log.js';
-import { withFile } from '../../util/system-error.js';
-import { usesTrick } from '../../util/tricks.js';
+} from '../../util/interfaces/env.js';
+import type { Logger } from '../../util/interfaces/log.js';
+import { nullLogger } from '../../util/interfaces/log.js';
+import { usesTrick } from '../../util/runtime/tricks.js';
 import { lockFile, secureLevelLock } from './file-lock.js';
 import { GatheredReads } from './gathered-reads.js';
 import { chainedBatch, listedBatch } from './level-batch.js';

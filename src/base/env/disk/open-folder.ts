@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
-import type { IoCallback } from '../../util/env.js';
-import { fileNames } from '../../util/file-names.js';
-import { onFile, withFile } from '../../util/system-error.js';
+import { fileNames } from '../../util/files/file-names.js';
+import { onFile, withFile } from '../../util/files/system-error.js';
+import type { IoCallback } from '../../util/interfaces/env.js';
 
 /** A folder that is kept open, so that its syncs need no new descriptor. */
 export class OpenFolder {

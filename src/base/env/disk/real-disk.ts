@@ -1,9 +1,17 @@
 import * as fs from 'node:fs';
 import { hostname, uptime } from 'node:os';
 import { dirname } from 'node:path';
-import type { BulkFile, Disk, DiskFile, FileIdentity, IoCallback, LockMode, Unlock } from '../../util/env.js';
-import { fileNames } from '../../util/file-names.js';
-import { onFile, withFile } from '../../util/system-error.js';
+import { fileNames } from '../../util/files/file-names.js';
+import { onFile, withFile } from '../../util/files/system-error.js';
+import type {
+  BulkFile,
+  Disk,
+  DiskFile,
+  FileIdentity,
+  IoCallback,
+  LockMode,
+  Unlock,
+} from '../../util/interfaces/env.js';
 import { bytesOf, fileReader } from '../reread/file-reader.js';
 import { RealBulkFile } from './bulk-file.js';
 import { DiskQueue } from './disk-queue.js';

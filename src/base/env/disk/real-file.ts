@@ -1,8 +1,8 @@
 import { close, closeSync, fdatasyncSync, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { assert } from '../../util/assert.js';
-import type { DiskFile, IoCallback, SyncCallback, SyncNote } from '../../util/env.js';
-import { onFile } from '../../util/system-error.js';
+import { onFile } from '../../util/files/system-error.js';
+import type { DiskFile, IoCallback, SyncCallback, SyncNote } from '../../util/interfaces/env.js';
 import type { DiskQueue } from './disk-queue.js';
 import {
   OP_AFTER,

@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
-import type { Logger } from '../../util/log.js';
-import { withFile } from '../../util/system-error.js';
+import { withFile } from '../../util/files/system-error.js';
+import type { Logger } from '../../util/interfaces/log.js';
 import type { Rotation } from './rotating-file.js';
 import { NO_ROTATION, RotatingFile } from './rotating-file.js';
 

@@ -1,7 +1,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
-import type { LogFields, Logger, LogLevel } from '../../util/log.js';
-import { LOG_LEVELS } from '../../util/log.js';
-import { trimEnd } from '../../util/trim-end.js';
+import type { LogFields, Logger, LogLevel } from '../../util/interfaces/log.js';
+import { LOG_LEVELS } from '../../util/interfaces/log.js';
+import { trimEnd } from '../../util/text/trim-end.js';
 import type { Rotation } from './rotating-file.js';
 import { RotatingFile } from './rotating-file.js';
 

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { errorFrom } from '../../util/system-error.js';
+import { errorFrom } from '../../util/files/system-error.js';
 import { threadProgram } from '../thread-program.js';
 import type { ReadRequest, ReadResponse } from './reader-worker.js';
 import { readContent, readerWorker, stateOfFiles } from './reader-worker.js';

@@ -1,7 +1,7 @@
 /** The thread of FileReader. Its functions are turned into text, so each may use nothing from outside itself. */
 import type * as Fs from 'node:fs';
 import type * as Threads from 'node:worker_threads';
-import type { ErrorFields } from '../../util/system-error.js';
+import type { ErrorFields } from '../../util/files/system-error.js';
 
 export interface ReadRequest {
   readonly paths: readonly string[];

@@ -1,8 +1,8 @@
 /** Reads from Linux what waits in the send buffers of TCP sockets. Node has no call for that. */
 import { createReadStream } from 'node:fs';
 import { endianness } from 'node:os';
-import { addressText } from '../../util/addresses.js';
-import { endsOf } from '../../util/tcp-reset.js';
+import { addressText } from '../../util/net/addresses.js';
+import { endsOf } from '../../util/net/tcp-reset.js';
 
 /** A line with unacknowledged bytes: local address and port, remote address and port, state, and the length of the send queue. */
 const BUSY_LINE = /: (\w+):(\w{4}) (\w+):(\w{4}) \w\w (?!0{8})(\w{8}):/g;

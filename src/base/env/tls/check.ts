@@ -1,7 +1,7 @@
 import type { Names } from '../../dns/name-lookup.js';
 import { altNames, checkHost } from '../../pki/x509/hosts.js';
 import type { Certificate } from '../../pki/x509/parse.js';
-import { canonicalHost } from '../../util/addresses.js';
+import { canonicalHost } from '../../util/net/addresses.js';
 import type { Revocations } from './revocation.js';
 import { plainSerial } from './revocation.js';
 import type { TlsSettings } from './settings.js';

@@ -1,6 +1,6 @@
 import type { SecureVersion } from 'node:tls';
 import { getCiphers } from 'node:tls';
-import { own } from '../../util/own.js';
+import { own } from '../../util/objects/own.js';
 import type { TlsVersions } from './settings.js';
 import { TlsError } from './settings.js';
 

@@ -1,6 +1,6 @@
 import type { ConnectionOptions, SecureContextOptions, TLSSocket } from 'node:tls';
 import { connectTls } from '../../pki/x509/connect.js';
-import type { Logger } from '../../util/log.js';
+import type { Logger } from '../../util/interfaces/log.js';
 import { checkAllowed } from './check.js';
 import type { FileSource } from './files.js';
 import { readAuthorities, readPair } from './files.js';

@@ -1,5 +1,5 @@
 import { Certificate } from '../../pki/x509/parse.js';
-import type { Logger } from '../../util/log.js';
+import type { Logger } from '../../util/interfaces/log.js';
 import type { FileSource } from './files.js';
 import { read } from './files.js';
 import { Watched } from './watched.js';

@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import { createSecureContext } from 'node:tls';
-import { causeOf } from '../../util/system-error.js';
-import { utf8Of } from '../../util/text-file.js';
+import { causeOf } from '../../util/files/system-error.js';
+import { utf8Of } from '../../util/files/text-file.js';
 import { tlsErrorText } from './error-texts.js';
 import { TlsError } from './settings.js';
 

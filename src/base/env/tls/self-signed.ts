@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { makeCertificate } from '../../pki/certificate.js';
-import { makeFolderDurably, writeDurably } from '../../util/durable-file.js';
-import type { Logger } from '../../util/log.js';
+import { makeFolderDurably, writeDurably } from '../../util/files/durable-file.js';
+import type { Logger } from '../../util/interfaces/log.js';
 import type { TlsSettings } from './settings.js';
 import { TlsError } from './settings.js';
 

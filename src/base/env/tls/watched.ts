@@ -1,5 +1,5 @@
 import * as fs from 'node:fs';
-import { Refresher } from '../../util/refresher.js';
+import { Refresher } from '../../util/time/refresher.js';
 import { bytesOf, fileReader } from '../reread/file-reader.js';
 import { stateOfFiles } from '../reread/reader-worker.js';
 import type { FileSource } from './files.js';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../util/env.js';
+import type { Clock } from '../../util/interfaces/env.js';
 import type { DeadlineWheel } from '../deadline-wheel.js';
 import type { Status } from '../handlers.js';
 import type { HpackEncoder } from '../hpack/encoder.js';

@@ -1,5 +1,5 @@
 import { constants, gunzip, gunzipSync, gzip } from 'node:zlib';
-import { RingBuffer } from '../../util/ring-buffer.js';
+import { RingBuffer } from '../../util/collections/ring-buffer.js';
 import type { Status } from '../handlers.js';
 import { tooLargeInflated } from './texts.js';
 

@@ -1,4 +1,4 @@
-import { uint32 } from '../../util/uint32.js';
+import { uint32 } from '../../util/bytes/uint32.js';
 import { MESSAGE_HEAD_BYTES } from '../stream.js';
 
 const FIRST_BYTES = 1024;

@@ -1,5 +1,5 @@
-import { RingBuffer } from '../../util/ring-buffer.js';
-import { uint32 } from '../../util/uint32.js';
+import { uint32 } from '../../util/bytes/uint32.js';
+import { RingBuffer } from '../../util/collections/ring-buffer.js';
 import { ErrorCode } from '../error-code.js';
 import type { GrpcHandler, Status, StreamCall, StreamListener } from '../handlers.js';
 import type { RequestHead } from '../request-head.js';

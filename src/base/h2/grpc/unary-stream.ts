@@ -1,5 +1,5 @@
 import type { Admission } from '../../memory/index.js';
-import { uint32 } from '../../util/uint32.js';
+import { uint32 } from '../../util/bytes/uint32.js';
 import { ErrorCode } from '../error-code.js';
 import type { GrpcHandler, PartedReply, Status, UnaryCall } from '../handlers.js';
 import type { RequestHead } from '../request-head.js';

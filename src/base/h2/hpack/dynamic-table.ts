@@ -1,4 +1,4 @@
-import { RingBuffer } from '../../util/ring-buffer.js';
+import { RingBuffer } from '../../util/collections/ring-buffer.js';
 import type { Field } from './field.js';
 
 /** Dynamic table of one direction (RFC 7541 section 2.3.2). The newest entry has the smallest index. */

@@ -1,6 +1,6 @@
 /** Compares the names in a certificate with a host, and with the name constraints of its authorities. */
 import { isIP } from 'node:net';
-import { addressBytes, addressText, canonicalHost } from '../../util/addresses.js';
+import { addressBytes, addressText, canonicalHost } from '../../util/net/addresses.js';
 import type { Element } from '../der.js';
 import type { Certificate } from './parse.js';
 import { isDomain, NameKind } from './parse.js';

@@ -1,5 +1,5 @@
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import { RealDate } from '../../util/real-timers.js';
+import { RealDate } from '../../util/time/real-timers.js';
 import { checkConstraints, checkHost } from './hosts.js';
 import { Certificate, idOf } from './parse.js';
 import { hasValidPolicies } from './policies.js';

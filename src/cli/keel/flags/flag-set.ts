@@ -1,5 +1,5 @@
-import { didYouMean, nearest } from '../../../base/util/did-you-mean.js';
-import { redactedVariable, withoutCredentials } from '../../../base/util/redact.js';
+import { didYouMean, nearest } from '../../../base/util/text/did-you-mean.js';
+import { redactedVariable, withoutCredentials } from '../../../base/util/text/redact.js';
 import type { Flag, FlagKind, FlagValue } from './flag-value.js';
 import { parseValue } from './flag-value.js';
 

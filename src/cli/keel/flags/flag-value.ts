@@ -1,7 +1,7 @@
 import { parseDurationMs } from '../../../base/go/duration.js';
 import { parseBool } from '../../../base/go/strconv.js';
 import { parseUrls } from '../../../base/go/url.js';
-import { parseByteSize } from '../../../base/util/byte-size.js';
+import { parseByteSize } from '../../../base/util/text/byte-size.js';
 
 /** Type of a flag's value. Durations are Go's (`1h30m`, `500ms`); `milliseconds` are plain integers. */
 export type FlagKind = 'string' | 'bool' | 'int' | 'uint' | 'milliseconds' | 'duration' | 'size' | 'urls';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { JsonLogger } from '../../../base/env/logs/json-logger.js';
-import { makeFolderDurably } from '../../../base/util/durable-file.js';
+import { makeFolderDurably } from '../../../base/util/files/durable-file.js';
 import type { MemberConfig, RunningMember } from '../../../index.js';
 import { startMember } from '../../../index.js';
 import type { StorePki } from '../../../kube/app/index.js';

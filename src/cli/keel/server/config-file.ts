@@ -1,7 +1,7 @@
-import { nearest } from '../../../base/util/did-you-mean.js';
-import { own } from '../../../base/util/own.js';
-import { causeOf } from '../../../base/util/system-error.js';
-import { readText } from '../../../base/util/text-file.js';
+import { causeOf } from '../../../base/util/files/system-error.js';
+import { readText } from '../../../base/util/files/text-file.js';
+import { own } from '../../../base/util/objects/own.js';
+import { nearest } from '../../../base/util/text/did-you-mean.js';
 import type { Yaml } from '../../../tools/config/config-yaml.js';
 import { PAST_FLAGS } from '../flags/features.js';
 import type { Flag, Note, Parsed } from '../flags/flag-set.js';

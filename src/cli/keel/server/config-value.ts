@@ -1,7 +1,7 @@
 /** Reads the value of one key of the configuration file. It takes what etcd takes, and also units and needless quotes. */
 import { parseDurationMs } from '../../../base/go/duration.js';
 import { parseUrls } from '../../../base/go/url.js';
-import { parseByteSize } from '../../../base/util/byte-size.js';
+import { parseByteSize } from '../../../base/util/text/byte-size.js';
 import { FlagError } from '../flags/flag-set.js';
 import type { Flag, FlagValue } from '../flags/flag-value.js';
 import { parseValue } from '../flags/flag-value.js';

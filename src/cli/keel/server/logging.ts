@@ -1,9 +1,9 @@
 import { JsonLogger, toStream } from '../../../base/env/logs/json-logger.js';
 import type { Rotation } from '../../../base/env/logs/rotating-file.js';
-import type { LogLevel } from '../../../base/util/log.js';
-import { LOG_LEVELS } from '../../../base/util/log.js';
-import { own } from '../../../base/util/own.js';
-import { causeOf } from '../../../base/util/system-error.js';
+import { causeOf } from '../../../base/util/files/system-error.js';
+import type { LogLevel } from '../../../base/util/interfaces/log.js';
+import { LOG_LEVELS } from '../../../base/util/interfaces/log.js';
+import { own } from '../../../base/util/objects/own.js';
 import { FlagError } from '../flags/flag-set.js';
 import { journal } from './journal.js';
 

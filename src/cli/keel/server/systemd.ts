@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import type { Logger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 
 /** State that a unit of Type=notify reports, see sd_notify(3). */
 export type State = 'READY=1' | 'STOPPING=1';

@@ -1,9 +1,9 @@
 import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { formatDurationMs } from '../../../base/go/duration.js';
 import { parseInteger } from '../../../base/go/strconv.js';
-import { renameDurably } from '../../../base/util/durable-file.js';
-import { causeOf, withFile } from '../../../base/util/system-error.js';
-import { setLongTimeout } from '../../../base/util/timeout.js';
+import { renameDurably } from '../../../base/util/files/durable-file.js';
+import { causeOf, withFile } from '../../../base/util/files/system-error.js';
+import { setLongTimeout } from '../../../base/util/time/timeout.js';
 import * as wire from '../../../base/wire/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import { formatBytes } from '../../../tools/terminal/format-bytes.js';

@@ -1,6 +1,6 @@
 import { quote, unquote } from '../../../base/go/quote.js';
 import { parseInteger } from '../../../base/go/strconv.js';
-import { own } from '../../../base/util/own.js';
+import { own } from '../../../base/util/objects/own.js';
 import * as wire from '../../../base/wire/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import type { Command } from '../../common/command.js';

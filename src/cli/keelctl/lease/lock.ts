@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { quote } from '../../../base/go/quote.js';
-import { causeOf } from '../../../base/util/system-error.js';
+import { causeOf } from '../../../base/util/files/system-error.js';
 import * as wire from '../../../base/wire/index.js';
 import type { Mutex as MutexType } from '../../../client/index.js';
 import { Mutex, Session } from '../../../client/index.js';

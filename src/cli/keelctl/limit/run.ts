@@ -1,4 +1,4 @@
-import { LimitSyntaxError, parseClient, parseLimit, unknownUserWarning } from '../../../base/util/client-limits.js';
+import { LimitSyntaxError, parseClient, parseLimit, unknownUserWarning } from '../../../base/store/client-limits.js';
 import type { Input, LimitRequest, TopMember } from '../../../base/wire/index.js';
 import { Keel } from '../../../base/wire/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';

@@ -1,5 +1,5 @@
 /** Cuts an expression into tokens. Source: the grammar of cel-spec. */
-import { UINT64_MAX } from '../../../base/util/int64.js';
+import { UINT64_MAX } from '../../../base/util/bytes/int64.js';
 import type { Issue } from './syntax-error.js';
 import { SyntaxIssue } from './syntax-error.js';
 import { Uint } from './values.js';

@@ -4,7 +4,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { INT64_MAX, INT64_MIN } from '../../../base/util/int64.js';
+import { INT64_MAX, INT64_MIN } from '../../../base/util/bytes/int64.js';
 import type { Loose } from '../object.js';
 
 /** Digits of the least integer that a number may not hold. Most texts fail this test in large steps. */

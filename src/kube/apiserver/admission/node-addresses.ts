@@ -2,7 +2,7 @@
  * Notes the addresses that a node reports without evidence that they are its own; the server does not connect to them.
  * The evidence is that the node's request came from that address. Addresses that other users wrote are trusted.
  */
-import { canonicalHost } from '../../../base/util/addresses.js';
+import { canonicalHost } from '../../../base/util/net/addresses.js';
 import type { KubeObject } from '../../api/object.js';
 import { isOwnAddress } from '../../util/own-address.js';
 import type { ObjectReader } from '../kinds/kind.js';

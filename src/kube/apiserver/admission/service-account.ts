@@ -1,7 +1,7 @@
 /** Gives each pod a service account, and mounts a volume with its token. */
 
 import { randomInt } from 'node:crypto';
-import { trimEnd } from '../../../base/util/trim-end.js';
+import { trimEnd } from '../../../base/util/text/trim-end.js';
 import { forbidden } from '../../api/api-error.js';
 import type { Container } from '../../api/api-types.js';
 import { checkPathSegment } from '../../api/names.js';

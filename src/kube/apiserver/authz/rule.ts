@@ -1,5 +1,5 @@
 /** Rules of roles and the requests that they allow. Source: Kubernetes RBAC. */
-import { trimEnd } from '../../../base/util/trim-end.js';
+import { trimEnd } from '../../../base/util/text/trim-end.js';
 import type { PolicyRule } from '../../api/api-types.js';
 import type { Attributes } from '../../api/request.js';
 

@@ -3,7 +3,7 @@
  * their objects before a definition goes. Every server runs one, and all reach the same result.
  */
 import { assert } from '../../../base/util/assert.js';
-import type { Logger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import { ApiError } from '../../api/api-error.js';
 import type { CustomResourceDefinitionNames } from '../../api/api-types.js';
 import { hasCondition, withCondition } from '../../api/conditions.js';

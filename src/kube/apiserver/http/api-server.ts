@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { parseDuration } from '../../../base/go/duration.js';
-import type { Logger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import { ApiError, badRequest, methodNotAllowed, unknownResource } from '../../api/api-error.js';
 import type { UserInfo } from '../../api/request.js';
 import { joinTurn } from '../../util/turn.js';

@@ -5,7 +5,7 @@ import type { Socket as NetSocket } from 'node:net';
 import { Writable } from 'node:stream';
 import type { HttpListener, HttpRequest, Socket } from '../../../base/h2/index.js';
 import { H2Server, NO_PING_RULE, NodeSocket } from '../../../base/h2/index.js';
-import { setLongTimeout } from '../../../base/util/timeout.js';
+import { setLongTimeout } from '../../../base/util/time/timeout.js';
 import type { ApiResponse } from './exchange.js';
 
 /** Go clients open another connection beyond it. Each watch is a stream. */

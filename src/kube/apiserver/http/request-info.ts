@@ -1,5 +1,5 @@
 /** Resource or other path that a request refers to, from its method, path and query alone. */
-import { trimEnd } from '../../../base/util/trim-end.js';
+import { trimEnd } from '../../../base/util/text/trim-end.js';
 import { ApiError, badRequest } from '../../api/api-error.js';
 import type { RequestInfo } from '../../api/request.js';
 import type { FieldTerm } from '../../api/selectors/field-selector.js';

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import type { ToStringOptions } from 'yaml';
-import { packageThreadOptions } from '../../../base/util/thread-options.js';
+import { packageThreadOptions } from '../../../base/util/runtime/thread-options.js';
 import { ApiError, badRequest } from '../../api/api-error.js';
 import type { DecodedBody } from '../../api/encoding/accept.js';
 import { TextError } from '../../api/encoding/json-text.js';

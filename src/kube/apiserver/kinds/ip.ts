@@ -1,8 +1,8 @@
 /** IP addresses and ranges: their syntax, and IPv4 ones as numbers. */
 
 import { isIPv4, isIPv6 } from 'node:net';
-import type { AddressNumber } from '../../../base/util/addresses.js';
-import { addressNumber, addressNumberText, isIpv4Mapped } from '../../../base/util/addresses.js';
+import type { AddressNumber } from '../../../base/util/net/addresses.js';
+import { addressNumber, addressNumberText, isIpv4Mapped } from '../../../base/util/net/addresses.js';
 
 const NO_IP = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
 const NO_CIDR = 'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)';

@@ -1,4 +1,4 @@
-import type { Logger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { KeelClient } from '../../../client/index.js';
 import { Compare, KeelError, Op } from '../../../client/index.js';
 import type { KubeClock } from '../../util/clock.js';

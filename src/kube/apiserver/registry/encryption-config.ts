@@ -1,6 +1,6 @@
 /** Reads the file of --encryption-provider-config. Source: apiserver.config.k8s.io/v1 EncryptionConfiguration. */
 import { parse } from 'yaml';
-import { isBase64 } from '../../../base/util/base64.js';
+import { isBase64 } from '../../../base/util/bytes/base64.js';
 import type { EncryptionOf, Provider } from './encryption.js';
 import { aesProvider, Encryption, IDENTITY } from './encryption.js';
 

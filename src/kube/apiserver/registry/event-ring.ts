@@ -1,4 +1,4 @@
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import type { EncodedObject } from './encoded-object.js';
 import { ChangeEvent } from './object-store.js';
 

@@ -1,5 +1,5 @@
-import type { Logger } from '../../../base/util/log.js';
-import { nullLogger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import { nullLogger } from '../../../base/util/interfaces/log.js';
 import type { KeelClient } from '../../../client/index.js';
 import type { KubeClock } from '../../util/clock.js';
 import { REAL_CLOCK } from '../../util/clock.js';

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import type { Logger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Header, KeelClient, KeyValue, Watch, WatchBatch } from '../../../client/index.js';
 import { serviceUnavailable } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';

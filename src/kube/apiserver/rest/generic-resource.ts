@@ -1,4 +1,4 @@
-import { given } from '../../../base/util/given.js';
+import { given } from '../../../base/util/objects/given.js';
 import { ApiError } from '../../api/api-error.js';
 import { decodePatched } from '../../api/encoding/accept.js';
 import { copyJson } from '../../api/json-value.js';

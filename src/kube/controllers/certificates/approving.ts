@@ -1,5 +1,5 @@
 /** Approves the certificate requests of kubelets that join or renew. All others stay pending, for a person to decide. */
-import { canonicalHost } from '../../../base/util/addresses.js';
+import { canonicalHost } from '../../../base/util/net/addresses.js';
 import type { CertificateSigningRequest, Node } from '../../api/api-types.js';
 import { hasCondition } from '../../api/conditions.js';
 import { verifiedAddresses } from '../../apiserver/admission/node-addresses.js';

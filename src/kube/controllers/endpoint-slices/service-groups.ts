@@ -1,5 +1,5 @@
 /** Groups the endpoints of a Service's pods, or of manually created Endpoints, for slices. */
-import { given } from '../../../base/util/given.js';
+import { given } from '../../../base/util/objects/given.js';
 import type {
   Endpoint,
   EndpointAddress,

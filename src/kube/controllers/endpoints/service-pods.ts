@@ -1,5 +1,5 @@
 /** Ports and hosts of a Service's pods, for both Endpoints and EndpointSlices. */
-import { given } from '../../../base/util/given.js';
+import { given } from '../../../base/util/objects/given.js';
 import type { EndpointPort, Pod, Service } from '../../api/api-types.js';
 import { conditionOf } from '../../api/conditions.js';
 import { labelSelectorOfMap, matchesLabels } from '../../api/selectors/label-selector.js';

@@ -1,5 +1,5 @@
 /** Builds the subsets of a Service's Endpoints from its pods. Source: Kubernetes Endpoints. */
-import { given } from '../../../base/util/given.js';
+import { given } from '../../../base/util/objects/given.js';
 import type { EndpointAddress, EndpointPort, EndpointSubset, Pod, Service } from '../../api/api-types.js';
 import { isReady, isTerminating } from '../pods.js';
 import { compare, hostnameIn, isReachable, podReference, portsAt } from './service-pods.js';

@@ -1,5 +1,5 @@
 /** Makes the pods of a Job, and finds those that it does not need. */
-import { trimEnd } from '../../../base/util/trim-end.js';
+import { trimEnd } from '../../../base/util/text/trim-end.js';
 import type { Job, Pod } from '../../api/api-types.js';
 import type { Draft } from '../../kit/index.js';
 import { podOfTemplate } from '../pod-control.js';

@@ -1,4 +1,4 @@
-import { given } from '../../../base/util/given.js';
+import { given } from '../../../base/util/objects/given.js';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/api-types.js';
 import { DEFAULT_STORAGE_CLASS, defaultAmong } from '../../api/default-class.js';
 import { OWN_PROVISIONER } from '../../api/own-nodes.js';

@@ -1,6 +1,6 @@
 /** Provisions volumes as directories of the nodes that Keel runs itself. Machines with a kubelet get none. */
-import { given } from '../../../base/util/given.js';
-import { trimEnd } from '../../../base/util/trim-end.js';
+import { given } from '../../../base/util/objects/given.js';
+import { trimEnd } from '../../../base/util/text/trim-end.js';
 import type {
   Node,
   NodeSelectorRequirement,

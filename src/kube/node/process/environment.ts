@@ -1,6 +1,6 @@
 /** Environment of a container, built anew for each start. Sources: core/v1 EnvVar, EnvFromSource. */
 import { hostname } from 'node:os';
-import { trimEnd } from '../../../base/util/trim-end.js';
+import { trimEnd } from '../../../base/util/text/trim-end.js';
 import type { Container, EnvVar, Pod } from '../../api/api-types.js';
 import type { ControllerContext, Gvr } from '../../kit/index.js';
 import { CONFIG_MAPS, orNull, SECRETS, SERVICES } from '../../kit/index.js';

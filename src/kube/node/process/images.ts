@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
-import { readText } from '../../../base/util/text-file.js';
+import { readText } from '../../../base/util/files/text-file.js';
 
 export interface Image {
   readonly entrypoint: readonly string[];

@@ -2,8 +2,8 @@
 import { createServer } from 'node:net';
 import { availableParallelism, hostname, release, totalmem, type } from 'node:os';
 import { join, resolve } from 'node:path';
-import { given } from '../../../base/util/given.js';
-import { trimEnd } from '../../../base/util/trim-end.js';
+import { given } from '../../../base/util/objects/given.js';
+import { trimEnd } from '../../../base/util/text/trim-end.js';
 import type { Pod } from '../../api/api-types.js';
 import type { ControllerContext } from '../../kit/index.js';
 import type { NodeOptions } from '../kubelet.js';

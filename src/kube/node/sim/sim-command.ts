@@ -1,7 +1,7 @@
 /** Commands that a simulated container understands: `sleep`, `echo`, `true`, `false`, `exit`, alone or in `sh -c`. */
 
 import { parseDurationMs } from '../../../base/go/duration.js';
-import { TIMEOUT_MS_MAX } from '../../../base/util/timeout.js';
+import { TIMEOUT_MS_MAX } from '../../../base/util/time/timeout.js';
 import type { ScriptCommand } from './sim-script.js';
 import { commandsOf } from './sim-script.js';
 

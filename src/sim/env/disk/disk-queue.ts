@@ -1,4 +1,4 @@
-import type { IoCallback } from '../../../base/util/env.js';
+import type { IoCallback } from '../../../base/util/interfaces/env.js';
 import type { Rng } from '../../../base/util/rng.js';
 
 /** File as the queue sees it. */

@@ -8,7 +8,7 @@ import type {
   IoError,
   LockMode,
   Unlock,
-} from '../../../base/util/env.js';
+} from '../../../base/util/interfaces/env.js';
 import type { Rng } from '../../../base/util/rng.js';
 import type { CrashMode, SetFault, SimDiskOptions } from './disk-faults.js';
 import { diskDefaults } from './disk-faults.js';

@@ -1,5 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
-import type { DiskFile, IoCallback, SyncNote } from '../../../base/util/env.js';
+import type { DiskFile, IoCallback, SyncNote } from '../../../base/util/interfaces/env.js';
 import type { QueuedFile, QueuedOp, SimDiskQueue } from './disk-queue.js';
 import type { SimInode } from './sim-inode.js';
 

@@ -1,5 +1,5 @@
-import type { Conn, IoError } from '../../../base/util/env.js';
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
+import type { Conn, IoError } from '../../../base/util/interfaces/env.js';
 import type { Engine, Incarnation } from '../engine.js';
 import type { Line, Sender } from './net-line.js';
 

@@ -1,4 +1,4 @@
-import type { Conn, Net, NetListener } from '../../../base/util/env.js';
+import type { Conn, Net, NetListener } from '../../../base/util/interfaces/env.js';
 import type { Rng } from '../../../base/util/rng.js';
 import type { Engine, Incarnation } from '../engine.js';
 import type { Routes } from './net-conn.js';

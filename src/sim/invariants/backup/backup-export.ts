@@ -1,7 +1,7 @@
-import type { Env } from '../../../base/util/env.js';
-import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { ObjectStore } from '../../../base/util/interfaces/object-store.js';
 import type { Rng } from '../../../base/util/rng.js';
-import { wait } from '../../../base/util/task.js';
+import { wait } from '../../../base/util/time/task.js';
 import { makeRangeRequest } from '../../../base/wire/index.js';
 import { AuthStore } from '../../../store/auth/index.js';
 import type { LeaseRow } from '../../../store/lease/index.js';

@@ -1,5 +1,5 @@
 /** States of the data directory drill for --restore-from. The checks know only what clients have written and read. */
-import { isoTime } from '../../../base/util/iso-time.js';
+import { isoTime } from '../../../base/util/text/iso-time.js';
 import type { MemberConfig } from '../../../store/server/index.js';
 import type { SimNode } from '../../env/node.js';
 import { WALL_START } from '../../env/objects.js';

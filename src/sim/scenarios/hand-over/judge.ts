@@ -1,7 +1,7 @@
 /** Runs the same layout, load and fault on two clusters, with `--auto-move-leader` on and off. The hand-over must make nothing worse. */
 import { assert } from '../../../base/util/assert.js';
-import type { Logger } from '../../../base/util/log.js';
-import { nullLogger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import { nullLogger } from '../../../base/util/interfaces/log.js';
 import { SimCluster } from '../../env/cluster.js';
 import { CLEAR_LINE, stutterFor } from '../../faults/degraded.js';
 import { FaultScene } from '../../faults/scene.js';

@@ -1,4 +1,4 @@
-import type { Env } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import type { Rng } from '../../../base/util/rng.js';
 import { ClientCore } from '../../../client/core/client-core.js';
 import { Incarnation } from '../../env/engine.js';

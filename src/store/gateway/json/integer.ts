@@ -1,4 +1,4 @@
-import { trimEnd } from '../../../base/util/trim-end.js';
+import { trimEnd } from '../../../base/util/text/trim-end.js';
 import type { Token } from './tokens.js';
 
 /** Number at the start of a string, not followed by a letter, digit or sign. */

@@ -1,5 +1,5 @@
-import { hex } from '../../../base/util/hex.js';
-import type { Durations } from '../../../base/util/histogram.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Durations } from '../../../base/util/collections/histogram.js';
 import { InternalKind, Maintenance } from '../../../base/wire/index.js';
 import type { MemberApi } from '../../server/index.js';
 import type { Labels, Metrics } from './pulled.js';

@@ -1,5 +1,5 @@
-import { hex } from '../../../base/util/hex.js';
-import type { Histogram } from '../../../base/util/histogram.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Histogram } from '../../../base/util/collections/histogram.js';
 import type { MemberApi, MemberMetrics } from '../../server/index.js';
 import { MISMATCHES } from '../../server/index.js';
 import { alarmName } from '../alarm-name.js';

@@ -1,5 +1,5 @@
 import type { Metric, Registry } from 'prom-client';
-import type { Histogram } from '../../../base/util/histogram.js';
+import type { Histogram } from '../../../base/util/collections/histogram.js';
 
 export type Labels = Readonly<Record<string, string>>;
 

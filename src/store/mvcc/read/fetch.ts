@@ -1,5 +1,5 @@
+import type { CostMeter } from '../../../base/store/cost-meter.js';
 import { assert } from '../../../base/util/assert.js';
-import type { CostMeter } from '../../../base/util/cost-meter.js';
 import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';

@@ -1,4 +1,4 @@
-import type { CostMeter } from '../../../base/util/cost-meter.js';
+import type { CostMeter } from '../../../base/store/cost-meter.js';
 import { scratchKeyValue } from '../../../base/wire/key-value.js';
 import type { RangeRequest } from '../../../base/wire/range.js';
 import { SortTarget } from '../../../base/wire/range.js';

@@ -1,5 +1,5 @@
 import type { Reservation, Semaphore } from '../../../base/memory/index.js';
-import type { CostMeter } from '../../../base/util/cost-meter.js';
+import type { CostMeter } from '../../../base/store/cost-meter.js';
 import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { ReadLimits, RowChunk, StoredRow } from './chunk.js';

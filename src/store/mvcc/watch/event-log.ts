@@ -1,5 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import { sumOf } from '../read/chunk.js';
 import type { Change, Changes } from './change.js';
 import { bytesOfChanges } from './change.js';

@@ -1,4 +1,4 @@
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import type { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Change, Changes } from './change.js';

@@ -1,6 +1,6 @@
-import type { Conn, Env, TimerHandle } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Conn, Env, TimerHandle } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import { ConfChange, Entry, EntryType } from '../../../base/wire/index.js';
 import type { Message } from '../../raft/index.js';
 import { MessageKind } from '../../raft/index.js';

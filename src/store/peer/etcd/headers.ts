@@ -1,4 +1,4 @@
-import { hex, parseHex } from '../../../base/util/hex.js';
+import { hex, parseHex } from '../../../base/util/bytes/hex.js';
 import type { PeerIdentity } from '../api.js';
 import type { Dialer } from '../handshake.js';
 import { checkVersions, incarnationOf } from '../handshake.js';

@@ -1,5 +1,5 @@
-import type { Env, TimerHandle } from '../../../base/util/env.js';
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
+import type { Env, TimerHandle } from '../../../base/util/interfaces/env.js';
 import { hostOf } from '../address.js';
 import type { PeerError } from '../api.js';
 import type { Traffic } from '../channel.js';

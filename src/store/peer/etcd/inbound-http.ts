@@ -1,6 +1,6 @@
-import type { Conn, Env } from '../../../base/util/env.js';
-import { hex, parseHex } from '../../../base/util/hex.js';
-import { KEEL_VERSION } from '../../../base/util/versions.js';
+import { KEEL_VERSION } from '../../../base/release/versions.js';
+import { hex, parseHex } from '../../../base/util/bytes/hex.js';
+import type { Conn, Env } from '../../../base/util/interfaces/env.js';
 import type { PeerHandlers, PeerIdentity } from '../api.js';
 import { FOR_MEMBERS } from '../foreign-client.js';
 import type { Refuse } from '../handshake.js';

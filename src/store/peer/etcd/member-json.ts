@@ -1,4 +1,4 @@
-import { hex, parseHex } from '../../../base/util/hex.js';
+import { hex, parseHex } from '../../../base/util/bytes/hex.js';
 
 /** Member in the response to the request `members`. `id` is hexadecimal. */
 export interface ListedMember {

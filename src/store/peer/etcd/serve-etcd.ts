@@ -1,5 +1,5 @@
-import { hex } from '../../../base/util/hex.js';
-import { isoTime } from '../../../base/util/iso-time.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import { isoTime } from '../../../base/util/text/iso-time.js';
 import {
   LeaseInternalRequest,
   LeaseInternalResponse,

@@ -1,4 +1,4 @@
-import type { Conn } from '../../../base/util/env.js';
+import type { Conn } from '../../../base/util/interfaces/env.js';
 import type { SnapshotSink } from '../api.js';
 import type { Decoder } from './byte-queue.js';
 import { Decoding } from './byte-queue.js';

@@ -1,4 +1,4 @@
-import type { Env } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import { hostOf } from '../address.js';
 import type { PeerIdentity, SnapshotSource } from '../api.js';
 import type { Traffic } from '../channel.js';

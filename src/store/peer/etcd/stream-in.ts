@@ -1,6 +1,6 @@
-import type { Env } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import { KEEL_VERSION } from '../../../base/util/versions.js';
+import { KEEL_VERSION } from '../../../base/release/versions.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import { hostOf } from '../address.js';
 import type { PeerIdentity } from '../api.js';
 import type { Traffic } from '../channel.js';

@@ -1,4 +1,4 @@
-import type { Conn, Env, TimerHandle } from '../../../base/util/env.js';
+import type { Conn, Env, TimerHandle } from '../../../base/util/interfaces/env.js';
 import type { Entry } from '../../../base/wire/index.js';
 import type { Message } from '../../raft/index.js';
 import type { Traffic } from '../channel.js';

@@ -1,4 +1,4 @@
-import { Durations, Histogram } from '../../../base/util/histogram.js';
+import { Durations, Histogram } from '../../../base/util/collections/histogram.js';
 import type { Rpc } from '../../../base/wire/index.js';
 import { Maintenance } from '../../../base/wire/index.js';
 import type { UnaryCall } from '../call.js';

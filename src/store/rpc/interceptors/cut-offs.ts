@@ -1,7 +1,7 @@
 import type { CutOff, Reason } from '../../../base/h2/index.js';
 import { WAYS_OUT } from '../../../base/h2/index.js';
-import type { Logger } from '../../../base/util/log.js';
-import { Sampler } from '../../../base/util/sampler.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import { Sampler } from '../../../base/util/time/sampler.js';
 
 /** Counts, by reason, the connections that were closed for a client's misbehaviour. Logs each with advice for the client's owner. */
 export class CutOffs {

@@ -1,4 +1,4 @@
-import type { Timers } from '../../../base/util/env.js';
+import type { Timers } from '../../../base/util/interfaces/env.js';
 import type { MemberApi } from '../../server/index.js';
 import type { StreamCall } from '../call.js';
 import { SERVER_STATUS } from '../errors.js';

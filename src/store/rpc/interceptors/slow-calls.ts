@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/util/env.js';
-import type { Logger } from '../../../base/util/log.js';
-import { Sampler } from '../../../base/util/sampler.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import { Sampler } from '../../../base/util/time/sampler.js';
 import type { Rpc } from '../../../base/wire/index.js';
 import { describeRequest } from '../../../base/wire/index.js';
 import type { Phases } from '../../server/index.js';

@@ -1,4 +1,4 @@
-import type { CostKind } from '../../../base/util/cost-meter.js';
+import type { CostKind } from '../../../base/store/cost-meter.js';
 import type { LeaderKey, ResponseHeader, Rpc, WatchId } from '../../../base/wire/index.js';
 import {
   decodeWatchRequest,

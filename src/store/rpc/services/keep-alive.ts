@@ -1,4 +1,4 @@
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, WireError } from '../../../base/wire/index.js';
 import type { CallContext, MemberApi } from '../../server/index.js';
 import type { StreamCall, StreamHandlers } from '../call.js';

@@ -4,7 +4,7 @@ import {
   parseClient,
   parseLimit,
   unknownUsersOf,
-} from '../../../base/util/client-limits.js';
+} from '../../../base/store/client-limits.js';
 import { Keel, LimitRequest, LimitResponse, TopMember, WireError } from '../../../base/wire/index.js';
 import type { MemberApi, MemberTraffic } from '../../server/index.js';
 import type { UnaryCall } from '../call.js';

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../../base/util/env.js';
+import type { TimerHandle } from '../../../base/util/interfaces/env.js';
 import type { LargeRows } from '../../mvcc/index.js';
 import type { PartListener, PartSink, ResponseEnv } from '../call.js';
 import { Code } from '../errors.js';

@@ -1,4 +1,4 @@
-import { Sha256 } from '../../../base/util/sha.js';
+import { Sha256 } from '../../../base/util/bytes/sha.js';
 import { SnapshotRequest, SnapshotResponse, WireError } from '../../../base/wire/index.js';
 import type { MemberApi, ServerError, SnapshotFile } from '../../server/index.js';
 import type { StreamCall, StreamHandlers } from '../call.js';

@@ -1,6 +1,6 @@
 import type { ClientReader } from '../../../base/memory/index.js';
-import type { CostMeter } from '../../../base/util/cost-meter.js';
-import { failpoint } from '../../../base/util/failpoints.js';
+import type { CostMeter } from '../../../base/store/cost-meter.js';
+import { failpoint } from '../../../base/store/failpoints.js';
 import type { WatchId } from '../../../base/wire/index.js';
 import { encodeWatchResponse } from '../../../base/wire/index.js';
 import type { LargeRows, WatchPart, WatchSink } from '../../mvcc/index.js';

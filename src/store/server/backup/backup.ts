@@ -1,8 +1,8 @@
 import { poolsOf } from '../../../base/memory/index.js';
 import { AssertionError, assert } from '../../../base/util/assert.js';
-import type { Env } from '../../../base/util/env.js';
-import type { Logger } from '../../../base/util/log.js';
-import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import type { ObjectStore } from '../../../base/util/interfaces/object-store.js';
 import type { PeerResponder } from '../../peer/index.js';
 import type { Entry } from '../../raft/index.js';
 import type { BackupSnapshot, Completion } from '../api.js';

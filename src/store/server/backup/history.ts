@@ -1,6 +1,6 @@
-import { crc32c } from '../../../base/util/crc32c.js';
-import type { Disk, Env, FileIdentity, IoCallback } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Disk, Env, FileIdentity, IoCallback } from '../../../base/util/interfaces/env.js';
 import { memberFolder } from '../data-dir/paths.js';
 import type { Age } from './plan/ages.js';
 

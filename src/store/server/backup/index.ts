@@ -1,4 +1,4 @@
-export { runTask, type Task } from '../../../base/util/task.js';
+export { runTask, type Task } from '../../../base/util/time/task.js';
 export type { Archive } from './layout/file-bytes.js';
 export type { HistoryMark } from './layout/layout.js';
 export { listHistories } from './layout/listing.js';

@@ -1,9 +1,9 @@
 import { AssertionError } from '../../../base/util/assert.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
-import type { ObjectStore } from '../../../base/util/object-store.js';
-import type { Task } from '../../../base/util/task.js';
-import { runTask } from '../../../base/util/task.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import type { ObjectStore } from '../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { runTask } from '../../../base/util/time/task.js';
 import { readNote } from '../data-dir/markers.js';
 import type { MemberParts } from '../replication/parts.js';
 import { LogListing, listSnapshots } from './layout/listing.js';

@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '../../../base/util/env.js';
+import type { Clock, Timers } from '../../../base/util/interfaces/env.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { History } from './history.js';
 import type { Age } from './plan/ages.js';

@@ -1,6 +1,6 @@
 /** Damaged files: how they are recognized, noted for the next start, and set aside during that start. */
 import { basename } from 'node:path';
-import type { Disk, Env } from '../../../base/util/env.js';
+import type { Disk, Env } from '../../../base/util/interfaces/env.js';
 import { BackendError } from '../../storage/backend/index.js';
 import { segmentsAmong, WalError } from '../../storage/wal/index.js';
 import { readNote, setNote, writeFile } from './markers.js';

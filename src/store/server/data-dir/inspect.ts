@@ -1,6 +1,6 @@
 /** Reads a data directory into plain facts. Nothing here writes or decides. */
 import { resolve, sep } from 'node:path';
-import type { Disk } from '../../../base/util/env.js';
+import type { Disk } from '../../../base/util/interfaces/env.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import { BackendError, readKeelFile } from '../../storage/backend/index.js';
 import { BboltError, BboltReader, blockReader } from '../../storage/bbolt/index.js';

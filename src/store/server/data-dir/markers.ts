@@ -1,7 +1,7 @@
 /** The lock of a data directory, its notes, and the marker that says that Keel ran on it last. */
 import { dirname, resolve } from 'node:path';
-import type { Disk, Env, Unlock } from '../../../base/util/env.js';
-import { isoTime } from '../../../base/util/iso-time.js';
+import type { Disk, Env, Unlock } from '../../../base/util/interfaces/env.js';
+import { isoTime } from '../../../base/util/text/iso-time.js';
 import { BackendError } from '../../storage/backend/index.js';
 import { fsyncIfAllowed } from '../../storage/wal/index.js';
 import type { Folders, Note } from './paths.js';

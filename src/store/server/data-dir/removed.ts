@@ -1,6 +1,6 @@
 /** Moves the data of a removed member aside, so that it can join its cluster again. */
 import { basename } from 'node:path';
-import type { Env } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import { segmentsAmong } from '../../storage/wal/index.js';
 import { moveContent } from './damage.js';
 import { readNote, setNote } from './markers.js';

@@ -1,7 +1,7 @@
 /** Keeps the stamps of a member's lineage (src/store/peer/lineage.ts) in the note `member/stamps`. */
-import { crc32c } from '../../../base/util/crc32c.js';
-import type { Disk, Env } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Disk, Env } from '../../../base/util/interfaces/env.js';
 import type { Stamp } from '../../peer/index.js';
 import { Lineage } from '../../peer/index.js';
 import { bestEffort } from './damage.js';

@@ -1,5 +1,5 @@
-import type { Env } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import type { InternalRequest } from '../../../base/wire/index.js';
 import { InternalKind } from '../../../base/wire/index.js';
 import type { MembersResponse, PeerHub } from '../../peer/index.js';

@@ -1,5 +1,5 @@
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { AlarmRequest, Completion, Refused } from '../api.js';
 import type { MemberParts } from '../replication/parts.js';
 import { AlarmAction, AlarmType } from '../state/alarms.js';

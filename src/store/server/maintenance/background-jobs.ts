@@ -1,4 +1,4 @@
-import type { Logger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import { AlarmRequest, CompactionRequest, InternalKind } from '../../../base/wire/index.js';
 import type { HashKvResult } from '../../mvcc/index.js';
 import type { AlarmRequest as AlarmArgs, Completion, Refused } from '../api.js';

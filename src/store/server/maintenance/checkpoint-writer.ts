@@ -1,5 +1,5 @@
-import { crc32c } from '../../../base/util/crc32c.js';
-import type { DiskFile, Env } from '../../../base/util/env.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import type { DiskFile, Env } from '../../../base/util/interfaces/env.js';
 import type { CheckpointWalk, MvccStore } from '../../mvcc/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import type { CheckpointHeader } from './checkpoint-file.js';

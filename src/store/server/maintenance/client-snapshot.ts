@@ -1,4 +1,4 @@
-import type { Timers } from '../../../base/util/env.js';
+import type { Timers } from '../../../base/util/interfaces/env.js';
 import type { BackendPin, StoredBackend } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import { BboltExport } from '../../storage/bbolt/index.js';

@@ -1,5 +1,5 @@
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { HashKvResult } from '../../mvcc/index.js';
 import type { PeerHub, PeerResponder, RequestOf } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';

@@ -1,4 +1,4 @@
-import { crc32c } from '../../../base/util/crc32c.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
 import { FINISHED_COMPACT, isVoidDeletion, mainOf } from '../../mvcc/index.js';
 import type { BackendPin, StoredBackend } from '../../storage/backend/index.js';
 import { BUCKET_NAMES, Bucket } from '../../storage/backend/index.js';

@@ -1,5 +1,5 @@
-import type { Disk, Env } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Disk, Env } from '../../../base/util/interfaces/env.js';
 import type { MemberConfig } from '../config.js';
 import { noteDamage } from '../data-dir/damage.js';
 import { memberFolder } from '../data-dir/paths.js';

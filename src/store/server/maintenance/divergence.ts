@@ -1,5 +1,5 @@
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { PeerHub, PeerResponder, RequestOf, ResponseOf } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import type { HashPoint } from './hash-trail.js';

@@ -1,4 +1,4 @@
-import type { Logger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { HistorySizes, MvccStore } from '../../mvcc/index.js';
 import type { Quota } from '../state/quota.js';
 import { ROOM_BELOW } from '../state/quota.js';

@@ -1,5 +1,5 @@
-import type { Disk, DiskFile, Env, TimerHandle } from '../../../base/util/env.js';
-import type { Logger } from '../../../base/util/log.js';
+import type { Disk, DiskFile, Env, TimerHandle } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { MvccStore } from '../../mvcc/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import { checkpointPath, headerBytes, partPath } from './checkpoint-file.js';

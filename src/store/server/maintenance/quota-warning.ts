@@ -1,4 +1,4 @@
-import type { Logger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Quota } from '../state/quota.js';
 
 /** Percentages of the quota at which a warning is logged at once. The first is also the threshold of the alert KeelQuotaNearlyFull. */

@@ -1,4 +1,4 @@
-import { ETCD_VERSION, storageVersionOf } from '../../../base/util/versions.js';
+import { ETCD_VERSION, storageVersionOf } from '../../../base/release/versions.js';
 import type { Raft } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import type { StatusInfo } from '../api.js';

@@ -1,12 +1,12 @@
-import type { Clock } from '../../../base/util/env.js';
-import type { Logger } from '../../../base/util/log.js';
 import {
   clusterVersionOf,
   compareVersions,
   ETCD_VERSION,
   MIN_CLUSTER_VERSION,
   OLDEST_VERSION,
-} from '../../../base/util/versions.js';
+} from '../../../base/release/versions.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import {
   ClusterVersionSetRequest,
   DowngradeInfoSetRequest,

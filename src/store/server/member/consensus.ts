@@ -1,7 +1,7 @@
 /** Makes raft and the connections to the peers from a member's settings and its log. */
 
 import { poolsOf } from '../../../base/memory/index.js';
-import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
+import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/release/versions.js';
 import type { PeerHandlers } from '../../peer/index.js';
 import { linkTimesFor, NetPeerHub } from '../../peer/index.js';
 import type { RaftConfig } from '../../raft/index.js';

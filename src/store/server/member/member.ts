@@ -1,7 +1,7 @@
 import type { MemoryBudget } from '../../../base/memory/index.js';
-import { failpoint } from '../../../base/util/failpoints.js';
-import type { Logger } from '../../../base/util/log.js';
-import { ETCD_VERSION, KEEL_VERSION, storageVersionOf } from '../../../base/util/versions.js';
+import { ETCD_VERSION, KEEL_VERSION, storageVersionOf } from '../../../base/release/versions.js';
+import { failpoint } from '../../../base/store/failpoints.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type {
   CompactionRequest,
   DeleteRangeRequest,

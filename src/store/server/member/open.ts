@@ -1,6 +1,6 @@
 import { poolsOf, SpillFolder } from '../../../base/memory/index.js';
-import type { Env } from '../../../base/util/env.js';
-import type { Task } from '../../../base/util/task.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { Task } from '../../../base/util/time/task.js';
 import type { TokenProvider } from '../../auth/index.js';
 import type { MvccStore } from '../../mvcc/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';

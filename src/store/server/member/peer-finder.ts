@@ -1,4 +1,4 @@
-import { hex, parseHex } from '../../../base/util/hex.js';
+import { hex, parseHex } from '../../../base/util/bytes/hex.js';
 import type { MembersResponse, OwnView } from '../../peer/index.js';
 import { isMembersResponse, recordCounts } from '../../peer/index.js';
 import { joinTimeoutMs } from '../config.js';

@@ -1,5 +1,5 @@
 /** Decides the changes that a cluster makes to its own members. The functions are pure, and DESIGN.md has their rules as a table. */
-import { hex } from '../../../base/util/hex.js';
+import { hex } from '../../../base/util/bytes/hex.js';
 import type { InitialMember } from '../config.js';
 import { awaitsPromotion } from '../ids.js';
 import type { Mismatch } from '../metrics.js';

@@ -1,6 +1,6 @@
-import type { Logger } from '../../../base/util/log.js';
-import type { Task } from '../../../base/util/task.js';
-import { runTask, wait } from '../../../base/util/task.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { runTask, wait } from '../../../base/util/time/task.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Successors } from '../replication/placement/successors.js';
 import { isNeeded, isPodNeeded } from './decide.js';

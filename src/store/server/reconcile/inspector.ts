@@ -1,6 +1,6 @@
-import { hex } from '../../../base/util/hex.js';
-import type { Task } from '../../../base/util/task.js';
-import { begin, wait } from '../../../base/util/task.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { begin, wait } from '../../../base/util/time/task.js';
 import type { ListReport } from '../../peer/index.js';
 import { hasTls, isMembersResponse } from '../../peer/index.js';
 import { followsTlsChange, requestTimeoutMs } from '../config.js';

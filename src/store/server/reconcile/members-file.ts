@@ -1,9 +1,9 @@
 /** Reads the file of --members-file. */
 import { parseInitialCluster } from '../../../base/go/initial-cluster.js';
-import { canonicalUrl } from '../../../base/util/addresses.js';
-import type { Env } from '../../../base/util/env.js';
-import { Refresher } from '../../../base/util/refresher.js';
-import { utf8Of } from '../../../base/util/text-file.js';
+import { utf8Of } from '../../../base/util/files/text-file.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import { canonicalUrl } from '../../../base/util/net/addresses.js';
+import { Refresher } from '../../../base/util/time/refresher.js';
 import { addressOf } from '../../peer/index.js';
 import type { InitialMember } from '../config.js';
 import { urlsKey } from '../requests/peer-urls.js';

@@ -1,7 +1,7 @@
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
-import type { Task } from '../../../base/util/task.js';
-import { runTask, wait } from '../../../base/util/task.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { runTask, wait } from '../../../base/util/time/task.js';
 import type { PeerResponder } from '../../peer/index.js';
 import { hasTls, withoutTls } from '../../peer/index.js';
 import type { Completion } from '../api.js';

@@ -1,7 +1,8 @@
 /** The part of --allow-peer-tls-change that a member with an ID needs. DESIGN.md, "Turning TLS on and off", has the rules. */
-import type { Env } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import { sha256 } from '../../../base/util/sha.js';
+
+import { hex } from '../../../base/util/bytes/hex.js';
+import { sha256 } from '../../../base/util/bytes/sha.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import type { MembersResponse } from '../../peer/index.js';
 import { hasTls, isGiven, isMembersResponse, withoutTls } from '../../peer/index.js';
 import type { InitialMember, MemberConfig } from '../config.js';

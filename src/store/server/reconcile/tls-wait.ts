@@ -1,5 +1,5 @@
 /** Finds out whether a new pod waits only because its cluster has no TLS yet. DESIGN.md, "Growing while TLS is turned on", says why. */
-import type { Env, TimerHandle } from '../../../base/util/env.js';
+import type { Env, TimerHandle } from '../../../base/util/interfaces/env.js';
 import type { MembersResponse } from '../../peer/index.js';
 import { ANONYMOUS, ask, hasTls, isGiven, isMembersResponse, withoutTls } from '../../peer/index.js';
 import type { MemberConfig } from '../config.js';

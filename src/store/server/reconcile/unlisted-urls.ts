@@ -1,4 +1,4 @@
-import type { Disk } from '../../../base/util/env.js';
+import type { Disk } from '../../../base/util/interfaces/env.js';
 import { isGiven } from '../../peer/index.js';
 import type { InitialMember } from '../config.js';
 import { bestEffort } from '../data-dir/damage.js';

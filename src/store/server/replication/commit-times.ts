@@ -1,4 +1,4 @@
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import { NOT_YET } from '../phases.js';
 
 interface Commit {

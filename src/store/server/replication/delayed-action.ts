@@ -1,4 +1,4 @@
-import type { Env } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 
 /**
  * Runs an action `ms` after schedule(), unless cancelled. Nearly every scheduled run is cancelled, so all runs share one timer, which is

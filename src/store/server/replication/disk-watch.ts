@@ -1,6 +1,6 @@
 import type { MemoryBudget } from '../../../base/memory/index.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Raft } from '../../raft/index.js';
 
 export interface DiskWatchParts {

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Raft, SoftState } from '../../raft/index.js';
 import { Role } from '../../raft/index.js';
 

@@ -1,5 +1,5 @@
-import type { Env } from '../../../base/util/env.js';
-import type { Logger } from '../../../base/util/log.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Raft } from '../../raft/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import type { Wal } from '../../storage/wal/index.js';

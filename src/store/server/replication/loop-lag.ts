@@ -1,5 +1,5 @@
-import { exponential } from '../../../base/util/histogram.js';
-import type { Logger } from '../../../base/util/log.js';
+import { exponential } from '../../../base/util/collections/histogram.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 
 /** Delays are kept in periods of this length, ms. */
 const PERIOD_MS = 10_000;

@@ -1,4 +1,4 @@
-import type { Env } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import type { TokenProvider } from '../../auth/index.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';

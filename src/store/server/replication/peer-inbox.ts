@@ -1,4 +1,4 @@
-import type { Env } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import type { PeerHandlers, PeerResponder, SnapshotSink } from '../../peer/index.js';
 import type { Message, Raft, SnapshotMeta } from '../../raft/index.js';
 import { MessageKind } from '../../raft/index.js';

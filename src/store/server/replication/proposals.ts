@@ -1,7 +1,7 @@
-import { CallTable } from '../../../base/util/call-table.js';
-import type { Clock } from '../../../base/util/env.js';
-import { DurationsBy } from '../../../base/util/histogram.js';
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { CallTable } from '../../../base/util/collections/call-table.js';
+import { DurationsBy } from '../../../base/util/collections/histogram.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
 import { InternalKind } from '../../../base/wire/index.js';
 import type { CallContext, Completion } from '../api.js';
 import type { ServerError } from '../errors.js';

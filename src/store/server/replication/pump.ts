@@ -1,8 +1,8 @@
+import { failpoint } from '../../../base/store/failpoints.js';
 import { assert } from '../../../base/util/assert.js';
-import type { Env } from '../../../base/util/env.js';
-import { failpoint } from '../../../base/util/failpoints.js';
-import { exponential } from '../../../base/util/histogram.js';
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { exponential } from '../../../base/util/collections/histogram.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import { entryWire } from '../../../base/wire/index.js';
 import type { PeerHub } from '../../peer/api.js';
 import type { Entry, HardState, Message, Raft, Ready, SoftState } from '../../raft/index.js';

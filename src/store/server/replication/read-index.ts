@@ -1,4 +1,4 @@
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import type { CallContext } from '../api.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';

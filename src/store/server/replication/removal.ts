@@ -1,6 +1,6 @@
-import type { Timers } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Timers } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Raft } from '../../raft/index.js';
 import { REMOVED } from '../state/membership.js';
 

@@ -1,5 +1,5 @@
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { PeerStatus, Raft } from '../../raft/index.js';
 import { ProgressState } from '../../raft/index.js';

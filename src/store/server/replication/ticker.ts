@@ -1,4 +1,4 @@
-import type { Env, TimerHandle } from '../../../base/util/env.js';
+import type { Env, TimerHandle } from '../../../base/util/interfaces/env.js';
 import { LoopLag } from './loop-lag.js';
 
 /** Part of a member that acts by the clock. */

@@ -1,6 +1,6 @@
 import type { MemoryBudget } from '../../../base/memory/index.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { Entry, OlderLog, Raft } from '../../raft/index.js';
 import type { Wal, WalCursor } from '../../storage/wal/index.js';

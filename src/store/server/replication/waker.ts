@@ -1,4 +1,4 @@
-import type { Env } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 
 /**
  * Runs the pump at the end of a turn, once for all parts that have work for it. Created first, because these parts need

@@ -1,4 +1,4 @@
-import type { Logger } from '../../../base/util/log.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Raft } from '../../raft/index.js';
 import type { Wal } from '../../storage/wal/index.js';
 

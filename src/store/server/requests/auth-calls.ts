@@ -1,6 +1,6 @@
-import { hostOfRemote } from '../../../base/util/addresses.js';
-import type { Env } from '../../../base/util/env.js';
-import type { Logger } from '../../../base/util/log.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import { hostOfRemote } from '../../../base/util/net/addresses.js';
 import {
   AuthRoleAddRequest,
   AuthUserAddRequest,

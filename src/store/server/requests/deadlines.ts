@@ -1,4 +1,4 @@
-import type { Clock } from '../../../base/util/env.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
 import type { CallContext } from '../api.js';
 
 /** Deadlines of calls that may wait for another member: the client's deadline, capped by the member's request timeout. */

@@ -1,4 +1,4 @@
-import { compareVersions, minorPlus } from '../../../base/util/versions.js';
+import { compareVersions, minorPlus } from '../../../base/release/versions.js';
 import type { Completion } from '../api.js';
 import { refusal } from '../errors.js';
 import type { ClusterVersion } from '../state/cluster-version.js';

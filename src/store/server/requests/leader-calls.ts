@@ -1,5 +1,5 @@
-import { CallTable } from '../../../base/util/call-table.js';
-import type { Clock, Timers } from '../../../base/util/env.js';
+import { CallTable } from '../../../base/util/collections/call-table.js';
+import type { Clock, Timers } from '../../../base/util/interfaces/env.js';
 import type { PeerHub, RequestKind, RequestOf, ResponseOf } from '../../peer/index.js';
 import type { ServerErrorCode } from '../errors.js';
 import { isServerCode, refusal, ServerError } from '../errors.js';

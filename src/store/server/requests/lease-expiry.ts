@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/util/env.js';
-import { failpoint } from '../../../base/util/failpoints.js';
+import { failpoint } from '../../../base/store/failpoints.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
 import type { Lessor } from '../../lease/index.js';
 import type { LeaseTimeToLive } from '../api.js';
 import type { ServerError } from '../errors.js';

@@ -1,4 +1,4 @@
-import { hex } from '../../../base/util/hex.js';
+import { hex } from '../../../base/util/bytes/hex.js';
 import type { Completion } from '../api.js';
 import { refusal } from '../errors.js';
 import type { MemberParts } from '../replication/parts.js';

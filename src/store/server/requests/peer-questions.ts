@@ -1,5 +1,5 @@
-import { failpoint } from '../../../base/util/failpoints.js';
-import { hex } from '../../../base/util/hex.js';
+import { failpoint } from '../../../base/store/failpoints.js';
+import { hex } from '../../../base/util/bytes/hex.js';
 import type { MembersResponse, PeerResponder, RequestHandlers } from '../../peer/index.js';
 import { isRequestKind, requestError } from '../../peer/index.js';
 import type { Backend } from '../../storage/backend/index.js';

@@ -1,6 +1,6 @@
 import { memberUrlError } from '../../../base/go/url.js';
-import { canonicalHost, canonicalUrl, hostOfUrl } from '../../../base/util/addresses.js';
-import type { Env, Net, TimerHandle } from '../../../base/util/env.js';
+import type { Env, Net, TimerHandle } from '../../../base/util/interfaces/env.js';
+import { canonicalHost, canonicalUrl, hostOfUrl } from '../../../base/util/net/addresses.js';
 
 /**
  * Checks the peer URLs of a client's request: http or https with host:port and no path, or a unix socket.

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../base/util/env.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
 import type { InternalRequest } from '../../../base/wire/index.js';
 import { decodeInternalRequest, encodeInternalRequest, InternalKind } from '../../../base/wire/index.js';
 import type { Identity } from '../../auth/index.js';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/util/env.js';
-import { Durations } from '../../../base/util/histogram.js';
+import { Durations } from '../../../base/util/collections/histogram.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
 import type { RangeRequest, TxnRequest } from '../../../base/wire/index.js';
 import type { CallContext, Completion } from '../api.js';
 import type { ServerError } from '../errors.js';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../base/util/env.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
 import type { Refused } from '../api.js';
 import { refusal } from '../errors.js';
 import type { Reader, ReadIndexer } from '../replication/read-index.js';

@@ -1,5 +1,5 @@
-import type { Env } from '../../../base/util/env.js';
-import { compareVersions } from '../../../base/util/versions.js';
+import { compareVersions } from '../../../base/release/versions.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
 import type { PeerHub, PeerResponder, RequestOf } from '../../peer/index.js';
 import type { ConfChange, Raft } from '../../raft/index.js';
 import { ConfChangeType } from '../../raft/index.js';

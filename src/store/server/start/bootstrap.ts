@@ -1,9 +1,9 @@
 /** Creates the log entries that no leader proposes: the first log of a new cluster, and the changes of --force-new-cluster. */
 
-import { canonicalUrl } from '../../../base/util/addresses.js';
-import type { Env, Net } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Task } from '../../../base/util/task.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Env, Net } from '../../../base/util/interfaces/env.js';
+import { canonicalUrl } from '../../../base/util/net/addresses.js';
+import type { Task } from '../../../base/util/time/task.js';
 import { ConfChange, ConfChangeType, Entry, EntryType } from '../../../base/wire/index.js';
 import type { HardState, Entry as RaftEntry } from '../../raft/index.js';
 import { forgetHistory } from '../backup/history.js';

@@ -1,7 +1,7 @@
 /** Builds a Keel store from the rows of an etcd database, for a restore or an import. */
-import type { Env } from '../../../base/util/env.js';
-import type { Task } from '../../../base/util/task.js';
-import { runTask, wait } from '../../../base/util/task.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { runTask, wait } from '../../../base/util/time/task.js';
 import type { StoreBuilder, StoredBackend } from '../../storage/backend/index.js';
 import { Bucket, buildBackend } from '../../storage/backend/index.js';
 import { rowCrc } from '../../storage/backend/row.js';

@@ -1,5 +1,5 @@
 /** Tells the only member of a cluster, which may change its name and its address, from a clone of that member (DESIGN.md). */
-import { hex } from '../../../base/util/hex.js';
+import { hex } from '../../../base/util/bytes/hex.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import { isGiven } from '../../peer/index.js';
 import { memberIdOf } from '../ids.js';

@@ -1,6 +1,7 @@
 /** The part of `decide` that gives an empty data directory its identity. */
-import { hex } from '../../../base/util/hex.js';
-import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
+
+import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/release/versions.js';
+import { hex } from '../../../base/util/bytes/hex.js';
 import { storeFolder } from '../data-dir/paths.js';
 import { decideRejoin } from './decide-rejoin.js';
 import type { Answered, Decision, Facts, Flags, Heard } from './facts.js';

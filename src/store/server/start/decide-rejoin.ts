@@ -2,7 +2,7 @@
  * Decides for an empty member with --auto-rejoin, which waits until it is clear whether to found a cluster or to join, and under which ID.
  * Each row of the table in DESIGN.md is a function, which returns null if the row does not fit.
  */
-import { hex } from '../../../base/util/hex.js';
+import { hex } from '../../../base/util/bytes/hex.js';
 import type { MembersResponse } from '../../peer/index.js';
 import { rejoinIdsOf } from '../ids.js';
 import { urlsKey } from '../requests/peer-urls.js';

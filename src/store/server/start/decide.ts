@@ -1,8 +1,9 @@
 /** Decides each step of a start. The functions here are pure, and DESIGN.md has their rules as a table. */
-import { canonicalUrl } from '../../../base/util/addresses.js';
+
+import { compareVersions, ETCD_VERSION } from '../../../base/release/versions.js';
 import { assert } from '../../../base/util/assert.js';
-import { hex } from '../../../base/util/hex.js';
-import { compareVersions, ETCD_VERSION } from '../../../base/util/versions.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import { canonicalUrl } from '../../../base/util/net/addresses.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import type { Damage } from '../data-dir/damage.js';
 import type { Files, Remains } from '../data-dir/inspect.js';

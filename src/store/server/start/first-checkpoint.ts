@@ -1,8 +1,8 @@
 /** The index checkpoint of a restored store, which saves the first start from reading every row again. */
-import { crc32c } from '../../../base/util/crc32c.js';
-import type { Disk } from '../../../base/util/env.js';
-import type { Task } from '../../../base/util/task.js';
-import { wait } from '../../../base/util/task.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import type { Disk } from '../../../base/util/interfaces/env.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { wait } from '../../../base/util/time/task.js';
 import type { CheckpointWalk } from '../../mvcc/index.js';
 import { FINISHED_COMPACT, OfflineIndex } from '../../mvcc/index.js';
 import { readKeelFile } from '../../storage/backend/index.js';

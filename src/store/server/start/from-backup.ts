@@ -1,13 +1,13 @@
 /** --restore-from: the two actions by which the founder of a cluster gets its store from a backup (DESIGN.md). */
 
 import { AssertionError } from '../../../base/util/assert.js';
-import type { Disk, Env } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import { isoTime } from '../../../base/util/iso-time.js';
-import type { Logger } from '../../../base/util/log.js';
-import { identitiesIn } from '../../../base/util/packer.js';
-import type { Task } from '../../../base/util/task.js';
-import { wait } from '../../../base/util/task.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Disk, Env } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import { identitiesIn } from '../../../base/util/interfaces/packer.js';
+import { isoTime } from '../../../base/util/text/iso-time.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { wait } from '../../../base/util/time/task.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import { OFFLINE_RULES, openBackend } from '../../storage/backend/index.js';
 import type { Archive, Catalog } from '../backup/index.js';

@@ -1,9 +1,10 @@
 /** --restore-from with the URL of a file that `etcdctl snapshot save` has written. */
-import type { Env } from '../../../base/util/env.js';
-import type { ObjectStore } from '../../../base/util/object-store.js';
-import { Sha256 } from '../../../base/util/sha.js';
-import type { Task } from '../../../base/util/task.js';
-import { wait } from '../../../base/util/task.js';
+
+import { Sha256 } from '../../../base/util/bytes/sha.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { ObjectStore } from '../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { wait } from '../../../base/util/time/task.js';
 import { BboltReader, blockReader, hasTrailer, TRAILER_BYTES } from '../../storage/bbolt/index.js';
 import { REVISION_BUMP } from '../backup/read/source.js';
 import type { MemberConfig } from '../config.js';

@@ -1,6 +1,6 @@
 /** The IDs that an empty member can get, and what it offers for a founding. */
-import { hex } from '../../../base/util/hex.js';
-import { sha256 } from '../../../base/util/sha.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import { sha256 } from '../../../base/util/bytes/sha.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import type { MembersResponse } from '../../peer/index.js';
 import { clusterIdOf, memberIdOf } from '../ids.js';

@@ -1,10 +1,10 @@
 /** After --force-new-cluster: tells the operator if the backup has writes that only the lost members had. */
 import { AssertionError } from '../../../base/util/assert.js';
-import type { Env } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import { isoTime } from '../../../base/util/iso-time.js';
-import type { ObjectStore } from '../../../base/util/object-store.js';
-import type { Task } from '../../../base/util/task.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { ObjectStore } from '../../../base/util/interfaces/object-store.js';
+import { isoTime } from '../../../base/util/text/iso-time.js';
+import type { Task } from '../../../base/util/time/task.js';
 import type { Entry } from '../../raft/index.js';
 import type { BackupFile } from '../backup/layout/layout.js';
 import { linkOf, linksDiffer } from '../backup/layout/layout.js';

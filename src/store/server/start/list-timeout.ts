@@ -1,6 +1,6 @@
-import type { Env } from '../../../base/util/env.js';
-import type { Task } from '../../../base/util/task.js';
-import { runTask, wait } from '../../../base/util/task.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { runTask, wait } from '../../../base/util/time/task.js';
 
 /** Longest time that listing the backup may delay the start. The cluster is down, and a hanging destination must not keep it down. */
 export const LIST_TIMEOUT_MS = 10_000;

@@ -1,5 +1,5 @@
 /** Applies --members-file to a start. */
-import { hex } from '../../../base/util/hex.js';
+import { hex } from '../../../base/util/bytes/hex.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import type { MemberList } from '../reconcile/members-file.js';
 import { urlsKey } from '../requests/peer-urls.js';

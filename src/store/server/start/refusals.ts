@@ -1,6 +1,7 @@
 /** The texts with which `decide` refuses a start. Each says what was found, and which command helps. */
-import { hex } from '../../../base/util/hex.js';
-import { ETCD_VERSION } from '../../../base/util/versions.js';
+
+import { ETCD_VERSION } from '../../../base/release/versions.js';
+import { hex } from '../../../base/util/bytes/hex.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import type { InitialMember } from '../config.js';
 import type { DamagedPart } from '../data-dir/damage.js';

@@ -1,9 +1,9 @@
-import { crc32c } from '../../../base/util/crc32c.js';
-import type { Env } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Task } from '../../../base/util/task.js';
-import { runTask, wait } from '../../../base/util/task.js';
-import { STORAGE_VERSION } from '../../../base/util/versions.js';
+import { STORAGE_VERSION } from '../../../base/release/versions.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { runTask, wait } from '../../../base/util/time/task.js';
 import { ConfChange, entryWire } from '../../../base/wire/index.js';
 import { encodeRevision } from '../../mvcc/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';

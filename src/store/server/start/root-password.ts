@@ -1,10 +1,10 @@
 /** Reads --initial-root-password-file for a member that founds a cluster. member/initial-auth.ts puts the hash into the log. */
 import { isUtf8 } from 'node:buffer';
-import type { Disk, Env } from '../../../base/util/env.js';
-import { PASSWORD_BYTES_MAX } from '../../../base/util/env.js';
-import type { Task } from '../../../base/util/task.js';
-import { wait } from '../../../base/util/task.js';
-import { utf8Of } from '../../../base/util/text-file.js';
+import { utf8Of } from '../../../base/util/files/text-file.js';
+import type { Disk, Env } from '../../../base/util/interfaces/env.js';
+import { PASSWORD_BYTES_MAX } from '../../../base/util/interfaces/env.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { wait } from '../../../base/util/time/task.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import type { MemberConfig } from '../config.js';
 import { ConfigError } from '../config.js';

@@ -1,10 +1,10 @@
 /** The loop of a start: inspect the data directory, decide on one action, carry it out, and inspect again (DESIGN.md). */
 import { assert, unreachable } from '../../../base/util/assert.js';
-import type { Env, Unlock } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
-import type { Task } from '../../../base/util/task.js';
-import { runTask, wait } from '../../../base/util/task.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Env, Unlock } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { runTask, wait } from '../../../base/util/time/task.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import { makeTokens } from '../../auth/index.js';
 import { readHistory } from '../backup/history.js';

@@ -1,9 +1,9 @@
 /** Compares what the members see at --restore-from, since a file:// URL names another file on each machine (DESIGN.md). */
 import { AssertionError } from '../../../base/util/assert.js';
-import type { Env } from '../../../base/util/env.js';
-import type { ObjectStore } from '../../../base/util/object-store.js';
-import type { Task } from '../../../base/util/task.js';
-import { begin, runTask, wait } from '../../../base/util/task.js';
+import type { Env } from '../../../base/util/interfaces/env.js';
+import type { ObjectStore } from '../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { begin, runTask, wait } from '../../../base/util/time/task.js';
 import type { PeerResponder, ResponseOf } from '../../peer/index.js';
 import { ANONYMOUS, ask } from '../../peer/index.js';
 import { TRAILER_BYTES } from '../../storage/bbolt/index.js';

@@ -1,8 +1,8 @@
 import { poolsOf } from '../../../base/memory/index.js';
 import { assert } from '../../../base/util/assert.js';
-import type { Env, IoCallback } from '../../../base/util/env.js';
-import type { Task } from '../../../base/util/task.js';
-import { wait } from '../../../base/util/task.js';
+import type { Env, IoCallback } from '../../../base/util/interfaces/env.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { wait } from '../../../base/util/time/task.js';
 import type { Entry, HardState, Metadata } from '../../../base/wire/index.js';
 import { entryWire } from '../../../base/wire/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';

@@ -1,7 +1,7 @@
-import type { Env, TimerHandle } from '../../../base/util/env.js';
-import { hex } from '../../../base/util/hex.js';
-import type { Task } from '../../../base/util/task.js';
-import { wait } from '../../../base/util/task.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Env, TimerHandle } from '../../../base/util/interfaces/env.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { wait } from '../../../base/util/time/task.js';
 import type { MembersResponse, PeerResponder, RequestOf, WaitingHandlers } from '../../peer/index.js';
 import {
   ANONYMOUS,

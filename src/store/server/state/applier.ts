@@ -1,8 +1,8 @@
+import { compareVersions } from '../../../base/release/versions.js';
+import type { CostMeter } from '../../../base/store/cost-meter.js';
+import { failpoint } from '../../../base/store/failpoints.js';
 import { assert } from '../../../base/util/assert.js';
-import type { CostMeter } from '../../../base/util/cost-meter.js';
-import { failpoint } from '../../../base/util/failpoints.js';
-import type { Logger } from '../../../base/util/log.js';
-import { compareVersions } from '../../../base/util/versions.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { InternalRequest } from '../../../base/wire/index.js';
 import {
   AlarmRequest,

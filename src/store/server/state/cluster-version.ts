@@ -1,4 +1,4 @@
-import { compareVersions } from '../../../base/util/versions.js';
+import { compareVersions } from '../../../base/release/versions.js';
 import type { DowngradeInfoSetRequest } from '../../../base/wire/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';

@@ -1,5 +1,5 @@
-import { hex } from '../../../base/util/hex.js';
-import type { Logger } from '../../../base/util/log.js';
+import { hex } from '../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import { ConfChange, EntryType } from '../../../base/wire/index.js';
 import type { Entry, Raft } from '../../raft/index.js';
 import { ConfChangeType } from '../../raft/index.js';

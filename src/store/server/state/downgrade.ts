@@ -1,4 +1,4 @@
-import { compareVersions, minorPlus, OLDEST_VERSION, parseVersion } from '../../../base/util/versions.js';
+import { compareVersions, minorPlus, OLDEST_VERSION, parseVersion } from '../../../base/release/versions.js';
 import type { Backend } from '../../storage/backend/index.js';
 import type { ServerErrorCode } from '../errors.js';
 import { readClusterVersion } from './cluster-version.js';

@@ -1,8 +1,8 @@
 /** Loads the replicated state from a store: at a start, after a snapshot was installed, and for the export of a backup. */
 
-import type { Clock, KvRow } from '../../../base/util/env.js';
-import type { Task } from '../../../base/util/task.js';
-import { wait } from '../../../base/util/task.js';
+import type { Clock, KvRow } from '../../../base/util/interfaces/env.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { wait } from '../../../base/util/time/task.js';
 import type { TokenProvider } from '../../auth/index.js';
 import { AuthStore } from '../../auth/index.js';
 import type { LeaseRow } from '../../lease/index.js';

@@ -1,4 +1,4 @@
-import type { KvRow } from '../../../base/util/env.js';
+import type { KvRow } from '../../../base/util/interfaces/env.js';
 import type { Backend, BackendError, Bucket } from '../../storage/backend/index.js';
 
 const SLICE = 1000;

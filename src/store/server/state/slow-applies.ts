@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/util/env.js';
-import { DurationsBy, exponential } from '../../../base/util/histogram.js';
-import type { LogFields, Logger } from '../../../base/util/log.js';
-import { Sampler } from '../../../base/util/sampler.js';
+import { DurationsBy, exponential } from '../../../base/util/collections/histogram.js';
+import type { Clock } from '../../../base/util/interfaces/env.js';
+import type { LogFields, Logger } from '../../../base/util/interfaces/log.js';
+import { Sampler } from '../../../base/util/time/sampler.js';
 import {
   CompactionRequest,
   decodeDeleteRangeRequest,

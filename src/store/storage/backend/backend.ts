@@ -1,4 +1,4 @@
-import type { KvRow } from '../../../base/util/env.js';
+import type { KvRow } from '../../../base/util/interfaces/env.js';
 import type { Bucket } from './bucket.js';
 import type { BackendError } from './errors.js';
 

@@ -1,4 +1,4 @@
-import type { KvBatch, Timers } from '../../../base/util/env.js';
+import type { KvBatch, Timers } from '../../../base/util/interfaces/env.js';
 import type { RowList } from './layer.js';
 
 /** A slice ends at this many bytes, even if it has not reached its row limit. */

@@ -1,4 +1,4 @@
-import type { KvBatch, KvRow } from '../../../base/util/env.js';
+import type { KvBatch, KvRow } from '../../../base/util/interfaces/env.js';
 import { Bucket, PRIVATE_BUCKET } from './bucket.js';
 import { BackendError } from './errors.js';
 import { rowBytes, rowKey, sealed, unsealed } from './row.js';

@@ -1,6 +1,6 @@
 import { assert } from '../../../base/util/assert.js';
-import type { KvRow, KvScan, Timers } from '../../../base/util/env.js';
-import { uint32 } from '../../../base/util/uint32.js';
+import { uint32 } from '../../../base/util/bytes/uint32.js';
+import type { KvRow, KvScan, Timers } from '../../../base/util/interfaces/env.js';
 import type { BackendCursor } from './backend.js';
 import { BackendError } from './errors.js';
 import type { LayerRow } from './layer.js';

@@ -1,6 +1,6 @@
-import type { IoCallback, KvBatch, KvStore } from '../../../base/util/env.js';
-import { failpoint } from '../../../base/util/failpoints.js';
-import type { Histogram } from '../../../base/util/histogram.js';
+import { failpoint } from '../../../base/store/failpoints.js';
+import type { Histogram } from '../../../base/util/collections/histogram.js';
+import type { IoCallback, KvBatch, KvStore } from '../../../base/util/interfaces/env.js';
 import type { Counters } from './counters.js';
 import { putCounters } from './counters.js';
 

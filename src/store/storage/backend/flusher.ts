@@ -1,6 +1,6 @@
-import type { Env, IoCallback, KvBatch, KvStore, TimerHandle, Timers } from '../../../base/util/env.js';
-import { diskTimes } from '../../../base/util/histogram.js';
-import type { Logger } from '../../../base/util/log.js';
+import { diskTimes } from '../../../base/util/collections/histogram.js';
+import type { Env, IoCallback, KvBatch, KvStore, TimerHandle, Timers } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import { BatchFill } from './batch-fill.js';
 import { Bucket } from './bucket.js';
 import type { Counters } from './counters.js';

@@ -1,6 +1,6 @@
-import { crc32c } from '../../../base/util/crc32c.js';
-import type { Disk } from '../../../base/util/env.js';
-import { hex, parseHex } from '../../../base/util/hex.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import { hex, parseHex } from '../../../base/util/bytes/hex.js';
+import type { Disk } from '../../../base/util/interfaces/env.js';
 import { BackendError } from './errors.js';
 
 /*

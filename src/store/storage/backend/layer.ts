@@ -1,4 +1,4 @@
-import type { KvBatch } from '../../../base/util/env.js';
+import type { KvBatch } from '../../../base/util/interfaces/env.js';
 import { BUCKET_MAX } from './bucket.js';
 import { RowWriter } from './row.js';
 import { Run } from './run.js';

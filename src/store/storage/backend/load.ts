@@ -1,4 +1,4 @@
-import type { Env, KvRange, KvRow, KvStore } from '../../../base/util/env.js';
+import type { Env, KvRange, KvRow, KvStore } from '../../../base/util/interfaces/env.js';
 import { Bucket } from './bucket.js';
 import type { Counters } from './counters.js';
 import {

@@ -1,5 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
-import type { KvRow } from '../../../base/util/env.js';
+import type { KvRow } from '../../../base/util/interfaces/env.js';
 import type { Backend, BackendCursor, BackendPin, BackendView } from './backend.js';
 import { Bucket } from './bucket.js';
 import { BackendError } from './errors.js';

@@ -1,4 +1,4 @@
-import type { Env, IoCallback } from '../../../base/util/env.js';
+import type { Env, IoCallback } from '../../../base/util/interfaces/env.js';
 import { BackendError } from './errors.js';
 import { checkOwner, readKeelFile, removeLeftovers, writeKeelFile } from './keel-file.js';
 import { loadStore, openStore } from './load.js';

@@ -1,4 +1,4 @@
-import type { IoCallback } from '../../../base/util/env.js';
+import type { IoCallback } from '../../../base/util/interfaces/env.js';
 import type { BackendError } from './errors.js';
 import type { Owner } from './keel-file.js';
 import type { ValueOptions } from './values/value-store.js';

@@ -1,4 +1,4 @@
-import type { KvSnapshot, Timers } from '../../../base/util/env.js';
+import type { KvSnapshot, Timers } from '../../../base/util/interfaces/env.js';
 import type { BackendPin } from './backend.js';
 import type { Counters } from './counters.js';
 import { MergeCursor } from './cursor.js';

@@ -1,5 +1,5 @@
-import type { IoCallback } from '../../../base/util/env.js';
-import type { Logger } from '../../../base/util/log.js';
+import type { IoCallback } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import { closed } from './errors.js';
 import type { ValueStore } from './values/value-store.js';
 

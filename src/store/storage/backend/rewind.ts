@@ -1,4 +1,4 @@
-import type { Env, KvChange, KvOpenOptions } from '../../../base/util/env.js';
+import type { Env, KvChange, KvOpenOptions } from '../../../base/util/interfaces/env.js';
 import { COUNTERS_ROW, parseCounters } from './counters.js';
 import { unsealed } from './row.js';
 import type { ValueFile } from './values/catalog.js';

@@ -1,4 +1,4 @@
-import { combine, crc32c, update } from '../../../base/util/crc32c.js';
+import { combine, crc32c, update } from '../../../base/util/bytes/crc32c.js';
 import { BUCKET_MAX, BUCKET_NAMES } from './bucket.js';
 import { BackendError } from './errors.js';
 

@@ -1,4 +1,4 @@
-import type { KvBatch } from '../../../base/util/env.js';
+import type { KvBatch } from '../../../base/util/interfaces/env.js';
 import { CRC_BYTES } from './row.js';
 
 /** Bytes of a page. A larger row gets a page of its own. */

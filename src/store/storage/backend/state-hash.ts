@@ -1,4 +1,4 @@
-import { combine, crc32c } from '../../../base/util/crc32c.js';
+import { combine, crc32c } from '../../../base/util/bytes/crc32c.js';
 import { Bucket } from './bucket.js';
 
 /** The hash of a store from a version that kept no hash. It is never compared with another hash. */

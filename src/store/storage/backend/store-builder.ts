@@ -1,5 +1,5 @@
-import type { IoCallback, KvBatch, KvStore } from '../../../base/util/env.js';
-import { putUint32 } from '../../../base/util/uint32.js';
+import { putUint32 } from '../../../base/util/bytes/uint32.js';
+import type { IoCallback, KvBatch, KvStore } from '../../../base/util/interfaces/env.js';
 import type { Counters } from './counters.js';
 import { FORMAT, NOWHERE_GTE, NOWHERE_LT, putCounters } from './counters.js';
 import { CRC_BYTES, EMPTY_BYTES, rowBytes } from './row.js';

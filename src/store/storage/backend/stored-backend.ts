@@ -1,7 +1,7 @@
 import { assert, assertSafe } from '../../../base/util/assert.js';
-import type { Disk, Env, KvSnapshot, KvStore, Timers } from '../../../base/util/env.js';
-import type { Histogram } from '../../../base/util/histogram.js';
-import type { Logger } from '../../../base/util/log.js';
+import type { Histogram } from '../../../base/util/collections/histogram.js';
+import type { Disk, Env, KvSnapshot, KvStore, Timers } from '../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Backend, BackendCursor, BackendPin, BackendView, ScanOptions } from './backend.js';
 import { Bucket } from './bucket.js';
 import { CONF_STATE } from './counters.js';

@@ -1,4 +1,4 @@
-import type { Disk, KvRow, KvSnapshot, Timers } from '../../../base/util/env.js';
+import type { Disk, KvRow, KvSnapshot, Timers } from '../../../base/util/interfaces/env.js';
 import type { Backend, BackendPin } from './backend.js';
 import type { Counters } from './counters.js';
 import { COUNTERS_ROW, checkNumbers, NUMBERS_GTE, NUMBERS_LT, parseCounters } from './counters.js';

@@ -1,4 +1,4 @@
-import type { Disk } from '../../../base/util/env.js';
+import type { Disk } from '../../../base/util/interfaces/env.js';
 import type { RandomRead } from './reader.js';
 
 /** Reads a file in blocks of at least `blockBytes`, since the neighbours of a page are often used soon. */

@@ -1,5 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
-import type { Timers } from '../../../base/util/env.js';
+import type { Timers } from '../../../base/util/interfaces/env.js';
 import type { BackendPin } from '../backend/index.js';
 import { BboltError } from './errors.js';
 import { metaPage, NO_FREELIST, PAGE_BYTES } from './format.js';

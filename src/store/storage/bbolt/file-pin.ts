@@ -1,4 +1,4 @@
-import type { KvRow, Timers } from '../../../base/util/env.js';
+import type { KvRow, Timers } from '../../../base/util/interfaces/env.js';
 import type { BackendCursor, BackendError, BackendPin, Bucket } from '../backend/index.js';
 import { BUCKET_NAMES, Bucket as Buckets } from '../backend/index.js';
 import { EMPTY_BYTES, rowBytes } from '../backend/row.js';

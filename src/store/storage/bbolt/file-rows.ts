@@ -1,4 +1,4 @@
-import type { KvRow, Timers } from '../../../base/util/env.js';
+import type { KvRow, Timers } from '../../../base/util/interfaces/env.js';
 import type { BackendCursor, BackendError, Bucket } from '../backend/index.js';
 import { BUCKET_NAMES } from '../backend/index.js';
 import type { BboltReader, FileBucket } from './reader.js';

@@ -1,4 +1,4 @@
-import { parseVersion } from '../../../base/util/versions.js';
+import { parseVersion } from '../../../base/release/versions.js';
 import { decodeKeyValue } from '../../../base/wire/key-value.js';
 import { BUCKET_NAMES } from '../backend/index.js';
 import { BboltError } from './errors.js';

@@ -1,4 +1,4 @@
-import { crc32c } from '../../../base/util/crc32c.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
 import { decodeKeyValue } from '../../../base/wire/key-value.js';
 import { BboltError } from './errors.js';
 import type { BboltReader } from './reader.js';

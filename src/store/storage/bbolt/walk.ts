@@ -1,4 +1,4 @@
-import type { KvRow } from '../../../base/util/env.js';
+import type { KvRow } from '../../../base/util/interfaces/env.js';
 import type { BackendCursor, BackendPin } from '../backend/index.js';
 import { BUCKET_NAMES, Bucket } from '../backend/index.js';
 import { EMPTY_BYTES, rowBytes } from '../backend/row.js';

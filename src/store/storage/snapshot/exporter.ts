@@ -1,5 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
-import type { KvRow, Timers } from '../../../base/util/env.js';
+import type { KvRow, Timers } from '../../../base/util/interfaces/env.js';
 import type { BackendCursor, BackendPin, Bucket } from '../backend/index.js';
 import { BUCKET_MAX } from '../backend/index.js';
 import { EMPTY_BYTES, rowBytes, rowCrc } from '../backend/row.js';

@@ -1,5 +1,5 @@
-import { update } from '../../../base/util/crc32c.js';
-import { putUint32, uint32 } from '../../../base/util/uint32.js';
+import { update } from '../../../base/util/bytes/crc32c.js';
+import { putUint32, uint32 } from '../../../base/util/bytes/uint32.js';
 import { BUCKET_MAX } from '../backend/index.js';
 import { continueCrc, rowCrc } from '../backend/row.js';
 import { SnapshotError } from './errors.js';

@@ -1,5 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
-import type { Env, IoCallback } from '../../../base/util/env.js';
+import type { Env, IoCallback } from '../../../base/util/interfaces/env.js';
 import type { StoredBackend } from '../backend/index.js';
 import { Bucket } from '../backend/index.js';
 import { StoreBuilder } from '../backend/store-builder.js';

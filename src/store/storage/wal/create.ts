@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import type { Disk, DiskFile } from '../../../base/util/env.js';
+import type { Disk, DiskFile } from '../../../base/util/interfaces/env.js';
 import type { HardState, Metadata } from '../../../base/wire/index.js';
 import {
   EMPTY,

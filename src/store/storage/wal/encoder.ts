@@ -1,5 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
-import { crc32c } from '../../../base/util/crc32c.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
 import type { HardState } from '../../../base/wire/index.js';
 import { HardState as HardStateCodec, WalRecordType } from '../../../base/wire/index.js';
 import { putVarint, varintBytes } from '../../../base/wire/varint.js';

@@ -1,5 +1,5 @@
 /** Reads a log that etcd has written, which has no mark. Nothing here writes. */
-import type { Disk } from '../../../base/util/env.js';
+import type { Disk } from '../../../base/util/interfaces/env.js';
 import type { Entry, HardState, Metadata } from '../../../base/wire/index.js';
 import { decodeEntry, WalRecordType, WalSnapshot, WireError } from '../../../base/wire/index.js';
 import { WalError } from './errors.js';

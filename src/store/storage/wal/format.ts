@@ -1,4 +1,4 @@
-import { hex16 } from '../../../base/util/hex.js';
+import { hex16 } from '../../../base/util/bytes/hex.js';
 
 /**
  * etcd's WAL format: names and frames (DESIGN.md draws them).

@@ -1,6 +1,6 @@
 /** Inspects a log that may be damaged or incomplete. Nothing here writes. */
-import { crc32c } from '../../../base/util/crc32c.js';
-import type { Disk } from '../../../base/util/env.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import type { Disk } from '../../../base/util/interfaces/env.js';
 import type { Entry, WalSnapshot } from '../../../base/wire/index.js';
 import {
   decodeEntry,

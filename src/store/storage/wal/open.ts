@@ -1,5 +1,5 @@
-import { crc32c } from '../../../base/util/crc32c.js';
-import type { Disk } from '../../../base/util/env.js';
+import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import type { Disk } from '../../../base/util/interfaces/env.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import { Metadata as MetadataCodec, WalRecordType } from '../../../base/wire/index.js';
 import { WalError } from './errors.js';

@@ -1,4 +1,4 @@
-import type { Disk } from '../../../base/util/env.js';
+import type { Disk } from '../../../base/util/interfaces/env.js';
 import { paddingOf, TAG_CRC, TAG_DATA, TAG_TYPE, topByteOf, WORD_BYTES } from './format.js';
 
 /** Bytes of one read. Entries are views into these windows. */

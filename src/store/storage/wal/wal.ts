@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
 import { assert } from '../../../base/util/assert.js';
-import type { Disk, DiskFile, IoCallback } from '../../../base/util/env.js';
-import { diskTimes } from '../../../base/util/histogram.js';
-import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { diskTimes } from '../../../base/util/collections/histogram.js';
+import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
+import type { Disk, DiskFile, IoCallback } from '../../../base/util/interfaces/env.js';
 import type { Entry, HardState, Metadata, WalSnapshot } from '../../../base/wire/index.js';
 import { EMPTY, entryWire, WalRecordType, WalSnapshot as WalSnapshotCodec } from '../../../base/wire/index.js';
 import type { Tail } from './create.js';

@@ -1,4 +1,4 @@
-import { hex } from '../../../base/util/hex.js';
+import { hex } from '../../../base/util/bytes/hex.js';
 import type { Catalog } from '../../../store/embed/offline.js';
 import { listHistories, verifyNewest } from '../../../store/embed/offline.js';
 import { withEnv } from '../../offline/env.js';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { STORAGE_VERSION } from '../../../base/util/versions.js';
+import { STORAGE_VERSION } from '../../../base/release/versions.js';
 import { EventType, KeyValue } from '../../../base/wire/index.js';
 import { mainOf } from '../../../store/mvcc/revision.js';
 import { BboltReader, checkFile, mustBeKnownVersion, mustBeReadable } from '../../../store/storage/bbolt/index.js';

@@ -1,5 +1,5 @@
 import { LevelStores } from '../../../base/env/disk/level-store.js';
-import type { KvRow, KvStore } from '../../../base/util/env.js';
+import type { KvRow, KvStore } from '../../../base/util/interfaces/env.js';
 import { done } from '../../offline/env.js';
 
 const BATCH_BYTES = 2 << 20;

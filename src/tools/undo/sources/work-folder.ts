@@ -1,7 +1,7 @@
 import { accessSync, constants, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { causeOf } from '../../../base/util/system-error.js';
+import { causeOf } from '../../../base/util/files/system-error.js';
 import { Exit, Fail } from '../../terminal/fail.js';
 import type { Io } from '../../terminal/io.js';
 

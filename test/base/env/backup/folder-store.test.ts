@@ -18,8 +18,8 @@ import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { FolderStore } from '../../../../src/base/env/backup/folder-store.js';
-import { backupUrlError } from '../../../../src/base/util/backup-url.js';
-import type { ListPage, StoredObject } from '../../../../src/base/util/object-store.js';
+import { backupUrlError } from '../../../../src/base/store/backup-url.js';
+import type { ListPage, StoredObject } from '../../../../src/base/util/interfaces/object-store.js';
 import { skipFor } from '../../../support/tiers.js';
 
 const POSIX = skipFor(

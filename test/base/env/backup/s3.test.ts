@@ -16,7 +16,7 @@ import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openS3 } from '../../../../src/base/env/backup/s3/index.js';
-import type { ListPage, ObjectStoreOptions, StoredObject } from '../../../../src/base/util/object-store.js';
+import type { ListPage, ObjectStoreOptions, StoredObject } from '../../../../src/base/util/interfaces/object-store.js';
 import { describeIsolated } from '../../../support/isolated.js';
 import type { Seaweedfs } from '../../../support/seaweedfs.js';
 import { ACCESS_KEY, BUCKET, S3_PORT, SECRET_KEY, startSeaweedfs } from '../../../support/seaweedfs.js';

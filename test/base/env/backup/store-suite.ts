@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { IoError, KvRow, KvScan, KvStore, KvStores } from '../../../../src/base/util/env.js';
+import type { IoError, KvRow, KvScan, KvStore, KvStores } from '../../../../src/base/util/interfaces/env.js';
 
 export const b = (text: string): Buffer => Buffer.from(text);
 export const EVERYTHING = { gte: b(''), lt: Buffer.from([255]) };

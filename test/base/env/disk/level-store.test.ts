@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { LevelStores } from '../../../../src/base/env/disk/level-store.js';
-import type { IoError, KvRow, KvStore } from '../../../../src/base/util/env.js';
+import type { IoError, KvRow, KvStore } from '../../../../src/base/util/interfaces/env.js';
 import { all, b, code, EVERYTHING, put, storeSuite, wait } from '../backup/store-suite.js';
 
 const stores = new LevelStores({ writeBufferSize: 1 << 20, cacheSize: 1 << 20, scanBytesMax: 1000 });

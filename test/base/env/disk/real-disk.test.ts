@@ -9,8 +9,8 @@ import { diskRunner } from '../../../../src/base/env/disk/disk-runner.js';
 import { diskWorker } from '../../../../src/base/env/disk/disk-worker.js';
 import { RealDisk } from '../../../../src/base/env/disk/real-disk.js';
 import { threadProgram } from '../../../../src/base/env/thread-program.js';
-import type { DiskFile } from '../../../../src/base/util/env.js';
-import { fileNames } from '../../../../src/base/util/file-names.js';
+import { fileNames } from '../../../../src/base/util/files/file-names.js';
+import type { DiskFile } from '../../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 
 const isWindows = process.platform === 'win32';

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { AuditFile } from '../../../../src/base/env/logs/audit-file.js';
-import type { LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger } from '../../../../src/base/util/log.js';
+import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import { needsSystem } from '../../../support/systems.js';
 
 const LONG = { timeout: 30_000 };

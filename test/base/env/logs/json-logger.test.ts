@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { JsonLoggerOptions } from '../../../../src/base/env/logs/json-logger.js';
 import { JsonLogger } from '../../../../src/base/env/logs/json-logger.js';
-import { memoryLogger, nullLogger } from '../../../../src/base/util/log.js';
+import { memoryLogger, nullLogger } from '../../../../src/base/util/interfaces/log.js';
 
 const AT = Date.UTC(2026, 0, 2, 3, 4, 5);
 

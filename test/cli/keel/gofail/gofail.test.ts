@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { FAILPOINTS, failpoint } from '../../../../src/base/util/failpoints.js';
+import { FAILPOINTS, failpoint } from '../../../../src/base/store/failpoints.js';
 import { Gofail } from '../../../../src/cli/keel/server/gofail/gofail.js';
 
 const first = () => failpoint('afterCommit');

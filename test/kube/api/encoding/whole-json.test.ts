@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { INT64_MAX, INT64_MIN } from '../../../../src/base/util/int64.js';
+import { INT64_MAX, INT64_MIN } from '../../../../src/base/util/bytes/int64.js';
 import { jsonText, narrowed, parseWhole } from '../../../../src/kube/api/encoding/whole-json.js';
 import { parseYamlText } from '../../../../src/kube/api/encoding/yaml-text.js';
 import { equalJson } from '../../../../src/kube/api/json-value.js';

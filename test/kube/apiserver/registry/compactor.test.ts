@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { nullLogger } from '../../../../src/base/util/log.js';
+import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { KeelClient } from '../../../../src/client/index.js';
 import { Compactor } from '../../../../src/kube/apiserver/registry/compactor.js';
 import { REAL_CLOCK } from '../../../../src/kube/util/clock.js';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nullLogger } from '../../../../src/base/util/log.js';
+import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { KeelClient } from '../../../../src/client/index.js';
 import { parseEncryptionConfig } from '../../../../src/kube/apiserver/registry/index.js';
 import { startKube } from '../../../../src/kube/app/index.js';

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
-import type { LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger } from '../../../../src/base/util/log.js';
+import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import type { ConfigMap, Controller } from '../../../../src/kube/kit/index.js';
 import {
   CONFIG_MAPS,

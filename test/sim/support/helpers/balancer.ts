@@ -1,5 +1,5 @@
 /** What lies between a process and the members: a load balancer with one address for all of them, or a NAT. */
-import type { Net } from '../../../../src/base/util/env.js';
+import type { Net } from '../../../../src/base/util/interfaces/env.js';
 import type { SimConn } from '../../../../src/sim/env/net/net-conn.js';
 
 /** Time after which the NAT forgets a connection without traffic. It is just above the interval of the client's pings. */

@@ -3,7 +3,7 @@
  * cannot wait for: here the promises settle after each event of a client.
  */
 import { setImmediate as settled } from 'node:timers/promises';
-import type { Env } from '../../../../src/base/util/env.js';
+import type { Env } from '../../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { KeelClient } from '../../../../src/client/index.js';
 import { SimCluster } from '../../../../src/sim/env/cluster.js';

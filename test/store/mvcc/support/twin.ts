@@ -1,4 +1,4 @@
-import { crc32c } from '../../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import type {
   Compare,
   DeleteRangeRequest,

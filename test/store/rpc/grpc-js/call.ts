@@ -1,5 +1,5 @@
 import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
-import { RingBuffer } from '../../../../src/base/util/ring-buffer.js';
+import { RingBuffer } from '../../../../src/base/util/collections/ring-buffer.js';
 import { EMPTY } from '../../../../src/base/wire/index.js';
 import { StreamCall, UnaryCall } from '../../../../src/store/rpc/call.js';
 import type { Status } from '../../../../src/store/rpc/errors.js';

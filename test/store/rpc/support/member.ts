@@ -1,4 +1,4 @@
-import type { LogLine } from '../../../../src/base/util/log.js';
+import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
 import type { MemberConfig, RunningMember, StartOptions } from '../../../../src/index.js';
 import { Members } from '../../../support/members.js';
 import { until } from '../../../support/until.js';

@@ -2,7 +2,7 @@
  * Files of a backup, built by hand as docs/internals/backup.md describes them. Unless a test says otherwise, the entry at
  * index N is a put that makes the revision 100 + N, at the Unix time of 10 N seconds.
  */
-import { crc32c } from '../../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import {
   Entry,
   EntryType,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
-import type { Disk, FileIdentity } from '../../../../src/base/util/env.js';
-import { wait } from '../../../../src/base/util/task.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
+import type { Disk, FileIdentity } from '../../../../src/base/util/interfaces/env.js';
+import { wait } from '../../../../src/base/util/time/task.js';
 import type { History } from '../../../../src/store/server/backup/history.js';
 import {
   forgetHistory,

@@ -1,6 +1,6 @@
 /** A lag of 0 means that a restore would work. */
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { BackupSnapshot } from '../../../../src/store/server/api.js';
 import { World } from './world.js';

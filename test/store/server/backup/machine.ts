@@ -1,12 +1,12 @@
 /** An environment in virtual time for tests of one module. Its destination answers at once, unless a test says otherwise. */
-import type { Env, IoCallback } from '../../../../src/base/util/env.js';
-import type { LogLevel, LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger } from '../../../../src/base/util/log.js';
-import type { ObjectStore, ObjectUpload, StoredObject } from '../../../../src/base/util/object-store.js';
-import type { Packer } from '../../../../src/base/util/packer.js';
+import type { Env, IoCallback } from '../../../../src/base/util/interfaces/env.js';
+import type { LogLevel, LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
+import type { ObjectStore, ObjectUpload, StoredObject } from '../../../../src/base/util/interfaces/object-store.js';
+import type { Packer } from '../../../../src/base/util/interfaces/packer.js';
 import { Rng } from '../../../../src/base/util/rng.js';
-import type { Task } from '../../../../src/base/util/task.js';
-import { runTask } from '../../../../src/base/util/task.js';
+import type { Task } from '../../../../src/base/util/time/task.js';
+import { runTask } from '../../../../src/base/util/time/task.js';
 import { simCrypto } from '../../../../src/sim/env/crypto.js';
 import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import type { SimTimer } from '../../../../src/sim/env/engine.js';

@@ -1,7 +1,7 @@
 /** A simulated cluster with a backup, for stories that take minutes or days of virtual time. */
 import { expect } from 'vitest';
-import type { LogFields, Logger } from '../../../../src/base/util/log.js';
-import type { ObjectStore } from '../../../../src/base/util/object-store.js';
+import type { LogFields, Logger } from '../../../../src/base/util/interfaces/log.js';
+import type { ObjectStore } from '../../../../src/base/util/interfaces/object-store.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import { encodePutRequest, makePutRequest } from '../../../../src/base/wire/index.js';
 import type { ClusterOptions } from '../../../../src/sim/env/cluster.js';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger } from '../../../../src/base/util/log.js';
+import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import { PutRequest } from '../../../../src/base/wire/index.js';
 import { QuotaWarning } from '../../../../src/store/server/maintenance/quota-warning.js';
 import { NO_DEADLINE, Serving } from '../requests/members-support.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger } from '../../../../src/base/util/log.js';
+import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import {
   AuthUserAddRequest,
   AuthUserGrantRoleRequest,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nullLogger } from '../../../../src/base/util/log.js';
+import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { refusal } from '../../../../src/store/server/errors.js';
 import type { Completion } from '../../../../src/store/server/index.js';
 import { Publisher } from '../../../../src/store/server/member/publisher.js';

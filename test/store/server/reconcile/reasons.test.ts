@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger } from '../../../../src/base/util/log.js';
+import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import { SimCluster } from '../../../../src/sim/env/cluster.js';
 import type { List } from '../../../../src/sim/scenarios/lists/fleet.js';
 import { Fleet, giveFile, listOf } from '../../../../src/sim/scenarios/lists/fleet.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { nullLogger } from '../../../../src/base/util/log.js';
+import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { LogCompactor } from '../../../../src/store/server/replication/log-compactor.js';
 
 /** A log and a store whose flush ends when the test says so. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger, nullLogger } from '../../../../src/base/util/log.js';
+import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger, nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { LoopLag } from '../../../../src/store/server/replication/loop-lag.js';
 
 test('the delay of the event loop covers the last minute only', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nullLogger } from '../../../../src/base/util/log.js';
+import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { Ticker } from '../../../../src/store/server/replication/ticker.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { memoryLogger } from '../../../../src/base/util/log.js';
-import { clusterVersionOf, KEEL_VERSION } from '../../../../src/base/util/versions.js';
+import { clusterVersionOf, KEEL_VERSION } from '../../../../src/base/release/versions.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import { ConfChange } from '../../../../src/base/wire/index.js';
 import type { MemberConfig } from '../../../../src/store/server/config.js';
 import { memberDefaults, validate } from '../../../../src/store/server/config.js';

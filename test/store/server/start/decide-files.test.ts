@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../../src/base/util/hex.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
 import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
 import { decideOn, NO_FILES, OWN_FILES, STORE } from './fixed-facts.js';
 import { OWN } from './members.js';

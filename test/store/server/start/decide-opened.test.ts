@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../../src/base/util/hex.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
 import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
 import type { Flags, KnownMember, LogFacts, Peer } from '../../../../src/store/server/start/facts.js';
 import { answered, decideOn, failed, heardFrom, LOG, OWN_FILES, pending, STORE } from './fixed-facts.js';

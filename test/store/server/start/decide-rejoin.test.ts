@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../../src/base/util/hex.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
 import type { MembersResponse, RejoinState } from '../../../../src/store/peer/index.js';
 import { rejoinIdOf } from '../../../../src/store/server/ids.js';
 import type { Flags, Heard, Listed, Peer } from '../../../../src/store/server/start/facts.js';

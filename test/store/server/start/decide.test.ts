@@ -3,7 +3,7 @@
  * the search then tries its other values. So one run stands for all the values of the facts that nobody has read.
  */
 import { expect, test } from 'vitest';
-import { hex } from '../../../../src/base/util/hex.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
 import type { Metadata } from '../../../../src/base/wire/index.js';
 import type { MembersResponse } from '../../../../src/store/peer/index.js';
 import type { Files } from '../../../../src/store/server/data-dir/inspect.js';

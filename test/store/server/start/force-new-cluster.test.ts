@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../../src/base/util/hex.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
 import type { Entry, HardState } from '../../../../src/base/wire/index.js';
 import { ConfChange } from '../../../../src/base/wire/index.js';
 import { forceNewCluster } from '../../../../src/store/server/start/bootstrap.js';

@@ -1,12 +1,12 @@
 /** One simulated machine for the parts of a start, with peers whose responses a test sets. */
 
-import type { Env } from '../../../../src/base/util/env.js';
-import { hex } from '../../../../src/base/util/hex.js';
-import type { LogFields, LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger } from '../../../../src/base/util/log.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
+import type { Env } from '../../../../src/base/util/interfaces/env.js';
+import type { LogFields, LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import { Rng } from '../../../../src/base/util/rng.js';
-import type { Task } from '../../../../src/base/util/task.js';
-import { runTask } from '../../../../src/base/util/task.js';
+import type { Task } from '../../../../src/base/util/time/task.js';
+import { runTask } from '../../../../src/base/util/time/task.js';
 import type { Entry, HardState, Metadata } from '../../../../src/base/wire/index.js';
 import type { CrashMode, SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import { Engine } from '../../../../src/sim/env/engine.js';

@@ -1,5 +1,5 @@
 /** A cluster of the members a, b and c, whose IDs ascend in this order. */
-import { hex } from '../../../../src/base/util/hex.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
 import type { Metadata } from '../../../../src/base/wire/index.js';
 import { ConfChange, ConfChangeType, Entry, EntryType } from '../../../../src/base/wire/index.js';
 import type { MembersResponse } from '../../../../src/store/peer/index.js';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../../src/base/util/hex.js';
-import type { LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger } from '../../../../src/base/util/log.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
+import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import { PutRequest } from '../../../../src/base/wire/index.js';
 import { SimCluster } from '../../../../src/sim/env/cluster.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../../src/base/util/hex.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
 import { ConfChange } from '../../../../src/base/wire/index.js';
 import { inspect } from '../../../../src/store/server/data-dir/inspect.js';
 import { lockDataDir, writeMarker } from '../../../../src/store/server/data-dir/markers.js';

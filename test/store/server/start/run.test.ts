@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { hex } from '../../../../src/base/util/hex.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
 import type { MemberConfig } from '../../../../src/store/server/config.js';
 import { ConfigError } from '../../../../src/store/server/config.js';
 import { DamageError, noteDamage } from '../../../../src/store/server/data-dir/damage.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../../src/base/util/hex.js';
-import { runTask } from '../../../../src/base/util/task.js';
+import { hex } from '../../../../src/base/util/bytes/hex.js';
+import { runTask } from '../../../../src/base/util/time/task.js';
 import { ANONYMOUS, ask } from '../../../../src/store/peer/index.js';
 import { rejoinIdsOf } from '../../../../src/store/server/ids.js';
 import { ID_USED } from '../../../../src/store/server/reconcile/reconciler.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KvRow, KvScan } from '../../../../src/base/util/env.js';
+import type { KvRow, KvScan } from '../../../../src/base/util/interfaces/env.js';
 import { MergeCursor } from '../../../../src/store/storage/backend/cursor.js';
 import { b, failure, ioError, Rig, stored } from './rig.js';
 

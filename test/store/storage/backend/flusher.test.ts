@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { setFailpointListener } from '../../../../src/base/util/failpoints.js';
+import { setFailpointListener } from '../../../../src/base/store/failpoints.js';
 import type { BackendOptions } from '../../../../src/store/storage/backend/index.js';
 import { Bucket } from '../../../../src/store/storage/backend/index.js';
 import { backendOptions, OFFLINE_RULES } from '../../../../src/store/storage/backend/options.js';

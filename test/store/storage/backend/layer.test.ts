@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KvBatch } from '../../../../src/base/util/env.js';
+import type { KvBatch } from '../../../../src/base/util/interfaces/env.js';
 import { BatchFill } from '../../../../src/store/storage/backend/batch-fill.js';
 import type { LayerRow } from '../../../../src/store/storage/backend/layer.js';
 import { Layer, mergeRuns } from '../../../../src/store/storage/backend/layer.js';

@@ -1,6 +1,6 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { Env } from '../../../../src/base/util/env.js';
+import type { Env } from '../../../../src/base/util/interfaces/env.js';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { done, realEnv, tempDir } from '../support/real-env.js';

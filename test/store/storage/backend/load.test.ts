@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { OFFLINE_RULES, openBackend, readKeelFile } from '../../../../src/store/storage/backend/index.js';
 import { writeKeelFile } from '../../../../src/store/storage/backend/keel-file.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert';
 import fc from 'fast-check';
-import type { KvRow } from '../../../../src/base/util/env.js';
+import type { KvRow } from '../../../../src/base/util/interfaces/env.js';
 import type { SimLevelOptions } from '../../../../src/sim/env/store.js';
 import type { BackendCursor, BackendOptions, StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';

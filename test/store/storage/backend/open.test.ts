@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import type { BackendOptions, StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { CrashPoint } from '../support/mem-disk.js';
@@ -171,10 +171,10 @@ describe('a snapshot swapped into the backend', () => {
     other.wait<void>((cb) => donor.flush(cb));
     const path = backend.sidePath();
     // Copied raw, row by row, counters included: what an importer does in its own way.
-    const store = world.wait<import('../../../../src/base/util/env.js').KvStore>((cb) =>
+    const store = world.wait<import('../../../../src/base/util/interfaces/env.js').KvStore>((cb) =>
       world.stores.open(path, { create: true }, cb),
     );
-    const from = other.wait<import('../../../../src/base/util/env.js').KvStore>((cb) => {
+    const from = other.wait<import('../../../../src/base/util/interfaces/env.js').KvStore>((cb) => {
       donor.close(() => other.stores.open(`${DIR}/db-1`, { create: false }, cb));
     });
     const batch = store.newBatch();
@@ -235,7 +235,7 @@ describe('a snapshot swapped into the backend', () => {
     const path = sideStore(world, backend, ['x'], 2);
     expect(() => replace(world, backend, path)).toThrow(/behind the applied 3/);
     const half = backend.sidePath();
-    const store = world.wait<import('../../../../src/base/util/env.js').KvStore>((cb) =>
+    const store = world.wait<import('../../../../src/base/util/interfaces/env.js').KvStore>((cb) =>
       world.stores.open(half, { create: true }, cb),
     );
     world.wait<void>((cb) => store.close(cb));

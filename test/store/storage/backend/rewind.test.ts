@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KvChange } from '../../../../src/base/util/env.js';
+import type { KvChange } from '../../../../src/base/util/interfaces/env.js';
 import { rewindToValues } from '../../../../src/store/storage/backend/rewind.js';
 import { apply, b, failure, Rig, STORE, stored } from './rig.js';
 import { pathOf } from './values/value-rig.js';

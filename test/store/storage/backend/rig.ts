@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
-import type { Env, KvScan, KvSnapshot, KvStore, Timers } from '../../../../src/base/util/env.js';
-import type { LogLine } from '../../../../src/base/util/log.js';
-import { memoryLogger } from '../../../../src/base/util/log.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
+import type { Env, KvScan, KvSnapshot, KvStore, Timers } from '../../../../src/base/util/interfaces/env.js';
+import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
+import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import type { BackendCursor, StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { SimWorld } from '../support/sim-world.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import { be64, fromBe64 } from '../../../../src/store/storage/backend/counters.js';
 import { BackendError, BUCKET_NAMES, Bucket } from '../../../../src/store/storage/backend/index.js';
 import { bucketEnd, continueCrc, RowWriter, rowCrc, unsealed } from '../../../../src/store/storage/backend/row.js';

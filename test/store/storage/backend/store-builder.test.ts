@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { IoCallback, KvStore } from '../../../../src/base/util/env.js';
+import type { IoCallback, KvStore } from '../../../../src/base/util/interfaces/env.js';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, buildBackend, readKeelFile } from '../../../../src/store/storage/backend/index.js';
 import { rowCrc } from '../../../../src/store/storage/backend/row.js';

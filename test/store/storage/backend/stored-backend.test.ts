@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
-import type { KvRow } from '../../../../src/base/util/env.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
+import type { KvRow } from '../../../../src/base/util/interfaces/env.js';
 import type { Backend, BackendOptions, BackendPin } from '../../../../src/store/storage/backend/index.js';
 import { Bucket } from '../../../../src/store/storage/backend/index.js';
 import { ALL, apply, b, DIR, failure, Outcomes, Rig, STORE, text } from './rig.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KvRow } from '../../../../src/base/util/env.js';
+import type { KvRow } from '../../../../src/base/util/interfaces/env.js';
 import type { StoredRows } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, checkedCounters, readOnlyStore, withValues } from '../../../../src/store/storage/backend/index.js';
 import { ALL, apply, b, failure, ioError, Rig, STORE, stored, text } from './rig.js';

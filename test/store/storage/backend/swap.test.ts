@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KvStore } from '../../../../src/base/util/env.js';
+import type { KvStore } from '../../../../src/base/util/interfaces/env.js';
 import { be64 } from '../../../../src/store/storage/backend/counters.js';
 import type { BackendOptions } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, readKeelFile } from '../../../../src/store/storage/backend/index.js';

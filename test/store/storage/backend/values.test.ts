@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
-import type { KvRow } from '../../../../src/base/util/env.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
+import type { KvRow } from '../../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { BackendCursor, BackendPin, StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend, readKeelFile } from '../../../../src/store/storage/backend/index.js';

@@ -1,6 +1,6 @@
 // @module-tag extended
 import { expect, test } from 'vitest';
-import type { KvRow } from '../../../../src/base/util/env.js';
+import type { KvRow } from '../../../../src/base/util/interfaces/env.js';
 import type { BackendPin } from '../../../../src/store/storage/backend/index.js';
 import { BUCKET_NAMES, Bucket } from '../../../../src/store/storage/backend/index.js';
 import { FilePin } from '../../../../src/store/storage/bbolt/index.js';

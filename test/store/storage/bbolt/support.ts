@@ -1,5 +1,5 @@
-import type { Timers } from '../../../../src/base/util/env.js';
-import { sha256 } from '../../../../src/base/util/sha.js';
+import { sha256 } from '../../../../src/base/util/bytes/sha.js';
+import type { Timers } from '../../../../src/base/util/interfaces/env.js';
 import type { Bucket } from '../../../../src/store/storage/backend/index.js';
 import { BUCKET_NAMES, MemoryBackend } from '../../../../src/store/storage/backend/index.js';
 import type { RowEdit } from '../../../../src/store/storage/bbolt/index.js';

@@ -1,7 +1,7 @@
 // @module-tag extended
 
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import type { BackendOptions, BackendPin, StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, MemoryBackend, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { decodeHeader } from '../../../../src/store/storage/snapshot/format.js';
@@ -290,7 +290,7 @@ describe('a damaged sender of snapshots', () => {
     const from = new SimWorld(1);
     const source = donor(from, 40);
     from.wait<void>((cb) => source.close(cb));
-    const store = from.wait<import('../../../../src/base/util/env.js').KvStore>((cb) =>
+    const store = from.wait<import('../../../../src/base/util/interfaces/env.js').KvStore>((cb) =>
       from.stores.open(`${DIR}/db-1`, { create: false }, cb),
     );
     const batch = store.newBatch();

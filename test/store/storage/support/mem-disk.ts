@@ -1,4 +1,4 @@
-import type { BulkFile, Disk, DiskFile, IoCallback } from '../../../../src/base/util/env.js';
+import type { BulkFile, Disk, DiskFile, IoCallback } from '../../../../src/base/util/interfaces/env.js';
 import type { Rng } from '../../../../src/base/util/rng.js';
 
 interface Inode {

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LevelStores } from '../../../../src/base/env/disk/level-store.js';
 import { RealDisk } from '../../../../src/base/env/disk/real-disk.js';
-import type { Env } from '../../../../src/base/util/env.js';
-import { nullLogger } from '../../../../src/base/util/log.js';
+import type { Env } from '../../../../src/base/util/interfaces/env.js';
+import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 
 /** Disk, stores and timers of the real machine. */

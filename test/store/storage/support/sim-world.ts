@@ -1,5 +1,5 @@
-import type { Env, TimerHandle, Timers } from '../../../../src/base/util/env.js';
-import { nullLogger } from '../../../../src/base/util/log.js';
+import type { Env, TimerHandle, Timers } from '../../../../src/base/util/interfaces/env.js';
+import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimLevelOptions } from '../../../../src/sim/env/store.js';
 import { SimLevel } from '../../../../src/sim/env/store.js';

@@ -1,5 +1,5 @@
 /** Builds logs from the description of the format, without the encoder of the log, so that any content is possible. */
-import { crc32c } from '../../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import { Entry, entryWire, HardState, Metadata, WalSnapshot } from '../../../../src/base/wire/index.js';
 import { encodeWalRecord } from '../../../../src/base/wire/wal.js';
 import { segmentName } from '../../../../src/store/storage/wal/format.js';

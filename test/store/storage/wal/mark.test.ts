@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/base/util/crc32c.js';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import { decodeMark, encodeBoth, encodeMark, encodePromise, readMark } from '../../../../src/store/storage/wal/mark.js';
 import { hex } from './by-hand.js';
 import { DIR, IDENTITY, MARK } from './harness.js';

@@ -1,4 +1,4 @@
-import type { IoCallback } from '../../../../src/base/util/env.js';
+import type { IoCallback } from '../../../../src/base/util/interfaces/env.js';
 import type { Entry, HardState } from '../../../../src/base/wire/index.js';
 import type { WalError, WalOptions } from '../../../../src/store/storage/wal/index.js';
 import { segmentsAmong, Wal } from '../../../../src/store/storage/wal/index.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { IoCallback } from '../../../../src/base/util/env.js';
+import type { IoCallback } from '../../../../src/base/util/interfaces/env.js';
 import { segmentName } from '../../../../src/store/storage/wal/format.js';
 import { readMark, Wal } from '../../../../src/store/storage/wal/index.js';
 import { decodeMark } from '../../../../src/store/storage/wal/mark.js';

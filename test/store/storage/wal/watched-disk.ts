@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import type { DiskFile } from '../../../../src/base/util/env.js';
+import type { DiskFile } from '../../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import { VirtualTime } from '../../../support/virtual-time.js';

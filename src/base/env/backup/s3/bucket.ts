@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompletedPart, S3Client, ServerSideEncryption } from '@aws-sdk/client-s3';
-import type { ObjectStoreOptions, StoredObject } from '../../../util/object-store.js';
+import type { ObjectStoreOptions, StoredObject } from '../../../util/interfaces/object-store.js';
 import type { Sdk } from './client.js';
 
 /** The SDK retries a download only until its headers have come. */

@@ -1,7 +1,7 @@
 /** Keeps the AWS SDK away from files that hang. It reads them in Node's thread pool, and a web identity token on the main thread. */
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { Refresher } from '../../../util/refresher.js';
+import { Refresher } from '../../../util/time/refresher.js';
 import { fileReader } from '../../reread/file-reader.js';
 
 /** @param tokenFile the profile's `web_identity_token_file`, or '' */

@@ -1,12 +1,12 @@
 /** A prefix in an S3 bucket as the destination of backups. The AWS SDK is loaded when one is opened. */
-import type { IoCallback } from '../../../util/env.js';
+import type { IoCallback } from '../../../util/interfaces/env.js';
 import type {
   ListPage,
   ObjectStore,
   ObjectStoreOptions,
   ObjectUpload,
   StoredObject,
-} from '../../../util/object-store.js';
+} from '../../../util/interfaces/object-store.js';
 import type { Multipart, S3Error } from './bucket.js';
 import { S3Bucket } from './bucket.js';
 import { makeClient } from './client.js';

@@ -2,7 +2,7 @@ import { writeSync } from 'node:fs';
 import type { MessagePort } from 'node:worker_threads';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
 import { threadProgram } from '../../../../base/env/thread-program.js';
-import { FAILPOINTS, setFailpointListener } from '../../../../base/util/failpoints.js';
+import { FAILPOINTS, setFailpointListener } from '../../../../base/store/failpoints.js';
 import type { Term, Terms } from './gofail-terms.js';
 import { parseSettings, parseTerms, sleepMs } from './gofail-terms.js';
 import type { GofailListening, GofailRequest, GofailResponse } from './gofail-worker.js';

@@ -1,7 +1,7 @@
 /** Semantic versions, and the formats of names. */
 
 import { requestUriProblem } from '../../../../base/go/net-url.js';
-import { UINT64_MAX } from '../../../../base/util/int64.js';
+import { UINT64_MAX } from '../../../../base/util/bytes/int64.js';
 import { hasFormat } from '../../formats.js';
 import {
   checkDns1035Label,

@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import type { GoUrl } from '../../../../base/go/net-url.js';
 import { parseGoUrl, queryPairs, requestUriProblem } from '../../../../base/go/net-url.js';
-import { addressNumber, addressNumberText, isIpv4Mapped } from '../../../../base/util/addresses.js';
+import { addressNumber, addressNumberText, isIpv4Mapped } from '../../../../base/util/net/addresses.js';
 import type { Value } from '../values.js';
 import { ComputedMap, Failure, lengthOf, NO_OVERLOAD, Opaque, traversal } from '../values.js';
 import type { Cost, Overload } from './overload.js';

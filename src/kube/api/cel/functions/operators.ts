@@ -1,7 +1,7 @@
 /** Operators, and the conversions between types. */
 
 import { isUtf8 } from 'node:buffer';
-import { UINT64_MAX } from '../../../../base/util/int64.js';
+import { UINT64_MAX } from '../../../../base/util/bytes/int64.js';
 import { isInt64 } from '../../encoding/whole-json.js';
 import type { Meter } from '../run.js';
 import { formatSpan, formatTime, isTime, parseDuration, parseTime } from '../times.js';

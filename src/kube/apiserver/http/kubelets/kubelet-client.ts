@@ -4,7 +4,7 @@ import { request } from 'node:http';
 import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { canonicalHost } from '../../../../base/util/addresses.js';
+import { canonicalHost } from '../../../../base/util/net/addresses.js';
 import { ApiError, internalError } from '../../../api/api-error.js';
 import type { Node } from '../../../api/api-types.js';
 import { verifiedAddresses } from '../../admission/node-addresses.js';

@@ -1,4 +1,4 @@
-import { PageFile } from '../../../../base/util/page-file.js';
+import { PageFile } from '../../../../base/release/page-file.js';
 import type { Exchange } from '../exchange.js';
 
 const FILES: Readonly<Record<string, PageFile>> = {

@@ -5,7 +5,7 @@
 import type { TcpNetConnectOpts } from 'node:net';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { canonicalHost } from '../../../../base/util/addresses.js';
+import { canonicalHost } from '../../../../base/util/net/addresses.js';
 import type { Node, Pod } from '../../../api/api-types.js';
 import { UNVERIFIED_ADDRESSES, verifiedAddresses } from '../../admission/node-addresses.js';
 import type { ObjectReader } from '../../kinds/kind.js';

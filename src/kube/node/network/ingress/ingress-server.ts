@@ -6,7 +6,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContext } from 'node:tls';
 import type { KeyAndCertificate } from '../../../../base/pki/certificate.js';
-import { readAsStream } from '../../../../base/util/http-over-tls.js';
+import { readAsStream } from '../../../../base/util/net/http-over-tls.js';
 import { containExceptions } from '../../../util/contain-errors.js';
 import type { Incoming } from './ingress-proxy.js';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
-import { IGNORE_USER_SIGNALS } from '../../../../base/util/user-signals.js';
+import { IGNORE_USER_SIGNALS } from '../../../../base/util/runtime/user-signals.js';
 import { socketsAt } from '../../sockets.js';
 
 const LOCALHOST = '127.0.0.1';

@@ -1,7 +1,7 @@
 /** Makes the Node programs of a pod use the pod's address: a module that they load first, and its settings. */
 
 import { fileURLToPath } from 'node:url';
-import { usesTrick } from '../../../../base/util/tricks.js';
+import { usesTrick } from '../../../../base/util/runtime/tricks.js';
 import type { Pod } from '../../../api/api-types.js';
 import { lowestPort } from '../../low-ports.js';
 import { clusterSearches } from '../../network/dns/resolv-conf.js';

@@ -13,7 +13,7 @@ import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
-import { IGNORE_USER_SIGNALS } from '../../../../base/util/user-signals.js';
+import { IGNORE_USER_SIGNALS } from '../../../../base/util/runtime/user-signals.js';
 import { numberToIpv4, parseIpv4Range } from '../../../apiserver/kinds/index.js';
 import type { Logger } from '../../../kit/index.js';
 import { Holder } from '../holder.js';

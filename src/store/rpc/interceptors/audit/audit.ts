@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../base/util/env.js';
+import type { Clock } from '../../../../base/util/interfaces/env.js';
 import type { Rpc } from '../../../../base/wire/index.js';
 import { Auth, shortNameOf } from '../../../../base/wire/index.js';
 import type { CallIdentity, LeaseEnd, MemberApi } from '../../../server/index.js';

@@ -1,5 +1,5 @@
-import { hostOfRemote } from '../../../../base/util/addresses.js';
-import { crc32c } from '../../../../base/util/crc32c.js';
+import { crc32c } from '../../../../base/util/bytes/crc32c.js';
+import { hostOfRemote } from '../../../../base/util/net/addresses.js';
 import type { StreamCall, UnaryCall } from '../../call.js';
 
 /** A call is stranded after more attempts than this, over at least this time. Equal calls in a burst take less time. */

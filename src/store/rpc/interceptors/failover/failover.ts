@@ -1,4 +1,4 @@
-import type { Env, TimerHandle } from '../../../../base/util/env.js';
+import type { Env, TimerHandle } from '../../../../base/util/interfaces/env.js';
 import type { Rpc } from '../../../../base/wire/index.js';
 import { Lease, Watch } from '../../../../base/wire/index.js';
 import type { MemberApi } from '../../../server/index.js';

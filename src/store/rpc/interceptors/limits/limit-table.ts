@@ -1,7 +1,7 @@
-import type { LimitedClient, LimitRule } from '../../../../base/util/client-limits.js';
-import { clientText, LIMITS_MAX } from '../../../../base/util/client-limits.js';
-import type { Clock, TimerHandle, Timers } from '../../../../base/util/env.js';
-import type { Logger } from '../../../../base/util/log.js';
+import type { LimitedClient, LimitRule } from '../../../../base/store/client-limits.js';
+import { clientText, LIMITS_MAX } from '../../../../base/store/client-limits.js';
+import type { Clock, TimerHandle, Timers } from '../../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../../base/util/interfaces/log.js';
 import type { ClientLimit } from '../../../../base/wire/index.js';
 import { Limit } from './limit.js';
 

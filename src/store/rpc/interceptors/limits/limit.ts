@@ -1,5 +1,5 @@
-import type { LimitRule } from '../../../../base/util/client-limits.js';
-import { clientText } from '../../../../base/util/client-limits.js';
+import type { LimitRule } from '../../../../base/store/client-limits.js';
+import { clientText } from '../../../../base/store/client-limits.js';
 import type { ClientLimit } from '../../../../base/wire/index.js';
 import type { Status } from '../../errors.js';
 import { SERVER_STATUS } from '../../errors.js';

@@ -1,5 +1,5 @@
-import { hostOfRemote } from '../../../../base/util/addresses.js';
-import type { LimitRule } from '../../../../base/util/client-limits.js';
+import type { LimitRule } from '../../../../base/store/client-limits.js';
+import { hostOfRemote } from '../../../../base/util/net/addresses.js';
 import type { AuthenticateRequest, Rpc } from '../../../../base/wire/index.js';
 import { Auth, Watch } from '../../../../base/wire/index.js';
 import type { MemberApi } from '../../../server/index.js';

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../../../base/util/env.js';
+import type { TimerHandle } from '../../../../base/util/interfaces/env.js';
 import type { LimitsEnv } from './limit-table.js';
 
 const DELAY_MS = 200;

@@ -1,4 +1,4 @@
-import type { CostKind } from '../../../../base/util/cost-meter.js';
+import type { CostKind } from '../../../../base/store/cost-meter.js';
 import type { Rpc } from '../../../../base/wire/index.js';
 import type { CallCost } from '../../observers.js';
 import { readsKeys } from './costs.js';

@@ -1,4 +1,4 @@
-import type { CostKind } from '../../../../base/util/cost-meter.js';
+import type { CostKind } from '../../../../base/store/cost-meter.js';
 
 /**
  * The CPU time that `keelctl top` assumes for each kind of operation, in nanoseconds. A clock could not measure it: calls share

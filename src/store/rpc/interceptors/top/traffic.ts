@@ -1,6 +1,6 @@
-import { hostOfRemote } from '../../../../base/util/addresses.js';
-import type { CostKind } from '../../../../base/util/cost-meter.js';
-import type { Clock } from '../../../../base/util/env.js';
+import type { CostKind } from '../../../../base/store/cost-meter.js';
+import type { Clock } from '../../../../base/util/interfaces/env.js';
+import { hostOfRemote } from '../../../../base/util/net/addresses.js';
 import { Rng } from '../../../../base/util/rng.js';
 import type { AuthenticateRequest, Rpc, TopRequest, TopResponse, TopRow } from '../../../../base/wire/index.js';
 import { Auth, shortNameOf } from '../../../../base/wire/index.js';

@@ -1,5 +1,5 @@
 import { GRPC_CODE_NAMES } from '../../../../base/go/grpc-codes.js';
-import type { Clock, Span, SpanAttributes, Tracer } from '../../../../base/util/env.js';
+import type { Clock, Span, SpanAttributes, Tracer } from '../../../../base/util/interfaces/env.js';
 import type { Rpc } from '../../../../base/wire/index.js';
 import type { Phase, Phases } from '../../../server/index.js';
 import type { StreamCall, UnaryCall } from '../../call.js';

@@ -2,7 +2,7 @@
  * The spans that etcd makes inside of a call, with its names and attributes (etcdserver/v3_server.go, v3rpc/watch.go). Each attribute
  * is listed here, so that no value and no password can enter a span.
  */
-import type { SpanAttributes } from '../../../../base/util/env.js';
+import type { SpanAttributes } from '../../../../base/util/interfaces/env.js';
 import type { RangeRequest, Rpc, TxnRequest, WatchCreateRequest } from '../../../../base/wire/index.js';
 import { KV, Lease, OpKind, Watch } from '../../../../base/wire/index.js';
 import { isTxnReadonly } from '../../../mvcc/index.js';

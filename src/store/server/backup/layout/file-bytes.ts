@@ -1,8 +1,8 @@
-import { crc32c } from '../../../../base/util/crc32c.js';
-import type { ObjectStore } from '../../../../base/util/object-store.js';
-import type { ByteSource, Packer } from '../../../../base/util/packer.js';
-import type { Task } from '../../../../base/util/task.js';
-import { begin, runTask, wait } from '../../../../base/util/task.js';
+import { crc32c } from '../../../../base/util/bytes/crc32c.js';
+import type { ObjectStore } from '../../../../base/util/interfaces/object-store.js';
+import type { ByteSource, Packer } from '../../../../base/util/interfaces/packer.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { begin, runTask, wait } from '../../../../base/util/time/task.js';
 import type { BackupFile } from './layout.js';
 import { DamagedFile, wrongSize } from './layout.js';
 

@@ -1,5 +1,5 @@
-import { crc32c } from '../../../../base/util/crc32c.js';
-import type { StoredObject } from '../../../../base/util/object-store.js';
+import { crc32c } from '../../../../base/util/bytes/crc32c.js';
+import type { StoredObject } from '../../../../base/util/interfaces/object-store.js';
 import type { Entry } from '../../../raft/index.js';
 
 /*

@@ -1,6 +1,6 @@
-import type { ObjectStore, StoredObject } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
-import { wait } from '../../../../base/util/task.js';
+import type { ObjectStore, StoredObject } from '../../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { wait } from '../../../../base/util/time/task.js';
 import type { BackupFile } from './layout.js';
 import { folderOf, indexText, LAYOUT_VERSION, LAYOUTS, parseFile, parseSnapshots } from './layout.js';
 

@@ -1,5 +1,5 @@
-import { crc32c } from '../../../../base/util/crc32c.js';
-import { putUint32 } from '../../../../base/util/uint32.js';
+import { crc32c } from '../../../../base/util/bytes/crc32c.js';
+import { putUint32 } from '../../../../base/util/bytes/uint32.js';
 import { decodeEntry, entryWire } from '../../../../base/wire/index.js';
 import type { Entry } from '../../../raft/index.js';
 import type { BackupFile, Bounds, HistoryMark } from './layout.js';

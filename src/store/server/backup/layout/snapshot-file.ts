@@ -1,5 +1,5 @@
-import type { Task } from '../../../../base/util/task.js';
-import { wait } from '../../../../base/util/task.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { wait } from '../../../../base/util/time/task.js';
 import { ChunkReader, ChunkType, decodeHeader } from '../../../storage/snapshot/format.js';
 import type { SnapshotExport } from '../../../storage/snapshot/index.js';
 import { SnapshotError } from '../../../storage/snapshot/index.js';

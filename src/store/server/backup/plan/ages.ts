@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../base/util/env.js';
+import type { Clock } from '../../../../base/util/interfaces/env.js';
 
 /** Says that the entry at `index` was applied at least `ageMs` ago. That stays true on any member, and at any later time. */
 export type Age = readonly [index: number, ageMs: number];

@@ -1,6 +1,6 @@
-import { isoTime } from '../../../../base/util/iso-time.js';
-import type { ObjectStore } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
+import type { ObjectStore } from '../../../../base/util/interfaces/object-store.js';
+import { isoTime } from '../../../../base/util/text/iso-time.js';
+import type { Task } from '../../../../base/util/time/task.js';
 import type { BackupFile } from '../layout/layout.js';
 import { continues, wrongSize } from '../layout/layout.js';
 import { LogListing, listHistories, listSnapshots } from '../layout/listing.js';

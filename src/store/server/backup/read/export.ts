@@ -1,5 +1,5 @@
-import { isoTime } from '../../../../base/util/iso-time.js';
-import type { Task } from '../../../../base/util/task.js';
+import { isoTime } from '../../../../base/util/text/iso-time.js';
+import type { Task } from '../../../../base/util/time/task.js';
 import type { Entry } from '../../../raft/index.js';
 import type { Archive } from '../layout/file-bytes.js';
 import { flagNamesOf, gather, plainBytes, storedBytes } from '../layout/file-bytes.js';

@@ -1,5 +1,5 @@
-import type { ObjectStore } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
+import type { ObjectStore } from '../../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../../base/util/time/task.js';
 import type { Chunks } from '../layout/file-bytes.js';
 import { storedBytes } from '../layout/file-bytes.js';
 import type { BackupFile } from '../layout/layout.js';

@@ -1,7 +1,7 @@
-import type { Env, IoCallback, KvRow } from '../../../../base/util/env.js';
-import { nullLogger } from '../../../../base/util/log.js';
-import type { Task } from '../../../../base/util/task.js';
-import { wait } from '../../../../base/util/task.js';
+import type { Env, IoCallback, KvRow } from '../../../../base/util/interfaces/env.js';
+import { nullLogger } from '../../../../base/util/interfaces/log.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { wait } from '../../../../base/util/time/task.js';
 import { ConfChange } from '../../../../base/wire/index.js';
 import type { TokenProvider } from '../../../auth/index.js';
 import { makeTokens } from '../../../auth/index.js';

@@ -1,7 +1,7 @@
-import type { Env } from '../../../../base/util/env.js';
-import type { ObjectStore, ObjectStoreOptions } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
-import { wait } from '../../../../base/util/task.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { ObjectStore, ObjectStoreOptions } from '../../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { wait } from '../../../../base/util/time/task.js';
 import { listHistories } from '../layout/listing.js';
 
 /** Added to the backup's newest revision. It exceeds the number of revisions that a lost cluster can have made since its last upload. */

@@ -1,4 +1,4 @@
-import { isoTime } from '../../../../base/util/iso-time.js';
+import { isoTime } from '../../../../base/util/text/iso-time.js';
 import { decodeInternalRequest, EntryType, InternalKind } from '../../../../base/wire/index.js';
 import type { Entry } from '../../../raft/index.js';
 import type { BackupFile, Bounds, HistoryMark } from '../layout/layout.js';

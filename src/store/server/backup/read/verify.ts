@@ -1,4 +1,4 @@
-import type { Task } from '../../../../base/util/task.js';
+import type { Task } from '../../../../base/util/time/task.js';
 import type { Archive, Chunks } from '../layout/file-bytes.js';
 import { checkSum, gather, plainBytes, storedBytes } from '../layout/file-bytes.js';
 import type { BackupFile } from '../layout/layout.js';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../base/util/env.js';
+import type { Clock } from '../../../../base/util/interfaces/env.js';
 import type { Bounds, HistoryMark } from '../layout/layout.js';
 import { PRECISION_MS } from '../layout/layout.js';
 import type { Moment } from './tail.js';

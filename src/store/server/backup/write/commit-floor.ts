@@ -1,4 +1,4 @@
-import type { Env, TimerHandle } from '../../../../base/util/env.js';
+import type { Env, TimerHandle } from '../../../../base/util/interfaces/env.js';
 import type { Entry, Raft } from '../../../raft/index.js';
 import type { Refused } from '../../api.js';
 

@@ -1,7 +1,7 @@
-import type { Env } from '../../../../base/util/env.js';
-import type { ObjectStore, StoredObject } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
-import { wait } from '../../../../base/util/task.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { ObjectStore, StoredObject } from '../../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { wait } from '../../../../base/util/time/task.js';
 import { COUNTDOWN_START, countdownOf, heartbeatName, singleHeartbeatName } from '../layout/layout.js';
 import { Listing, listPage } from '../layout/listing.js';
 import type { Clocks } from './clocks.js';

@@ -1,6 +1,6 @@
-import type { Env } from '../../../../base/util/env.js';
-import type { ObjectStore } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { ObjectStore } from '../../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../../base/util/time/task.js';
 import { checkSum, gather, storedBytes } from '../layout/file-bytes.js';
 import type { BackupFile } from '../layout/layout.js';
 import { continues, DamagedFile, historyFolder, LAYOUT_VERSION, LAYOUTS, wrongSize } from '../layout/layout.js';

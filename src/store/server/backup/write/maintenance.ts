@@ -1,9 +1,9 @@
 import { AssertionError } from '../../../../base/util/assert.js';
-import type { Env } from '../../../../base/util/env.js';
-import type { Logger } from '../../../../base/util/log.js';
-import type { ObjectStore } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
-import { runTask, wait } from '../../../../base/util/task.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../../base/util/interfaces/log.js';
+import type { ObjectStore } from '../../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { runTask, wait } from '../../../../base/util/time/task.js';
 import type { StoredBackend } from '../../../storage/backend/index.js';
 import type { MemberConfig } from '../../config.js';
 import type { BackupFile } from '../layout/layout.js';

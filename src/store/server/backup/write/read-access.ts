@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../base/util/env.js';
+import type { Clock } from '../../../../base/util/interfaces/env.js';
 
 /** Remembers whether the files of a history could be read, to tell a temporary denial from write-only credentials. */
 export class ReadAccess {

@@ -1,5 +1,5 @@
-import type { Env } from '../../../../base/util/env.js';
-import type { Logger } from '../../../../base/util/log.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../../base/util/interfaces/log.js';
 import type { MemberConfig } from '../../config.js';
 import type { BackupMetrics } from '../../metrics.js';
 import { hasGap } from '../plan/coverage.js';

@@ -1,6 +1,6 @@
-import type { ObjectStore } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
-import { begin } from '../../../../base/util/task.js';
+import type { ObjectStore } from '../../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { begin } from '../../../../base/util/time/task.js';
 import type { BackupFile } from '../layout/layout.js';
 import { folderOf, indexText, LAYOUTS } from '../layout/layout.js';
 import { Listing } from '../layout/listing.js';

@@ -1,9 +1,9 @@
 import { assert } from '../../../../base/util/assert.js';
-import { crc32c } from '../../../../base/util/crc32c.js';
-import type { Env } from '../../../../base/util/env.js';
-import type { ObjectStore } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
-import { runTask, wait } from '../../../../base/util/task.js';
+import { crc32c } from '../../../../base/util/bytes/crc32c.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { ObjectStore } from '../../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { runTask, wait } from '../../../../base/util/time/task.js';
 import { chunksOf, gather } from '../layout/file-bytes.js';
 import type { HistoryMark } from '../layout/layout.js';
 import { logName } from '../layout/layout.js';

@@ -1,8 +1,8 @@
-import { crc32c } from '../../../../base/util/crc32c.js';
-import type { Env } from '../../../../base/util/env.js';
-import type { ObjectStore } from '../../../../base/util/object-store.js';
-import type { Task } from '../../../../base/util/task.js';
-import { wait } from '../../../../base/util/task.js';
+import { crc32c } from '../../../../base/util/bytes/crc32c.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { ObjectStore } from '../../../../base/util/interfaces/object-store.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { wait } from '../../../../base/util/time/task.js';
 import type { BackendPin, StoredBackend } from '../../../storage/backend/index.js';
 import type { SnapshotExport } from '../../../storage/snapshot/index.js';
 import { exportSnapshot } from '../../../storage/snapshot/index.js';

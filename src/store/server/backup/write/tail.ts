@@ -1,5 +1,5 @@
-import type { Clock } from '../../../../base/util/env.js';
-import { RingBuffer } from '../../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../../base/util/collections/ring-buffer.js';
+import type { Clock } from '../../../../base/util/interfaces/env.js';
 import type { Entry, Raft } from '../../../raft/index.js';
 import { linkOf } from '../layout/layout.js';
 import { bodyBytes, readBody, writeBody } from '../layout/log-file.js';

@@ -1,4 +1,4 @@
-import { runTask } from '../../../../base/util/task.js';
+import { runTask } from '../../../../base/util/time/task.js';
 import type { Progress } from '../plan/coverage.js';
 import { afterSkip, afterUpload, coverageOf, progressOf } from '../plan/coverage.js';
 import type { Decision } from '../plan/decide.js';

@@ -1,5 +1,5 @@
-import { hex } from '../../../../base/util/hex.js';
-import type { Logger } from '../../../../base/util/log.js';
+import { hex } from '../../../../base/util/bytes/hex.js';
+import type { Logger } from '../../../../base/util/interfaces/log.js';
 import type { Degraded } from '../../metrics.js';
 import type { Membership } from '../../state/membership.js';
 import type { Suspect } from './degraded.js';

@@ -1,5 +1,5 @@
-import type { Task } from '../../../../base/util/task.js';
-import { begin, runTask } from '../../../../base/util/task.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { begin, runTask } from '../../../../base/util/time/task.js';
 import type { LinkReport } from '../../../peer/index.js';
 import { isLinkReport } from '../../../peer/index.js';
 import type { MemberParts } from '../parts.js';

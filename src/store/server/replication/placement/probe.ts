@@ -1,5 +1,5 @@
-import type { Task } from '../../../../base/util/task.js';
-import { wait } from '../../../../base/util/task.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { wait } from '../../../../base/util/time/task.js';
 import type { RoundTrip } from '../../../peer/index.js';
 import type { MemberParts } from '../parts.js';
 import { ownQueueMs } from './own-traffic.js';

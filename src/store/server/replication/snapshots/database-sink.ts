@@ -1,4 +1,4 @@
-import type { DiskFile, Env } from '../../../../base/util/env.js';
+import type { DiskFile, Env } from '../../../../base/util/interfaces/env.js';
 import type { SnapshotSink } from '../../../peer/index.js';
 import type { SnapshotMeta } from '../../../raft/index.js';
 import { BboltReader, blockReader, FilePin } from '../../../storage/bbolt/index.js';

@@ -1,6 +1,6 @@
-import type { Env } from '../../../../base/util/env.js';
-import { hex } from '../../../../base/util/hex.js';
-import type { Logger } from '../../../../base/util/log.js';
+import { hex } from '../../../../base/util/bytes/hex.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../../base/util/interfaces/log.js';
 import type { PeerHub } from '../../../peer/index.js';
 import type { Entry, OlderLog, Raft } from '../../../raft/index.js';
 import type { Wal, WalCursor } from '../../../storage/wal/index.js';

@@ -1,5 +1,5 @@
-import type { Env, KvRow } from '../../../../base/util/env.js';
-import { MIN_CLUSTER_VERSION } from '../../../../base/util/versions.js';
+import { MIN_CLUSTER_VERSION } from '../../../../base/release/versions.js';
+import type { Env, KvRow } from '../../../../base/util/interfaces/env.js';
 import type { PeerHub } from '../../../peer/index.js';
 import type { Message } from '../../../raft/index.js';
 import type { BackendPin } from '../../../storage/backend/index.js';

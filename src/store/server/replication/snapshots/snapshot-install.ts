@@ -1,6 +1,6 @@
-import type { Env } from '../../../../base/util/env.js';
-import type { Logger } from '../../../../base/util/log.js';
-import { runTask } from '../../../../base/util/task.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../../base/util/interfaces/log.js';
+import { runTask } from '../../../../base/util/time/task.js';
 import type { Ready } from '../../../raft/index.js';
 import type { ReplicatedState } from '../../state/load.js';
 import { reloadState } from '../../state/load.js';

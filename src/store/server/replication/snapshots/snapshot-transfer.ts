@@ -1,8 +1,8 @@
-import type { Env } from '../../../../base/util/env.js';
-import { failpoint } from '../../../../base/util/failpoints.js';
-import { hex } from '../../../../base/util/hex.js';
-import { DurationsBy } from '../../../../base/util/histogram.js';
-import type { Logger } from '../../../../base/util/log.js';
+import { failpoint } from '../../../../base/store/failpoints.js';
+import { hex } from '../../../../base/util/bytes/hex.js';
+import { DurationsBy } from '../../../../base/util/collections/histogram.js';
+import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../../base/util/interfaces/log.js';
 import type { MvccStore, Preload } from '../../../mvcc/index.js';
 import type { PeerHub, SnapshotSink } from '../../../peer/index.js';
 import type { Raft, Ready, SnapshotMeta } from '../../../raft/index.js';

@@ -1,5 +1,5 @@
-import type { KvRow } from '../../../../base/util/env.js';
-import { compareVersions, OLDEST_VERSION, storageVersionOf } from '../../../../base/util/versions.js';
+import { compareVersions, OLDEST_VERSION, storageVersionOf } from '../../../../base/release/versions.js';
+import type { KvRow } from '../../../../base/util/interfaces/env.js';
 import { Bucket } from '../../../storage/backend/index.js';
 import type { RowEdit } from '../../../storage/bbolt/index.js';
 import { CLUSTER_VERSION_KEY } from '../../state/cluster-version.js';

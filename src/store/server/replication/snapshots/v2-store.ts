@@ -1,5 +1,5 @@
 import { parseGoTime } from '../../../../base/go/time.js';
-import type { KvRow } from '../../../../base/util/env.js';
+import type { KvRow } from '../../../../base/util/interfaces/env.js';
 import { Bucket } from '../../../storage/backend/index.js';
 import { MemberRecord } from '../../state/member-record.js';
 

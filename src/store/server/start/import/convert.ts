@@ -1,8 +1,9 @@
 /** Converts etcd's database and log into Keel's store and log, in staging folders where they stay until the switch. */
-import type { Disk, Env } from '../../../../base/util/env.js';
-import { hex } from '../../../../base/util/hex.js';
-import type { Task } from '../../../../base/util/task.js';
-import { wait } from '../../../../base/util/task.js';
+
+import { hex } from '../../../../base/util/bytes/hex.js';
+import type { Disk, Env } from '../../../../base/util/interfaces/env.js';
+import type { Task } from '../../../../base/util/time/task.js';
+import { wait } from '../../../../base/util/time/task.js';
 import type { Entry } from '../../../../base/wire/index.js';
 import { entryWire } from '../../../../base/wire/index.js';
 import type { ConfState } from '../../../raft/index.js';

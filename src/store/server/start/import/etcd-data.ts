@@ -1,11 +1,11 @@
-import type { Disk, Env } from '../../../../base/util/env.js';
-import { hex16 } from '../../../../base/util/hex.js';
 import {
   compareVersions,
   MIN_CLUSTER_VERSION,
   OLDEST_VERSION,
   STORAGE_VERSION,
-} from '../../../../base/util/versions.js';
+} from '../../../../base/release/versions.js';
+import { hex16 } from '../../../../base/util/bytes/hex.js';
+import type { Disk, Env } from '../../../../base/util/interfaces/env.js';
 import type { Entry, HardState, Metadata } from '../../../../base/wire/index.js';
 import { rowBytes } from '../../../storage/backend/row.js';
 import { BboltError, BboltReader, blockReader, mustBeReadable } from '../../../storage/bbolt/index.js';

@@ -1,4 +1,4 @@
-import type { Disk } from '../../../../base/util/env.js';
+import type { Disk } from '../../../../base/util/interfaces/env.js';
 import type { Entry, HardState, Metadata, WalSnapshot } from '../../../../base/wire/index.js';
 import { entryWire } from '../../../../base/wire/index.js';
 import type { WalPoint } from '../../../storage/wal/index.js';

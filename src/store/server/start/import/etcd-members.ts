@@ -1,7 +1,7 @@
 /** Who the members are at the database's index, and whether etcd's v2 store has keys. */
-import { crc32c } from '../../../../base/util/crc32c.js';
-import type { Disk } from '../../../../base/util/env.js';
-import { hex, hex16 } from '../../../../base/util/hex.js';
+import { crc32c } from '../../../../base/util/bytes/crc32c.js';
+import { hex, hex16 } from '../../../../base/util/bytes/hex.js';
+import type { Disk } from '../../../../base/util/interfaces/env.js';
 import type { Entry, WalSnapshot } from '../../../../base/wire/index.js';
 import {
   ClusterMemberAttrSetRequest,

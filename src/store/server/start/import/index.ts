@@ -1,9 +1,9 @@
 /** --import-etcd-data: turns a data directory of etcd into Keel's, for the same member (DESIGN.md). */
 import { dirname, resolve } from 'node:path';
-import { crc32c } from '../../../../base/util/crc32c.js';
-import type { Disk, Env } from '../../../../base/util/env.js';
-import { hex } from '../../../../base/util/hex.js';
-import type { Task } from '../../../../base/util/task.js';
+import { crc32c } from '../../../../base/util/bytes/crc32c.js';
+import { hex } from '../../../../base/util/bytes/hex.js';
+import type { Disk, Env } from '../../../../base/util/interfaces/env.js';
+import type { Task } from '../../../../base/util/time/task.js';
 import { BboltError } from '../../../storage/bbolt/index.js';
 import { fsyncIfAllowed, segmentsAmong, WalError } from '../../../storage/wal/index.js';
 import { forgetHistory } from '../../backup/history.js';

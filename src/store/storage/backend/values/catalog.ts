@@ -1,5 +1,5 @@
 import { assert } from '../../../../base/util/assert.js';
-import type { KvBatch, KvRange, KvRow } from '../../../../base/util/env.js';
+import type { KvBatch, KvRange, KvRow } from '../../../../base/util/interfaces/env.js';
 import { PRIVATE_BUCKET } from '../bucket.js';
 import { be64, putSealed } from '../counters.js';
 import { BackendError } from '../errors.js';

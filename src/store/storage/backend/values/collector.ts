@@ -1,5 +1,5 @@
-import type { Env, IoCallback, KvStore, TimerHandle, Timers } from '../../../../base/util/env.js';
-import type { Logger } from '../../../../base/util/log.js';
+import type { Env, IoCallback, KvStore, TimerHandle, Timers } from '../../../../base/util/interfaces/env.js';
+import type { Logger } from '../../../../base/util/interfaces/log.js';
 import { NOWHERE_GTE, NOWHERE_LT } from '../counters.js';
 import { closed, noRoom } from '../errors.js';
 import type { ValueFile } from './catalog.js';

@@ -1,6 +1,6 @@
 import { assert } from '../../../../base/util/assert.js';
-import type { BulkFile, Disk } from '../../../../base/util/env.js';
-import { RingBuffer } from '../../../../base/util/ring-buffer.js';
+import { RingBuffer } from '../../../../base/util/collections/ring-buffer.js';
+import type { BulkFile, Disk } from '../../../../base/util/interfaces/env.js';
 
 /** Maximum number of value files that a store has open for reading. A flush and a rewrite each open one more file for writing. */
 export const OPEN_FILES_MAX = 32;

@@ -1,4 +1,4 @@
-import { crc32c } from '../../../../base/util/crc32c.js';
+import { crc32c } from '../../../../base/util/bytes/crc32c.js';
 
 /*
  * Value of a row whose stored bytes lie in a value file, all numbers 4 bytes big-endian:

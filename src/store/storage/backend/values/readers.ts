@@ -1,4 +1,4 @@
-import type { Timers } from '../../../../base/util/env.js';
+import type { Timers } from '../../../../base/util/interfaces/env.js';
 
 /** How long the collector waits for a reader. After that, the collector skips the files that this reader holds. */
 const READER_WAIT_MS = 1000;

@@ -1,5 +1,5 @@
 import { assert } from '../../../../base/util/assert.js';
-import type { IoCallback, KvStore } from '../../../../base/util/env.js';
+import type { IoCallback, KvStore } from '../../../../base/util/interfaces/env.js';
 import { BackendError } from '../errors.js';
 import type { ValueFile } from './catalog.js';
 import type { Pointer } from './pointer.js';

@@ -1,5 +1,5 @@
 import { assert } from '../../../../base/util/assert.js';
-import type { BulkFile, Disk, Env, SyncCallback, Timers } from '../../../../base/util/env.js';
+import type { BulkFile, Disk, Env, SyncCallback, Timers } from '../../../../base/util/interfaces/env.js';
 import { BackendError } from '../errors.js';
 import type { ValueFile } from './catalog.js';
 import { OpenFiles } from './open-files.js';

@@ -1,4 +1,4 @@
-import type { KvRow, KvScan, KvStore, Timers } from '../../../../base/util/env.js';
+import type { KvRow, KvScan, KvStore, Timers } from '../../../../base/util/interfaces/env.js';
 import type { Pointer } from './pointer.js';
 import { decodePointer } from './pointer.js';
 import type { Epoch } from './readers.js';

@@ -9,7 +9,7 @@ import type {
   KvSnapshot,
   KvStore,
   SyncCallback,
-} from '../../../../base/util/env.js';
+} from '../../../../base/util/interfaces/env.js';
 import { Bucket } from '../bucket.js';
 import { CRC_BYTES } from '../row.js';
 import type { ValueFile } from './catalog.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../../../src/base/util/task.js';
+import type { Task } from '../../../../../src/base/util/time/task.js';
 import {
   firstObject,
   Listing,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { runTask, wait } from '../../../../../src/base/util/task.js';
+import { runTask, wait } from '../../../../../src/base/util/time/task.js';
 import { chunksOf } from '../../../../../src/store/server/backup/layout/file-bytes.js';
 import {
   checkSnapshot,

@@ -1,6 +1,6 @@
 /** Which snapshot and which entries an export takes. Its replica only notes them, and makes a revision of each put. */
 import { describe, expect, test } from 'vitest';
-import { wait } from '../../../../../src/base/util/task.js';
+import { wait } from '../../../../../src/base/util/time/task.js';
 import { decodeInternalRequest, Entry, EntryType, InternalKind } from '../../../../../src/base/wire/index.js';
 import type { Chunks } from '../../../../../src/store/server/backup/layout/file-bytes.js';
 import type { BackupFile } from '../../../../../src/store/server/backup/layout/layout.js';

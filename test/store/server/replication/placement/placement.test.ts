@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { LogFields, Logger } from '../../../../../src/base/util/log.js';
-import { nullLogger } from '../../../../../src/base/util/log.js';
+import type { LogFields, Logger } from '../../../../../src/base/util/interfaces/log.js';
+import { nullLogger } from '../../../../../src/base/util/interfaces/log.js';
 import { Rng } from '../../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../../src/sim/env/node.js';
 import { CLEAR_LINE } from '../../../../../src/sim/faults/degraded.js';

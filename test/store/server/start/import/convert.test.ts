@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { hex } from '../../../../../src/base/util/hex.js';
+import { hex } from '../../../../../src/base/util/bytes/hex.js';
 import type { HardState } from '../../../../../src/base/wire/index.js';
 import { encodeInternalRequest, entryWire, InternalKind } from '../../../../../src/base/wire/index.js';
 import { mustHaveRoom, writeLog, writeStore } from '../../../../../src/store/server/start/import/convert.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hex16 } from '../../../../../src/base/util/hex.js';
+import { hex16 } from '../../../../../src/base/util/bytes/hex.js';
 import type { MemberConfig } from '../../../../../src/store/server/config.js';
 import { v2StoreJson } from '../../../../../src/store/server/replication/snapshots/v2-store.js';
 import type { EtcdData } from '../../../../../src/store/server/start/import/etcd-data.js';

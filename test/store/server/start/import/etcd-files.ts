@@ -1,6 +1,6 @@
 /** The files of an etcd, written record by record. */
-import { crc32c } from '../../../../../src/base/util/crc32c.js';
-import { hex, hex16 } from '../../../../../src/base/util/hex.js';
+import { crc32c } from '../../../../../src/base/util/bytes/crc32c.js';
+import { hex, hex16 } from '../../../../../src/base/util/bytes/hex.js';
 import type { HardState } from '../../../../../src/base/wire/index.js';
 import {
   EMPTY,

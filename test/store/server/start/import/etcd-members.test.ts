@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../../../src/base/util/hex.js';
+import { hex } from '../../../../../src/base/util/bytes/hex.js';
 import type { V2Request } from '../../../../../src/base/wire/index.js';
 import {
   ClusterMemberAttrSetRequest,

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { Disk } from '../../../../../src/base/util/env.js';
-import { runTask } from '../../../../../src/base/util/task.js';
+import type { Disk } from '../../../../../src/base/util/interfaces/env.js';
+import { runTask } from '../../../../../src/base/util/time/task.js';
 import type { SimCluster } from '../../../../../src/sim/env/cluster.js';
 import type { CrashMode } from '../../../../../src/sim/env/disk/disk.js';
 import type { SimNode } from '../../../../../src/sim/env/node.js';

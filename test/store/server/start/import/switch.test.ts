@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { hex } from '../../../../../src/base/util/hex.js';
+import { hex } from '../../../../../src/base/util/bytes/hex.js';
 import type { MemberConfig } from '../../../../../src/store/server/config.js';
 import { inspect } from '../../../../../src/store/server/data-dir/inspect.js';
 import { lockFolder, writeMarker } from '../../../../../src/store/server/data-dir/markers.js';

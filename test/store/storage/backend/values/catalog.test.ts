@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KvRow } from '../../../../../src/base/util/env.js';
+import type { KvRow } from '../../../../../src/base/util/interfaces/env.js';
 import type { ValueFile } from '../../../../../src/store/storage/backend/values/catalog.js';
 import { parseCatalog, positionOf, putCatalog } from '../../../../../src/store/storage/backend/values/catalog.js';
 import { b, failure, stored, text } from '../rig.js';

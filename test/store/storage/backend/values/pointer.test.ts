@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KvStore } from '../../../../../src/base/util/env.js';
+import type { KvStore } from '../../../../../src/base/util/interfaces/env.js';
 import type { Pointer } from '../../../../../src/store/storage/backend/values/pointer.js';
 import { decodePointer, encodePointer } from '../../../../../src/store/storage/backend/values/pointer.js';
 import type { LiveValue } from '../../../../../src/store/storage/backend/values/rewrite.js';

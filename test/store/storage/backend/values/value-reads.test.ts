@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KvRow, KvScan } from '../../../../../src/base/util/env.js';
+import type { KvRow, KvScan } from '../../../../../src/base/util/interfaces/env.js';
 import { b, failure, range } from '../rig.js';
 import { keyOf, REVISIONS, ValueRig } from './value-rig.js';
 

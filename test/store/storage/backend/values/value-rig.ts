@@ -1,4 +1,4 @@
-import type { KvSnapshot } from '../../../../../src/base/util/env.js';
+import type { KvSnapshot } from '../../../../../src/base/util/interfaces/env.js';
 import { openStore } from '../../../../../src/store/storage/backend/load.js';
 import type { ValueFile } from '../../../../../src/store/storage/backend/values/catalog.js';
 import { parseCatalog } from '../../../../../src/store/storage/backend/values/catalog.js';

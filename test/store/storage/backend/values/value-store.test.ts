@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KvBatch } from '../../../../../src/base/util/env.js';
+import type { KvBatch } from '../../../../../src/base/util/interfaces/env.js';
 import { b, failure, Outcomes, STORE } from '../rig.js';
 import { bytesOfRow, entry, idOf, keyOf, pathOf, REVISIONS, ValueRig } from './value-rig.js';
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
-import { parseTricksOff, TRICKS } from '../../../src/base/util/tricks.js';
+import { parseTricksOff, TRICKS } from '../../../../src/base/util/runtime/tricks.js';
 
 afterEach(() => vi.restoreAllMocks());
 

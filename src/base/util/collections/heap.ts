@@ -1,4 +1,4 @@
-import { assert } from './assert.js';
+import { assert } from '../assert.js';
 
 export interface HeapItem {
   /** The item's position, which only the heap changes; -1 while the item is in no heap. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { hostOfRemote, remoteOf } from '../../../src/base/util/addresses.js';
-import { parseLimit, splitLimits } from '../../../src/base/util/client-limits.js';
+import { parseLimit, splitLimits } from '../../../src/base/store/client-limits.js';
+import { hostOfRemote, remoteOf } from '../../../src/base/util/net/addresses.js';
 
 test.each([
   ['10.0.0.7', '10.0.0.7'],

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { setLongTimeout } from '../../../src/base/util/timeout.js';
+import { setLongTimeout } from '../../../../src/base/util/time/timeout.js';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,4 +1,4 @@
-import { nearest } from './did-you-mean.js';
+import { nearest } from '../text/did-you-mean.js';
 
 /** Every option of `T`: `true`, or the names inside it if it is an object of options itself. */
 export type OptionNames<T> = { readonly [K in keyof T]-?: true | OptionNames<NonNullable<T[K]>> };

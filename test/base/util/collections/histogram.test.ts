@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diskTimes, exponential } from '../../../src/base/util/histogram.js';
+import { diskTimes, exponential } from '../../../../src/base/util/collections/histogram.js';
 
 test('a histogram counts a value equal to a bound in the bucket below it', () => {
   const histogram = exponential(1, 2, 3);

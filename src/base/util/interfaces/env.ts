@@ -1,7 +1,7 @@
+import type { Rng } from '../rng.js';
 import type { Logger } from './log.js';
 import type { ObjectStore, ObjectStoreOptions } from './object-store.js';
 import type { Packer } from './packer.js';
-import type { Rng } from './rng.js';
 
 /**
  * Clock, randomness and I/O of a member, so that the rest of it is deterministic. `src/base/env` implements it for the real

@@ -1,4 +1,4 @@
-import { assert } from './assert.js';
+import { assert } from '../assert.js';
 
 /**
  * A first-in, first-out queue on an array whose length is a power of two. `shift` takes constant

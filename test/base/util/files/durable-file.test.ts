@@ -4,15 +4,15 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { selfSigned } from '../../../src/base/env/tls/self-signed.js';
-import type { TlsSettings } from '../../../src/base/env/tls/settings.js';
-import { nullLogger } from '../../../src/base/util/log.js';
-import { writeSnapshotFile } from '../../../src/cli/keelutl/save.js';
-import type { SnapshotFile } from '../../../src/index.js';
-import { openPki } from '../../../src/kube/app/pki.js';
-import { openStorePki } from '../../../src/kube/app/store-pki.js';
-import type { Progress } from '../../../src/tools/terminal/progress.js';
-import { skipFor } from '../../support/tiers.js';
+import { selfSigned } from '../../../../src/base/env/tls/self-signed.js';
+import type { TlsSettings } from '../../../../src/base/env/tls/settings.js';
+import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
+import { writeSnapshotFile } from '../../../../src/cli/keelutl/save.js';
+import type { SnapshotFile } from '../../../../src/index.js';
+import { openPki } from '../../../../src/kube/app/pki.js';
+import { openStorePki } from '../../../../src/kube/app/store-pki.js';
+import type { Progress } from '../../../../src/tools/terminal/progress.js';
+import { skipFor } from '../../../support/tiers.js';
 
 /** Records the syncs and renames of the running test. @returns a function that tells whether a path would survive a power cut */
 function recordDisk(): (path: string) => boolean {

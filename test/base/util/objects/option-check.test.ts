@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { optionCheck } from '../../../src/base/util/option-check.js';
+import { optionCheck } from '../../../../src/base/util/objects/option-check.js';
 
 interface Options {
   endpoints?: string[];

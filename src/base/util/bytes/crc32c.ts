@@ -1,6 +1,6 @@
+import { usesTrick } from '../runtime/tricks.js';
 import type { Blocks } from './crc32c-blocks.js';
 import { BLOCK_BYTES, compileBlocks } from './crc32c-blocks.js';
-import { usesTrick } from './tricks.js';
 
 /**
  * CRC-32C (Castagnoli, RFC 3720 appendix B.4): the checksum of etcd's WAL records and of our stored values. Polynomial

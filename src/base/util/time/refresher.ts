@@ -1,4 +1,4 @@
-import type { Timers } from './env.js';
+import type { Timers } from '../interfaces/env.js';
 
 /** Time for which callers wait for a read before they go on without it, ms. */
 const REFRESH_TIMEOUT_MS = 3000;

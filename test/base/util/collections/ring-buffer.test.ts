@@ -2,8 +2,8 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { RingBuffer } from '../../../src/base/util/ring-buffer.js';
-import { check } from '../../support/fc.js';
+import { RingBuffer } from '../../../../src/base/util/collections/ring-buffer.js';
+import { check } from '../../../support/fc.js';
 
 type Step = ['push' | 'unshift', number] | ['shift'] | ['pop'] | ['clear'];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hex, hex16, parseHex } from '../../../src/base/util/hex.js';
+import { hex, hex16, parseHex } from '../../../../src/base/util/bytes/hex.js';
 
 test('ids are formatted and parsed in hexadecimal', () => {
   expect(hex(0x8e9e05c52164694dn)).toBe('8e9e05c52164694d');

@@ -1,5 +1,5 @@
 /** The syntax of limits on clients, which `keelctl limit` and --client-limits share: `user:ann=100`, `address:10.0.0.7=0`. */
-import { canonicalHost } from './addresses.js';
+import { canonicalHost } from '../util/net/addresses.js';
 
 /** Limits that a member takes by its flag, and as many again by `keelctl limit`. */
 export const LIMITS_MAX = 1000;

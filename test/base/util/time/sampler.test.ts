@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Sampler } from '../../../src/base/util/sampler.js';
+import { Sampler } from '../../../../src/base/util/time/sampler.js';
 
 test('a sampled log writes a hundred lines a second, then every hundredth', () => {
   const sampler = new Sampler();
