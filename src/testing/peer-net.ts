@@ -1,6 +1,6 @@
 import { hex } from '../base/util/bytes/hex.js';
-import { isHttp } from '../store/peer/foreign-client.js';
-import { decodeHello } from '../store/peer/handshake.js';
+import { isHttp } from '../store/peer/connection/foreign-client.js';
+import { decodeHello } from '../store/peer/identity/handshake.js';
 import { TcpProxy } from './tcp-proxy.js';
 
 const HEADER_BYTES = 5;

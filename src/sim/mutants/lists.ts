@@ -112,6 +112,6 @@ export const LIST_MUTANTS: readonly Mutant[] = [
     name: 'peer-never-dials-back',
     breaks: 'the first member that moves to https is cut off from those without certificates',
     ...shownBy('the peers move to https one by one'),
-    edits: [{ file: 'store/peer/link.js', from: 'this.#events.offersDialBack(this.id)', to: 'false' }],
+    edits: [{ file: 'store/peer/connection/link.js', from: 'this.#events.offersDialBack(this.id)', to: 'false' }],
   },
 ];

@@ -28,7 +28,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     name: 'peer-snapshot-awaited-for-ever',
     breaks: 'a member waits for the rest of a snapshot whose sender has vanished, and refuses all others',
     edits: [
-      { file: 'store/peer/inbound.js', from: '? SNAPSHOT_STALL_MS :', to: '? 1e9 :' },
+      { file: 'store/peer/connection/inbound.js', from: '? SNAPSHOT_STALL_MS :', to: '? 1e9 :' },
       {
         file: 'store/server/replication/snapshots/snapshot-transfer.js',
         from: ' && from !== this.#raft.leader',
@@ -55,8 +55,8 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     name: 'peer-busy-line-taken-for-dead',
     breaks: 'a connection is closed because the answer to a ping waits behind a large frame',
     edits: [
-      { file: 'store/peer/inbound.js', from: 'this.#write(FrameType.Alive, null);', to: ';' },
-      { file: 'store/peer/link.js', from: 'message.kind === MessageKind.App ?', to: 'false ?' },
+      { file: 'store/peer/connection/inbound.js', from: 'this.#write(FrameType.Alive, null);', to: ';' },
+      { file: 'store/peer/connection/link.js', from: 'message.kind === MessageKind.App ?', to: 'false ?' },
     ],
     settings: THIN,
     needs: (options) => hasWideWindow(options) && !options.mixedConfig && options.config.snapshotCount > 1000,
@@ -64,7 +64,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'peer-dial-ends-before-look-up',
     breaks: 'a dial is given up before a slow resolver has answered',
-    edits: [{ file: 'store/peer/dial.js', from: 'const DIAL_MS = 30_000;', to: 'const DIAL_MS = 1000;' }],
+    edits: [{ file: 'store/peer/connection/dial.js', from: 'const DIAL_MS = 30_000;', to: 'const DIAL_MS = 1000;' }],
     settings: lasting(['slow-name']),
   },
   {

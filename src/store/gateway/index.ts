@@ -1,11 +1,11 @@
-export { ClientPort, type PortServers, type TlsAcceptor } from './client-port.js';
 export type { ExchangeListener, HttpExchange, HttpHandler, HttpRequest, HttpResponse, Respond } from './http.js';
-export { http2Of } from './http2.js';
-export { JsonGateway, type JsonGatewayOptions } from './json-gateway.js';
-export { Lobby } from './lobby.js';
+export { JsonGateway, type JsonGatewayOptions } from './json/json-gateway.js';
 export { observeCollections } from './metrics/index.js';
 export { metricsPagesOf } from './metrics-site.js';
-export { httpServerOf } from './node-http.js';
 export { type Pages, Site, type SiteOptions } from './site.js';
-export { SocketWindows } from './socket-windows.js';
+export { ClientPort, type PortServers, type TlsAcceptor } from './transport/client-port.js';
+export { http2Of } from './transport/http2.js';
+export { Lobby } from './transport/lobby.js';
+export { httpServerOf } from './transport/node-http.js';
+export { SocketWindows } from './transport/socket-windows.js';
 export { waitingPodPagesOf } from './waiting-pod.js';

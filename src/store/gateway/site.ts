@@ -1,16 +1,16 @@
 import type { Logger } from '../../base/util/interfaces/log.js';
 import type { MemberApi } from '../server/index.js';
 import { Access } from './access.js';
-import { varsHandler } from './debug-vars.js';
-import { healthHandler } from './health.js';
 import type { HttpExchange, HttpHandler, HttpResponse } from './http.js';
 import { httpError, notFound, onlyGet } from './http.js';
-import type { JsonGateway } from './json-gateway.js';
+import type { JsonGateway } from './json/json-gateway.js';
 import type { AuditCounts, Expiry, RpcCounts } from './metrics/index.js';
 import { HealthCounts, metricsHandler } from './metrics/index.js';
 import { pageHandlers, toPage } from './page.js';
-import { LIVEZ, probeHandler, readyzOf } from './probes.js';
-import { PROFILES, profileHandlers } from './profiles.js';
+import { varsHandler } from './status/debug-vars.js';
+import { healthHandler } from './status/health.js';
+import { LIVEZ, probeHandler, readyzOf } from './status/probes.js';
+import { PROFILES, profileHandlers } from './status/profiles.js';
 import { cleanPath, encodePath } from './target.js';
 
 export interface SiteOptions {
@@ -117,7 +117,7 @@ export class Site {
 
 function* operatorPaths(member: MemberApi, log: Logger, options: SiteOptions): Generator<[string, HttpHandler]> {
   const counts = new HealthCounts();
-  const logger = log.with({ caller: 'store/gateway/probes.ts' });
+  const logger = log.with({ caller: 'store/gateway/status/probes.ts' });
   yield ['/health', healthHandler(member, counts)];
   for (const [root, checks] of [['/livez', LIVEZ] as const, ['/readyz', readyzOf(member)] as const]) {
     yield [root, probeHandler(member, root.slice(1), checks, logger, counts)];

@@ -1,7 +1,7 @@
 import type { Histogram } from '../../base/util/collections/histogram.js';
 import type { Message, SnapshotMeta } from '../raft/index.js';
-import type { Lineage } from './lineage.js';
-import type { RequestKind, RequestOf, ResponseOf } from './requests.js';
+import type { Lineage } from './identity/lineage.js';
+import type { RequestKind, RequestOf, ResponseOf } from './requests/requests.js';
 
 /**
  * Sends raft messages, forwarded proposals, small requests and snapshots to other members. Uses only `Env.net` and

@@ -13,8 +13,15 @@ import type {
   PeerReply,
   SnapshotSource,
 } from './api.js';
-import { ask } from './ask.js';
-import type { DialEnv } from './dial.js';
+import type { DialEnv } from './connection/dial.js';
+import type { InboundOwner } from './connection/inbound.js';
+import { Inbound } from './connection/inbound.js';
+import type { LinkOwner, LinkTimes } from './connection/link.js';
+import { Link, linkTimes } from './connection/link.js';
+import type { PeerLink } from './connection/peer-link.js';
+import { LinkMetrics, logRefusal } from './connection/peer-link.js';
+import { dialBack, ReverseDials } from './connection/reverse-dials.js';
+import { sendSnapshotStream } from './connection/snapshot-stream.js';
 import { EtcdLink } from './etcd/etcd-link.js';
 import type { HttpOwner } from './etcd/inbound-http.js';
 import { InboundHttp } from './etcd/inbound-http.js';
@@ -23,19 +30,12 @@ import { RaftCodec } from './etcd/raft-codec.js';
 import { postSnapshot } from './etcd/snapshot-post.js';
 import type { StreamType } from './etcd/streams.js';
 import { framed } from './etcd/streams.js';
-import type { Dialer, Hello, Refuse } from './handshake.js';
-import type { InboundOwner } from './inbound.js';
-import { Inbound } from './inbound.js';
-import type { LinkOwner, LinkTimes } from './link.js';
-import { Link, linkTimes } from './link.js';
-import { isMember } from './member-rule.js';
-import type { PeerLink } from './peer-link.js';
-import { LinkMetrics, logRefusal } from './peer-link.js';
-import { peerError } from './pending-requests.js';
-import { RefusedDialers } from './refused-dialers.js';
-import type { RequestKind, RequestOf, ResponseOf } from './requests.js';
-import { dialBack, ReverseDials } from './reverse-dials.js';
-import { sendSnapshotStream } from './snapshot-stream.js';
+import type { Dialer, Hello, Refuse } from './identity/handshake.js';
+import { isMember } from './identity/member-rule.js';
+import { RefusedDialers } from './identity/refused-dialers.js';
+import { ask } from './requests/ask.js';
+import { peerError } from './requests/pending-requests.js';
+import type { RequestKind, RequestOf, ResponseOf } from './requests/requests.js';
 
 /** Keeps a link to each peer, and the connections that peers dialed. */
 export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkOwner {

@@ -1,4 +1,3 @@
-export { addressOf } from './address.js';
 export type {
   Database,
   PeerAddress,
@@ -13,18 +12,24 @@ export type {
   SnapshotSink,
   SnapshotSource,
 } from './api.js';
-export { ask } from './ask.js';
+export { type LinkTimes, linkTimes, linkTimesFor } from './connection/link.js';
+export { ANONYMOUS, type WaitingHandlers, WaitingPort } from './connection/waiting-port.js';
 export { NetPeerHub } from './hub.js';
-export { Lineage, type Stamp } from './lineage.js';
-export { type LinkTimes, linkTimes, linkTimesFor } from './link.js';
-export { isLinkReport, type LinkReport, type MeasuredLink, type RoundTrip } from './link-report.js';
-export { hasTls, isGiven, type OwnView, recordCounts, withoutTls } from './member-rule.js';
-export { isMembersResponse, type ListReport, type MembersResponse, type RejoinState } from './members-response.js';
+export { addressOf } from './identity/address.js';
+export { Lineage, type Stamp } from './identity/lineage.js';
+export { hasTls, isGiven, type OwnView, recordCounts, withoutTls } from './identity/member-rule.js';
+export { ask } from './requests/ask.js';
+export { isLinkReport, type LinkReport, type MeasuredLink, type RoundTrip } from './requests/link-report.js';
+export {
+  isMembersResponse,
+  type ListReport,
+  type MembersResponse,
+  type RejoinState,
+} from './requests/members-response.js';
 export {
   isRequestKind,
   type RequestKind,
   type RequestOf,
   type ResponseOf,
   requestError,
-} from './requests.js';
-export { ANONYMOUS, type WaitingHandlers, WaitingPort } from './waiting-port.js';
+} from './requests/requests.js';

@@ -4,7 +4,7 @@ import { RaftMessage } from '../../../src/base/wire/index.js';
 import { Decoding } from '../../../src/store/peer/etcd/byte-queue.js';
 import { RaftCodec } from '../../../src/store/peer/etcd/raft-codec.js';
 import { framed, streamDecoder, streamEncoder } from '../../../src/store/peer/etcd/streams.js';
-import { isMalformed } from '../../../src/store/peer/malformed.js';
+import { isMalformed } from '../../../src/store/peer/frames/malformed.js';
 import { MessageKind } from '../../../src/store/raft/index.js';
 import type { FuzzTarget } from '../target.js';
 import { asProtobuf, oddMessage } from './messages.js';

@@ -16,7 +16,7 @@ import { JwtTokens } from '../../../src/store/auth/jwt.js';
 import { parseTokenOptions } from '../../../src/store/auth/token-options.js';
 import { parseListenUrl } from '../../../src/store/embed/listen-url.js';
 import { cleanPath, encodePath, parseTarget } from '../../../src/store/gateway/target.js';
-import { addressOf } from '../../../src/store/peer/address.js';
+import { addressOf } from '../../../src/store/peer/identity/address.js';
 import { ConfigError } from '../../../src/store/server/index.js';
 import { checkPeerUrls } from '../../../src/store/server/requests/peer-urls.js';
 import { downgradeRefusal } from '../../../src/store/server/state/downgrade.js';

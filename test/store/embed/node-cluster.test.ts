@@ -36,7 +36,7 @@ async function startTwice(root: string, option: string): Promise<string> {
 }
 
 describe.each([
-  ['listenClientUrls', 'store/gateway/client-port.js'],
+  ['listenClientUrls', 'store/gateway/transport/client-port.js'],
   ['listenPeerUrls', 'base/env/real-net.js'],
 ])('two workers of node:cluster with the same %s', (option, file) => {
   test('do not share the port: the second member is refused', async () => {

@@ -7,9 +7,9 @@ import * as net from 'node:net';
 import * as tls from 'node:tls';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
-import type { TlsAcceptor } from '../../../src/store/gateway/client-port.js';
-import { connectionsMax } from '../../../src/store/gateway/client-port.js';
 import { ClientPort } from '../../../src/store/gateway/index.js';
+import type { TlsAcceptor } from '../../../src/store/gateway/transport/client-port.js';
+import { connectionsMax } from '../../../src/store/gateway/transport/client-port.js';
 
 const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 

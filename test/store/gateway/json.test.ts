@@ -9,9 +9,9 @@ import {
   WatchRequest,
   WatchResponse,
 } from '../../../src/base/wire/index.js';
-import { fromJson } from '../../../src/store/gateway/json/decode.js';
-import { escapeHtml, toJson } from '../../../src/store/gateway/json/encode.js';
-import { JsonSplitter } from '../../../src/store/gateway/json/splitter.js';
+import { fromJson } from '../../../src/store/gateway/json/codec/decode.js';
+import { escapeHtml, toJson } from '../../../src/store/gateway/json/codec/encode.js';
+import { JsonSplitter } from '../../../src/store/gateway/json/codec/splitter.js';
 import { arbitraryMessage } from '../../base/wire/arbitraries.js';
 import { check } from '../../support/fc.js';
 

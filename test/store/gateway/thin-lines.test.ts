@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { BodyTimer } from '../../../src/store/gateway/body-timer.js';
-import { BodyBudget } from '../../../src/store/gateway/gateway-context.js';
 import type { HttpExchange } from '../../../src/store/gateway/index.js';
-import { httpServerOf } from '../../../src/store/gateway/node-http.js';
+import { BodyTimer } from '../../../src/store/gateway/json/body-timer.js';
+import { BodyBudget } from '../../../src/store/gateway/json/gateway-context.js';
+import { httpServerOf } from '../../../src/store/gateway/transport/node-http.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
 const BODY = { isSingle: true, budget: new BodyBudget(1) };

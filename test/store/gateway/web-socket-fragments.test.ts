@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import type { BodyRules, HttpExchange } from '../../../src/store/gateway/http.js';
-import { httpServerOf } from '../../../src/store/gateway/node-http.js';
+import { httpServerOf } from '../../../src/store/gateway/transport/node-http.js';
 
 const RULES = { isSingle: true, budget: { bytesMax: 1000, take: () => true, give: () => {} } } as unknown as BodyRules;
 

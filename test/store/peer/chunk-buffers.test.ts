@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ChunkBuffers } from '../../../src/store/peer/chunk-buffers.js';
+import { ChunkBuffers } from '../../../src/store/peer/connection/chunk-buffers.js';
 import { check } from '../../support/fc.js';
 
 describe("the buffers of a snapshot's chunks", () => {

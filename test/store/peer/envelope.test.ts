@@ -1,7 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Entry, entryWire } from '../../../src/base/wire/index.js';
-import { decodeForward, decodeMessages, encodeForward, encodeMessages } from '../../../src/store/peer/envelope.js';
+import {
+  decodeForward,
+  decodeMessages,
+  encodeForward,
+  encodeMessages,
+} from '../../../src/store/peer/frames/envelope.js';
 import type { MessageKind } from '../../../src/store/raft/index.js';
 import { Message } from '../../../src/store/raft/index.js';
 import { check } from '../../support/fc.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { FRAME_BYTES_MAX, FrameType, frameHeader, PeerFrameReader } from '../../../src/store/peer/frame.js';
+import { FRAME_BYTES_MAX, FrameType, frameHeader, PeerFrameReader } from '../../../src/store/peer/frames/frame.js';
 import { check } from '../../support/fc.js';
 
 function frame(type: number, payload: Buffer): Buffer {

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { addressOf } from '../../../src/store/peer/address.js';
-import { packr, unpack } from '../../../src/store/peer/envelope.js';
 import { askEtcd } from '../../../src/store/peer/etcd/ask-etcd.js';
 import { Decoding } from '../../../src/store/peer/etcd/byte-queue.js';
 import { HttpReader, httpMessage } from '../../../src/store/peer/etcd/http.js';
 import { HttpClient } from '../../../src/store/peer/etcd/http-client.js';
 import { streamDecoder } from '../../../src/store/peer/etcd/streams.js';
-import { FrameType, frameHeader } from '../../../src/store/peer/frame.js';
-import { decodeHello, encodeHello, encodeWelcome } from '../../../src/store/peer/handshake.js';
+import { packr, unpack } from '../../../src/store/peer/frames/envelope.js';
+import { FrameType, frameHeader } from '../../../src/store/peer/frames/frame.js';
+import { addressOf } from '../../../src/store/peer/identity/address.js';
+import { decodeHello, encodeHello, encodeWelcome } from '../../../src/store/peer/identity/handshake.js';
 import { frame as h2Frame, PREFACE } from '../../base/h2/support/wire.js';
 import { PEER, PeerRig, US } from '../../fuzz/store/peer-rig.js';
 

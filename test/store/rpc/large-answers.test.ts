@@ -11,7 +11,7 @@ import {
   TxnResponse,
 } from '../../../src/base/wire/index.js';
 import { KeelClient } from '../../../src/client/index.js';
-import { toJson } from '../../../src/store/gateway/json/encode.js';
+import { toJson } from '../../../src/store/gateway/json/codec/encode.js';
 import { encode } from '../../support/etcd-proto.js';
 import { H2Client } from '../../support/h2-client.js';
 import { framed } from '../../support/h2-stream.js';

@@ -2,7 +2,7 @@
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WatchResponse } from '../../../src/base/wire/index.js';
-import { toJson } from '../../../src/store/gateway/json/encode.js';
+import { toJson } from '../../../src/store/gateway/json/codec/encode.js';
 import { encode } from '../../support/etcd-proto.js';
 import { H2Client } from '../../support/h2-client.js';
 import type { H2Stream } from '../../support/h2-stream.js';

@@ -1,10 +1,10 @@
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import type { Env, TimerHandle } from '../../../base/util/interfaces/env.js';
-import { hostOf } from '../address.js';
 import type { PeerError } from '../api.js';
-import type { Traffic } from '../channel.js';
-import { Dial } from '../dial.js';
-import { peerError } from '../pending-requests.js';
+import type { Traffic } from '../connection/channel.js';
+import { Dial } from '../connection/dial.js';
+import { hostOf } from '../identity/address.js';
+import { peerError } from '../requests/pending-requests.js';
 import type { HttpHead } from './http.js';
 import { HttpReader, httpMessage } from './http.js';
 

@@ -8,8 +8,8 @@ import {
   ResponseHeader,
 } from '../../../base/wire/index.js';
 import type { PeerHandlers, PeerIdentity } from '../api.js';
-import { isMalformed } from '../malformed.js';
-import type { RequestKind, ResponseOf } from '../requests.js';
+import { isMalformed } from '../frames/malformed.js';
+import type { RequestKind, ResponseOf } from '../requests/requests.js';
 import type { ListedMember } from './member-json.js';
 import { memberJson } from './member-json.js';
 import { etcdText } from './texts.js';

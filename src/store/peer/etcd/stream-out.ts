@@ -1,7 +1,7 @@
 import type { Conn, Env, TimerHandle } from '../../../base/util/interfaces/env.js';
 import type { Entry } from '../../../base/wire/index.js';
 import type { Message } from '../../raft/index.js';
-import type { Traffic } from '../channel.js';
+import type { Traffic } from '../connection/channel.js';
 import type { RaftCodec } from './raft-codec.js';
 import type { StreamEncoder, StreamType } from './streams.js';
 import { framed, streamEncoder } from './streams.js';

@@ -1,4 +1,4 @@
-/** Keeps the stamps of a member's lineage (src/store/peer/lineage.ts) in the note `member/stamps`. */
+/** Keeps the stamps of a member's lineage (src/store/peer/identity/lineage.ts) in the note `member/stamps`. */
 import { crc32c } from '../../../base/util/bytes/crc32c.js';
 import { hex } from '../../../base/util/bytes/hex.js';
 import type { Disk, Env } from '../../../base/util/interfaces/env.js';

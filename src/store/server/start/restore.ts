@@ -82,7 +82,7 @@ export const CLUSTER_BUCKETS: readonly Bucket[] = [Bucket.members, Bucket.member
  *
  * Every member must be restored from the same file with the same initial cluster. The cluster id is a hash of both: members
  * restored from other files, or not restored at all, have another id and cannot join with different keys. A second restore of
- * the same file repeats the id, and only the directory's stamp tells it from the first (src/store/peer/lineage.ts).
+ * the same file repeats the id, and only the directory's stamp tells it from the first (src/store/peer/identity/lineage.ts).
  *
  * Reads the whole file once to check it before writing rows, which blocks. The store is renamed into place last, when all is durable.
  */

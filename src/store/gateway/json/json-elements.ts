@@ -1,0 +1,33 @@
+import type { Timers } from '../../../base/util/interfaces/env.js';
+import type { AnyCodec } from '../../../base/wire/index.js';
+import { escapeHtml, toJson } from './codec/encode.js';
+
+/** Elements of a repeated field as JSON. */
+export interface JsonElements {
+  /** Name of the field and its opening bracket, as in `"events":[`. */
+  readonly start: string;
+  /** The elements, with commas between them. */
+  readonly elements: Buffer;
+}
+
+/** Cache of the parts that were converted in this turn. An event goes to all its watchers in one turn, so they share its JSON. */
+let converted = new WeakMap<Buffer, JsonElements>();
+let isEmpty = true;
+
+/** Converts a part of a message (`StreamCall.sendPart`). */
+export function elementsAsJson(codec: AnyCodec, part: Buffer, timers: Timers): JsonElements {
+  const known = converted.get(part);
+  if (known !== undefined) return known;
+  const json = escapeHtml(toJson(codec, codec.decode(part)));
+  const at = json.indexOf('[') + 1;
+  const result = { start: json.slice(1, at), elements: Buffer.from(json.slice(at, -2)) };
+  if (isEmpty) timers.defer(forget);
+  isEmpty = false;
+  converted.set(part, result);
+  return result;
+}
+
+function forget(): void {
+  converted = new WeakMap();
+  isEmpty = true;
+}
