@@ -3,8 +3,8 @@ import { availableParallelism } from 'node:os';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
-import { hasModuleTag, mayHaveExtendedTests } from './test/support/file-tiers.js';
-import { SlowFirst } from './test/support/slow-first.js';
+import { hasModuleTag, mayHaveExtendedTests } from './test/support/vitest/file-tiers.js';
+import { SlowFirst } from './test/support/vitest/slow-first.js';
 
 // scripts/test.mjs sets these variables; test/README.md describes the tiers.
 const all = process.env.KEEL_TEST_ALL === '1';
@@ -71,10 +71,10 @@ export default defineConfig({
     ...(isShipped && all ? { projects } : { include: [EVERY] }),
     exclude: all ? [] : leftOutFiles(),
     tags: [{ name: 'extended', description: 'Slow, or uses an outside program: not in `npm test`.' }],
-    setupFiles: ['test/support/setup.ts'],
+    setupFiles: ['test/support/vitest/setup.ts'],
     environment: 'node',
     pool: 'forks',
-    runner: './test/support/runner.ts',
+    runner: './test/support/vitest/runner.ts',
     // Files share a process for each core, one behind the other: a quarter of the time went into loading the same modules again.
     isolate: false,
     maxWorkers: Math.max(2, availableParallelism()) + extraWorkers(),

@@ -1,10 +1,10 @@
 /** The conditions under which members are measured, as options of `Cluster`. */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { onPath } from '../test/support/binaries.js';
-import type { Authority } from '../test/support/certificates.js';
-import { DEFAULT_TIMING } from '../test/support/cluster/options.js';
-import type { ClusterOptions } from '../test/support/cluster.js';
+import { onPath } from '../test/support/programs/binaries.js';
+import { DEFAULT_TIMING } from '../test/support/servers/cluster/options.js';
+import type { ClusterOptions } from '../test/support/servers/cluster.js';
+import type { Authority } from '../test/support/tls/certificates.js';
 import type { BenchOptions, Side } from './options.js';
 
 const PROBE = new URL('./probe.mjs', import.meta.url).href;

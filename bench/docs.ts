@@ -1,6 +1,6 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPO_ROOT } from '../test/support/binaries.js';
+import { REPO_ROOT } from '../test/support/programs/binaries.js';
 import type { RoundReport } from './metrics.js';
 import type { Report } from './report.js';
 import { ceilingRows, summaryRows } from './summary.js';

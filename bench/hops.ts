@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Cluster } from '../test/support/cluster.js';
-import { sleep } from '../test/support/member-process.js';
+import { Cluster } from '../test/support/servers/cluster.js';
+import { sleep } from '../test/support/servers/member-process.js';
 import { newCall, withConnections } from './load/drive.js';
 import { PUT, putMessage } from './load/requests.js';
 import type { BenchOptions } from './options.js';

@@ -6,7 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findProgram, KEEL_PROGRAM, missing, missingProgram, REPO_ROOT } from '../test/support/binaries.js';
+import { findProgram, KEEL_PROGRAM, missing, missingProgram, REPO_ROOT } from '../test/support/programs/binaries.js';
 import { connectionStage } from './connections.js';
 import { publishedTable, readDocs, writeDocs, writeJson } from './docs.js';
 import { fullStages } from './full.js';

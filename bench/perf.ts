@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { etcdctlBinary } from '../test/support/binaries.js';
+import { etcdctlBinary } from '../test/support/programs/binaries.js';
 import type { Metrics } from './metrics.js';
 import type { Round } from './stage.js';
 import type { System } from './system.js';

@@ -1,5 +1,5 @@
 import { threadsMicros } from '../src/tools/bench/method/rest.js';
-import { onPath } from '../test/support/binaries.js';
+import { onPath } from '../test/support/programs/binaries.js';
 import type { Request } from './load/drive.js';
 import { delay, driveAtRate, driveClosed } from './load/drive.js';
 import { driveFanOut } from './load/fan-out.js';

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { FLUSH_MS } from '../src/tools/bench/method/rest.js';
 import type { Target } from '../src/tools/bench/options.js';
-import { Authority } from '../test/support/certificates.js';
-import { Cluster } from '../test/support/cluster.js';
-import { sleep } from '../test/support/member-process.js';
-import { RawClient } from '../test/support/raw-client.js';
+import { RawClient } from '../test/support/clients/raw-client.js';
+import { Cluster } from '../test/support/servers/cluster.js';
+import { sleep } from '../test/support/servers/member-process.js';
+import { Authority } from '../test/support/tls/certificates.js';
 import type { Conditions } from './conditions.js';
 import { clusterOptions, PROBE_FILE } from './conditions.js';
 import type { Request } from './load/drive.js';

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { threadMicros } from '../src/tools/bench/method/rest.js';
-import { findProgram } from '../test/support/binaries.js';
+import { findProgram } from '../test/support/programs/binaries.js';
 import type { Metrics } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import { cpuMicros, processMemory, resetPeak, writtenBytes } from './proc.js';

@@ -23,11 +23,11 @@ import {
   WatchKind,
 } from '../../src/base/wire/index.js';
 import { perm, READ } from '../store/auth/support/story.js';
-import type { CertFiles } from '../support/certificates.js';
-import { Authority } from '../support/certificates.js';
-import { Cluster } from '../support/cluster.js';
-import type { Access } from '../support/raw-client.js';
-import { RawClient } from '../support/raw-client.js';
+import type { Access } from '../support/clients/raw-client.js';
+import { RawClient } from '../support/clients/raw-client.js';
+import { Cluster } from '../support/servers/cluster.js';
+import type { CertFiles } from '../support/tls/certificates.js';
+import { Authority } from '../support/tls/certificates.js';
 import { Honest } from './support/honest.js';
 import type { ResourceUsage } from './support/inspect.js';
 import { inspectable, logged, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';

@@ -18,8 +18,8 @@ import {
   u32,
   windowUpdate,
 } from '../base/h2/support/wire.js';
-import { Cluster } from '../support/cluster.js';
-import { encode } from '../support/etcd-proto.js';
+import { encode } from '../support/clients/etcd-proto.js';
+import { Cluster } from '../support/servers/cluster.js';
 import { Honest } from './support/honest.js';
 import type { ResourceUsage } from './support/inspect.js';
 import { inspectable, logged, metrics, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';

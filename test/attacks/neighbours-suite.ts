@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Header } from '../base/h2/support/wire.js';
 import { data, headers, message, windowUpdate } from '../base/h2/support/wire.js';
-import { Cluster } from '../support/cluster.js';
-import { encode } from '../support/etcd-proto.js';
-import { RawClient } from '../support/raw-client.js';
+import { encode } from '../support/clients/etcd-proto.js';
+import { RawClient } from '../support/clients/raw-client.js';
+import { Cluster } from '../support/servers/cluster.js';
 import { fill } from './support/fill.js';
 import { Honest } from './support/honest.js';
 import { inspectable, mustStopCleanly } from './support/inspect.js';

@@ -13,8 +13,8 @@ import {
   settingsAck,
   T,
 } from '../base/h2/support/wire.js';
-import { Authority } from '../support/certificates.js';
-import { Cluster } from '../support/cluster.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { Authority } from '../support/tls/certificates.js';
 import { Honest } from './support/honest.js';
 import type { ResourceUsage } from './support/inspect.js';
 import { inspectable, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';

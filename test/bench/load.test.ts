@@ -8,7 +8,7 @@ import { eventTails, MessageReader, PUT, putMessage, RANGE, rangeMessage } from 
 import { parseOptions } from '../../bench/options.js';
 import { grpcMessage, HeaderBlocks } from '../../src/base/h2/client-frames.js';
 import { Histogram } from '../../src/tools/bench/histogram.js';
-import { decode, encode } from '../support/etcd-proto.js';
+import { decode, encode } from '../support/clients/etcd-proto.js';
 
 /** Node's own HTTP/2 is the judge of what the generator sends. */
 const servers: Http2Server[] = [];

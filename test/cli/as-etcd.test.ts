@@ -7,11 +7,11 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { KEEL_PROGRAM, REPO_ROOT } from '../support/binaries.js';
-import { linkAsEtcd } from '../support/etcd-links.js';
-import { freePorts } from '../support/ports.js';
-import { needsSystem } from '../support/systems.js';
-import { extended, skipFor } from '../support/tiers.js';
+import { freePorts } from '../support/network/ports.js';
+import { KEEL_PROGRAM, REPO_ROOT } from '../support/programs/binaries.js';
+import { linkAsEtcd } from '../support/programs/etcd-links.js';
+import { needsSystem } from '../support/vitest/systems.js';
+import { extended, skipFor } from '../support/vitest/tiers.js';
 
 const PATIENT = { timeout: 60_000 };
 let dir: string;

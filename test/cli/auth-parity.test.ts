@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { TestMember } from '../store/rpc/support/member.js';
 import { startTestMember } from '../store/rpc/support/member.js';
-import { Cluster } from '../support/cluster.js';
-import type { CtlResult, CtlRun } from '../support/ctl.js';
-import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { describeNewestEtcd } from '../support/stores.js';
+import type { CtlResult, CtlRun } from '../support/programs/ctl.js';
+import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { describeNewestEtcd } from '../support/servers/stores.js';
 
 /**
  * auth, user and role, and what a user may do: the real etcdctl against Keel, keelctl against Keel, and both beside the

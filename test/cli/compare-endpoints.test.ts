@@ -1,12 +1,12 @@
 // @module-tag extended
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { findProgram } from '../support/binaries.js';
-import type { ClusterOptions } from '../support/cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { runKeelctl } from '../support/ctl.js';
-import { needs } from '../support/tiers.js';
-import { until } from '../support/until.js';
+import { findProgram } from '../support/programs/binaries.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import type { ClusterOptions } from '../support/servers/cluster.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { until } from '../support/time/until.js';
+import { needs } from '../support/vitest/tiers.js';
 
 async function start(options: ClusterOptions): Promise<{ cluster: Cluster; client: KeelClient }> {
   const cluster = await Cluster.start(options);

@@ -5,9 +5,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { findProgram, KEEL_PROGRAM, onPath } from '../support/binaries.js';
-import { runKeelctl } from '../support/ctl.js';
-import { extended, needs } from '../support/tiers.js';
+import { findProgram, KEEL_PROGRAM, onPath } from '../support/programs/binaries.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import { extended, needs } from '../support/vitest/tiers.js';
 
 const program = join(dirname(KEEL_PROGRAM), 'keelctl.js');
 

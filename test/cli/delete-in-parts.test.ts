@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { KeelClient, Op } from '../../src/client/index.js';
 import { ctl, useMembers } from '../store/embed/members.js';
-import { runKeelctl } from '../support/ctl.js';
+import { runKeelctl } from '../support/programs/ctl.js';
 
 const { start } = useMembers();
 

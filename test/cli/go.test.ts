@@ -7,7 +7,7 @@ import { parseCompare } from '../../src/cli/keelctl/kv/txn.js';
 import { splitWords } from '../../src/cli/keelctl/kv/words.js';
 import { formatBytes } from '../../src/tools/terminal/format-bytes.js';
 import { bytesOf, textOf } from '../../src/tools/terminal/raw-text.js';
-import { check } from '../support/fc.js';
+import { check } from '../support/vitest/fc.js';
 
 describe('textOf()', () => {
   it('keeps all bytes, so that bytesOf() restores them', () => {

@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest';
 import type { Command } from '../../src/cli/common/command.js';
 import { ROOT } from '../../src/cli/keelctl/tree.js';
-import { runEtcdctl, runKeelctl, withoutOwnCommands } from '../support/ctl.js';
-import { describeNewestEtcd } from '../support/stores.js';
+import { runEtcdctl, runKeelctl, withoutOwnCommands } from '../support/programs/ctl.js';
+import { describeNewestEtcd } from '../support/servers/stores.js';
 
 function pages({ commands = [] }: Command, words: string[] = []): string[] {
   return [

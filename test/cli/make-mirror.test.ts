@@ -2,8 +2,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { KeelClient, Op } from '../../src/client/index.js';
 import { ctl, useMembers } from '../store/embed/members.js';
-import { runKeelctl } from '../support/ctl.js';
-import { until } from '../support/until.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import { until } from '../support/time/until.js';
 
 const { start } = useMembers();
 

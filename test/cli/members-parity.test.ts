@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import type { StoreKind } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import type { CtlResult } from '../support/ctl.js';
-import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { sleep } from '../support/member-process.js';
-import { describeNewestEtcd, storesNamed } from '../support/stores.js';
+import type { StoreKind } from '../support/programs/binaries.js';
+import type { CtlResult } from '../support/programs/ctl.js';
+import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
+import { describeNewestEtcd, storesNamed } from '../support/servers/stores.js';
 import { utf8 } from './parity/mask.js';
 
 /**

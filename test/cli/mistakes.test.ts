@@ -1,6 +1,6 @@
 // @module-tag extended
 import { expect, test } from 'vitest';
-import { runKeelctl } from '../support/ctl.js';
+import { runKeelctl } from '../support/programs/ctl.js';
 
 /** No case reaches a server. */
 test.each<[string, string, string | undefined, number, string]>([

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { movedCommand } from '../../src/cli/keelctl/moved-commands.js';
 import { ctl, useMembers } from '../store/embed/members.js';
-import { runKeelctlProgram } from '../support/ctl.js';
+import { runKeelctlProgram } from '../support/programs/ctl.js';
 
 const { start, path } = useMembers();
 

@@ -1,8 +1,8 @@
 // @module-tag extended
 import { expect, test } from 'vitest';
 import { ctl, useMembers } from '../store/embed/members.js';
-import { runKeelctl } from '../support/ctl.js';
-import { runKeelutl } from '../support/utl.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import { runKeelutl } from '../support/programs/utl.js';
 
 const { path, start } = useMembers();
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAst } from 'vitest/node';
-import { KEEL_PROGRAM, keelBuilt } from '../support/binaries.js';
+import { KEEL_PROGRAM, keelBuilt } from '../support/programs/binaries.js';
 
 const cli = dirname(KEEL_PROGRAM);
 

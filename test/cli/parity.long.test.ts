@@ -1,10 +1,10 @@
 /** Compares the two `check` commands, too slow for parity.test.ts. Their numbers differ, but their format must not. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { etcdctlBinary } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import type { CtlResult, CtlRun } from '../support/ctl.js';
-import { runKeelctl, runProgram } from '../support/ctl.js';
-import { describeNewestEtcd, storesNamed } from '../support/stores.js';
+import { etcdctlBinary } from '../support/programs/binaries.js';
+import type { CtlResult, CtlRun } from '../support/programs/ctl.js';
+import { runKeelctl, runProgram } from '../support/programs/ctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { describeNewestEtcd, storesNamed } from '../support/servers/stores.js';
 
 const MINUTES = 120_000;
 

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { Cluster } from '../support/cluster.js';
-import { keelctlProgram, runKeelctl, runKeelctlProgram } from '../support/ctl.js';
-import { describeStores } from '../support/stores.js';
-import { needsSystem } from '../support/systems.js';
+import { keelctlProgram, runKeelctl, runKeelctlProgram } from '../support/programs/ctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { describeStores } from '../support/servers/stores.js';
+import { needsSystem } from '../support/vitest/systems.js';
 
 describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
   describeStores('keelctl on a store', (kind) => {

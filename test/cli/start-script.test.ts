@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
-import { needsSystem } from '../support/systems.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { needsSystem } from '../support/vitest/systems.js';
 
 let dir: string;
 

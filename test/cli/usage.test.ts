@@ -6,11 +6,11 @@ import { measure } from '../../src/cli/keelctl/usage/run.js';
 import { Stretch } from '../../src/cli/keelctl/usage/tally.js';
 import { KeelClient, Op } from '../../src/client/index.js';
 import { rangeOfPrefix } from '../../src/tools/keys/ranges.js';
-import { Cluster } from '../support/cluster.js';
-import { runKeelctl } from '../support/ctl.js';
-import { checkAsync } from '../support/fc.js';
-import { describeStores } from '../support/stores.js';
-import { extended } from '../support/tiers.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { describeStores } from '../support/servers/stores.js';
+import { checkAsync } from '../support/vitest/fc.js';
+import { extended } from '../support/vitest/tiers.js';
 
 const bytes = (key: string): Buffer => Buffer.from(key, 'latin1');
 

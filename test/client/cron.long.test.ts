@@ -2,10 +2,10 @@ import { fork } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'vitest';
-import { findProgram } from '../support/binaries.js';
-import { withCluster } from '../support/cluster.js';
-import { needs } from '../support/tiers.js';
-import { until } from '../support/until.js';
+import { findProgram } from '../support/programs/binaries.js';
+import { withCluster } from '../support/servers/cluster.js';
+import { until } from '../support/time/until.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const options = { ...needs('schedulers', 'etcd-3.7'), timeout: 600_000, concurrent: true };
 

@@ -4,9 +4,9 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { KeelError } from '../../src/client/index.js';
 import { KeelClient } from '../../src/client/index.js';
-import { Cluster } from '../support/cluster.js';
-import { sleep } from '../support/member-process.js';
-import { describeStores } from '../support/stores.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
+import { describeStores } from '../support/servers/stores.js';
 
 describeStores('client, three members, long failovers', (kind) => {
   let cluster: Cluster;

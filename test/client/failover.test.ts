@@ -4,10 +4,10 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { Election, KeelClient, KeelError, Mutex, Op, Session } from '../../src/client/index.js';
-import { awakeMs } from '../support/awake.js';
-import { Cluster } from '../support/cluster.js';
-import { sleep } from '../support/member-process.js';
-import { describeStores } from '../support/stores.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
+import { describeStores } from '../support/servers/stores.js';
+import { awakeMs } from '../support/time/awake.js';
 
 describeStores('client, three members', (kind) => {
   let cluster: Cluster;

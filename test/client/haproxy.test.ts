@@ -7,12 +7,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { findProgram, REPO_ROOT } from '../support/binaries.js';
-import { Authority } from '../support/certificates.js';
-import type { ClusterOptions } from '../support/cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { freePorts } from '../support/ports.js';
-import { needs } from '../support/tiers.js';
+import { freePorts } from '../support/network/ports.js';
+import { findProgram, REPO_ROOT } from '../support/programs/binaries.js';
+import type { ClusterOptions } from '../support/servers/cluster.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { Authority } from '../support/tls/certificates.js';
+import { needs } from '../support/vitest/tiers.js';
 import { keysOf } from './one-member.js';
 
 const PATIENCE = { timeout: 60_000 };

@@ -6,11 +6,11 @@ import { PROGRAMS } from '../sim/support/helpers/property.js';
 import { Run } from '../sim/support/helpers/run.js';
 import type { Stage } from '../sim/support/helpers/stage.js';
 import { PASSWORD } from '../sim/support/helpers/stage.js';
-import type { ClusterOptions } from '../support/cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { sleep } from '../support/member-process.js';
-import { TESTS_ALL } from '../support/slow.js';
-import { needs } from '../support/tiers.js';
+import type { ClusterOptions } from '../support/servers/cluster.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
+import { TESTS_ALL } from '../support/vitest/slow.js';
+import { needs } from '../support/vitest/tiers.js';
 
 function stageOf({ endpoints }: Cluster): Stage {
   return {

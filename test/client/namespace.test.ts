@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import * as v from 'valibot';
 import { expect, expectTypeOf, it } from 'vitest';
 import { Compare, Op, prefixEnd, Txn } from '../../src/client/index.js';
-import { check } from '../support/fc.js';
-import { describeStores } from '../support/stores.js';
+import { describeStores } from '../support/servers/stores.js';
+import { check } from '../support/vitest/fc.js';
 import { codeOf, compactAll, keysOf, oneMember } from './one-member.js';
 
 it('the range from a prefix to prefixEnd holds exactly the keys with that prefix, in every script', () => {

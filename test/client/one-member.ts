@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll } from 'vitest';
 import type { KeelClientOptions, Namespace } from '../../src/client/index.js';
 import { KeelClient } from '../../src/client/index.js';
-import type { StoreKind } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
+import type { StoreKind } from '../support/programs/binaries.js';
+import { Cluster } from '../support/servers/cluster.js';
 import { FaultyLine } from './faulty-line.js';
 
 /** Runs a member for the tests of a suite. Clients are closed after each test. */

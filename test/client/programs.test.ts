@@ -10,7 +10,7 @@ import { build as esbuild } from 'esbuild';
 import { build as rolldown } from 'rolldown';
 import { afterAll, describe, expect, it } from 'vitest';
 import { KeelClient, Mutex, Op, Session } from '../../src/client/index.js';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 import { codeOf, oneMember } from './one-member.js';
 
 describe('programs that use the client', () => {

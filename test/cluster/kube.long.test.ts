@@ -4,8 +4,8 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { KEEL_PROGRAM, missing } from '../support/binaries.js';
-import { freePorts } from '../support/ports.js';
+import { freePorts } from '../support/network/ports.js';
+import { KEEL_PROGRAM, missing } from '../support/programs/binaries.js';
 
 const reason = missing('keel');
 

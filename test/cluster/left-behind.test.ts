@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import { freePorts } from '../support/ports.js';
+import { freePorts } from '../support/network/ports.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
 
 let dir: string;
 let up: ChildProcess;

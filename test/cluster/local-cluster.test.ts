@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import { freePorts } from '../support/ports.js';
-import { needsSystem } from '../support/systems.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../support/network/ports.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { until } from '../support/time/until.js';
+import { needsSystem } from '../support/vitest/systems.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-local-'));
 const configFile = join(dir, 'cluster.config.json');

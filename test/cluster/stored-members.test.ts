@@ -7,9 +7,9 @@ import { KeelClient } from '../../src/client/index.js';
 import type { ClusterConfig, ClusterMember } from '../../src/cluster/index.js';
 import { readRunFile, Supervisor, sendControl } from '../../src/cluster/index.js';
 import { compareMembers } from '../../src/cluster/stored-members.js';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import { freePorts } from '../support/ports.js';
-import { extended } from '../support/tiers.js';
+import { freePorts } from '../support/network/ports.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { extended } from '../support/vitest/tiers.js';
 
 let dir: string;
 let supervisor: Supervisor | undefined;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { ClusterConfig, ClusterMember } from '../../src/cluster/index.js';
 import { readRunFile, Supervisor, sendControl } from '../../src/cluster/index.js';
-import { freePorts } from '../support/ports.js';
+import { freePorts } from '../support/network/ports.js';
 
 let dir: string;
 beforeEach(() => {

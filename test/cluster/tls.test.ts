@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import { freePorts } from '../support/ports.js';
+import { freePorts } from '../support/network/ports.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-tls-'));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));

@@ -4,7 +4,7 @@ import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildImage, withBusybox } from '../kube/support/hosts/images.js';
-import { findProgram, onPath, REPO_ROOT } from '../support/binaries.js';
+import { findProgram, onPath, REPO_ROOT } from '../support/programs/binaries.js';
 
 const run = promisify(execFile);
 

@@ -9,7 +9,7 @@ import { vi } from 'vitest';
 import type { Host } from '../kube/support/hosts/host.js';
 import type { HostCluster } from '../kube/support/hosts/host-cluster.js';
 import { clusterProblem, joinAs, PATIENT } from '../kube/support/hosts/host-cluster.js';
-import { missingProgram } from '../support/binaries.js';
+import { missingProgram } from '../support/programs/binaries.js';
 import { buildKeelImage } from './image.js';
 
 /** Returns why this machine cannot run the image on kubelets, or undefined. */

@@ -17,12 +17,12 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { startTestMember } from '../../src/testing/index.js';
 import { Section } from '../suites/guest/manual/page.js';
-import { findProgram, KEEL_PROGRAM, onPath, REPO_ROOT } from '../support/binaries.js';
-import { linkAsEtcd } from '../support/etcd-links.js';
-import { ApiServer } from '../support/kube-apiserver.js';
-import { freePorts } from '../support/ports.js';
-import { needsSystem } from '../support/systems.js';
-import { needs, skipFor } from '../support/tiers.js';
+import { freePorts } from '../support/network/ports.js';
+import { findProgram, KEEL_PROGRAM, onPath, REPO_ROOT } from '../support/programs/binaries.js';
+import { linkAsEtcd } from '../support/programs/etcd-links.js';
+import { ApiServer } from '../support/servers/kube-apiserver.js';
+import { needsSystem } from '../support/vitest/systems.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const DEPLOY = join(REPO_ROOT, 'deploy');
 const NAMES = ['keel-0', 'keel-1', 'keel-2'];

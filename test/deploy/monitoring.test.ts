@@ -3,9 +3,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { findProgram, REPO_ROOT } from '../support/binaries.js';
-import { runProgram } from '../support/ctl.js';
-import { needs } from '../support/tiers.js';
+import { findProgram, REPO_ROOT } from '../support/programs/binaries.js';
+import { runProgram } from '../support/programs/ctl.js';
+import { needs } from '../support/vitest/tiers.js';
 import { ALERTS_FILE, dashboardQueries, RULES } from './monitoring.js';
 
 const read = (path: string): string => readFileSync(join(REPO_ROOT, path), 'utf8');

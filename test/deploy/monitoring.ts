@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 export const ALERTS_FILE = join(REPO_ROOT, 'deploy/monitoring/alerts.yaml');
 

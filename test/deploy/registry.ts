@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { findProgram, REPO_ROOT } from '../support/binaries.js';
-import { runProgram } from '../support/ctl.js';
-import { freePorts } from '../support/ports.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../support/network/ports.js';
+import { findProgram, REPO_ROOT } from '../support/programs/binaries.js';
+import { runProgram } from '../support/programs/ctl.js';
+import { until } from '../support/time/until.js';
 
 /** Makes a folder that lasts as long as the test. */
 export function testFolder(): string {

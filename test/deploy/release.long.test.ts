@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { KEEL_VERSION } from '../../src/store/server/index.js';
-import { needs } from '../support/tiers.js';
+import { needs } from '../support/vitest/tiers.js';
 import { offlineBuildah } from './image.js';
 import { release, startRegistry, testFolder } from './registry.js';
 

@@ -4,8 +4,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { KEEL_VERSION } from '../../src/store/server/index.js';
-import { findProgram } from '../support/binaries.js';
-import { needs } from '../support/tiers.js';
+import { findProgram } from '../support/programs/binaries.js';
+import { needs } from '../support/vitest/tiers.js';
 import { release, startRegistry, testFolder } from './registry.js';
 
 describe('npm run release', needs('helm', 'docker-registry'), () => {

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Host } from '../kube/support/hosts/host.js';
 import { HostCluster, PATIENT } from '../kube/support/hosts/host-cluster.js';
 import { buildImage } from '../kube/support/hosts/images.js';
-import { findProgram, REPO_ROOT } from '../support/binaries.js';
-import { skipFor } from '../support/tiers.js';
+import { findProgram, REPO_ROOT } from '../support/programs/binaries.js';
+import { skipFor } from '../support/vitest/tiers.js';
 import { addVolumes, kubeletsProblem, startKubelets } from './kubelets.js';
 import { Writer } from './writer.js';
 

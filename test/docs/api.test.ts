@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const sections = readFileSync(join(REPO_ROOT, 'docs/reference/api.md'), 'utf8').split(/^## /m);
 const lines = sections.find((section) => section.startsWith('keel/client\n'))?.split('\n') ?? [];

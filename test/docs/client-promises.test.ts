@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const read = (path: string) => readFileSync(join(REPO_ROOT, path), 'utf8');
 

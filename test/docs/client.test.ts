@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestMember } from '../../src/testing/index.js';
-import { findProgram, REPO_ROOT, reportIfMissing } from '../support/binaries.js';
 import { compileIn, compilePage, runIn, runPage, textOf } from '../support/client-package/page.js';
-import { withCluster } from '../support/cluster.js';
-import { needs } from '../support/tiers.js';
-import { until } from '../support/until.js';
+import { findProgram, REPO_ROOT, reportIfMissing } from '../support/programs/binaries.js';
+import { withCluster } from '../support/servers/cluster.js';
+import { until } from '../support/time/until.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const lacking = reportIfMissing('the programs of docs/store/client.md', 'keel');
 

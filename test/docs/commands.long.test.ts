@@ -1,9 +1,9 @@
 // @module-tag extended
 /** The commands of the pages that take long, or need another program: see commands.test.ts. */
 import { expect, test } from 'vitest';
-import { LONG_PAGES, stepsOf } from '../support/docs.js';
-import { run } from '../support/docs-shell.js';
-import { needs } from '../support/tiers.js';
+import { LONG_PAGES, stepsOf } from '../support/docs/docs.js';
+import { run } from '../support/docs/docs-shell.js';
+import { needs } from '../support/vitest/tiers.js';
 import { withRepeats } from './runbook-repeats.js';
 
 for (const [page, needed] of LONG_PAGES) {

@@ -4,9 +4,9 @@
  * and an empty folder, with ports of our own for those of the page. Those that take long are in commands.long.test.ts.
  */
 import { describe, expect, test } from 'vitest';
-import { reportIfMissing } from '../support/binaries.js';
-import { blocksOf, LONG_PAGES, pages, stepsOf } from '../support/docs.js';
-import { run } from '../support/docs-shell.js';
+import { blocksOf, LONG_PAGES, pages, stepsOf } from '../support/docs/docs.js';
+import { run } from '../support/docs/docs-shell.js';
+import { reportIfMissing } from '../support/programs/binaries.js';
 
 const lacking = reportIfMissing('the commands of the pages', 'keel');
 

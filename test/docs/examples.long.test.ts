@@ -9,8 +9,8 @@ import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { TestCluster } from '../../src/testing/index.js';
 import { startTestCluster } from '../../src/testing/index.js';
-import { REPO_ROOT } from '../support/binaries.js';
-import { freePorts } from '../support/ports.js';
+import { freePorts } from '../support/network/ports.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const EXAMPLES = process.env.KEEL_TEST_EXAMPLES ?? join(REPO_ROOT, 'examples');
 const NODE = process.env.KEEL_TEST_NODE ?? process.execPath;

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { trackedFiles } from '../house/house.js';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const withoutBlocks = (text: string): string => text.replace(/^ *```.*?^ *```/gms, '').replace(/<!--.*?-->/gs, '');
 

@@ -1,5 +1,5 @@
 /** Gives the runbook's restore and its recovery of the quorum a second time, and then lets members of the earlier clusters come back. */
-import type { Step } from '../support/docs.js';
+import type { Step } from '../support/docs/docs.js';
 
 /** The second time, members get their settings from a configuration file, in which `--flag` becomes `flag: true`. */
 const USE_FILES = `

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { RULES } from '../../src/sim/history/rules.js';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 test('the manual explains every rule that a failing run can name', () => {
   const page = readFileSync(join(REPO_ROOT, 'docs/internals/simulator.md'), 'utf8');

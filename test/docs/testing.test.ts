@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
-import { blocksOf } from '../support/docs.js';
+import { blocksOf } from '../support/docs/docs.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const run = promisify(execFile);
 const dir = mkdtempSync(join(tmpdir(), 'keel-testing-page-'));

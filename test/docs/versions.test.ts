@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { ETCD_VERSION, KEEL_VERSION } from '../../src/base/release/versions.js';
 import { KUBERNETES_VERSION } from '../../src/kube/api/types/version.js';
 import { KEEL_FORMAT } from '../../src/store/storage/backend/keel-file.js';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const read = (path: string) => readFileSync(join(REPO_ROOT, path), 'utf8');
 

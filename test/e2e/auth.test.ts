@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { Auth, KV } from '../../src/base/wire/index.js';
 import { perm, put, READ, range } from '../store/auth/support/story.js';
-import { missing } from '../support/binaries.js';
-import { withCluster } from '../support/cluster.js';
-import { RawClient } from '../support/raw-client.js';
+import { RawClient } from '../support/clients/raw-client.js';
+import { missing } from '../support/programs/binaries.js';
+import { withCluster } from '../support/servers/cluster.js';
 
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED users on three members: ${reason}`);

@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import type { ClusterOptions } from '../support/cluster.js';
-import { Cluster } from '../support/cluster.js';
+import type { GoCommand } from '../support/clients/go-client.js';
+import { buildGoClient, GoClient } from '../support/clients/go-client.js';
 import { judge } from '../support/failover/judge.js';
 import type { Layout } from '../support/failover/layouts.js';
-import type { GoCommand } from '../support/go-client.js';
-import { buildGoClient, GoClient } from '../support/go-client.js';
-import { ApiServer } from '../support/kube-apiserver.js';
-import { sleep } from '../support/member-process.js';
-import { extended, needs } from '../support/tiers.js';
-import { until } from '../support/until.js';
+import type { ClusterOptions } from '../support/servers/cluster.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { ApiServer } from '../support/servers/kube-apiserver.js';
+import { sleep } from '../support/servers/member-process.js';
+import { until } from '../support/time/until.js';
+import { extended, needs } from '../support/vitest/tiers.js';
 
 /** Time after a cut from which no call fails, with the default election timeout. */
 const SETTLE_MS = 6000;

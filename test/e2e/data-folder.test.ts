@@ -12,10 +12,10 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { crc32c } from '../../src/base/util/bytes/crc32c.js';
 import { KeelClient } from '../../src/client/index.js';
 import { KEEL_FORMAT } from '../../src/store/storage/backend/keel-file.js';
-import { REPO_ROOT, reportIfMissing } from '../support/binaries.js';
-import { DEFAULT_TIMING } from '../support/cluster/options.js';
-import { Cluster } from '../support/cluster.js';
-import { packFolder, unpackFolder } from '../support/data-folder.js';
+import { REPO_ROOT, reportIfMissing } from '../support/programs/binaries.js';
+import { DEFAULT_TIMING } from '../support/servers/cluster/options.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { packFolder, unpackFolder } from '../support/servers/data-folder.js';
 
 const FOLDER = join(REPO_ROOT, 'test', 'testdata', 'data-folder');
 const ENDS = ['stopped', 'killed'] as const;

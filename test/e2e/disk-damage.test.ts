@@ -14,9 +14,9 @@ import {
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Rng } from '../../src/base/util/rng.js';
-import { keelBuilt } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import { sleep } from '../support/member-process.js';
+import { keelBuilt } from '../support/programs/binaries.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
 
 /*
  * Real LevelDB files and real log segments of a member that is down are damaged; it is started again in its cluster. It

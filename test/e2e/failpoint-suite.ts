@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { Cluster } from '../support/cluster.js';
-import { sleep } from '../support/member-process.js';
-import { freePorts } from '../support/ports.js';
-import type { RawClient } from '../support/raw-client.js';
+import type { RawClient } from '../support/clients/raw-client.js';
+import { freePorts } from '../support/network/ports.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
 
 const SNAPSHOT_COUNT = 20;
 const CATCH_UP = 5;

@@ -1,7 +1,7 @@
 // @module-tag extended
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { missing } from '../support/binaries.js';
-import { sleep } from '../support/member-process.js';
+import { missing } from '../support/programs/binaries.js';
+import { sleep } from '../support/servers/member-process.js';
 import { FailpointCluster, PLACES } from './failpoint-suite.js';
 
 const reason = missing('keel');

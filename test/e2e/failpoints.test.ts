@@ -1,6 +1,6 @@
 // @module-tag extended
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { missing } from '../support/binaries.js';
+import { missing } from '../support/programs/binaries.js';
 import { FailpointCluster, PLACES } from './failpoint-suite.js';
 
 const reason = missing('keel');

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { hostsMissing } from '../suites/hosts/trial.js';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const reason = hostsMissing();
 if (reason) console.warn(`SKIPPED test hosts: ${reason}`);

@@ -1,12 +1,6 @@
 import { existsSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { findProgram, missingProgram, REPO_ROOT } from '../support/binaries.js';
-import { hashesAtRest, putKeys } from '../support/cluster/contents.js';
-import { shortLogFlags } from '../support/cluster/etcd-flags.js';
-import { ctl, ctlLine } from '../support/cluster/etcdctl.js';
-import { DEFAULT_TIMING, ETCD_RELEASES } from '../support/cluster/options.js';
-import { Cluster } from '../support/cluster.js';
 import { importEach, importUnderLoad } from '../support/import/in-place.js';
 import {
   checksums,
@@ -18,9 +12,15 @@ import {
   singleMember,
   visibleState,
 } from '../support/import/single-member.js';
-import { ApiServer } from '../support/kube-apiserver.js';
-import { sleep } from '../support/member-process.js';
-import { skipFor } from '../support/tiers.js';
+import { findProgram, missingProgram, REPO_ROOT } from '../support/programs/binaries.js';
+import { hashesAtRest, putKeys } from '../support/servers/cluster/contents.js';
+import { shortLogFlags } from '../support/servers/cluster/etcd-flags.js';
+import { ctl, ctlLine } from '../support/servers/cluster/etcdctl.js';
+import { DEFAULT_TIMING, ETCD_RELEASES } from '../support/servers/cluster/options.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { ApiServer } from '../support/servers/kube-apiserver.js';
+import { sleep } from '../support/servers/member-process.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 

@@ -1,14 +1,14 @@
 /** --import-etcd-data on the directories of real etcds. import.long.test.ts has more of them. */
 
 import { describe, expect, test } from 'vitest';
-import { ctlLine } from '../support/cluster/etcdctl.js';
-import { ETCD_RELEASES } from '../support/cluster/options.js';
-import { Cluster } from '../support/cluster.js';
 import { importUnderLoad } from '../support/import/in-place.js';
 import { checksums, fetchJson, singleMember, visibleState } from '../support/import/single-member.js';
-import { sleep } from '../support/member-process.js';
-import { freePorts } from '../support/ports.js';
-import { needs } from '../support/tiers.js';
+import { freePorts } from '../support/network/ports.js';
+import { ctlLine } from '../support/servers/cluster/etcdctl.js';
+import { ETCD_RELEASES } from '../support/servers/cluster/options.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
+import { needs } from '../support/vitest/tiers.js';
 
 describe.each(ETCD_RELEASES)('the data directory of a killed %s', (release) => {
   const options = { ...needs(release), timeout: 180_000 };

@@ -1,10 +1,10 @@
 // @module-tag extended
 
 import { describe, expect, it } from 'vitest';
-import { missing } from '../support/binaries.js';
 import { summaryOf, total } from '../support/chaos/report.js';
 import { runScenario } from '../support/chaos/run.js';
 import { drawnKills } from '../support/chaos/scenarios/drawn-kills.js';
+import { missing } from '../support/programs/binaries.js';
 
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED cycles of kill -9: ${reason}`);

@@ -1,11 +1,11 @@
 // @module-tag extended
 
 import { describe, expect, it } from 'vitest';
-import { kindUnderTest, missing } from '../support/binaries.js';
 import { summaryOf, total } from '../support/chaos/report.js';
 import { runScenario } from '../support/chaos/run.js';
 import { killsInTurn } from '../support/chaos/scenarios/kills-in-turn.js';
-import { TESTS_ALL } from '../support/slow.js';
+import { kindUnderTest, missing } from '../support/programs/binaries.js';
+import { TESTS_ALL } from '../support/vitest/slow.js';
 
 const seconds = TESTS_ALL ? 60 : 25;
 

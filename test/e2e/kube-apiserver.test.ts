@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { TestMember } from '../store/rpc/support/member.js';
 import { startTestMember } from '../store/rpc/support/member.js';
-import { Cluster, withCluster } from '../support/cluster.js';
-import { decodeJson, encode, methodOf, READABLE } from '../support/etcd-proto.js';
-import { H2Client } from '../support/h2-client.js';
-import { ApiServer } from '../support/kube-apiserver.js';
-import { sleep } from '../support/member-process.js';
-import { needs } from '../support/tiers.js';
+import { decodeJson, encode, methodOf, READABLE } from '../support/clients/etcd-proto.js';
+import { H2Client } from '../support/clients/h2-client.js';
+import { Cluster, withCluster } from '../support/servers/cluster.js';
+import { ApiServer } from '../support/servers/kube-apiserver.js';
+import { sleep } from '../support/servers/member-process.js';
+import { needs } from '../support/vitest/tiers.js';
 
 /**
  * The requests that a kube-apiserver makes of its store, in the shapes in which it makes them: optimistic transactions

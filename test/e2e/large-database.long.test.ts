@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { withCluster } from '../support/cluster.js';
+import { withCluster } from '../support/servers/cluster.js';
 
 const KEYS = 40_000;
 const VALUE_BYTES = 25_000;

@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { toldOfLimit } from '../support/memory/limit-files.js';
-import { runSuite } from '../support/run-suite.js';
-import { needsSystem } from '../support/systems.js';
-import { skipFor } from '../support/tiers.js';
+import { runSuite } from '../support/programs/run-suite.js';
+import { needsSystem } from '../support/vitest/systems.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const timeout = 900_000;
 const onLinux = { timeout, ...needsSystem('linux') };

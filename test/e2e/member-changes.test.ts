@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { missing } from '../support/binaries.js';
-import { Cluster, withCluster } from '../support/cluster.js';
-import { sleep } from '../support/member-process.js';
+import { missing } from '../support/programs/binaries.js';
+import { Cluster, withCluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
 
 /** Answers of the Cluster calls and of MoveLeader, and the effect of flags on membership. */
 const reason = missing('keel');

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import type { KeelError } from '../../src/client/index.js';
 import { KeelClient } from '../../src/client/index.js';
-import { kindUnderTest, missing } from '../support/binaries.js';
-import type { Cluster, Member } from '../support/cluster.js';
-import { withCluster } from '../support/cluster.js';
-import { sleep } from '../support/member-process.js';
+import { kindUnderTest, missing } from '../support/programs/binaries.js';
+import type { Cluster, Member } from '../support/servers/cluster.js';
+import { withCluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
 
 /** Puts and linearizable reads without a pause, and what they saw. */
 class Load {

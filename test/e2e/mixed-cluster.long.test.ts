@@ -5,9 +5,9 @@ import { summaryOf, total } from '../support/chaos/report.js';
 import { runScenario } from '../support/chaos/run.js';
 import { drawnKills } from '../support/chaos/scenarios/drawn-kills.js';
 import { move } from '../support/chaos/scenarios/move.js';
-import { corruptionChecks } from '../support/cluster/etcd-flags.js';
 import { runCatchUp } from '../support/mixed/away.js';
-import { needs } from '../support/tiers.js';
+import { corruptionChecks } from '../support/servers/cluster/etcd-flags.js';
+import { needs } from '../support/vitest/tiers.js';
 
 // The short run of `npm run suite -- mixed`.
 describe('clusters of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 180_000 }, () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { summaryOf } from '../support/chaos/report.js';
 import { runScenario } from '../support/chaos/run.js';
 import { move } from '../support/chaos/scenarios/move.js';
-import { describeNewestEtcd } from '../support/stores.js';
+import { describeNewestEtcd } from '../support/servers/stores.js';
 
 describeNewestEtcd('the move', () => {
   test('three etcds are replaced by Keels under load and back, with TLS and users', { timeout: 600_000 }, async () => {

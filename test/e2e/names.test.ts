@@ -9,9 +9,9 @@ import { promisify } from 'node:util';
 import { afterEach, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember } from '../../src/index.js';
-import { REPO_ROOT } from '../support/binaries.js';
-import { Members } from '../support/members.js';
-import { freePorts } from '../support/ports.js';
+import { freePorts } from '../support/network/ports.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { Members } from '../support/servers/members.js';
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
 

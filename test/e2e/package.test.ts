@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { REPO_ROOT, reportIfMissing } from '../support/binaries.js';
+import { REPO_ROOT, reportIfMissing } from '../support/programs/binaries.js';
 
 const run = promisify(execFile);
 const lacking = reportIfMissing('the package', 'keel');

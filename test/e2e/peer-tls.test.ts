@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember, TlsOptions } from '../../src/index.js';
-import { Authority } from '../support/certificates.js';
-import { Members } from '../support/members.js';
-import { freePorts } from '../support/ports.js';
-import { until } from '../support/until.js';
-import { withoutTimeouts } from '../support/without-timeouts.js';
+import { freePorts } from '../support/network/ports.js';
+import { Members } from '../support/servers/members.js';
+import { until } from '../support/time/until.js';
+import { withoutTimeouts } from '../support/time/without-timeouts.js';
+import { Authority } from '../support/tls/certificates.js';
 
 // TLS between members.
 let ca: Authority;

@@ -1,9 +1,9 @@
 // @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { awakeMs } from '../support/awake.js';
-import { kindUnderTest } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import type { RawClient, Result } from '../support/raw-client.js';
+import type { RawClient, Result } from '../support/clients/raw-client.js';
+import { kindUnderTest } from '../support/programs/binaries.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { awakeMs } from '../support/time/awake.js';
 
 const kind = kindUnderTest();
 /** 5 s and twice the election timeout of the cluster below, with some room. */

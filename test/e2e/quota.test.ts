@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { kindUnderTest, missing } from '../support/binaries.js';
-import { withCluster } from '../support/cluster.js';
+import { kindUnderTest, missing } from '../support/programs/binaries.js';
+import { withCluster } from '../support/servers/cluster.js';
 
 /**
  * A database that is full, on three members: the alarm of the one that met its quota holds for all,

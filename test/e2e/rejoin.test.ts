@@ -3,11 +3,11 @@ import { rmSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember } from '../../src/index.js';
-import { Authority } from '../support/certificates.js';
-import { withCluster } from '../support/cluster.js';
-import { Members } from '../support/members.js';
-import { freePorts } from '../support/ports.js';
-import { needs } from '../support/tiers.js';
+import { freePorts } from '../support/network/ports.js';
+import { withCluster } from '../support/servers/cluster.js';
+import { Members } from '../support/servers/members.js';
+import { Authority } from '../support/tls/certificates.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const PATIENT = { timeout: 90_000, interval: 100 };
 

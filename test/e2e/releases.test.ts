@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { KEEL_VERSION } from '../../src/index.js';
-import type { Program } from '../support/binaries.js';
-import { findProgram, KEEL_PROGRAM, REPO_ROOT } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import { runEtcdctl, runProgram } from '../support/ctl.js';
-import { needs } from '../support/tiers.js';
-import { until } from '../support/until.js';
-import { runKeelutl } from '../support/utl.js';
+import type { Program } from '../support/programs/binaries.js';
+import { findProgram, KEEL_PROGRAM, REPO_ROOT } from '../support/programs/binaries.js';
+import { runEtcdctl, runProgram } from '../support/programs/ctl.js';
+import { runKeelutl } from '../support/programs/utl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { until } from '../support/time/until.js';
+import { needs } from '../support/vitest/tiers.js';
 
 /** The manual's table lists the releases, so none can be forgotten here. */
 const VERSIONS = readFileSync(join(REPO_ROOT, 'docs/store/versions.md'), 'utf8')

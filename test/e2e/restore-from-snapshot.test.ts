@@ -4,13 +4,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { findProgram } from '../support/binaries.js';
-import type { Kind } from '../support/cluster/options.js';
-import type { ClusterOptions } from '../support/cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { runProgram } from '../support/ctl.js';
-import { needs } from '../support/tiers.js';
-import { until } from '../support/until.js';
+import { findProgram } from '../support/programs/binaries.js';
+import { runProgram } from '../support/programs/ctl.js';
+import type { Kind } from '../support/servers/cluster/options.js';
+import type { ClusterOptions } from '../support/servers/cluster.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { until } from '../support/time/until.js';
+import { needs } from '../support/vitest/tiers.js';
 
 async function create(options: ClusterOptions): Promise<Cluster> {
   const cluster = await Cluster.create(options);

@@ -7,9 +7,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { minorPlus, STORAGE_VERSION } from '../../src/base/release/versions.js';
 import { KeelClient, KeelError } from '../../src/client/index.js';
-import { findProgram, KEEL_PROGRAM, kindUnderTest, reportIfMissing } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import { needs } from '../support/tiers.js';
+import { findProgram, KEEL_PROGRAM, kindUnderTest, reportIfMissing } from '../support/programs/binaries.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const kind = kindUnderTest();
 const WORKERS = 8;

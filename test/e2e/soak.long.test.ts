@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { missing } from '../support/binaries.js';
+import { missing } from '../support/programs/binaries.js';
 import { runSoak } from '../support/soak/soak.js';
 
 const reason = missing('keel');

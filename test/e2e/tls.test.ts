@@ -9,15 +9,15 @@ import { Etcd3 } from 'etcd3';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember, TlsOptions } from '../../src/index.js';
-import { etcdctlBinary } from '../support/binaries.js';
-import type { CertFiles } from '../support/certificates.js';
-import { Authority } from '../support/certificates.js';
-import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { Members } from '../support/members.js';
-import { freePorts } from '../support/ports.js';
-import { needsSystem } from '../support/systems.js';
-import { needs } from '../support/tiers.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../support/network/ports.js';
+import { etcdctlBinary } from '../support/programs/binaries.js';
+import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
+import { Members } from '../support/servers/members.js';
+import { until } from '../support/time/until.js';
+import type { CertFiles } from '../support/tls/certificates.js';
+import { Authority } from '../support/tls/certificates.js';
+import { needsSystem } from '../support/vitest/systems.js';
+import { needs } from '../support/vitest/tiers.js';
 
 // Everything that a client sees of TLS, over real members on the loopback.
 let ca: Authority;

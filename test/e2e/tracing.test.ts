@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { ClusterOptions } from '../support/cluster/options.js';
-import { Cluster } from '../support/cluster.js';
-import { encode, methodOf } from '../support/etcd-proto.js';
-import { H2Client } from '../support/h2-client.js';
+import { encode, methodOf } from '../support/clients/etcd-proto.js';
+import { H2Client } from '../support/clients/h2-client.js';
+import { freePorts } from '../support/network/ports.js';
 import type { ReceivedSpan } from '../support/otlp-receiver.js';
 import { useOtlpReceiver, warnedPhases } from '../support/otlp-receiver.js';
-import { freePorts } from '../support/ports.js';
-import { needs } from '../support/tiers.js';
-import { until } from '../support/until.js';
+import type { ClusterOptions } from '../support/servers/cluster/options.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { until } from '../support/time/until.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const CALLER_SPAN = 'b7ad6b7169203331';
 const WRITE = ['wait_for_leader', 'wait_for_quorum', 'apply'];

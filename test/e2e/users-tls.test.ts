@@ -2,14 +2,14 @@
 import { readFileSync } from 'node:fs';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { StoreKind } from '../support/binaries.js';
-import { keelBuilt } from '../support/binaries.js';
-import type { CertFiles } from '../support/certificates.js';
-import { Authority } from '../support/certificates.js';
-import { Cluster } from '../support/cluster.js';
-import type { CtlResult } from '../support/ctl.js';
-import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { needs } from '../support/tiers.js';
+import type { StoreKind } from '../support/programs/binaries.js';
+import { keelBuilt } from '../support/programs/binaries.js';
+import type { CtlResult } from '../support/programs/ctl.js';
+import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import type { CertFiles } from '../support/tls/certificates.js';
+import { Authority } from '../support/tls/certificates.js';
+import { needs } from '../support/vitest/tiers.js';
 
 // Users and roles over mutual TLS, by name and password and by the name in the certificate, with the real etcdctl and
 // npm's etcd3: the same answers from Keel as from a real etcd.

@@ -17,12 +17,12 @@ import {
   WatchKind,
   WatchProgressRequest,
 } from '../../src/base/wire/index.js';
-import { missing } from '../support/binaries.js';
-import type { Cluster } from '../support/cluster.js';
-import { withCluster } from '../support/cluster.js';
-import { H2Client } from '../support/h2-client.js';
-import { sleep } from '../support/member-process.js';
-import { defaultSeed } from '../support/slow.js';
+import { H2Client } from '../support/clients/h2-client.js';
+import { missing } from '../support/programs/binaries.js';
+import type { Cluster } from '../support/servers/cluster.js';
+import { withCluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
+import { defaultSeed } from '../support/vitest/slow.js';
 
 const STREAMS = 20;
 const WATCHERS_PER_STREAM = 10;

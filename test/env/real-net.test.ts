@@ -3,8 +3,8 @@ import { afterEach, expect, test } from 'vitest';
 import { RealNet } from '../../src/base/env/real-net.js';
 import type { TlsDialer } from '../../src/base/env/tls/index.js';
 import type { Conn, NetListener } from '../../src/base/util/interfaces/env.js';
-import { NameServer } from '../support/name-server.js';
-import { needsSystem } from '../support/systems.js';
+import { NameServer } from '../support/servers/name-server.js';
+import { needsSystem } from '../support/vitest/systems.js';
 
 const net = new RealNet();
 const open: { destroy?: () => void; close?: () => void }[] = [];

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { LOOPBACK_ONLY } from '../support/loopback-only.js';
+import { LOOPBACK_ONLY } from '../support/network/loopback-only.js';
 import type { Tally } from './fuzz.js';
 import { jazzerArgs } from './guided.js';
 import type { FuzzTarget } from './target.js';

@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
-import { LOOPBACK_ONLY, noNamespace } from '../support/loopback-only.js';
-import { extended, skipFor } from '../support/tiers.js';
+import { LOOPBACK_ONLY, noNamespace } from '../support/network/loopback-only.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { extended, skipFor } from '../support/vitest/tiers.js';
 import { fuzz } from './fuzz.js';
 import { TARGETS } from './targets.js';
 

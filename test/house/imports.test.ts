@@ -50,7 +50,7 @@ describe('the direction of imports', () => {
     ['kube/scheduler/queue.ts', '../controllers/pods.js', 'kube/scheduler does not see kube/controllers'],
     ['store/raft/log.ts', '../helpers/x.js', 'store/helpers has no place in LAYERS'],
     ['helpers/x.ts', '../base/util/bytes/hex.js', 'helpers has no place in LAYERS'],
-    ['store/raft/log.ts', '../../../test/support/fc.js', 'outside of src'],
+    ['store/raft/log.ts', '../../../test/support/vitest/fc.js', 'outside of src'],
     ['store/raft/log.ts', './progress', 'a relative import ends in .js'],
     ['store/server/api.ts', 'classic-level', 'classic-level is for base/env'],
     ['store/server/api.ts', 'lodash/map', 'lodash is not a package that src may use'],

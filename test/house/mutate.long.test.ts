@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
-import { NPM_ENV } from '../support/npm-env.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { NPM_ENV } from '../support/programs/npm-env.js';
 
 const mutate = (...args: string[]) =>
   spawnSync(process.execPath, ['scripts/mutate.mjs', ...args], { cwd: REPO_ROOT, env: NPM_ENV, encoding: 'utf8' });

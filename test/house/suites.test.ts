@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 function suite(...args: string[]) {
   return spawnSync(process.execPath, [join(REPO_ROOT, 'scripts', 'suite.mjs'), ...args], { encoding: 'utf8' });

@@ -14,12 +14,12 @@ import { RawH2 } from '../attacks/support/raw-h2.js';
 import type { Step } from '../base/h2/support/careless-frames.js';
 import { carelessSequence, headersOf, rangeCall, WATCH_ID } from '../base/h2/support/careless-frames.js';
 import { data, E, F, headers, message, PREFACE, ping, settings, settingsAck, T } from '../base/h2/support/wire.js';
-import { Authority } from '../support/certificates.js';
-import { Cluster } from '../support/cluster.js';
-import { encode } from '../support/etcd-proto.js';
-import { parameters } from '../support/fc.js';
-import { needs } from '../support/tiers.js';
-import { until } from '../support/until.js';
+import { encode } from '../support/clients/etcd-proto.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { until } from '../support/time/until.js';
+import { Authority } from '../support/tls/certificates.js';
+import { parameters } from '../support/vitest/fc.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const KEY = Buffer.from('watched');
 const LAST_CALL_ID = 100_001;

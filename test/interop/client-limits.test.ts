@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import { cacheFolder, inJava, isAtHand, PROGRAMS } from '../suites/clients/programs.js';
-import { Cluster } from '../support/cluster.js';
-import { runKeelctl } from '../support/ctl.js';
-import { ApiServer } from '../support/kube-apiserver.js';
-import { needs, skipFor } from '../support/tiers.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { ApiServer } from '../support/servers/kube-apiserver.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const POLL = { timeout: 120_000, interval: 200 };
 const TIMEOUT_MS = 400_000;

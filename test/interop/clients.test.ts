@@ -5,7 +5,7 @@ import { cacheFolder, isAtHand, PROGRAMS } from '../suites/clients/programs.js';
 import { failuresOf, runClients } from '../suites/clients/run.js';
 import { table } from '../suites/clients/table.js';
 import { parseCall, Tally } from '../suites/clients/tally.js';
-import { reportIfMissing } from '../support/binaries.js';
+import { reportIfMissing } from '../support/programs/binaries.js';
 
 const cache = cacheFolder();
 const atHand = PROGRAMS.filter((program) => isAtHand(program, cache));

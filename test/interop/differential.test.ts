@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { LISTED } from '../support/differential/known.js';
 import { runDifferential } from '../support/differential/run.js';
-import { defaultSeed, TESTS_ALL } from '../support/slow.js';
-import { needs } from '../support/tiers.js';
+import { defaultSeed, TESTS_ALL } from '../support/vitest/slow.js';
+import { needs } from '../support/vitest/tiers.js';
 
 /** A few thousand steps each time; `npm run suite -- differential --ops 100000` is the long run. */
 const OPERATIONS = Number(process.env.KEEL_DIFF_OPS ?? 3000);

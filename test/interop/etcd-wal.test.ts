@@ -1,10 +1,10 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { kindUnderTest } from '../support/binaries.js';
-import { Cluster, withCluster } from '../support/cluster.js';
-import type { RawClient } from '../support/raw-client.js';
-import { needs } from '../support/tiers.js';
+import type { RawClient } from '../support/clients/raw-client.js';
+import { kindUnderTest } from '../support/programs/binaries.js';
+import { Cluster, withCluster } from '../support/servers/cluster.js';
+import { needs } from '../support/vitest/tiers.js';
 
 /**
  * The log of a cleanly stopped member is one that etcd itself could have written: a real etcd that is given nothing

@@ -2,10 +2,10 @@
 import type { IKeyValue, Lease, Watcher } from 'etcd3';
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError } from 'etcd3';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { kindUnderTest, reportIfMissing } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import { sleep } from '../support/member-process.js';
-import { until } from '../support/until.js';
+import { kindUnderTest, reportIfMissing } from '../support/programs/binaries.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
+import { until } from '../support/time/until.js';
 
 // The npm package `etcd3` is an independent client: whatever works with a real etcd must work with Keel.
 const kind = kindUnderTest();

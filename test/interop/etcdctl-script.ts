@@ -1,4 +1,4 @@
-import type { Etcdctl } from '../support/etcdctl.js';
+import type { Etcdctl } from '../support/programs/etcdctl.js';
 
 /** A command and its masked output. */
 export interface TranscriptEntry {

@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { kindUnderTest } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import { Etcdctl } from '../support/etcdctl.js';
-import { needs } from '../support/tiers.js';
+import { kindUnderTest } from '../support/programs/binaries.js';
+import { Etcdctl } from '../support/programs/etcdctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { needs } from '../support/vitest/tiers.js';
 import type { TranscriptEntry } from './etcdctl-script.js';
 import { walk } from './etcdctl-script.js';
 

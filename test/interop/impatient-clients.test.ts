@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { cacheFolder, isAtHand, PROGRAMS } from '../suites/clients/programs.js';
-import { findProgram, kindUnderTest, REPO_ROOT } from '../support/binaries.js';
-import { Authority } from '../support/certificates.js';
-import { Cluster } from '../support/cluster.js';
-import { TESTS_ALL } from '../support/slow.js';
-import { needs, skipFor } from '../support/tiers.js';
+import { findProgram, kindUnderTest, REPO_ROOT } from '../support/programs/binaries.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { Authority } from '../support/tls/certificates.js';
+import { TESTS_ALL } from '../support/vitest/slow.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const ROUNDS = TESTS_ALL ? 1000 : 50;
 const source = (file: string) => join(REPO_ROOT, 'test', 'suites', 'clients', 'impatient', file);

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { StoreKind } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import type { CtlResult } from '../support/ctl.js';
-import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { Etcdctl } from '../support/etcdctl.js';
-import { sleep } from '../support/member-process.js';
-import { needs } from '../support/tiers.js';
+import type { StoreKind } from '../support/programs/binaries.js';
+import type { CtlResult } from '../support/programs/ctl.js';
+import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
+import { Etcdctl } from '../support/programs/etcdctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
+import { needs } from '../support/vitest/tiers.js';
 
 /**
  * The same membership changes through the real etcdctl and through keelctl, on three members of ours and on three of a

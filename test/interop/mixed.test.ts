@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { clusterVersions, hashesAtRest, putKeys } from '../support/cluster/contents.js';
-import { shortLogFlags } from '../support/cluster/etcd-flags.js';
-import { ctl, ctlAt, tryCtl } from '../support/cluster/etcdctl.js';
-import { addMember, changeMembers, makeLeader, promote, removeMember } from '../support/cluster/membership.js';
-import { DEFAULT_TIMING } from '../support/cluster/options.js';
-import { Cluster } from '../support/cluster.js';
-import { needs } from '../support/tiers.js';
+import { clusterVersions, hashesAtRest, putKeys } from '../support/servers/cluster/contents.js';
+import { shortLogFlags } from '../support/servers/cluster/etcd-flags.js';
+import { ctl, ctlAt, tryCtl } from '../support/servers/cluster/etcdctl.js';
+import { addMember, changeMembers, makeLeader, promote, removeMember } from '../support/servers/cluster/membership.js';
+import { DEFAULT_TIMING } from '../support/servers/cluster/options.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { needs } from '../support/vitest/tiers.js';
 
 let cluster: Cluster | undefined;
 afterEach(async ({ task }) => {

@@ -19,11 +19,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { kindUnderTest, missing, onPath } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import { freePorts } from '../support/ports.js';
-import { skipFor } from '../support/tiers.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../support/network/ports.js';
+import { kindUnderTest, missing, onPath } from '../support/programs/binaries.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { until } from '../support/time/until.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const kind = kindUnderTest();
 const patroni = onPath('patroni');

@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, test, vi } from 'vitest';
 import { ctl, useMembers } from '../store/embed/members.js';
-import { findProgram } from '../support/binaries.js';
-import { runKeelctl } from '../support/ctl.js';
-import { freePorts } from '../support/ports.js';
-import { needs } from '../support/tiers.js';
+import { freePorts } from '../support/network/ports.js';
+import { findProgram } from '../support/programs/binaries.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const { path, start } = useMembers();
 

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { afterEach, expect, test } from 'vitest';
-import { onPath, REPO_ROOT } from '../support/binaries.js';
-import { Cluster, withCluster } from '../support/cluster.js';
-import { needs, skipFor } from '../support/tiers.js';
+import { onPath, REPO_ROOT } from '../support/programs/binaries.js';
+import { Cluster, withCluster } from '../support/servers/cluster.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const SCRIPTS = join(REPO_ROOT, 'test', 'testdata', 'python');
 const TTL_S = 2;

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { TestMember } from '../store/rpc/support/member.js';
 import { startTestMember } from '../store/rpc/support/member.js';
-import type { Program } from '../support/binaries.js';
-import { etcdBinary } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import type { CtlResult } from '../support/ctl.js';
-import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { needs } from '../support/tiers.js';
+import type { Program } from '../support/programs/binaries.js';
+import { etcdBinary } from '../support/programs/binaries.js';
+import type { CtlResult } from '../support/programs/ctl.js';
+import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { needs } from '../support/vitest/tiers.js';
 
 /**
  * The whole story of a full database, once with our member and once with a real etcd, each told by keelctl and by the

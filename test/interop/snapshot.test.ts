@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Row } from '../store/storage/bbolt/support.js';
 import { readAll } from '../store/storage/bbolt/support.js';
-import type { StoreKind } from '../support/binaries.js';
-import { etcdMinor } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import type { CtlResult } from '../support/ctl.js';
-import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { describeNewestEtcd } from '../support/stores.js';
-import { needs } from '../support/tiers.js';
-import { runEtcdutl, runKeelutl } from '../support/utl.js';
+import type { StoreKind } from '../support/programs/binaries.js';
+import { etcdMinor } from '../support/programs/binaries.js';
+import type { CtlResult } from '../support/programs/ctl.js';
+import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
+import { runEtcdutl, runKeelutl } from '../support/programs/utl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { describeNewestEtcd } from '../support/servers/stores.js';
+import { needs } from '../support/vitest/tiers.js';
 
 /**
  * Data that moves from a real etcd to us and back, by snapshots: every key, revision, lease, user

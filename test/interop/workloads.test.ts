@@ -1,11 +1,11 @@
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import type { Json } from '../support/etcd-proto.js';
-import { methodOf, methodsOf } from '../support/etcd-proto.js';
-import type { Ending } from '../support/h2-stream.js';
-import { needsSystem } from '../support/systems.js';
-import { needs } from '../support/tiers.js';
+import type { Json } from '../support/clients/etcd-proto.js';
+import { methodOf, methodsOf } from '../support/clients/etcd-proto.js';
+import type { Ending } from '../support/clients/h2-stream.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { needsSystem } from '../support/vitest/systems.js';
+import { needs } from '../support/vitest/tiers.js';
 import { compare, isOutcome } from '../support/workloads/compare.js';
 import { workloadOf } from '../support/workloads/draw.js';
 import { judge } from '../support/workloads/judge.js';

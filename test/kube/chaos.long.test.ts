@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { missing } from '../support/binaries.js';
-import { defaultSeed } from '../support/slow.js';
+import { missing } from '../support/programs/binaries.js';
+import { defaultSeed } from '../support/vitest/slow.js';
 import { runKubeChaos } from './support/chaos/kube-chaos.js';
 
 const reason = missing('keel');

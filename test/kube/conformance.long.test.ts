@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findProgram } from '../support/binaries.js';
-import { skipFor } from '../support/tiers.js';
+import { findProgram } from '../support/programs/binaries.js';
+import { skipFor } from '../support/vitest/tiers.js';
 import { runConformance } from './support/conformance/run.js';
 
 const program = process.env.KEEL_TEST_E2E_BIN;

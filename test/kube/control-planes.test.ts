@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
-import { noNamespace } from '../support/loopback-only.js';
-import { needs, skipFor } from '../support/tiers.js';
+import { noNamespace } from '../support/network/loopback-only.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const programs = needs('kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'etcd');
 const options = { ...skipFor(noNamespace()), ...programs, timeout: 900_000 };

@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
-import { noNamespace } from '../support/loopback-only.js';
-import { TESTS_ALL } from '../support/slow.js';
-import { needs, skipFor } from '../support/tiers.js';
+import { noNamespace } from '../support/network/loopback-only.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { TESTS_ALL } from '../support/vitest/slow.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 /** Kinds whose differences are all on the list. `npm run suite -- kube-differential` tries the others too. */
 const USUAL_KINDS = [

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fromKubeconfig, HttpApiClient, REPLICA_SETS } from '../../src/kube/kit/index.js';
-import { findProgram } from '../support/binaries.js';
-import { needs } from '../support/tiers.js';
+import { findProgram } from '../support/programs/binaries.js';
+import { needs } from '../support/vitest/tiers.js';
 import { Plane } from './support/plane.js';
 
 const helmBinary = findProgram('helm');

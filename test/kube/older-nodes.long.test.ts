@@ -1,8 +1,8 @@
 /** A test host joins Keel 0.2.0 with the kubeadm and kubelet of Kubernetes 1.34. Then the control plane alone is upgraded. */
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { findProgram, missingProgram } from '../support/binaries.js';
-import { skipFor } from '../support/tiers.js';
+import { findProgram, missingProgram } from '../support/programs/binaries.js';
+import { skipFor } from '../support/vitest/tiers.js';
 import { clusterProblem, HostCluster, IMAGE, joinAs, KEEL, PATIENT } from './support/hosts/host-cluster.js';
 
 const problem = clusterProblem() ?? missingProgram('kubelet-1.34') ?? missingProgram('keel-0.2.0');

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { skipFor } from '../support/tiers.js';
+import { skipFor } from '../support/vitest/tiers.js';
 import type { Host } from './support/hosts/host.js';
 import { KERNEL_SETTINGS } from './support/hosts/host.js';
 import { clusterProblem, HostCluster, IMAGE, joinAs, KEEL, PATIENT, program } from './support/hosts/host-cluster.js';

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { DataDirState } from '../../src/sim/scenarios/data-dir/scenario.js';
 import { DATA_DIR_STATES, dataDirDrill } from '../../src/sim/scenarios/data-dir/scenario.js';
-import { TESTS_ALL } from '../support/slow.js';
+import { TESTS_ALL } from '../support/vitest/slow.js';
 
 const SEEDS = Number(process.env.KEEL_DATA_DIR_SEEDS ?? (TESTS_ALL ? 20 : 1));
 

@@ -1,7 +1,7 @@
 // @module-tag extended
 import { afterAll, describe, expect, test } from 'vitest';
-import { mutated } from '../support/mutants.js';
-import { extended } from '../support/tiers.js';
+import { mutated } from '../support/programs/mutants.js';
+import { extended } from '../support/vitest/tiers.js';
 import type { Fault, Row } from './support/disk-matrix.js';
 import { CASES, FAULTS, ROWS, runCase } from './support/disk-matrix.js';
 

@@ -4,8 +4,8 @@ import type { DiskFile } from '../../src/base/util/interfaces/env.js';
 import { Rng } from '../../src/base/util/rng.js';
 import type { CrashMode, SimDiskOptions } from '../../src/sim/env/disk/disk.js';
 import { SimDisk } from '../../src/sim/env/disk/disk.js';
-import { check } from '../support/fc.js';
-import { VirtualTime } from '../support/virtual-time.js';
+import { VirtualTime } from '../support/time/virtual-time.js';
+import { check } from '../support/vitest/fc.js';
 
 function make(seed = 1, options: Partial<SimDiskOptions> = {}) {
   const time = new VirtualTime();

@@ -7,7 +7,7 @@ import { CLIENT_MUTANTS } from '../../src/sim/mutants/client.js';
 import { drawFaults } from '../../src/sim/run/draw-faults.js';
 import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { releasedClient } from '../client/releases/released-client.js';
-import { extended, needs } from '../support/tiers.js';
+import { extended, needs } from '../support/vitest/tiers.js';
 import type { Scenario } from './support/helpers/property.js';
 import { describeHelperFinding, PROGRAM_NAMES, runScenario, searchHelpers } from './support/helpers/property.js';
 

@@ -3,7 +3,7 @@ import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';
 import type { ListSituation } from '../../src/sim/scenarios/lists/scenario.js';
 import { LIST_SITUATIONS, listDrill } from '../../src/sim/scenarios/lists/scenario.js';
-import { extended } from '../support/tiers.js';
+import { extended } from '../support/vitest/tiers.js';
 
 describe('with --members-file', () => {
   test.each(Object.keys(LIST_SITUATIONS) as ListSituation[])('%s', (situation) => {

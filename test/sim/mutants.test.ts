@@ -9,7 +9,7 @@ import type { Mutant } from '../../src/sim/mutants/mutant.js';
 import { applyEdit } from '../../src/sim/mutants/mutant.js';
 import { CLIENT_KINDS } from '../../src/sim/workload/client-kinds.js';
 import { filesUnder } from '../house/house.js';
-import { REPO_ROOT } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const ALL = [...MUTANTS, ...CLIENT_MUTANTS];
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { parseArguments, reproduceLine } from '../../src/sim/runner/arguments.js';
 import { withTrap } from '../../src/sim/runner/trap.js';
-import { mutated } from '../support/mutants.js';
+import { mutated } from '../support/programs/mutants.js';
 
 describe("the simulator's trap for real time, timers and randomness", () => {
   test.each<[string, () => unknown]>([

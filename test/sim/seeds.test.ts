@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';
-import { defaultSeed, TESTS_ALL } from '../support/slow.js';
+import { defaultSeed, TESTS_ALL } from '../support/vitest/slow.js';
 
 /** Fixed seeds, and fresh ones in `test:all`. KEEL_SIM_SEED runs a single seed. */
 const FIXED = TESTS_ALL ? [2, 3, 4, 5, 6, 7, 8, 9] : [4, 5, 6, 8];

@@ -4,7 +4,7 @@ import type { KvStore } from '../../src/base/util/interfaces/env.js';
 import type { SimLevelOptions } from '../../src/sim/env/store.js';
 import { b, storeSuite } from '../base/env/backup/store-suite.js';
 import { SimWorld } from '../store/storage/support/sim-world.js';
-import { defaultSeed } from '../support/slow.js';
+import { defaultSeed } from '../support/vitest/slow.js';
 
 storeSuite('SimLevel', () => {
   const world = new SimWorld(defaultSeed(), {}, true);

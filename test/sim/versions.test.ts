@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { skipFor } from '../support/tiers.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 /** Another Node's binary. Without it nothing is compared here: `npm run sim:versions -- --install 22` fetches one. */
 const OTHER = process.env.KEEL_SIM_NODE;

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { FAULT_KINDS } from '../../src/sim/faults/registry.js';
 import { parseArguments } from '../../src/sim/runner/arguments.js';
-import { REPO_ROOT } from '../support/binaries.js';
-import { extended } from '../support/tiers.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { extended } from '../support/vitest/tiers.js';
 import { searchFaults } from './support/fault-property.js';
 import { describeFinding, describeStep } from './support/fault-report.js';
 

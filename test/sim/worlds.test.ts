@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { worldsDrill } from '../../src/sim/scenarios/worlds/scenario.js';
-import { mutated } from '../support/mutants.js';
-import { extended } from '../support/tiers.js';
+import { mutated } from '../support/programs/mutants.js';
+import { extended } from '../support/vitest/tiers.js';
 
 describe('the second world', () => {
   test.each([1, 2, 3, 4, 5, 6])('does the first cluster no harm in seed %i', (seed) => {

@@ -1,6 +1,6 @@
 /** `npm run suite -- clients`: programs with other people's client libraries, no call of which may fail. */
-import type { StoreKind } from '../support/binaries.js';
-import { missing } from '../support/binaries.js';
+import type { StoreKind } from '../support/programs/binaries.js';
+import { missing } from '../support/programs/binaries.js';
 import { runInformer } from './clients/informers.js';
 import type { ClientProgram } from './clients/programs.js';
 import { cacheFolder, INFORMERS, install, PROGRAMS } from './clients/programs.js';

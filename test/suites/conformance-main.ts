@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildPrograms, RELEASE } from '../kube/support/conformance/programs.js';
 import { runConformance } from '../kube/support/conformance/run.js';
-import { findProgram, missing } from '../support/binaries.js';
+import { findProgram, missing } from '../support/programs/binaries.js';
 
 const GROUPS = ['api-machinery', 'apps|auth|cli|instrumentation|architecture|scheduling', 'node|storage', 'network'];
 const CACHE = join(homedir(), '.cache', 'keel', 'conformance', RELEASE);

@@ -7,7 +7,7 @@ import { Stage } from '../kube/support/control-planes/stage.js';
 import { VOLUMES } from '../kube/support/control-planes/volumes.js';
 import { WORKLOADS } from '../kube/support/control-planes/workloads.js';
 import { Server } from '../kube/support/differential/servers.js';
-import { missingProgram } from '../support/binaries.js';
+import { missingProgram } from '../support/programs/binaries.js';
 import { rerunOnLoopback } from './loopback-only.js';
 
 const USAGE = `usage: npm run suite -- control-planes [OPTIONS] [SCENARIO...]

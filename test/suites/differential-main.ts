@@ -1,6 +1,7 @@
 /** `npm run suite -- differential`: random histories done to Keel and to a real etcd; every answer must be the same. */
-import { missing, missingProgram } from '../support/binaries.js';
+
 import { runDifferential } from '../support/differential/run.js';
+import { missing, missingProgram } from '../support/programs/binaries.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- differential [--ops N] [--seed S] [--path P]

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../support/binaries.js';
+import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../support/programs/binaries.js';
 import type { Outcome } from './etcd/outcomes.js';
 import { readOutcomes } from './etcd/outcomes.js';
 import { buildSuite, RELEASE, SUITES } from './etcd/programs.js';

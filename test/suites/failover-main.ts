@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { buildGoClient } from '../support/clients/go-client.js';
 import { judge } from '../support/failover/judge.js';
 import { drawRound } from '../support/failover/layouts.js';
-import { buildGoClient } from '../support/go-client.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- failover [--rounds N] [--layouts N] [--seed N] [--keel PATH]

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { KV } from '../../src/base/wire/index.js';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import type { Flood } from '../support/floods.js';
-import { FLOODS, POLITE_KEY } from '../support/floods.js';
-import { H2Client } from '../support/h2-client.js';
-import { sleep } from '../support/member-process.js';
+import type { Flood } from '../support/clients/floods.js';
+import { FLOODS, POLITE_KEY } from '../support/clients/floods.js';
+import { H2Client } from '../support/clients/h2-client.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
 import { TXN_OPS_MAX, transactionsOf } from '../support/workloads/fill.js';
 import { positive, suiteArgs } from './suite-args.js';
 

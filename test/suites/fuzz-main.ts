@@ -6,7 +6,7 @@ import { installJazzer } from '../fuzz/guided.js';
 import { FOLDER, runJob } from '../fuzz/job.js';
 import type { FuzzTarget } from '../fuzz/target.js';
 import { TARGETS, targetNamed } from '../fuzz/targets.js';
-import { noNamespace } from '../support/loopback-only.js';
+import { noNamespace } from '../support/network/loopback-only.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- fuzz [--minutes M] [--only A,B] [--jobs N] [--seed S] [--guided | --replay FILE]

@@ -1,9 +1,9 @@
 /** `npm run suite -- kill`: cycles of kill -9 with real processes, see docs/internals/process-suites.md. */
 
-import { missing } from '../support/binaries.js';
 import { summaryOf } from '../support/chaos/report.js';
 import { runScenario } from '../support/chaos/run.js';
 import { drawnKills } from '../support/chaos/scenarios/drawn-kills.js';
+import { missing } from '../support/programs/binaries.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- kill [--cycles N] [--lossy half|all|none] [--seed S] [--clients N] [--dir FOLDER]

@@ -2,7 +2,7 @@
 
 import type { KubeChaosReport } from '../kube/support/chaos/kube-chaos.js';
 import { runKubeChaos } from '../kube/support/chaos/kube-chaos.js';
-import { missing } from '../support/binaries.js';
+import { missing } from '../support/programs/binaries.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- kube-chaos [--minutes N] [--seed S] [--dir FOLDER]

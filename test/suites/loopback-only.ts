@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { missingProgram } from '../support/binaries.js';
-import { LOOPBACK_ONLY, noNamespace } from '../support/loopback-only.js';
+import { LOOPBACK_ONLY, noNamespace } from '../support/network/loopback-only.js';
+import { missingProgram } from '../support/programs/binaries.js';
 
 /**
  * Runs this program again with loopback alone, since a kube-apiserver dials the made-up addresses in objects.

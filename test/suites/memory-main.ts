@@ -2,12 +2,12 @@
 import { spawnSync } from 'node:child_process';
 import { parseByteSize } from '../../src/base/util/text/byte-size.js';
 import { KeelClient } from '../../src/client/index.js';
-import { Cluster } from '../support/cluster.js';
-import { sleep } from '../support/member-process.js';
 import { anonymousMiB } from '../support/memory/gauge.js';
 import { toldOfLimit } from '../support/memory/limit-files.js';
 import type { LoadRun } from '../support/memory/loads.js';
 import { LOADS } from '../support/memory/loads.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- memory [--limit SIZE] [--minutes N] [--load NAME] [--rate PUTS] [--members N]

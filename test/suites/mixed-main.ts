@@ -1,13 +1,13 @@
 /** `npm run suite -- mixed`: clusters of Keel and etcd with real processes, see docs/internals/process-suites.md. */
 
-import type { StoreKind } from '../support/binaries.js';
-import { etcdctlBinary, missing } from '../support/binaries.js';
 import { summaryOf } from '../support/chaos/report.js';
 import { runScenario } from '../support/chaos/run.js';
 import { drawnKills } from '../support/chaos/scenarios/drawn-kills.js';
 import { move } from '../support/chaos/scenarios/move.js';
-import { corruptionChecks } from '../support/cluster/etcd-flags.js';
 import { runCatchUp } from '../support/mixed/away.js';
+import type { StoreKind } from '../support/programs/binaries.js';
+import { etcdctlBinary, missing } from '../support/programs/binaries.js';
+import { corruptionChecks } from '../support/servers/cluster/etcd-flags.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- mixed [--only move|secure|kills|away] [--kinds K,K,K] [--minutes N] [--entries N] [--seed S]

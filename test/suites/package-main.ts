@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import type { Program } from '../support/binaries.js';
-import { findProgram, missingProgram, REPO_ROOT } from '../support/binaries.js';
 import { checkAlone, checkBesideKeel, checkUnderJest } from '../support/client-package/checks.js';
 import type { Runtime } from '../support/client-package/page.js';
-import { checkSize, checkUnderYarn } from '../support/installation.js';
+import type { Program } from '../support/programs/binaries.js';
+import { findProgram, missingProgram, REPO_ROOT } from '../support/programs/binaries.js';
+import { checkSize, checkUnderYarn } from '../support/programs/installation.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--bun] [--deno] [--jest] [--yarn] [--git] [--tutorial]

@@ -1,5 +1,5 @@
 /** `npm run suite -- soak`: three members under churn for a while; memory, descriptors and disk must stay flat. */
-import { missing } from '../support/binaries.js';
+import { missing } from '../support/programs/binaries.js';
 import type { SoakReport } from '../support/soak/soak.js';
 import { runSoak } from '../support/soak/soak.js';
 import { positive, suiteArgs } from './suite-args.js';

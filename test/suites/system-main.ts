@@ -19,11 +19,11 @@ import { inspect, promisify } from 'node:util';
 import type { LogLine } from '../../src/base/util/interfaces/log.js';
 import { memoryLogger } from '../../src/base/util/interfaces/log.js';
 import type { RunningMember } from '../../src/index.js';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import { stepsOf } from '../support/docs.js';
-import { run as runPage } from '../support/docs-shell.js';
-import { freePorts } from '../support/ports.js';
-import { until } from '../support/until.js';
+import { stepsOf } from '../support/docs/docs.js';
+import { run as runPage } from '../support/docs/docs-shell.js';
+import { freePorts } from '../support/network/ports.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { until } from '../support/time/until.js';
 
 /** Imports an entry point of the package under test by its name, as a user's program does. */
 const load = <T>(name: string): Promise<T> => import(pathToFileURL(createRequire(KEEL_PROGRAM).resolve(name)).href);

@@ -2,11 +2,11 @@
 
 import { Keel } from '../../src/base/wire/index.js';
 import { threadsMicros } from '../../src/tools/bench/method/rest.js';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import type { Cluster } from '../support/cluster.js';
-import { H2Client } from '../support/h2-client.js';
-import { messageReader } from '../support/h2-stream.js';
-import { sleep } from '../support/member-process.js';
+import { H2Client } from '../support/clients/h2-client.js';
+import { messageReader } from '../support/clients/h2-stream.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
+import type { Cluster } from '../support/servers/cluster.js';
+import { sleep } from '../support/servers/member-process.js';
 import { Clients } from '../support/workloads/clients.js';
 import { workloadOf } from '../support/workloads/draw.js';
 import { startCluster, wantsToRun } from '../support/workloads/stage.js';

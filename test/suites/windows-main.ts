@@ -5,7 +5,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { onPath } from '../support/binaries.js';
+import { onPath } from '../support/programs/binaries.js';
 
 const { values } = parseArgs({ options: { node: { type: 'string', default: '20.20.1' } } });
 const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'keel', 'windows');

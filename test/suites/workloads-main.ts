@@ -1,8 +1,8 @@
 /** `npm run suite -- workloads`: drawn workloads run on Keel and on etcd. Keel must serve what etcd serves, at a similar cost. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Program } from '../support/binaries.js';
-import { findProgram, KEEL_PROGRAM, missingProgram } from '../support/binaries.js';
+import type { Program } from '../support/programs/binaries.js';
+import { findProgram, KEEL_PROGRAM, missingProgram } from '../support/programs/binaries.js';
 import type { Comparison } from '../support/workloads/compare.js';
 import { compare, isOutcome } from '../support/workloads/compare.js';
 import { workloadOf } from '../support/workloads/draw.js';

@@ -7,8 +7,8 @@ import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
 import { fileNames } from '../../src/base/util/files/file-names.js';
 import { ListenError, nullLogger, startMember } from '../../src/index.js';
-import { REPO_ROOT } from '../support/binaries.js';
-import { needsSystem } from '../support/systems.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { needsSystem } from '../support/vitest/systems.js';
 
 const dir = fs.mkdtempSync(join(tmpdir(), 'keel-folders-'));
 afterAll(() => fs.rmSync(dir, { recursive: true }));

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { guestMissing } from '../suites/guest/host.js';
-import { REPO_ROOT } from '../support/binaries.js';
-import { NPM_ENV } from '../support/npm-env.js';
-import { skipFor } from '../support/tiers.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { NPM_ENV } from '../support/programs/npm-env.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 async function suite(options: string, ...more: string[]): Promise<{ status: number; output: string }> {
   const args = ['guest', ...options.split(' '), ...more];

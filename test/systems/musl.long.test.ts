@@ -4,15 +4,15 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { findProgram, KEEL_PROGRAM, missingProgram, REPO_ROOT } from '../support/binaries.js';
 import { total } from '../support/chaos/report.js';
 import { runScenario } from '../support/chaos/run.js';
 import { drawnKills } from '../support/chaos/scenarios/drawn-kills.js';
-import { ctlFlags } from '../support/cluster/etcdctl.js';
-import type { ClusterOptions } from '../support/cluster/options.js';
-import { Cluster } from '../support/cluster.js';
-import { runProgram } from '../support/run-program.js';
-import { skipFor } from '../support/tiers.js';
+import { findProgram, KEEL_PROGRAM, missingProgram, REPO_ROOT } from '../support/programs/binaries.js';
+import { runProgram } from '../support/programs/run-program.js';
+import { ctlFlags } from '../support/servers/cluster/etcdctl.js';
+import type { ClusterOptions } from '../support/servers/cluster/options.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const UNSHARE = ['--map-root-user', '--mount'];
 

@@ -8,12 +8,12 @@ import { dirname, join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, test } from 'vitest';
-import type { Program } from '../support/binaries.js';
-import { findProgram, KEEL_PROGRAM, REPO_ROOT } from '../support/binaries.js';
-import { ctl } from '../support/cluster/etcdctl.js';
-import { Cluster } from '../support/cluster.js';
-import { runProgram } from '../support/run-program.js';
-import { needs } from '../support/tiers.js';
+import type { Program } from '../support/programs/binaries.js';
+import { findProgram, KEEL_PROGRAM, REPO_ROOT } from '../support/programs/binaries.js';
+import { runProgram } from '../support/programs/run-program.js';
+import { ctl } from '../support/servers/cluster/etcdctl.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-older-node-'));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));

@@ -1,7 +1,7 @@
 import { test } from 'vitest';
-import { onPath } from '../support/binaries.js';
-import { runSuite } from '../support/run-suite.js';
-import { skipFor } from '../support/tiers.js';
+import { onPath } from '../support/programs/binaries.js';
+import { runSuite } from '../support/programs/run-suite.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const withWine = { timeout: 900_000, ...skipFor(onPath('wine') === undefined && 'no wine on PATH') };
 

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { RealDisk } from '../../src/base/env/disk/real-disk.js';
-import { findProgram, KEEL_PROGRAM } from '../support/binaries.js';
-import { Cluster } from '../support/cluster.js';
-import { runProgram } from '../support/run-program.js';
-import { needsSystem } from '../support/systems.js';
-import { needs } from '../support/tiers.js';
+import { findProgram, KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { runProgram } from '../support/programs/run-program.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { needsSystem } from '../support/vitest/systems.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-system-errors-'));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { TestCluster, TestClusterMember } from '../../src/testing/index.js';
 import { startTestCluster, startTestMember } from '../../src/testing/index.js';
-import { REPO_ROOT } from '../support/binaries.js';
-import { extended, skipFor } from '../support/tiers.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { extended, skipFor } from '../support/vitest/tiers.js';
 
 const answers = ({ endpoint }: { endpoint: string }) =>
   fetch(`${endpoint}/version`).then(

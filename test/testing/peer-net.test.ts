@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { PeerNet } from '../../src/testing/peer-net.js';
-import { until } from '../support/until.js';
+import { until } from '../support/time/until.js';
 
 const PROBE = 'GET /raft/probing HTTP/1.1\r\nHost: b\r\n\r\n';
 const MESSAGE = 'POST /raft HTTP/1.1\r\nHost: b\r\nX-Server-From: a1\r\nContent-Length: 0\r\n\r\n';

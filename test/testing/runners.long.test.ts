@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { REPO_ROOT } from '../support/binaries.js';
-import { NPM_ENV } from '../support/npm-env.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { NPM_ENV } from '../support/programs/npm-env.js';
 
 const run = promisify(execFile);
 const dir = mkdtempSync(join(tmpdir(), 'keel-runners-'));

@@ -2,8 +2,8 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { TcpProxy } from '../../src/testing/tcp-proxy.js';
-import { sleep } from '../support/member-process.js';
-import { until } from '../support/until.js';
+import { sleep } from '../support/servers/member-process.js';
+import { until } from '../support/time/until.js';
 
 /** An echo server. */
 let echo: Server;

@@ -5,12 +5,12 @@ import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { StartOptions } from '../../src/index.js';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import { Browser } from '../support/browser.js';
-import { Authority } from '../support/certificates.js';
-import { Members } from '../support/members.js';
-import { freePorts, listen } from '../support/ports.js';
-import { needs } from '../support/tiers.js';
+import { Browser } from '../support/clients/browser.js';
+import { freePorts, listen } from '../support/network/ports.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { Members } from '../support/servers/members.js';
+import { Authority } from '../support/tls/certificates.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const authority = Authority.make();
 const members = new Members();

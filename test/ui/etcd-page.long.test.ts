@@ -2,11 +2,11 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { expect, test } from 'vitest';
-import { KEEL_PROGRAM } from '../support/binaries.js';
-import { Browser } from '../support/browser.js';
-import { withCluster } from '../support/cluster.js';
-import { runKeelctl } from '../support/ctl.js';
-import { needs } from '../support/tiers.js';
+import { Browser } from '../support/clients/browser.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import { withCluster } from '../support/servers/cluster.js';
+import { needs } from '../support/vitest/tiers.js';
 
 const WAIT = { timeout: 30_000 };
 

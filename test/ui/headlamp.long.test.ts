@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { findProgram } from '../support/binaries.js';
-import { freePorts } from '../support/ports.js';
-import { needs } from '../support/tiers.js';
+import { freePorts } from '../support/network/ports.js';
+import { findProgram } from '../support/programs/binaries.js';
+import { needs } from '../support/vitest/tiers.js';
 import { DEPLOYMENTS, KubePageWorld, WAIT } from './kube-page-world.js';
 
 const SERVER = findProgram('headlamp-server');

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { KubeOptions } from '../../src/kube/app/index.js';
 import { ApiClient } from '../kube/support/api-client.js';
 import { Plane } from '../kube/support/plane.js';
-import { Browser } from '../support/browser.js';
+import { Browser } from '../support/clients/browser.js';
 
 export const WAIT = { timeout: 30_000 };
 export const DEPLOYMENTS = '/apis/apps/v1/namespaces/default/deployments';

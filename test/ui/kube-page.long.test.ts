@@ -1,6 +1,6 @@
 /** Changes that the page of `keel kube` makes: to a Deployment on simulated nodes, and in a shell on a process node. */
 import { expect, test } from 'vitest';
-import { needs } from '../support/tiers.js';
+import { needs } from '../support/vitest/tiers.js';
 import { DEPLOYMENTS, KubePageWorld, WAIT } from './kube-page-world.js';
 
 test(

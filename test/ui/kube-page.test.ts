@@ -1,7 +1,7 @@
 /** The page of `keel kube` in a real browser, with simulated nodes. */
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { needs } from '../support/tiers.js';
+import { needs } from '../support/vitest/tiers.js';
 import { DEPLOYMENTS, KubePageWorld, WAIT } from './kube-page-world.js';
 
 describe('the page of keel kube', needs('chromium'), () => {

@@ -1,8 +1,8 @@
 /** Both pages in a real browser, while their store loses its quorum. */
 import { expect, test } from 'vitest';
 import { startTestCluster, startTestKube } from '../../src/testing/index.js';
-import { Browser } from '../support/browser.js';
-import { needs } from '../support/tiers.js';
+import { Browser } from '../support/clients/browser.js';
+import { needs } from '../support/vitest/tiers.js';
 
 test('the page says "live" only with a quorum, and leaves a member that is cut off', needs('chromium'), async () => {
   const [cluster, browser] = await Promise.all([startTestCluster(), Browser.start()]);

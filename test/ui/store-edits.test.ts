@@ -3,8 +3,8 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { TestMember } from '../../src/testing/index.js';
 import { startTestMember } from '../../src/testing/index.js';
-import { Browser } from '../support/browser.js';
-import { needs } from '../support/tiers.js';
+import { Browser } from '../support/clients/browser.js';
+import { needs } from '../support/vitest/tiers.js';
 
 describe("the store's page", needs('chromium'), () => {
   let member: TestMember;

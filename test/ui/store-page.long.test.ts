@@ -1,6 +1,6 @@
 /** More of the store's page: the keyboard, new keys, users. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { needs } from '../support/tiers.js';
+import { needs } from '../support/vitest/tiers.js';
 import { StoreWorld } from './store-world.js';
 
 const WAIT = { timeout: 30_000 };

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../support/cluster.js';
-import { needs } from '../support/tiers.js';
+import { Cluster } from '../support/servers/cluster.js';
+import { needs } from '../support/vitest/tiers.js';
 import { StoreWorld } from './store-world.js';
 
 const WAIT = { timeout: 30_000 };

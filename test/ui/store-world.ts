@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core';
-import { Browser } from '../support/browser.js';
-import { Cluster } from '../support/cluster.js';
-import { runKeelctl } from '../support/ctl.js';
+import { Browser } from '../support/clients/browser.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import { Cluster } from '../support/servers/cluster.js';
 
 /** A cluster of three, and a browser that looks at it. */
 export class StoreWorld {

@@ -1,4 +1,4 @@
-import { RawClient } from '../../support/raw-client.js';
+import { RawClient } from '../../support/clients/raw-client.js';
 
 const OPS = 100;
 

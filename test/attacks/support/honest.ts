@@ -1,7 +1,7 @@
-import type { Decoded } from '../../support/etcd-proto.js';
-import { decode, encode, methodOf } from '../../support/etcd-proto.js';
-import type { Access, ByteStream, Caller } from '../../support/raw-client.js';
-import { RawClient } from '../../support/raw-client.js';
+import type { Decoded } from '../../support/clients/etcd-proto.js';
+import { decode, encode, methodOf } from '../../support/clients/etcd-proto.js';
+import type { Access, ByteStream, Caller } from '../../support/clients/raw-client.js';
+import { RawClient } from '../../support/clients/raw-client.js';
 
 const PAUSE_MS = 20;
 

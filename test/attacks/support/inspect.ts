@@ -1,7 +1,7 @@
 import * as http from 'node:http';
-import { DEFAULT_TIMING } from '../../support/cluster/options.js';
-import type { Cluster, ClusterOptions } from '../../support/cluster.js';
-import { sleep } from '../../support/member-process.js';
+import { DEFAULT_TIMING } from '../../support/servers/cluster/options.js';
+import type { Cluster, ClusterOptions } from '../../support/servers/cluster.js';
+import { sleep } from '../../support/servers/member-process.js';
 
 /** Resources that a member holds after a garbage collection. */
 export interface ResourceUsage {

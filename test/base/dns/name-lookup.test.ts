@@ -5,7 +5,7 @@ import { decodeResponse, encodeQuery } from '../../../src/base/dns/message.js';
 import { Names } from '../../../src/base/dns/name-lookup.js';
 import { parseNameSettings } from '../../../src/base/dns/resolver-settings.js';
 import { canonicalUrl, isEveryAddress, remoteOf } from '../../../src/base/util/net/addresses.js';
-import { NameServer } from '../../support/name-server.js';
+import { NameServer } from '../../support/servers/name-server.js';
 
 let server: NameServer;
 beforeEach(async () => {

@@ -6,7 +6,7 @@ import { decode, encode, RECURSION_AVAILABLE, streamDecode, streamEncode, TRUNCA
 import { afterEach, expect, test } from 'vitest';
 import { Names } from '../../../src/base/dns/name-lookup.js';
 import { parseNameSettings } from '../../../src/base/dns/resolver-settings.js';
-import { freePorts } from '../../support/ports.js';
+import { freePorts } from '../../support/network/ports.js';
 
 const closers: (() => void)[] = [];
 afterEach(() => {

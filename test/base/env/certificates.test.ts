@@ -12,8 +12,8 @@ import { RealNet } from '../../../src/base/env/real-net.js';
 import { TlsDialer, TlsServer, tlsDefaults } from '../../../src/base/env/tls/index.js';
 import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { KeelClient } from '../../../src/client/index.js';
-import type { Chain } from '../../support/certificate-chains.js';
-import { CHAINS, ip, makeChain, names } from '../../support/certificate-chains.js';
+import type { Chain } from '../../support/tls/certificate-chains.js';
+import { CHAINS, ip, makeChain, names } from '../../support/tls/certificate-chains.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-chains-'));
 afterAll(() => rmSync(dir, { recursive: true }));

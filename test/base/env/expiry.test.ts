@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { JsonLogger } from '../../../src/base/env/logs/json-logger.js';
 import { CertificateExpiries } from '../../../src/base/env/tls/index.js';
-import { Authority } from '../../support/certificates.js';
+import { Authority } from '../../support/tls/certificates.js';
 
 const DAY_MS = 86_400_000;
 let ca: Authority;

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { RealNet } from '../../../src/base/env/real-net.js';
 import { PEER_PROTOCOLS, TlsDialer, TlsServer, tlsDefaults } from '../../../src/base/env/tls/index.js';
 import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
-import { Authority } from '../../support/certificates.js';
+import { Authority } from '../../support/tls/certificates.js';
 
 test('a peer port with TLS accepts connections without it only while it is told to', async () => {
   const ca = Authority.make();

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { whileFilesAnswer } from '../../../src/base/env/backup/s3/credential-files.js';
 import { bytesOf, FileReader } from '../../../src/base/env/reread/file-reader.js';
 import { Refresher } from '../../../src/base/util/time/refresher.js';
-import { skipFor } from '../../support/tiers.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-reread-'));
 afterAll(() => rmSync(dir, { recursive: true }));

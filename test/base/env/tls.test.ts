@@ -15,10 +15,10 @@ import { Watched } from '../../../src/base/env/tls/watched.js';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import { integer } from '../../../src/base/pki/der.js';
 import { Certificate } from '../../../src/base/pki/x509/parse.js';
-import { makeChain } from '../../support/certificate-chains.js';
-import { Authority } from '../../support/certificates.js';
-import { check } from '../../support/fc.js';
-import { NameServer } from '../../support/name-server.js';
+import { NameServer } from '../../support/servers/name-server.js';
+import { makeChain } from '../../support/tls/certificate-chains.js';
+import { Authority } from '../../support/tls/certificates.js';
+import { check } from '../../support/vitest/fc.js';
 
 let ca: Authority;
 beforeAll(() => {

@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Trick } from '../../../src/base/util/runtime/tricks.js';
-import { skipFor } from '../../support/tiers.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 
 const built = (file: string): string => JSON.stringify(pathToFileURL(resolve(file)).href);
 

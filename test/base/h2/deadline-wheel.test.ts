@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Timed } from '../../../src/base/h2/deadline-wheel.js';
 import { DeadlineWheel } from '../../../src/base/h2/deadline-wheel.js';
-import { check } from '../../support/fc.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
+import { check } from '../../support/vitest/fc.js';
 
 function timed(deadline: number, onDeadline: () => void): Timed {
   return { deadline, onDeadline, wheelNext: null, wheelPrevious: null, wheelSlot: -1 };

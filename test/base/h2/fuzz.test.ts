@@ -1,7 +1,7 @@
 // @module-tag extended
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 import type { TestClient } from './support/dial.js';
 import { TestServer } from './support/dial.js';
 import type { Frame } from './support/wire.js';

@@ -1,7 +1,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { decodeTimeout } from '../../../src/base/h2/grpc/timeout.js';
-import { until } from '../../support/until.js';
+import { until } from '../../support/time/until.js';
 import type { TestClient } from './support/dial.js';
 import { TestServer } from './support/dial.js';
 import { call, data, E, F, headers, message, request, reset, T, u32 } from './support/wire.js';

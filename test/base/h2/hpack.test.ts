@@ -6,7 +6,7 @@ import type { Field } from '../../../src/base/h2/hpack/field.js';
 import { huffmanDecode, huffmanEncode, huffmanLength } from '../../../src/base/h2/hpack/huffman.js';
 import { cursor, readInteger, writeInteger } from '../../../src/base/h2/hpack/integer.js';
 import { STATIC_TABLE } from '../../../src/base/h2/hpack/static-table.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 const bytes = (hex: string): Buffer => Buffer.from(hex.replaceAll(' ', ''), 'hex');
 

@@ -11,9 +11,9 @@ import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Handlers } from '../../../src/base/h2/index.js';
 import { H2Server, NodeSocket } from '../../../src/base/h2/index.js';
-import { REPO_ROOT } from '../../support/binaries.js';
-import { needs } from '../../support/tiers.js';
-import { until } from '../../support/until.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
+import { until } from '../../support/time/until.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { message } from './support/wire.js';
 
 /** Tests with real clients and real sockets. */

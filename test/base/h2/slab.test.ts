@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import type { SocketListener } from '../../../src/base/h2/index.js';
 import { H2Server } from '../../../src/base/h2/index.js';
 import { WriteSlab } from '../../../src/base/h2/slab.js';
-import { check } from '../../support/fc.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
+import { check } from '../../support/vitest/fc.js';
 import { call, FrameLog, message, PREFACE, settings, settingsAck } from './support/wire.js';
 
 test('memory that a socket still holds is not reused, whatever others write meanwhile', () => {

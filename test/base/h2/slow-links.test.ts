@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { H2Server } from '../../../src/base/h2/index.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
 import { FakeSocket, TestServer } from './support/dial.js';
 import { call, frame, PREFACE, settings, T, windowUpdate } from './support/wire.js';
 

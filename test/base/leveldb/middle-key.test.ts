@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { middleKey } from '../../../src/base/leveldb/middle-key.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
 

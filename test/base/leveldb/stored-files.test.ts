@@ -5,7 +5,7 @@ import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test } from 'vitest';
 import { LevelFiles } from '../../../src/base/leveldb/stored-files.js';
 import { Rng } from '../../../src/base/util/rng.js';
-import { defaultSeed, TESTS_ALL } from '../../support/slow.js';
+import { defaultSeed, TESTS_ALL } from '../../support/vitest/slow.js';
 
 test('the files of a LevelDB store read as LevelDB reads them, after random writes and deletions', async () => {
   const rng = new Rng(defaultSeed());

@@ -19,7 +19,7 @@ import { unsnappy } from '../../../src/base/leveldb/snappy.js';
 import { verifyTables } from '../../../src/base/leveldb/tables.js';
 import type { KvStore } from '../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../src/base/util/rng.js';
-import { TESTS_ALL } from '../../support/slow.js';
+import { TESTS_ALL } from '../../support/vitest/slow.js';
 
 const ROWS = 4000;
 const base = mkdtempSync(join(tmpdir(), 'keel-tables-'));

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ClientMonitor, ClientReader, SendWindow } from '../../../src/base/memory/index.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 const LIMITS = { queuedBytesMax: 1e6, inFlightBytesMax: 16e6, isUnderPressure: false };
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Reservation } from '../../../src/base/memory/index.js';
 import { Semaphore } from '../../../src/base/memory/index.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 const granted = (all: readonly Reservation[]) => all.filter(({ isGranted }) => isGranted);
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RealDisk } from '../../../src/base/env/disk/real-disk.js';
 import { SpillFolder } from '../../../src/base/memory/index.js';
-import { until } from '../../support/until.js';
+import { until } from '../../support/time/until.js';
 
 const BLOCKS = ['first', '', 'third'].map((text) => Buffer.from(text));
 

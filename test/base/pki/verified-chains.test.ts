@@ -12,9 +12,9 @@ import { Trust } from '../../../src/base/pki/x509/trust.js';
 import { CHAIN_BYTES_MAX } from '../../../src/base/pki/x509/verified-chains.js';
 import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { CertificateAuthorities } from '../../../src/kube/apiserver/authn/certificates.js';
-import type { CertFiles } from '../../support/certificates.js';
-import { Authority } from '../../support/certificates.js';
-import { needsSystem } from '../../support/systems.js';
+import type { CertFiles } from '../../support/tls/certificates.js';
+import { Authority } from '../../support/tls/certificates.js';
+import { needsSystem } from '../../support/vitest/systems.js';
 
 const NOW = Date.UTC(2030, 0, 1);
 const DAY_MS = 86_400_000;

@@ -6,10 +6,10 @@ import { expect, test } from 'vitest';
 import { Certificate } from '../../../src/base/pki/x509/parse.js';
 import type { Role } from '../../../src/base/pki/x509/trust.js';
 import { Trust } from '../../../src/base/pki/x509/trust.js';
-import { REPO_ROOT } from '../../support/binaries.js';
-import type { Chain } from '../../support/certificate-chains.js';
-import * as made from '../../support/certificate-chains.js';
-import { WITH_NAMES, WITH_POLICIES } from '../../support/random-chains.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
+import type { Chain } from '../../support/tls/certificate-chains.js';
+import * as made from '../../support/tls/certificate-chains.js';
+import { WITH_NAMES, WITH_POLICIES } from '../../support/tls/random-chains.js';
 
 const lacksGo = !(Number(/go1\.(\d+)/.exec(String(spawnSync('go', ['version']).stdout))?.[1]) >= 26);
 

@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { AnyCodec } from '../../../src/base/wire/index.js';
 import { EMPTY, Entry, Reader, WireError } from '../../../src/base/wire/index.js';
-import { root } from '../../support/etcd-proto.js';
-import { check } from '../../support/fc.js';
+import { root } from '../../support/clients/etcd-proto.js';
+import { check } from '../../support/vitest/fc.js';
 import { arbitraryMessage, unknownField } from './arbitraries.js';
 import { codecs, loaded, loaderForm, oracleEncode, typeOf } from './oracle.js';
 

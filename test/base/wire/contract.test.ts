@@ -3,7 +3,7 @@ import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import type { AnyCodec, NamedField } from '../../../src/base/wire/index.js';
 import { RPCS } from '../../../src/base/wire/index.js';
-import { root } from '../../support/etcd-proto.js';
+import { root } from '../../support/clients/etcd-proto.js';
 import { codecs, typeOf } from './oracle.js';
 
 const PROTO_TYPE: Record<string, string> = {

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import * as wire from '../../../src/base/wire/index.js';
-import { root } from '../../support/etcd-proto.js';
-import { check } from '../../support/fc.js';
+import { root } from '../../support/clients/etcd-proto.js';
+import { check } from '../../support/vitest/fc.js';
 
 /** Reads a file written by etcd 3.5.30: a log with members added and removed, auth, leases and a snapshot record. */
 function fixture(name: string): Buffer {

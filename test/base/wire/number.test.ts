@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Reader, Slab, Writer } from '../../../src/base/wire/index.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 import { varint } from './arbitraries.js';
 
 const SAFE = BigInt(Number.MAX_SAFE_INTEGER);

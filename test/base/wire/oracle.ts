@@ -2,7 +2,7 @@ import type { MessageTypeDefinition } from '@grpc/proto-loader';
 import { loadSync } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
 import * as wire from '../../../src/base/wire/index.js';
-import { PROTO_FILES, PROTO_FOLDER, root } from '../../support/etcd-proto.js';
+import { PROTO_FILES, PROTO_FOLDER, root } from '../../support/clients/etcd-proto.js';
 
 /** protobuf.js finds `long` by itself. Without it, 64-bit numbers would be rounded. */
 const Long = protobuf.util.Long as unknown as {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import * as wire from '../../../src/base/wire/index.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 import { arbitraryMessage } from './arbitraries.js';
 
 // Tests that encoders which copy marshalled rows produce the same bytes as the codecs of whole messages.

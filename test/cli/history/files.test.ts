@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { describeStores } from '../../support/stores.js';
-import { until } from '../../support/until.js';
+import { describeStores } from '../../support/servers/stores.js';
+import { until } from '../../support/time/until.js';
 import { Store } from './support/store.js';
 
 /** Names an endpoint at which nothing listens. */

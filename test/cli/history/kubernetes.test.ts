@@ -1,10 +1,10 @@
 // @module-tag extended
 import { spawn } from 'node:child_process';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { findProgram } from '../../support/binaries.js';
-import { ApiServer } from '../../support/kube-apiserver.js';
-import { needs } from '../../support/tiers.js';
-import { until } from '../../support/until.js';
+import { findProgram } from '../../support/programs/binaries.js';
+import { ApiServer } from '../../support/servers/kube-apiserver.js';
+import { until } from '../../support/time/until.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { Store } from './support/store.js';
 
 const PATH = '/api/v1/namespaces/kube-system/configmaps';

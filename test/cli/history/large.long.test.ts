@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { keelctlProgram, runProgram } from '../../support/ctl.js';
-import { describeStores } from '../../support/stores.js';
+import { keelctlProgram, runProgram } from '../../support/programs/ctl.js';
+import { describeStores } from '../../support/servers/stores.js';
 import { Store } from './support/store.js';
 
 const PRINT_PEAK =

@@ -7,11 +7,11 @@ import { FilterType } from '../../../src/base/wire/index.js';
 import { KeelClient } from '../../../src/client/index.js';
 import { EventReader } from '../../../src/tools/keys/event-reader.js';
 import { rangeOfKey } from '../../../src/tools/keys/ranges.js';
-import { findProgram } from '../../support/binaries.js';
-import { freePorts } from '../../support/ports.js';
-import { describeStores } from '../../support/stores.js';
-import { needs } from '../../support/tiers.js';
-import { until } from '../../support/until.js';
+import { freePorts } from '../../support/network/ports.js';
+import { findProgram } from '../../support/programs/binaries.js';
+import { describeStores } from '../../support/servers/stores.js';
+import { until } from '../../support/time/until.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { numbered, Store } from './support/store.js';
 
 const BUSY_REVISIONS = 3600;

@@ -3,7 +3,7 @@
 import { applyPatch } from 'diff';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { checkAsync } from '../../support/fc.js';
+import { checkAsync } from '../../support/vitest/fc.js';
 import { Store } from './support/store.js';
 
 const store = new Store({ kind: 'keel' });

@@ -5,7 +5,7 @@ import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { describeStores } from '../../support/stores.js';
+import { describeStores } from '../../support/servers/stores.js';
 import { Store } from './support/store.js';
 
 const BYTES_PER_MS = 150;

@@ -6,8 +6,8 @@ import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { keelctlProgram } from '../../support/ctl.js';
-import { describeStores } from '../../support/stores.js';
+import { keelctlProgram } from '../../support/programs/ctl.js';
+import { describeStores } from '../../support/servers/stores.js';
 import { Store } from './support/store.js';
 
 const flags = ['--quota-backend-bytes=6000000'];

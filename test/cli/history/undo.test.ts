@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, test } from 'vitest';
 import { Op } from '../../../src/client/index.js';
-import { describeStores } from '../../support/stores.js';
-import { until } from '../../support/until.js';
+import { describeStores } from '../../support/servers/stores.js';
+import { until } from '../../support/time/until.js';
 import { numbered, Store } from './support/store.js';
 
 const failure = (text: string, code = 1) => ({ code, err: expect.stringContaining(text) });

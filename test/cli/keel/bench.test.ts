@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
 import { startTestMember } from '../../../src/testing/index.js';
-import { findProgram, KEEL_PROGRAM } from '../../support/binaries.js';
-import { withCluster } from '../../support/cluster.js';
-import { needsSystem } from '../../support/systems.js';
-import { needs } from '../../support/tiers.js';
+import { findProgram, KEEL_PROGRAM } from '../../support/programs/binaries.js';
+import { withCluster } from '../../support/servers/cluster.js';
+import { needsSystem } from '../../support/vitest/systems.js';
+import { needs } from '../../support/vitest/tiers.js';
 
 const SHORT = ['--duration', '300ms', '--clients', '4'];
 const KUBERNETES = ['--work=kubernetes', '--nodes=10', '--pods=30'];

@@ -8,10 +8,10 @@ import { formatDurationMs } from '../../../src/base/go/duration.js';
 import { readConfigFile } from '../../../src/cli/keel/server/config-file.js';
 import { serverConfig } from '../../../src/cli/keel/server/server-config.js';
 import { serverFlags } from '../../../src/cli/keel/server/server-flags.js';
-import { checkAsync } from '../../support/fc.js';
-import { MemberProcess } from '../../support/member-process.js';
-import { freePorts } from '../../support/ports.js';
-import { needs } from '../../support/tiers.js';
+import { freePorts } from '../../support/network/ports.js';
+import { MemberProcess } from '../../support/servers/member-process.js';
+import { checkAsync } from '../../support/vitest/fc.js';
+import { needs } from '../../support/vitest/tiers.js';
 
 const setting = (keys: string[], values: string[]) =>
   fc

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { CONFIG_MAPS, fromKubeconfig, HttpApiClient } from '../../../src/kube/kit/index.js';
-import { KEEL_PROGRAM, REPO_ROOT } from '../../support/binaries.js';
-import { LOOPBACK_ONLY, noNamespace } from '../../support/loopback-only.js';
-import { freePorts } from '../../support/ports.js';
-import { needs, skipFor } from '../../support/tiers.js';
+import { LOOPBACK_ONLY, noNamespace } from '../../support/network/loopback-only.js';
+import { freePorts } from '../../support/network/ports.js';
+import { KEEL_PROGRAM, REPO_ROOT } from '../../support/programs/binaries.js';
+import { needs, skipFor } from '../../support/vitest/tiers.js';
 
 const run = promisify(execFile);
 const PATIENT = { timeout: 120_000, interval: 50 };

@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { parseValue } from '../../../src/cli/keel/flags/flag-value.js';
 import { currentFlags, serverFlags } from '../../../src/cli/keel/server/server-flags.js';
 import { memberDefaults } from '../../../src/index.js';
-import { findProgram } from '../../support/binaries.js';
-import { needs } from '../../support/tiers.js';
+import { findProgram } from '../../support/programs/binaries.js';
+import { needs } from '../../support/vitest/tiers.js';
 
 describe('flags that are options of startMember', () => {
   const settings = currentFlags.filter(({ config }) => config !== undefined);

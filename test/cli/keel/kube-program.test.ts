@@ -13,10 +13,10 @@ import { parse } from 'yaml';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import { KeelClient } from '../../../src/client/index.js';
 import { fromKubeconfig, HttpApiClient, SERVICES } from '../../../src/kube/kit/index.js';
-import { KEEL_PROGRAM, missing } from '../../support/binaries.js';
-import { freePorts } from '../../support/ports.js';
-import { needsSystem } from '../../support/systems.js';
-import { runKeelutl } from '../../support/utl.js';
+import { freePorts } from '../../support/network/ports.js';
+import { KEEL_PROGRAM, missing } from '../../support/programs/binaries.js';
+import { runKeelutl } from '../../support/programs/utl.js';
+import { needsSystem } from '../../support/vitest/systems.js';
 
 const reason = missing('keel');
 

@@ -5,10 +5,10 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { etcdBinary, KEEL_PROGRAM, keelBuilt } from '../../support/binaries.js';
-import { freePorts } from '../../support/ports.js';
-import { needsSystem } from '../../support/systems.js';
-import { needs } from '../../support/tiers.js';
+import { freePorts } from '../../support/network/ports.js';
+import { etcdBinary, KEEL_PROGRAM, keelBuilt } from '../../support/programs/binaries.js';
+import { needsSystem } from '../../support/vitest/systems.js';
+import { needs } from '../../support/vitest/tiers.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-server-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -6,11 +6,11 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { KEEL_PROGRAM, onPath } from '../../support/binaries.js';
-import { freePorts } from '../../support/ports.js';
-import { needsSystem } from '../../support/systems.js';
-import { skipFor } from '../../support/tiers.js';
-import { until } from '../../support/until.js';
+import { freePorts } from '../../support/network/ports.js';
+import { KEEL_PROGRAM, onPath } from '../../support/programs/binaries.js';
+import { until } from '../../support/time/until.js';
+import { needsSystem } from '../../support/vitest/systems.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 
 let dir: string;
 const children: { child: ChildProcess; closed: Promise<unknown> }[] = [];

@@ -16,11 +16,11 @@ import type { RunningMember } from '../../../src/index.js';
 import { nullLogger, startMember } from '../../../src/index.js';
 import { checkBackup } from '../../../src/store/embed/backup-check.js';
 import { memberDefaults } from '../../../src/store/server/config.js';
-import { KEEL_PROGRAM } from '../../support/binaries.js';
-import { runKeelctl } from '../../support/ctl.js';
-import { noNamespace } from '../../support/loopback-only.js';
-import { skipFor } from '../../support/tiers.js';
-import { runKeelutl } from '../../support/utl.js';
+import { noNamespace } from '../../support/network/loopback-only.js';
+import { KEEL_PROGRAM } from '../../support/programs/binaries.js';
+import { runKeelctl } from '../../support/programs/ctl.js';
+import { runKeelutl } from '../../support/programs/utl.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 
 const SECRET = 'a value that must not be readable. '.repeat(3000);
 

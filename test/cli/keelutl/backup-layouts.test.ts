@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { runKeelutl } from '../../support/utl.js';
+import { runKeelutl } from '../../support/programs/utl.js';
 
 /** One history. Keel 0.3.0 wrote revisions 1 to 3 in layout 1. Revisions 4 and 5 are in layout 2, with a snapshot at 4. */
 const URL_OF_BACKUP = new URL('../../testdata/backup', import.meta.url).href;

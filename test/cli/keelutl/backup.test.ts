@@ -19,10 +19,10 @@ import { pathToFileURL } from 'node:url';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { memberDefaults, nullLogger, startMember } from '../../../src/index.js';
-import { KEEL_PROGRAM } from '../../support/binaries.js';
-import { runKeelctl } from '../../support/ctl.js';
-import { skipFor } from '../../support/tiers.js';
-import { runKeelutl } from '../../support/utl.js';
+import { KEEL_PROGRAM } from '../../support/programs/binaries.js';
+import { runKeelctl } from '../../support/programs/ctl.js';
+import { runKeelutl } from '../../support/programs/utl.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 
 const WAIT = { timeout: 60_000 };
 const POSIX = skipFor(process.platform === 'win32' ? 'Windows has neither signals nor modes' : undefined);

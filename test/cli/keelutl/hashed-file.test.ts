@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { DatabaseFile, HashedFile } from '../../../src/tools/offline/file.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 test("a snapshot's hash is that of its content, whichever of its parts were read before", () => {
   const folder = mkdtempSync(join(tmpdir(), 'keel-hashed-'));

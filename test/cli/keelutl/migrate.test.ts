@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Members } from '../../support/members.js';
-import { runKeelutl } from '../../support/utl.js';
+import { runKeelutl } from '../../support/programs/utl.js';
+import { Members } from '../../support/servers/members.js';
 
 describe('keelutl migrate', () => {
   const members = new Members();

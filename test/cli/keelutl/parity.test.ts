@@ -9,10 +9,10 @@ import { KeyValue } from '../../../src/base/wire/index.js';
 import { encodeRevision } from '../../../src/store/mvcc/index.js';
 import type { Row } from '../../store/storage/bbolt/support.js';
 import { write } from '../../store/storage/bbolt/support.js';
-import { etcdutlBinary } from '../../support/binaries.js';
-import type { CtlResult } from '../../support/ctl.js';
-import { describeNewestEtcd } from '../../support/stores.js';
-import { runEtcdutl, runKeelutl } from '../../support/utl.js';
+import { etcdutlBinary } from '../../support/programs/binaries.js';
+import type { CtlResult } from '../../support/programs/ctl.js';
+import { runEtcdutl, runKeelutl } from '../../support/programs/utl.js';
+import { describeNewestEtcd } from '../../support/servers/stores.js';
 
 /** Masks with their reasons: program names, log lines, and one description. */
 const MASKS: readonly (readonly [RegExp, string])[] = [

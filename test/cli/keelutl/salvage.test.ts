@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { RealDisk } from '../../../src/base/env/disk/real-disk.js';
 import { beginRestore } from '../../../src/index.js';
 import { ctl, useMembers } from '../../store/embed/members.js';
-import { runKeelutl } from '../../support/utl.js';
+import { runKeelutl } from '../../support/programs/utl.js';
 
 const { path, start } = useMembers();
 const large = (word: string): string => word.padEnd(5000, '.');

@@ -17,8 +17,8 @@ import { KeyValue } from '../../../src/base/wire/index.js';
 import { encodeRevision } from '../../../src/store/mvcc/index.js';
 import type { Row } from '../../store/storage/bbolt/support.js';
 import { write } from '../../store/storage/bbolt/support.js';
-import { needsSystem } from '../../support/systems.js';
-import { runKeelutl } from '../../support/utl.js';
+import { runKeelutl } from '../../support/programs/utl.js';
+import { needsSystem } from '../../support/vitest/systems.js';
 
 let dir: string;
 const at = (name: string) => join(dir, name);

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { Command } from '../../../src/cli/common/command.js';
 import { findCommand } from '../../../src/cli/common/command.js';
 import { ROOT } from '../../../src/cli/keelctl/tree.js';
-import { REPO_ROOT } from '../../support/binaries.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { LINES } from './lines.js';
 import { split } from './mask.js';
 

@@ -1,4 +1,4 @@
-import type { CtlResult } from '../../support/ctl.js';
+import type { CtlResult } from '../../support/programs/ctl.js';
 
 /** A command line that both programs run. */
 export interface Line {

@@ -1,5 +1,5 @@
-import type { Cluster } from '../../support/cluster.js';
-import type { CtlResult } from '../../support/ctl.js';
+import type { CtlResult } from '../../support/programs/ctl.js';
+import type { Cluster } from '../../support/servers/cluster.js';
 
 /** Words as a shell has them; single quotes take all as it stands. */
 export function split(text: string): string[] {

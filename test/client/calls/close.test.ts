@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { HeldLock } from '../../../src/client/index.js';
 import { Mutex, Session } from '../../../src/client/index.js';
-import { describeStores } from '../../support/stores.js';
+import { describeStores } from '../../support/servers/stores.js';
 import { codeOf, keysOf, oneMember } from '../one-member.js';
 
 describeStores('closing a client', (kind) => {

@@ -3,7 +3,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../../support/ports.js';
+import { freePorts } from '../../support/network/ports.js';
 import { codeOf, oneMember } from '../one-member.js';
 
 const NAMES = ['call:start', 'call:end', 'call:retry', 'reconnect', 'session:lost'].map((name) => `keel:${name}`);

@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { Compare, HeldLock, KeelClient } from '../../../src/client/index.js';
 import { Election, Mutex, Op, Session } from '../../../src/client/index.js';
-import { Etcdctl } from '../../support/etcdctl.js';
-import { describeStores } from '../../support/stores.js';
-import { needs } from '../../support/tiers.js';
+import { Etcdctl } from '../../support/programs/etcdctl.js';
+import { describeStores } from '../../support/servers/stores.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { codeOf, compactAll, keysOf, oneMember } from '../one-member.js';
 
 describeStores('locks and elections of the client', (kind) => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, makeResponseHeader } from '../../../src/base/wire/index.js';
 import { ClientCore } from '../../../src/client/core/client-core.js';
 import type { LeaseSink } from '../../../src/client/core/lease-keeper.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
 import type { FakeStream } from '../fake.js';
 import { FakeNetwork } from '../fake.js';
 

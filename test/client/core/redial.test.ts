@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ClientCore } from '../../../src/client/core/client-core.js';
 import type { Repeat } from '../../../src/client/core/status.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
 import type { FakeCall } from '../fake.js';
 import { FakeNetwork } from '../fake.js';
 

@@ -4,7 +4,7 @@ import { ClientCore } from '../../../src/client/core/client-core.js';
 import type { Balance } from '../../../src/client/core/endpoints.js';
 import type { Repeat, Status } from '../../../src/client/core/status.js';
 import { GrpcCode, judge, makeStatus } from '../../../src/client/core/status.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
 import { FakeNetwork } from '../fake.js';
 
 const REPLY = Buffer.from('reply');

@@ -12,8 +12,8 @@ import {
 } from '../../../src/base/wire/index.js';
 import { ClientCore } from '../../../src/client/core/client-core.js';
 import type { WatchBatch, WatchEnd, Watcher, WatchSpec } from '../../../src/client/core/watcher.js';
-import { check } from '../../support/fc.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
+import { check } from '../../support/vitest/fc.js';
 import type { FakeStream } from '../fake.js';
 import { FakeNetwork } from '../fake.js';
 

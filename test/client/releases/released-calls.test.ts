@@ -8,10 +8,10 @@ import { dirname, join } from 'node:path';
 import { inspect } from 'node:util';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { findProgram, REPO_ROOT } from '../../support/binaries.js';
-import { Cluster } from '../../support/cluster.js';
-import { TESTS_ALL } from '../../support/slow.js';
-import { needs } from '../../support/tiers.js';
+import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { TESTS_ALL } from '../../support/vitest/slow.js';
+import { needs } from '../../support/vitest/tiers.js';
 
 const NEWEST_FIRST = [
   'keel-0.7.0',

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { KeelClient } from '../../../src/client/index.js';
-import { needs } from '../../support/tiers.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { oneMember } from '../one-member.js';
 import { releasedClient } from './released-client.js';
 

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Auth } from '../../../src/base/wire/index.js';
 import { KeelClient } from '../../../src/client/index.js';
-import { Cluster, withCluster } from '../../support/cluster.js';
-import { runKeelctl } from '../../support/ctl.js';
-import { describeStores } from '../../support/stores.js';
+import { runKeelctl } from '../../support/programs/ctl.js';
+import { Cluster, withCluster } from '../../support/servers/cluster.js';
+import { describeStores } from '../../support/servers/stores.js';
 import { FaultyLine } from '../faulty-line.js';
 
 it('a live map stops as soon as its permission is revoked if the member has --auth-recheck-watches (M6)', () =>

@@ -4,8 +4,8 @@ import { createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { WatchBatch } from '../../../src/client/index.js';
 import { Compare, KeelClient, KeelError, Op, Txn } from '../../../src/client/index.js';
-import { Cluster } from '../../support/cluster.js';
-import { describeStores } from '../../support/stores.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { describeStores } from '../../support/servers/stores.js';
 
 describeStores('client, one member', (kind) => {
   let cluster: Cluster;

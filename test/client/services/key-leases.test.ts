@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../src/base/util/rng.js';
 import type { KeelClient } from '../../../src/client/index.js';
 import { Compare, Op } from '../../../src/client/index.js';
-import { extended } from '../../support/tiers.js';
+import { extended } from '../../support/vitest/tiers.js';
 import { DENIED, fails, losesAnswer } from '../concurrency/line.js';
 import type { World } from '../concurrency/world.js';
 import { simulated } from '../concurrency/world.js';

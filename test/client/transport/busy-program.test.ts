@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import type { HeldLock } from '../../../src/client/index.js';
-import type { StoreKind } from '../../support/binaries.js';
-import { TESTS_ALL } from '../../support/slow.js';
-import { needs } from '../../support/tiers.js';
+import type { StoreKind } from '../../support/programs/binaries.js';
+import { TESTS_ALL } from '../../support/vitest/slow.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { codeOf, oneMember } from '../one-member.js';
 
 const TTL = 15;

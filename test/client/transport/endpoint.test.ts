@@ -7,7 +7,7 @@ import { parseEndpoint } from '../../../src/client/transport/endpoint.js';
 import { TcpProxy } from '../../../src/testing/tcp-proxy.js';
 import type { TestMember } from '../../store/rpc/support/member.js';
 import { startTestMember } from '../../store/rpc/support/member.js';
-import { needsSystem } from '../../support/systems.js';
+import { needsSystem } from '../../support/vitest/systems.js';
 
 test.each([
   ['127.0.0.1:2379', 'dns:127.0.0.1:2379', null],

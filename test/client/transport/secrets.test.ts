@@ -7,9 +7,9 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { KeelClientOptions } from '../../../src/client/index.js';
 import { KeelClient } from '../../../src/client/index.js';
 import { TcpProxy } from '../../../src/testing/tcp-proxy.js';
-import { Authority } from '../../support/certificates.js';
-import { Cluster } from '../../support/cluster.js';
-import { extended } from '../../support/tiers.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { Authority } from '../../support/tls/certificates.js';
+import { extended } from '../../support/vitest/tiers.js';
 import { codeOf } from '../one-member.js';
 
 const authority = Authority.make();

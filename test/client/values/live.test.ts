@@ -5,7 +5,7 @@ import { inspect } from 'node:util';
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
 import { Op } from '../../../src/client/index.js';
-import { describeStores } from '../../support/stores.js';
+import { describeStores } from '../../support/servers/stores.js';
 import { codeOf, compactAll, keysOf, oneMember } from '../one-member.js';
 
 describeStores('live maps and registrations of the client', (kind) => {

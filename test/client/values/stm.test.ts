@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
 import type { Isolation } from '../../../src/client/index.js';
-import { describeStores } from '../../support/stores.js';
+import { describeStores } from '../../support/servers/stores.js';
 import { codeOf, compactAll, oneMember } from '../one-member.js';
 
 describeStores('update and STM of the client', (kind) => {

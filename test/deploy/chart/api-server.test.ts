@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestMember } from '../../../src/testing/index.js';
-import { findProgram, REPO_ROOT } from '../../support/binaries.js';
-import { ApiServer } from '../../support/kube-apiserver.js';
-import { needsSystem } from '../../support/systems.js';
-import { needs } from '../../support/tiers.js';
+import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
+import { ApiServer } from '../../support/servers/kube-apiserver.js';
+import { needsSystem } from '../../support/vitest/systems.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { operatorCrds } from './crds.js';
 import { CHART, ETCD_CHART, helm, objectsIn, parentChart, temporaryFolder } from './helm.js';
 

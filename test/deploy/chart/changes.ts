@@ -2,7 +2,7 @@
 
 import { dirname, join } from 'node:path';
 import type { Rng } from '../../../src/base/util/rng.js';
-import { findProgram } from '../../support/binaries.js';
+import { findProgram } from '../../support/programs/binaries.js';
 
 /** The titles of the tests have the seed, and KEEL_FC_SEED repeats it. Only test:all draws a new one. */
 export const SEED = Number(

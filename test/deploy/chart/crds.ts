@@ -1,7 +1,7 @@
 /** The CRDs of cert-manager and the Prometheus operator, with the schemas that the libraries @kubernetes-models have from them. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findProgram } from '../../support/binaries.js';
+import { findProgram } from '../../support/programs/binaries.js';
 
 export function operatorCrds(): object[] {
   return [

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { findProgram, REPO_ROOT } from '../../support/binaries.js';
+import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
 
 export const CHART = join(REPO_ROOT, 'deploy/helm/keel');
 /** A chart of our own that is shaped like Bitnami's. */

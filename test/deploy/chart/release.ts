@@ -4,7 +4,7 @@ import type { TestContext } from 'vitest';
 import { expect, vi } from 'vitest';
 import type { HostCluster } from '../../kube/support/hosts/host-cluster.js';
 import { runbookCommands } from '../../suites/guest/manual/page.js';
-import { findProgram, REPO_ROOT } from '../../support/binaries.js';
+import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
 import { jsonFile } from '../kubelets.js';
 import { Writer } from '../writer.js';
 import { CLIENT_TLS, PEER_TLS } from './changes.js';

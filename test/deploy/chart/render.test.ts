@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { FALLBACK_RETENTION } from '../../../src/tools/config/fallback-retention.js';
-import { REPO_ROOT } from '../../support/binaries.js';
-import { needsSystem } from '../../support/systems.js';
-import { needs } from '../../support/tiers.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
+import { needsSystem } from '../../support/vitest/systems.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { ALERTS_FILE } from '../monitoring.js';
 import { CHART, helm, objectsIn, parentChart, temporaryFolder } from './helm.js';
 

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jsonText } from '../../../src/kube/api/encoding/whole-json.js';
 import type { Loose } from '../../../src/kube/api/object.js';
-import { KEEL_PROGRAM } from '../../support/binaries.js';
+import { KEEL_PROGRAM } from '../../support/programs/binaries.js';
 
 /** The namespace of the process is ours alone, so the ports are free. */
 export const ADDRESSES = {

@@ -7,7 +7,7 @@ import type { PeerHandlers, PeerIdentity, SnapshotSink } from '../../../src/stor
 import { NetPeerHub } from '../../../src/store/peer/hub.js';
 import { requestError } from '../../../src/store/peer/index.js';
 import { Message, MessageKind } from '../../../src/store/raft/index.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
 import { anyOf, bytes, chunksOf, mostly } from './parts.js';
 
 export const US: PeerIdentity = { clusterId: 0xcn, memberId: 1n, version: '3.6.0', minClusterVersion: '3.0.0' };

@@ -11,7 +11,7 @@ import {
   quantityValue,
   subtractQuantities,
 } from '../../../src/kube/api/quantity.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 describe('the canonical text of a quantity', () => {
   test.each([

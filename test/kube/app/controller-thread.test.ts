@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import { KEEL_PROGRAM, missing } from '../../support/binaries.js';
+import { KEEL_PROGRAM, missing } from '../../support/programs/binaries.js';
 
 const MODULE = new URL('../kube/app/controller-thread.js', pathToFileURL(KEEL_PROGRAM));
 

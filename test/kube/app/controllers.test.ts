@@ -14,8 +14,8 @@ import {
   LEASES,
   PODS,
 } from '../../../src/kube/kit/index.js';
-import { until } from '../../support/until.js';
-import { withoutTimeouts } from '../../support/without-timeouts.js';
+import { until } from '../../support/time/until.js';
+import { withoutTimeouts } from '../../support/time/without-timeouts.js';
 import { Plane } from '../support/plane.js';
 
 const idle: StartController = () => ({ name: 'idle', stop: async () => {} });

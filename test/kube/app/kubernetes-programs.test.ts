@@ -13,8 +13,8 @@ import { ChildProgram } from '../../../src/kube/app/child-program.js';
 import type { KubeOptions } from '../../../src/kube/app/index.js';
 import { checkKubernetesPrograms } from '../../../src/kube/app/kubernetes-programs.js';
 import { DEPLOYMENTS, fromKubeconfig, HttpApiClient, LEASES, NODES, PODS } from '../../../src/kube/kit/index.js';
-import { findProgram, KEEL_PROGRAM } from '../../support/binaries.js';
-import { extended, needs, skipFor } from '../../support/tiers.js';
+import { findProgram, KEEL_PROGRAM } from '../../support/programs/binaries.js';
+import { extended, needs, skipFor } from '../../support/vitest/tiers.js';
 import { Plane } from '../support/plane.js';
 
 const PATIENT = { timeout: 120_000, interval: 50 };

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Pki } from '../../../src/kube/app/pki.js';
 import { openPki, usableTokenKey } from '../../../src/kube/app/pki.js';
-import type { Spec } from '../../support/certificate-chains.js';
-import { ca, keyId, makeChain, notCa } from '../../support/certificate-chains.js';
+import type { Spec } from '../../support/tls/certificate-chains.js';
+import { ca, keyId, makeChain, notCa } from '../../support/tls/certificate-chains.js';
 
 let home: string;
 beforeEach(() => {

@@ -8,7 +8,7 @@ import type { LogLine } from '../../../src/base/util/interfaces/log.js';
 import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { RunningKube } from '../../../src/kube/app/index.js';
 import { startKube } from '../../../src/kube/app/index.js';
-import { until } from '../../support/until.js';
+import { until } from '../../support/time/until.js';
 import type { Kubectl } from '../support/kubectl.js';
 import { describeKubectl, rows } from '../support/kubectl.js';
 

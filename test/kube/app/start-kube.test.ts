@@ -11,8 +11,8 @@ import type { KubeOptions } from '../../../src/kube/app/index.js';
 import { KubeConfigError, startKube } from '../../../src/kube/app/index.js';
 import { openPki } from '../../../src/kube/app/pki.js';
 import { startTestMember } from '../../store/rpc/support/member.js';
-import { freePorts } from '../../support/ports.js';
-import { needsSystem } from '../../support/systems.js';
+import { freePorts } from '../../support/network/ports.js';
+import { needsSystem } from '../../support/vitest/systems.js';
 import { ApiClient } from '../support/api-client.js';
 import type { Plane } from '../support/plane.js';
 

@@ -13,7 +13,7 @@ import {
   VersionApi,
 } from '@kubernetes/client-node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { until } from '../../support/until.js';
+import { until } from '../../support/time/until.js';
 import { Plane } from '../support/plane.js';
 import { configOf } from './config.js';
 

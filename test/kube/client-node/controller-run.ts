@@ -10,8 +10,8 @@ import {
   Watch,
 } from '@kubernetes/client-node';
 import { expect } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { until } from '../../support/time/until.js';
 import { Server } from '../support/server.js';
 import { configOf } from './config.js';
 import type { Journal, Sail } from './controller.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { missing } from '../../support/binaries.js';
+import { missing } from '../../support/programs/binaries.js';
 import { runController } from './controller-run.js';
 
 test.skipIf(missing('keel'))(

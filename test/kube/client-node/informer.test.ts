@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
 import type { TestMember } from '../../store/rpc/support/member.js';
 import { startTestMember } from '../../store/rpc/support/member.js';
-import { freePorts } from '../../support/ports.js';
-import { until } from '../../support/until.js';
+import { freePorts } from '../../support/network/ports.js';
+import { until } from '../../support/time/until.js';
 import { Server } from '../support/server.js';
 import { configOf } from './config.js';
 

@@ -4,7 +4,7 @@ import { parseSchedule } from '../../../src/kube/api/cron/schedule.js';
 import { wallText } from '../../../src/kube/api/cron/wall-clock.js';
 import { startCronJobs } from '../../../src/kube/controllers/cron-job/index.js';
 import { CRON_JOBS, EVENTS, JOBS } from '../../../src/kube/kit/index.js';
-import { extended } from '../../support/tiers.js';
+import { extended } from '../../support/vitest/tiers.js';
 import { KubeWorld } from '../support/kube-world.js';
 import { kubectlBinary } from '../support/kubectl.js';
 import { SkipClock } from '../support/skip-clock.js';

@@ -7,7 +7,7 @@ import { planSlices } from '../../../src/kube/controllers/endpoint-slices/slice-
 import { startEndpoints } from '../../../src/kube/controllers/endpoints/index.js';
 import { subsetsOf, truncate } from '../../../src/kube/controllers/endpoints/subsets.js';
 import { ENDPOINT_SLICES, ENDPOINTS, PODS, SERVICES } from '../../../src/kube/kit/index.js';
-import { extended } from '../../support/tiers.js';
+import { extended } from '../../support/vitest/tiers.js';
 import { KubeWorld } from '../support/kube-world.js';
 import { kubectlBinary, rows } from '../support/kubectl.js';
 

@@ -6,7 +6,7 @@ import { blockingDependents, OwnerGraph } from '../../../src/kube/controllers/ga
 import { startGarbageCollector } from '../../../src/kube/controllers/garbage-collector/index.js';
 import type { DeleteQuery, Gvr } from '../../../src/kube/kit/api.js';
 import { CONFIG_MAPS, DEPLOYMENTS, EVENTS, PODS, REPLICA_SETS } from '../../../src/kube/kit/index.js';
-import { needs } from '../../support/tiers.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { KubeWorld } from '../support/kube-world.js';
 
 function ref(owner: KubeObject, more: Partial<OwnerReference> = {}): OwnerReference {

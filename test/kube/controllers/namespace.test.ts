@@ -4,7 +4,7 @@ import { namespaceConditions } from '../../../src/kube/api/namespace-conditions.
 import { startNamespaces } from '../../../src/kube/controllers/namespace.js';
 import { discoverResources } from '../../../src/kube/kit/discovery.js';
 import { CONFIG_MAPS, controllerContext, NAMESPACES, PODS } from '../../../src/kube/kit/index.js';
-import { extended } from '../../support/tiers.js';
+import { extended } from '../../support/vitest/tiers.js';
 import { KubeWorld } from '../support/kube-world.js';
 import { kubectlBinary } from '../support/kubectl.js';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { StartController } from '../../../src/kube/kit/index.js';
 import { CONFIG_MAPS } from '../../../src/kube/kit/index.js';
-import { REPO_ROOT } from '../../support/binaries.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { KubeWorld } from '../support/kube-world.js';
 
 const CONTROLLERS = join(REPO_ROOT, 'dist', 'kube', 'controllers');

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { test } from 'vitest';
 import { canonicalText, semanticallyEqual } from '../../../src/kube/controllers/semantic-equality.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 test('two values are semantically equal exactly if their canonical texts are equal', () => {
   const leaf = fc.constantFrom<unknown>(null, undefined, 0, 1, '', 'a', true);

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { ApiClient, KubeObject, LeaderElectionOptions } from '../../../src/kube/kit/index.js';
 import { ApiStatusError, LeaderElection, sleep } from '../../../src/kube/kit/index.js';
-import { checkAsync } from '../../support/fc.js';
+import { checkAsync } from '../../support/vitest/fc.js';
 import { HandClock } from '../support/hand-clock.js';
 
 interface ReplicaOptions extends Partial<LeaderElectionOptions> {

@@ -15,9 +15,9 @@ import {
   LEASES,
   SERVICES,
 } from '../../../src/kube/kit/index.js';
-import { REPO_ROOT } from '../../support/binaries.js';
-import { blocksOf } from '../../support/docs.js';
-import { until } from '../../support/until.js';
+import { blocksOf } from '../../support/docs/docs.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
+import { until } from '../../support/time/until.js';
 import { Plane } from '../support/plane.js';
 
 const KIT = join(REPO_ROOT, 'dist', 'kube', 'kit', 'index.js');

@@ -1,8 +1,8 @@
 // @module-tag extended
 /** Fixed seeds of `npm run suite -- kube-faults`, which together have every kind of fault. */
 import { expect, onTestFinished, test } from 'vitest';
-import { missing } from '../../support/binaries.js';
-import { skipFor } from '../../support/tiers.js';
+import { missing } from '../../support/programs/binaries.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 import { playBatch } from '../support/faults/batch.js';
 import { RestartableServer } from '../support/faults/server.js';
 

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ApiClientOptions } from '../../../src/kube/kit/index.js';
 import { CONFIG_MAPS, HttpApiClient } from '../../../src/kube/kit/index.js';
-import { until } from '../../support/until.js';
+import { until } from '../../support/time/until.js';
 
 async function clientOf(server: Server, options: Partial<ApiClientOptions>, scheme = 'http') {
   await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -4,7 +4,7 @@ import type { LogLine } from '../../../src/base/util/interfaces/log.js';
 import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject, ListQuery, ResourceClient, WatchEventFromServer } from '../../../src/kube/kit/index.js';
 import { ApiStatusError, KeyQueue, ListWatchInformer, NODES } from '../../../src/kube/kit/index.js';
-import { until } from '../../support/until.js';
+import { until } from '../../support/time/until.js';
 import { HandClock } from '../support/hand-clock.js';
 
 const node = (name: string, resourceVersion: string, labels?: Record<string, string>): KubeObject => ({

@@ -10,8 +10,8 @@ import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { ApiClientOptions } from '../../../src/kube/kit/index.js';
 import { HttpApiClient } from '../../../src/kube/kit/index.js';
 import { proxyOf } from '../../../src/kube/kit/proxy.js';
-import { Authority } from '../../support/certificates.js';
-import { until } from '../../support/until.js';
+import { until } from '../../support/time/until.js';
+import { Authority } from '../../support/tls/certificates.js';
 
 const authority = Authority.make();
 const { cert, key } = authority.issue('api', { commonName: 'api', hosts: ['127.0.0.1'] });

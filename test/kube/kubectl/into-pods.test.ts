@@ -5,8 +5,8 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { KubeOptions } from '../../../src/kube/app/index.js';
-import { onPath } from '../../support/binaries.js';
-import { until } from '../../support/until.js';
+import { onPath } from '../../support/programs/binaries.js';
+import { until } from '../../support/time/until.js';
 import type { Background, Kubectl } from '../support/kubectl.js';
 import { describeKubectl, kubectlBinary } from '../support/kubectl.js';
 

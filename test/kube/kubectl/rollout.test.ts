@@ -3,7 +3,7 @@ import { startDaemonSets } from '../../../src/kube/controllers/daemon-set/index.
 import { startDeployments } from '../../../src/kube/controllers/deployment/index.js';
 import { startReplicaSets, startReplicationControllers } from '../../../src/kube/controllers/replica-set/index.js';
 import { startStatefulSets } from '../../../src/kube/controllers/stateful-set/index.js';
-import { needs } from '../../support/tiers.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { KubeWorld } from '../support/kube-world.js';
 import type { Kubectl } from '../support/kubectl.js';
 import { rows } from '../support/kubectl.js';

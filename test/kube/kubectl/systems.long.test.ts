@@ -1,7 +1,7 @@
 /** Systems that take their time: nodes that come, go and fall silent, autoscalers, Jobs that fail again. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startSimNodes } from '../../../src/kube/node/index.js';
-import { needs } from '../../support/tiers.js';
+import { needs } from '../../support/vitest/tiers.js';
 import type { Kubectl } from '../support/kubectl.js';
 import { rows } from '../support/kubectl.js';
 import { container, SimulatedCluster, workload } from '../support/systems.js';

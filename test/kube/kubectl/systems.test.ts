@@ -1,7 +1,7 @@
 /** What a cluster is made of, by the real kubectl on simulated nodes; systems that other files show are not shown again. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
-import { needs } from '../../support/tiers.js';
+import { needs } from '../../support/vitest/tiers.js';
 import type { Kubectl } from '../support/kubectl.js';
 import { rows } from '../support/kubectl.js';
 import { container, SimulatedCluster, workload } from '../support/systems.js';

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
-import { until } from '../../support/until.js';
+import { until } from '../../support/time/until.js';
 import type { Answer } from '../support/api-client.js';
 import { ApiClient } from '../support/api-client.js';
 import type { Plane, PlaneStore } from '../support/plane.js';

@@ -1,5 +1,5 @@
 import { describe } from 'vitest';
-import { needs } from '../../support/tiers.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { loadSuite } from './load-suite.js';
 
 const SIZE = { creates: 1000, watchers: 200 };

@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { KubeOptions } from '../../../src/kube/app/index.js';
-import { findProgram } from '../../support/binaries.js';
-import { needs } from '../../support/tiers.js';
+import { findProgram } from '../../support/programs/binaries.js';
+import { needs } from '../../support/vitest/tiers.js';
 import type { PlaneStore } from './plane.js';
 import { Plane, planeStores } from './plane.js';
 

@@ -7,7 +7,7 @@ import type { KubeOptions, RunningKube } from '../../../src/kube/app/index.js';
 import { startKube } from '../../../src/kube/app/index.js';
 import { fromKubeconfig, HttpApiClient, orNull, SERVICE_ACCOUNTS } from '../../../src/kube/kit/index.js';
 import { startTestMember } from '../../store/rpc/support/member.js';
-import { Cluster } from '../../support/cluster.js';
+import { Cluster } from '../../support/servers/cluster.js';
 
 /** What a control plane of tests keeps its state in. */
 export type PlaneStore = 'embedded' | 'cluster' | 'etcd';

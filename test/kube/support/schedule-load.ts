@@ -14,7 +14,7 @@ import {
   SERVICE_ACCOUNTS,
 } from '../../../src/kube/kit/index.js';
 import { startScheduler } from '../../../src/kube/scheduler/index.js';
-import { until } from '../../support/until.js';
+import { until } from '../../support/time/until.js';
 import { simNodes } from './sim-nodes.js';
 
 export interface ScheduleLoad {

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeOptions, RunningKube } from '../../../src/kube/app/index.js';
-import { freePorts } from '../../support/ports.js';
-import { until } from '../../support/until.js';
+import { freePorts } from '../../support/network/ports.js';
+import { until } from '../../support/time/until.js';
 import { startFitKube } from './plane.js';
 
 /** A control plane on a store that is there already, which can go away and come back where it was. */

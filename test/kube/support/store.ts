@@ -13,9 +13,9 @@ import type {
   WatchOptions,
 } from '../../../src/kube/apiserver/registry/object-store.js';
 import { startTestMember } from '../../store/rpc/support/member.js';
-import type { StoreKind } from '../../support/binaries.js';
-import { Cluster } from '../../support/cluster.js';
-import { needs } from '../../support/tiers.js';
+import type { StoreKind } from '../../support/programs/binaries.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { needs } from '../../support/vitest/tiers.js';
 
 /** An etcd v3 for tests of kube: a member of our own in this process, or a real etcd. */
 export interface TestStore {

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LogRevision, OpRecord, Response } from '../../../src/sim/history/index.js';
 import { isLinearizable, searchLinearization, sweep } from '../../../src/sim/history/index.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 import type { History } from './history-generator.js';
 import { histories } from './history-generator.js';
 import { storeCalls, storeModel } from './store-model.js';

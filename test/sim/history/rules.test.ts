@@ -13,7 +13,7 @@ import {
   sweep,
   withExpiries,
 } from '../../../src/sim/history/index.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 import type { History } from './history-generator.js';
 import { histories } from './history-generator.js';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { heldMemory } from '../../../src/sim/invariants/held-memory.js';
 import { memoryDrill } from '../../../src/sim/scenarios/memory.js';
-import { extended } from '../../support/tiers.js';
+import { extended } from '../../support/vitest/tiers.js';
 
 const MB = 1_000_000;
 

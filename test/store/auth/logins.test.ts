@@ -8,7 +8,7 @@ import type { Completion } from '../../../src/store/server/api.js';
 import type { AuthCallsParts } from '../../../src/store/server/requests/auth-calls.js';
 import { AuthCalls } from '../../../src/store/server/requests/auth-calls.js';
 import { authRefusal } from '../../../src/store/server/state/auth-errors.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
 
 const HASH_MS = 50;
 const WRONG = authRefusal('auth-failed').code;

@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { findProgram, REPO_ROOT } from '../../support/binaries.js';
-import { withCluster } from '../../support/cluster.js';
-import { sleep } from '../../support/member-process.js';
-import { RawClient } from '../../support/raw-client.js';
+import { RawClient } from '../../support/clients/raw-client.js';
+import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
+import { withCluster } from '../../support/servers/cluster.js';
+import { sleep } from '../../support/servers/member-process.js';
 import { startTestMember } from '../rpc/support/member.js';
 import { runPermissionTable, runRuleCalls } from './support/story.js';
 

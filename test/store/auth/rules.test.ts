@@ -8,7 +8,7 @@ import { parseTokenOptions, unknownTokenOptions } from '../../../src/store/auth/
 import { Lessor } from '../../../src/store/lease/index.js';
 import { checkLeaseRead, checkLeaseWrite } from '../../../src/store/server/state/auth-checks.js';
 import { MemoryBackend } from '../../../src/store/storage/backend/index.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 const HASH = Buffer.from('$2a$04$x').toString('base64');
 

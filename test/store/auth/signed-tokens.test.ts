@@ -6,10 +6,10 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { makeTokenSigner } from '../../../src/base/env/auth/token-signer.js';
 import { Auth, KV, UserAddOptions } from '../../../src/base/wire/index.js';
 import { JwtTokens } from '../../../src/store/auth/jwt.js';
-import type { Kind } from '../../support/cluster/options.js';
-import { Cluster } from '../../support/cluster.js';
-import { RawClient } from '../../support/raw-client.js';
-import { needs } from '../../support/tiers.js';
+import { RawClient } from '../../support/clients/raw-client.js';
+import type { Kind } from '../../support/servers/cluster/options.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { needs } from '../../support/vitest/tiers.js';
 
 const SECRET = 'a secret of the test';
 const DAY_S = 86_400;

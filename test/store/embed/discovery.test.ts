@@ -5,10 +5,10 @@ import { findSrvUrls } from '../../../src/base/dns/srv.js';
 import type { LogLine } from '../../../src/base/util/interfaces/log.js';
 import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { StartOptions } from '../../../src/index.js';
-import { Authority } from '../../support/certificates.js';
-import { runKeelctl } from '../../support/ctl.js';
-import { NameServer } from '../../support/name-server.js';
-import { freePorts } from '../../support/ports.js';
+import { freePorts } from '../../support/network/ports.js';
+import { runKeelctl } from '../../support/programs/ctl.js';
+import { NameServer } from '../../support/servers/name-server.js';
+import { Authority } from '../../support/tls/certificates.js';
 import { ctl, useMembers } from './members.js';
 
 let dns: NameServer;

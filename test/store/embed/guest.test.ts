@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, test } from 'vitest';
-import { REPO_ROOT } from '../../support/binaries.js';
-import { needsSystem } from '../../support/systems.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
+import { needsSystem } from '../../support/vitest/systems.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-guest-'));
 afterAll(() => rmSync(dir, { recursive: true }));

@@ -1,7 +1,7 @@
 import { afterEach } from 'vitest';
 import type { RunningMember, StartOptions } from '../../../src/index.js';
-import { runKeelctl } from '../../support/ctl.js';
-import { Members } from '../../support/members.js';
+import { runKeelctl } from '../../support/programs/ctl.js';
+import { Members } from '../../support/servers/members.js';
 
 /** Gives each test of the file a folder, and stops the members that it started there. */
 export function useMembers() {

@@ -8,7 +8,7 @@ import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { parseByteSize } from '../../../src/base/util/text/byte-size.js';
 import { KeelClient } from '../../../src/client/index.js';
 import { toldOfLimit } from '../../support/memory/limit-files.js';
-import { skipFor } from '../../support/tiers.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 import { useMembers } from './members.js';
 
 const { path, start } = useMembers();

@@ -8,8 +8,8 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, test } from 'vitest';
 import { copyMutated } from '../../../src/sim/mutants/build-copy.js';
-import { REPO_ROOT } from '../../support/binaries.js';
-import { freePorts } from '../../support/ports.js';
+import { freePorts } from '../../support/network/ports.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-node-cluster-'));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));

@@ -1,8 +1,8 @@
 // @module-tag extended
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../support/ports.js';
-import { until } from '../../support/until.js';
+import { freePorts } from '../../support/network/ports.js';
+import { until } from '../../support/time/until.js';
 import { ctl, useMembers } from './members.js';
 
 const { path, start } = useMembers();

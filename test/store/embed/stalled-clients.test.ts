@@ -23,12 +23,12 @@ import {
 } from '../../../src/base/wire/index.js';
 import { KeelClient } from '../../../src/client/index.js';
 import type { RunningMember } from '../../../src/index.js';
-import { Authority } from '../../support/certificates.js';
-import { H2Client } from '../../support/h2-client.js';
-import { framed } from '../../support/h2-stream.js';
-import { Members } from '../../support/members.js';
-import { needsSystem } from '../../support/systems.js';
-import { until } from '../../support/until.js';
+import { H2Client } from '../../support/clients/h2-client.js';
+import { framed } from '../../support/clients/h2-stream.js';
+import { Members } from '../../support/servers/members.js';
+import { until } from '../../support/time/until.js';
+import { Authority } from '../../support/tls/certificates.js';
+import { needsSystem } from '../../support/vitest/systems.js';
 
 const ALL = RangeRequest.encode({ key: 'k', rangeEnd: 'l' });
 const ALL_JSON = '{"key":"aw==","range_end":"bA=="}';

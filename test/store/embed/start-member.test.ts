@@ -8,13 +8,13 @@ import { memoryLogger, nullLogger } from '../../../src/base/util/interfaces/log.
 import { KeelClient } from '../../../src/client/index.js';
 import type { RunningMember } from '../../../src/index.js';
 import { ConfigError, KEEL_VERSION, ListenError, startMember } from '../../../src/index.js';
-import { REPO_ROOT } from '../../support/binaries.js';
-import { decode, encode } from '../../support/etcd-proto.js';
-import { H2Client } from '../../support/h2-client.js';
-import { Members } from '../../support/members.js';
-import { freePorts } from '../../support/ports.js';
-import { needsSystem } from '../../support/systems.js';
-import { withoutTimeouts } from '../../support/without-timeouts.js';
+import { decode, encode } from '../../support/clients/etcd-proto.js';
+import { H2Client } from '../../support/clients/h2-client.js';
+import { freePorts } from '../../support/network/ports.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
+import { Members } from '../../support/servers/members.js';
+import { withoutTimeouts } from '../../support/time/without-timeouts.js';
+import { needsSystem } from '../../support/vitest/systems.js';
 
 const local = new Members();
 const { start, path } = local;

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { KEEL_PROGRAM, REPO_ROOT } from '../../support/binaries.js';
-import { Members } from '../../support/members.js';
-import { freePorts } from '../../support/ports.js';
-import { extended } from '../../support/tiers.js';
-import { until } from '../../support/until.js';
+import { freePorts } from '../../support/network/ports.js';
+import { KEEL_PROGRAM, REPO_ROOT } from '../../support/programs/binaries.js';
+import { Members } from '../../support/servers/members.js';
+import { until } from '../../support/time/until.js';
+import { extended } from '../../support/vitest/tiers.js';
 
 const run = promisify(execFile);
 

@@ -1,8 +1,8 @@
 // @module-tag extended
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { freePorts } from '../../support/ports.js';
-import { runKeelutl } from '../../support/utl.js';
+import { freePorts } from '../../support/network/ports.js';
+import { runKeelutl } from '../../support/programs/utl.js';
 import { ctl, useMembers } from './members.js';
 
 const { path, start } = useMembers();

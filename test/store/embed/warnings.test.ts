@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { JsonLogger } from '../../../src/base/env/logs/json-logger.js';
 import { KeelClient } from '../../../src/client/index.js';
-import { Authority } from '../../support/certificates.js';
-import { freePorts } from '../../support/ports.js';
+import { freePorts } from '../../support/network/ports.js';
+import { Authority } from '../../support/tls/certificates.js';
 import { ctl, useMembers } from './members.js';
 
 const { path, start } = useMembers();

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { httpServerOf, JsonGateway, Site } from '../../../src/store/gateway/index.js';
-import type { VirtualTime } from '../../support/virtual-time.js';
+import type { VirtualTime } from '../../support/time/virtual-time.js';
 import { fakeMember, fakeRouter } from '../rpc/support/fake.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';

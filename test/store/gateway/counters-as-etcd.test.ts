@@ -1,10 +1,10 @@
 /** The same requests move the counters of Keel and of a real etcd by the same amounts. */
 import { expect, test } from 'vitest';
 import { Auth, KV, Lease } from '../../../src/base/wire/index.js';
-import type { StoreKind } from '../../support/binaries.js';
-import { Cluster } from '../../support/cluster.js';
-import { RawClient } from '../../support/raw-client.js';
-import { needs } from '../../support/tiers.js';
+import { RawClient } from '../../support/clients/raw-client.js';
+import type { StoreKind } from '../../support/programs/binaries.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { compared, del, deleteOp, put, putOp, range, rangeOp, txn, txnOp } from '../auth/support/story.js';
 import { parseMetrics } from './support/prometheus.js';
 

@@ -13,7 +13,7 @@ import { fromJson } from '../../../src/store/gateway/json/codec/decode.js';
 import { escapeHtml, toJson } from '../../../src/store/gateway/json/codec/encode.js';
 import { JsonSplitter } from '../../../src/store/gateway/json/codec/splitter.js';
 import { arbitraryMessage } from '../../base/wire/arbitraries.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 const read = (codec: AnyCodec, text: string): unknown => fromJson(codec, Buffer.from(text));
 

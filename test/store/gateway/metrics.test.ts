@@ -1,8 +1,8 @@
 /** Tests GET /metrics of a running member: the names that dashboards use exist, and their values change. */
 import { get } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { encode, methodOf } from '../../support/etcd-proto.js';
-import { H2Client } from '../../support/h2-client.js';
+import { encode, methodOf } from '../../support/clients/etcd-proto.js';
+import { H2Client } from '../../support/clients/h2-client.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
 

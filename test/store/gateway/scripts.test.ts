@@ -2,9 +2,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { REPO_ROOT } from '../../support/binaries.js';
-import { Cluster } from '../../support/cluster.js';
-import { needs } from '../../support/tiers.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { startTestMember } from '../rpc/support/member.js';
 import type { Step } from './support/script.js';
 import { readScript, runScript, scriptPath, writeScript } from './support/script.js';

@@ -6,7 +6,7 @@ import type { HttpExchange } from '../../../src/store/gateway/index.js';
 import { BodyTimer } from '../../../src/store/gateway/json/body-timer.js';
 import { BodyBudget } from '../../../src/store/gateway/json/gateway-context.js';
 import { httpServerOf } from '../../../src/store/gateway/transport/node-http.js';
-import { VirtualTime } from '../../support/virtual-time.js';
+import { VirtualTime } from '../../support/time/virtual-time.js';
 
 const BODY = { isSingle: true, budget: new BodyBudget(1) };
 

@@ -6,10 +6,10 @@ import { text } from 'node:stream/consumers';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { ClientOptions } from 'ws';
 import { WebSocket } from 'ws';
-import { Authority } from '../../support/certificates.js';
-import { Cluster } from '../../support/cluster.js';
-import { runKeelctl } from '../../support/ctl.js';
-import { needs } from '../../support/tiers.js';
+import { runKeelctl } from '../../support/programs/ctl.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { Authority } from '../../support/tls/certificates.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { ctl, useMembers } from '../embed/members.js';
 
 const { path, start } = useMembers();

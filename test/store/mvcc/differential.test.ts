@@ -27,8 +27,8 @@ import {
 } from '../../../src/base/wire/index.js';
 import type { CheckRefusal } from '../../../src/store/mvcc/index.js';
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from '../../../src/store/mvcc/index.js';
-import { defaultSeed } from '../../support/slow.js';
-import { needs } from '../../support/tiers.js';
+import { defaultSeed } from '../../support/vitest/slow.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { RealEtcd } from './support/etcd.js';
 import { TestStore } from './support/harness.js';
 import {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { KeyValue } from '../../../src/base/wire/index.js';
 import { CompareResult, CompareTarget, decodeKeyValue } from '../../../src/base/wire/index.js';
 import type { RangeResult, TxnResult } from '../../../src/store/mvcc/index.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 import { TestStore } from './support/harness.js';
 import { keyOf, numbers } from './support/indexes.js';
 import { compare, del, opDel, opPut, opRange, range, txn } from './support/requests.js';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { check } from '../../support/fc.js';
-import { mutated } from '../../support/mutants.js';
+import { mutated } from '../../support/programs/mutants.js';
+import { check } from '../../support/vitest/fc.js';
 import type { TestOptions, World } from './support/harness.js';
 import type { Bounds, Step } from './support/model.js';
 import { anyBounds, anyStep, Model } from './support/model.js';

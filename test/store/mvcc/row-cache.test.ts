@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RowCache } from '../../../src/store/mvcc/row-cache.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 const ROW = Buffer.alloc(872, 'x'); // 1000 bytes with what a Buffer costs
 

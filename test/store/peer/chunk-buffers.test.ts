@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ChunkBuffers } from '../../../src/store/peer/connection/chunk-buffers.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 describe("the buffers of a snapshot's chunks", () => {
   test('are used again, but never while their chunk is still held', () => {

@@ -9,7 +9,7 @@ import {
 } from '../../../src/store/peer/frames/envelope.js';
 import type { MessageKind } from '../../../src/store/raft/index.js';
 import { Message } from '../../../src/store/raft/index.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 const index = fc.nat(2 ** 31);
 const entry = fc

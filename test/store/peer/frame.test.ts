@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FRAME_BYTES_MAX, FrameType, frameHeader, PeerFrameReader } from '../../../src/store/peer/frames/frame.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 function frame(type: number, payload: Buffer): Buffer {
   return Buffer.concat([frameHeader(type, payload.length), payload]);

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
-import { freePorts } from '../../support/ports.js';
+import { freePorts } from '../../support/network/ports.js';
 import { startTestMember } from '../rpc/support/member.js';
 
 const urlOf = (port: number): string => `http://127.0.0.1:${port}`;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 import type { Action, Step } from './support/chaos.js';
 import { BASE_WEIGHTS, Chaos, FAULTS, longRun, REPAIRS } from './support/chaos.js';
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { AssertionError } from '../../../src/base/util/assert.js';
 import { Entry, EntryType } from '../../../src/store/raft/index.js';
 import { entryBytes, RaftLog } from '../../../src/store/raft/log.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 import { entries } from './support/solo.js';
 
 const conf = { voters: [1n], learners: [] };

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Inflights } from '../../../src/store/raft/inflights.js';
 import { Progress } from '../../../src/store/raft/progress.js';
 import { ProgressState } from '../../../src/store/raft/status.js';
-import { check } from '../../support/fc.js';
+import { check } from '../../support/vitest/fc.js';
 
 describe('Inflights', () => {
   it('behaves like a plain list', () => {

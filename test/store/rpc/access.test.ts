@@ -14,9 +14,9 @@ import {
   WatchCreateRequest,
   WatchKind,
 } from '../../../src/base/wire/index.js';
-import { REPO_ROOT } from '../../support/binaries.js';
-import type { Outcome } from '../../support/raw-client.js';
-import { RawClient } from '../../support/raw-client.js';
+import type { Outcome } from '../../support/clients/raw-client.js';
+import { RawClient } from '../../support/clients/raw-client.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { compared, perm, put, putOp, txn } from '../auth/support/story.js';
 import { fakeMember, fakeRouter } from './support/fake.js';
 import type { TestMember } from './support/member.js';

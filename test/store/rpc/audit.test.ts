@@ -19,7 +19,7 @@ import {
 import { KeelClient } from '../../../src/client/index.js';
 import type { JsonGateway } from '../../../src/store/gateway/index.js';
 import { Site } from '../../../src/store/gateway/index.js';
-import { RawClient } from '../../support/raw-client.js';
+import { RawClient } from '../../support/clients/raw-client.js';
 import { compared, del, deleteOp, put, range, rangeOp, txn, txnOp } from '../auth/support/story.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';

@@ -27,16 +27,16 @@ import {
   WatchKind,
 } from '../../../src/base/wire/index.js';
 import type { RunningMember, StartOptions } from '../../../src/index.js';
-import { findProgram } from '../../support/binaries.js';
-import { Authority } from '../../support/certificates.js';
-import { Cluster } from '../../support/cluster.js';
-import { runKeelctl } from '../../support/ctl.js';
-import { H2Client } from '../../support/h2-client.js';
-import { Members } from '../../support/members.js';
-import { freePorts } from '../../support/ports.js';
-import type { Access } from '../../support/raw-client.js';
-import { RawClient } from '../../support/raw-client.js';
-import { needs } from '../../support/tiers.js';
+import { H2Client } from '../../support/clients/h2-client.js';
+import type { Access } from '../../support/clients/raw-client.js';
+import { RawClient } from '../../support/clients/raw-client.js';
+import { freePorts } from '../../support/network/ports.js';
+import { findProgram } from '../../support/programs/binaries.js';
+import { runKeelctl } from '../../support/programs/ctl.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { Members } from '../../support/servers/members.js';
+import { Authority } from '../../support/tls/certificates.js';
+import { needs } from '../../support/vitest/tiers.js';
 import { perm, put, range } from '../auth/support/story.js';
 import { compare, opDel } from '../mvcc/support/requests.js';
 

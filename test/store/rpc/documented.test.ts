@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { RPCS } from '../../../src/base/wire/index.js';
-import { REPO_ROOT } from '../../support/binaries.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { COMMON, DOCUMENTED } from './documented.js';
 import { readScript, scriptPath } from './support/script.js';
 

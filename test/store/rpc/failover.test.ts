@@ -3,7 +3,7 @@ import { KV, PutRequest, Watch } from '../../../src/base/wire/index.js';
 import type { StreamRoute, UnaryRoute } from '../../../src/store/rpc/index.js';
 import type { AuthGuard, MemberApi } from '../../../src/store/server/index.js';
 import { ANONYMOUS, ServerError } from '../../../src/store/server/index.js';
-import { encode } from '../../support/etcd-proto.js';
+import { encode } from '../../support/clients/etcd-proto.js';
 import { FakeStream, FakeUnary, fakeMember, fakeRouter, OPEN } from './support/fake.js';
 
 const GO = { 'client-api-version': '3.5', 'user-agent': 'grpc-go/1.59.0' };

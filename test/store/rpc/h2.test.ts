@@ -2,12 +2,12 @@
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { etcdctlBinary } from '../../support/binaries.js';
-import { decode, encode } from '../../support/etcd-proto.js';
-import { BackgroundCommand } from '../../support/etcdctl.js';
-import { H2Client } from '../../support/h2-client.js';
-import { needs } from '../../support/tiers.js';
-import { withoutTimeouts } from '../../support/without-timeouts.js';
+import { decode, encode } from '../../support/clients/etcd-proto.js';
+import { H2Client } from '../../support/clients/h2-client.js';
+import { etcdctlBinary } from '../../support/programs/binaries.js';
+import { BackgroundCommand } from '../../support/programs/etcdctl.js';
+import { withoutTimeouts } from '../../support/time/without-timeouts.js';
+import { needs } from '../../support/vitest/tiers.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 

@@ -12,9 +12,9 @@ import {
 } from '../../../src/base/wire/index.js';
 import { KeelClient } from '../../../src/client/index.js';
 import { toJson } from '../../../src/store/gateway/json/codec/encode.js';
-import { encode } from '../../support/etcd-proto.js';
-import { H2Client } from '../../support/h2-client.js';
-import { framed } from '../../support/h2-stream.js';
+import { encode } from '../../support/clients/etcd-proto.js';
+import { H2Client } from '../../support/clients/h2-client.js';
+import { framed } from '../../support/clients/h2-stream.js';
 import { useMembers } from '../embed/members.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';

@@ -3,10 +3,10 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WatchResponse } from '../../../src/base/wire/index.js';
 import { toJson } from '../../../src/store/gateway/json/codec/encode.js';
-import { encode } from '../../support/etcd-proto.js';
-import { H2Client } from '../../support/h2-client.js';
-import type { H2Stream } from '../../support/h2-stream.js';
-import { framed } from '../../support/h2-stream.js';
+import { encode } from '../../support/clients/etcd-proto.js';
+import { H2Client } from '../../support/clients/h2-client.js';
+import type { H2Stream } from '../../support/clients/h2-stream.js';
+import { framed } from '../../support/clients/h2-stream.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 

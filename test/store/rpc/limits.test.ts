@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { encodePutRequest, makePutRequest } from '../../../src/base/wire/index.js';
-import { Cluster } from '../../support/cluster.js';
-import { H2Client } from '../../support/h2-client.js';
-import { needs } from '../../support/tiers.js';
+import { H2Client } from '../../support/clients/h2-client.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { needs } from '../../support/vitest/tiers.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 

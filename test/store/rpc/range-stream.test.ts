@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { encodeRangeRequest, KV, makeRangeRequest } from '../../../src/base/wire/index.js';
 import type { GetOptions, RangeResult } from '../../../src/client/index.js';
 import { KeelClient, Op } from '../../../src/client/index.js';
-import { H2Client } from '../../support/h2-client.js';
-import { framed } from '../../support/h2-stream.js';
-import { defaultSeed } from '../../support/slow.js';
+import { H2Client } from '../../support/clients/h2-client.js';
+import { framed } from '../../support/clients/h2-stream.js';
+import { defaultSeed } from '../../support/vitest/slow.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 

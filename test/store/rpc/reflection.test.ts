@@ -6,10 +6,10 @@ import { loadFileDescriptorSetFromObject, loadSync } from '@grpc/proto-loader';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PutRequest, RPCS } from '../../../src/base/wire/index.js';
-import { findProgram, REPO_ROOT } from '../../support/binaries.js';
-import { withCluster } from '../../support/cluster.js';
-import { H2Client } from '../../support/h2-client.js';
-import { needs } from '../../support/tiers.js';
+import { H2Client } from '../../support/clients/h2-client.js';
+import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
+import { withCluster } from '../../support/servers/cluster.js';
+import { needs } from '../../support/vitest/tiers.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 

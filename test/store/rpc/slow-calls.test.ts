@@ -3,7 +3,7 @@ import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { describeRequest, KV } from '../../../src/base/wire/index.js';
 import { SlowCalls } from '../../../src/store/rpc/interceptors/slow-calls.js';
 import { Phases } from '../../../src/store/server/index.js';
-import { RawClient } from '../../support/raw-client.js';
+import { RawClient } from '../../support/clients/raw-client.js';
 import { compared, put, putOp, txn } from '../auth/support/story.js';
 import { startTestMember } from './support/member.js';
 

@@ -15,11 +15,11 @@ import {
   WatchCreateRequest,
   WatchKind,
 } from '../../../src/base/wire/index.js';
-import { Cluster } from '../../support/cluster.js';
-import { runKeelctl } from '../../support/ctl.js';
-import { freePorts } from '../../support/ports.js';
-import { RawClient } from '../../support/raw-client.js';
-import { extended, needs } from '../../support/tiers.js';
+import { RawClient } from '../../support/clients/raw-client.js';
+import { freePorts } from '../../support/network/ports.js';
+import { runKeelctl } from '../../support/programs/ctl.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { extended, needs } from '../../support/vitest/tiers.js';
 import { perm, put, putOp, range, txn } from '../auth/support/story.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';

@@ -1,8 +1,8 @@
 /** Lock and Campaign of clients that disconnect during the call. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { StreamRoute } from '../../../src/store/rpc/index.js';
-import { decodeJson, encode, methodOf, READABLE } from '../../support/etcd-proto.js';
-import { H2Client } from '../../support/h2-client.js';
+import { decodeJson, encode, methodOf, READABLE } from '../../support/clients/etcd-proto.js';
+import { H2Client } from '../../support/clients/h2-client.js';
 import { FakeStream, fakeRouter } from './support/fake.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';

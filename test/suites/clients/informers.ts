@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { KEEL_PROGRAM } from '../../support/binaries.js';
+import { KEEL_PROGRAM } from '../../support/programs/binaries.js';
 import type { ClientProgram } from './programs.js';
 
 /** A program prints this for each of its informers. */

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { onPath, REPO_ROOT } from '../../support/binaries.js';
+import { onPath, REPO_ROOT } from '../../support/programs/binaries.js';
 
 type Command = readonly [program: string, ...args: string[]];
 

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { REPO_ROOT } from '../../support/binaries.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
 
 const MODULE = 'go.etcd.io/etcd/tests/v3';
 export const RELEASE = '3.7.4';

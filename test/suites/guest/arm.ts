@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { Rng } from '../../../src/base/util/rng.js';
-import { DEFAULT_TIMING } from '../../support/cluster/options.js';
-import { Cluster } from '../../support/cluster.js';
+import { DEFAULT_TIMING } from '../../support/servers/cluster/options.js';
+import { Cluster } from '../../support/servers/cluster.js';
 import { call } from './gateway.js';
 import { runProgram, say } from './host.js';
 import { compact, expectPrefix, lastRevision, newLedger, writeSomething } from './ledger.js';

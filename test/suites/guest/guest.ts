@@ -9,8 +9,8 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, r
 import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { REPO_ROOT } from '../../support/binaries.js';
-import { until } from '../../support/until.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
+import { until } from '../../support/time/until.js';
 import { cached, copySparse, runProgram, say } from './host.js';
 
 /** A command that takes longer than this counts as hanging. */

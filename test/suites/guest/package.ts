@@ -1,7 +1,7 @@
 /** The npm package of this build, and what npm needs to install it without a network. */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPO_ROOT } from '../../support/binaries.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { cached, runProgram } from './host.js';
 
 const read = (path: string): string => readFileSync(join(REPO_ROOT, path), 'utf8');

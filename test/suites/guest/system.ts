@@ -1,7 +1,7 @@
 /** Debian's systems that the suite builds with mmdebstrap, from this machine's mirror. */
 import { copyFileSync, cpSync, readdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { onPath } from '../../support/binaries.js';
+import { onPath } from '../../support/programs/binaries.js';
 import { cached, runProgram } from './host.js';
 
 const RELEASE = 'trixie';

@@ -1,6 +1,6 @@
 /** Faults that leave a member running, but slow or half reachable. */
-import type { Member } from '../../support/cluster.js';
-import { sleep } from '../../support/member-process.js';
+import type { Member } from '../../support/servers/cluster.js';
+import { sleep } from '../../support/servers/member-process.js';
 import type { Fault, Scene } from './faults.js';
 import { hostOf } from './network.js';
 import { statusOf } from './observe.js';

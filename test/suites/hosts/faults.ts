@@ -1,5 +1,5 @@
-import type { Cluster, Member } from '../../support/cluster.js';
-import { sleep } from '../../support/member-process.js';
+import type { Cluster, Member } from '../../support/servers/cluster.js';
+import { sleep } from '../../support/servers/member-process.js';
 import { DEGRADED_FAULTS } from './degraded.js';
 import { setDisk } from './disk.js';
 import { cutOffUnderGoClient } from './go-calls.js';

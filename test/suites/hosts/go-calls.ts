@@ -1,5 +1,5 @@
-import { GoClient } from '../../support/go-client.js';
-import { sleep } from '../../support/member-process.js';
+import { GoClient } from '../../support/clients/go-client.js';
+import { sleep } from '../../support/servers/member-process.js';
 import type { Scene } from './faults.js';
 import { hostOf } from './network.js';
 

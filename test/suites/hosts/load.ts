@@ -3,8 +3,8 @@ import { driveClosed, newCall } from '../../../bench/load/drive.js';
 import { PUT, putMessage, RANGE, rangeMessage } from '../../../bench/load/requests.js';
 import type { Op, Response } from '../../../src/sim/history/index.js';
 import { LoadConnection } from '../../../src/tools/bench/connection.js';
-import type { Cluster, Member } from '../../support/cluster.js';
-import type { RawClient } from '../../support/raw-client.js';
+import type { RawClient } from '../../support/clients/raw-client.js';
+import type { Cluster, Member } from '../../support/servers/cluster.js';
 import { clientAddress, hostOf } from './network.js';
 
 const WRITE_EVERY_MS = 20;

@@ -1,6 +1,6 @@
-import type { Cluster, Member } from '../../support/cluster.js';
-import { sleep } from '../../support/member-process.js';
-import type { Status } from '../../support/raw-client.js';
+import type { Status } from '../../support/clients/raw-client.js';
+import type { Cluster, Member } from '../../support/servers/cluster.js';
+import { sleep } from '../../support/servers/member-process.js';
 
 /** Snapshots that this run of the process began to receive. Keel and etcd log the same words. */
 export function snapshotsOf({ process }: Member): number {

@@ -3,10 +3,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { serialize } from 'node:v8';
-import { DEFAULT_TIMING } from '../../support/cluster/options.js';
-import type { Member } from '../../support/cluster.js';
-import { Cluster } from '../../support/cluster.js';
-import { sleep } from '../../support/member-process.js';
+import { DEFAULT_TIMING } from '../../support/servers/cluster/options.js';
+import type { Member } from '../../support/servers/cluster.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { sleep } from '../../support/servers/member-process.js';
 import { diskFile, setDisk } from './disk.js';
 import type { Scene } from './faults.js';
 import { FAULTS, LIMIT_MS } from './faults.js';

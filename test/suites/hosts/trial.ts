@@ -5,8 +5,8 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { deserialize } from 'node:v8';
-import type { StoreKind } from '../../support/binaries.js';
-import { onPath, REPO_ROOT } from '../../support/binaries.js';
+import type { StoreKind } from '../../support/programs/binaries.js';
+import { onPath, REPO_ROOT } from '../../support/programs/binaries.js';
 
 export interface Trial {
   readonly fault: string;

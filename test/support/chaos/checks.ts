@@ -1,8 +1,8 @@
 /** Checks that several scenarios share. */
 import assert from 'node:assert/strict';
-import { etcdMinor } from '../binaries.js';
-import { clusterVersions } from '../cluster/contents.js';
-import { until } from '../until.js';
+import { etcdMinor } from '../programs/binaries.js';
+import { clusterVersions } from '../servers/cluster/contents.js';
+import { until } from '../time/until.js';
 import type { Scene } from './scenario.js';
 
 const etcdVersion = (): string => `3.${etcdMinor()}.0`;

@@ -1,6 +1,6 @@
 import type { Rng } from '../../../src/base/util/rng.js';
-import type { Cluster } from '../cluster.js';
-import { sleep } from '../member-process.js';
+import type { Cluster } from '../servers/cluster.js';
+import { sleep } from '../servers/member-process.js';
 import type { CyclePlan, NetFault, TargetRole } from './plan.js';
 import type { FaultCounts } from './report.js';
 

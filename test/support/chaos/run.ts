@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Rng } from '../../../src/base/util/rng.js';
-import { Cluster } from '../cluster.js';
-import { defaultSeed } from '../slow.js';
+import { Cluster } from '../servers/cluster.js';
+import { defaultSeed } from '../vitest/slow.js';
 import type { EpochEnd } from './epoch.js';
 import { BEGINNING, Epoch } from './epoch.js';
 import { Nemesis } from './nemesis.js';

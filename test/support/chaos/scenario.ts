@@ -1,5 +1,5 @@
 import type { Rng } from '../../../src/base/util/rng.js';
-import type { Cluster, ClusterOptions } from '../cluster.js';
+import type { Cluster, ClusterOptions } from '../servers/cluster.js';
 import type { Traffic } from './epoch.js';
 import type { Nemesis } from './nemesis.js';
 

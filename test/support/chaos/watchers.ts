@@ -1,7 +1,7 @@
 import type { WatchRecord } from '../../../src/sim/history/index.js';
-import type { Cluster } from '../cluster.js';
-import { sleep } from '../member-process.js';
-import type { RawClient } from '../raw-client.js';
+import type { RawClient } from '../clients/raw-client.js';
+import type { Cluster } from '../servers/cluster.js';
+import { sleep } from '../servers/member-process.js';
 
 /**
  * A watcher per member over all keys from the beginning; cut, it resumes after the last revision it has seen, at another

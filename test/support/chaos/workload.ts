@@ -1,8 +1,8 @@
 import { status as Code } from '@grpc/grpc-js';
 import type { CompareOp, Kv, Op, OpRecord, Outcome, Response } from '../../../src/sim/history/index.js';
-import type { Cluster, Member } from '../cluster.js';
-import { sleep } from '../member-process.js';
-import type { RawClient, WireError } from '../raw-client.js';
+import type { RawClient, WireError } from '../clients/raw-client.js';
+import type { Cluster, Member } from '../servers/cluster.js';
+import { sleep } from '../servers/member-process.js';
 import { randomFrom } from './random.js';
 
 /** Microseconds of the machine's monotonic clock: the unit of a history's times. */

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { appendFileSync, cpSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPO_ROOT } from '../binaries.js';
-import { Authority } from '../certificates.js';
-import { withCluster } from '../cluster.js';
+import { REPO_ROOT } from '../programs/binaries.js';
+import { withCluster } from '../servers/cluster.js';
+import { Authority } from '../tls/certificates.js';
 import type { Runtime } from './page.js';
 import { compileIn, compilePage, runIn, runPage } from './page.js';
 

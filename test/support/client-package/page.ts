@@ -7,9 +7,9 @@ import { promisify } from 'node:util';
 import { KeelClient } from '../../../src/client/index.js';
 import type { RunningMember } from '../../../src/index.js';
 import { nullLogger, startMember } from '../../../src/index.js';
-import { REPO_ROOT } from '../binaries.js';
-import { Authority } from '../certificates.js';
-import { blocksOf } from '../docs.js';
+import { blocksOf } from '../docs/docs.js';
+import { REPO_ROOT } from '../programs/binaries.js';
+import { Authority } from '../tls/certificates.js';
 
 /** A program that runs JavaScript files, with its flags. */
 export type Runtime = readonly [string, ...string[]];

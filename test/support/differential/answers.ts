@@ -1,6 +1,6 @@
-import type { Json, Method } from '../etcd-proto.js';
-import { decodeJson, methodOf } from '../etcd-proto.js';
-import type { ByteStream, RawClient } from '../raw-client.js';
+import type { Json, Method } from '../clients/etcd-proto.js';
+import { decodeJson, methodOf } from '../clients/etcd-proto.js';
+import type { ByteStream, RawClient } from '../clients/raw-client.js';
 
 /** How a call ended: a response, or the code and text of the refusal. */
 export interface Answer {

@@ -1,10 +1,10 @@
 import type { RequestOp, TxnRequest } from '../../../src/base/wire/index.js';
 import { OpKind, TxnRequest as TxnCodec } from '../../../src/base/wire/index.js';
 import { checkTxn } from '../../../src/store/mvcc/index.js';
-import type { Json, Method } from '../etcd-proto.js';
-import { decodeJson, encode, methodOf } from '../etcd-proto.js';
-import { sleep } from '../member-process.js';
-import type { RawClient } from '../raw-client.js';
+import type { Json, Method } from '../clients/etcd-proto.js';
+import { decodeJson, encode, methodOf } from '../clients/etcd-proto.js';
+import type { RawClient } from '../clients/raw-client.js';
+import { sleep } from '../servers/member-process.js';
 import type { Answer } from './answers.js';
 import { answerOf, revisionOf, WatchStream } from './answers.js';
 import { knownDifference, LISTED } from './known.js';

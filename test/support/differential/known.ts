@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPO_ROOT } from '../binaries.js';
-import type { Json } from '../etcd-proto.js';
+import type { Json } from '../clients/etcd-proto.js';
+import { REPO_ROOT } from '../programs/binaries.js';
 import type { Answer } from './answers.js';
 
 /** The comparable part of both servers' answers: only member ids and terms are left out. */

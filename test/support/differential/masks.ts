@@ -1,4 +1,4 @@
-import type { Json } from '../etcd-proto.js';
+import type { Json } from '../clients/etcd-proto.js';
 import type { Answer } from './answers.js';
 
 /** Ids of cluster and member and the term are left out. */

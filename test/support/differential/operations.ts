@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { Json } from '../etcd-proto.js';
+import type { Json } from '../clients/etcd-proto.js';
 import { message, once, requestsOf, watchCreationsOf, yes } from './requests.js';
 
 /**

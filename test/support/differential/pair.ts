@@ -1,6 +1,6 @@
-import type { StoreKind } from '../binaries.js';
-import { Cluster } from '../cluster.js';
-import { RawClient } from '../raw-client.js';
+import { RawClient } from '../clients/raw-client.js';
+import type { StoreKind } from '../programs/binaries.js';
+import { Cluster } from '../servers/cluster.js';
 
 /** A Keel cluster and a real etcd that start together and get the same requests. */
 export class Pair {

@@ -1,6 +1,6 @@
 /** Draws every field of the requests of KV and Watch. The differential test uses a few keys, and the workloads use large stores. */
 import fc from 'fast-check';
-import type { Json } from '../etcd-proto.js';
+import type { Json } from '../clients/etcd-proto.js';
 
 type Text = fc.Arbitrary<string>;
 

@@ -1,6 +1,6 @@
-import type { GoClient, GoCommand } from '../go-client.js';
-import { sleep } from '../member-process.js';
-import { until } from '../until.js';
+import type { GoClient, GoCommand } from '../clients/go-client.js';
+import { sleep } from '../servers/member-process.js';
+import { until } from '../time/until.js';
 import type { Layout } from './layouts.js';
 
 /**

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findProgram, missingProgram } from '../binaries.js';
-import type { Cluster } from '../cluster.js';
-import { withParentDeathSignal } from '../member-process.js';
-import { freePorts } from '../ports.js';
+import { freePorts } from '../network/ports.js';
+import { findProgram, missingProgram } from '../programs/binaries.js';
+import type { Cluster } from '../servers/cluster.js';
+import { withParentDeathSignal } from '../servers/member-process.js';
 import type { Layout } from './layouts.js';
 
 /** Starts the layout's proxy, if it has one. Go's client waits until it listens. @returns the endpoints for the program */

@@ -1,8 +1,8 @@
 import { KeelClient } from '../../../src/client/index.js';
-import { Cluster } from '../cluster.js';
-import { GoClient } from '../go-client.js';
-import { sleep } from '../member-process.js';
-import { until } from '../until.js';
+import { GoClient } from '../clients/go-client.js';
+import { Cluster } from '../servers/cluster.js';
+import { sleep } from '../servers/member-process.js';
+import { until } from '../time/until.js';
 import type { Round } from './layouts.js';
 import type { Outcome } from './program.js';
 import { Program, WORK_MS } from './program.js';

@@ -3,14 +3,14 @@ import { hasVersionOfEtcd, untilVersionOfEtcd } from '../chaos/checks.js';
 import { summaryOf, total } from '../chaos/report.js';
 import { runScenario } from '../chaos/run.js';
 import type { Scene } from '../chaos/scenario.js';
-import { hashesUnderLoad } from '../cluster/contents.js';
-import { corruptionChecks, shortLogFlags } from '../cluster/etcd-flags.js';
-import { ctl } from '../cluster/etcdctl.js';
-import { idOf } from '../cluster/membership.js';
-import { DEFAULT_TIMING } from '../cluster/options.js';
-import { APP } from '../cluster/users.js';
-import type { Cluster } from '../cluster.js';
-import { sleep } from '../member-process.js';
+import { hashesUnderLoad } from '../servers/cluster/contents.js';
+import { corruptionChecks, shortLogFlags } from '../servers/cluster/etcd-flags.js';
+import { ctl } from '../servers/cluster/etcdctl.js';
+import { idOf } from '../servers/cluster/membership.js';
+import { DEFAULT_TIMING } from '../servers/cluster/options.js';
+import { APP } from '../servers/cluster/users.js';
+import type { Cluster } from '../servers/cluster.js';
+import { sleep } from '../servers/member-process.js';
 
 /** Id of a lease that must outlive all three imports. */
 const LEASE = '4242';

@@ -5,9 +5,9 @@ import { createHash } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { ctlLine, etcdTool } from '../cluster/etcdctl.js';
-import type { ClusterOptions, EtcdRelease } from '../cluster/options.js';
-import type { Cluster } from '../cluster.js';
+import { ctlLine, etcdTool } from '../servers/cluster/etcdctl.js';
+import type { ClusterOptions, EtcdRelease } from '../servers/cluster/options.js';
+import type { Cluster } from '../servers/cluster.js';
 
 /** Has the data directory `data`, and the folder `log` of --wal-dir. */
 export const filesOf = ({ dir }: { dir: string }): string => join(dir, 'files');

@@ -1,7 +1,7 @@
 /** Loads that fill a member's memory in different ways. Each runs until `isOver`, and its failed calls are counted. */
 import { randomBytes } from 'node:crypto';
 import { KeelClient } from '../../../src/client/index.js';
-import { sleep } from '../member-process.js';
+import { sleep } from '../servers/member-process.js';
 
 export interface LoadRun {
   readonly endpoints: string[];

@@ -23,10 +23,10 @@ import {
   WatchRequest,
 } from '../../../src/base/wire/index.js';
 import { KeelClient } from '../../../src/client/index.js';
-import { Cluster } from '../cluster.js';
-import type { CallOptions } from '../h2-client.js';
-import { H2Client } from '../h2-client.js';
-import { sleep } from '../member-process.js';
+import type { CallOptions } from '../clients/h2-client.js';
+import { H2Client } from '../clients/h2-client.js';
+import { Cluster } from '../servers/cluster.js';
+import { sleep } from '../servers/member-process.js';
 import { keyAt, putOp, repeat, valueAt } from './data.js';
 import { FarLine } from './far-line.js';
 import type { Gauge } from './gauge.js';

@@ -1,9 +1,9 @@
-import type { StoreKind } from '../binaries.js';
-import { hashesAtRest, putKeys } from '../cluster/contents.js';
-import { shortLogFlags } from '../cluster/etcd-flags.js';
-import { makeLeader } from '../cluster/membership.js';
-import { DEFAULT_TIMING } from '../cluster/options.js';
-import { Cluster } from '../cluster.js';
+import type { StoreKind } from '../programs/binaries.js';
+import { hashesAtRest, putKeys } from '../servers/cluster/contents.js';
+import { shortLogFlags } from '../servers/cluster/etcd-flags.js';
+import { makeLeader } from '../servers/cluster/membership.js';
+import { DEFAULT_TIMING } from '../servers/cluster/options.js';
+import { Cluster } from '../servers/cluster.js';
 
 export interface CatchUpReport {
   readonly away: StoreKind;

@@ -4,8 +4,8 @@ import { GRANT, KEEP_ALIVE, PUT, RANGE, REVOKE, TXN, WATCH, watchMessage } from 
 import { grpcMessage } from '../../../src/base/h2/client-frames.js';
 import type { Call } from '../../../src/tools/bench/connection.js';
 import { LoadConnection } from '../../../src/tools/bench/connection.js';
-import type { Cluster } from '../cluster.js';
-import { encode } from '../etcd-proto.js';
+import { encode } from '../clients/etcd-proto.js';
+import type { Cluster } from '../servers/cluster.js';
 
 /** Calls go out in bursts this far apart: members then sync many writes at once, which saves most of the CPU. */
 const TICK_MS = 50;

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster, Member } from '../cluster.js';
+import type { Cluster, Member } from '../servers/cluster.js';
 
 /** A member's resource use at one moment. */
 export interface Sample {

@@ -1,5 +1,5 @@
-import { Cluster } from '../cluster.js';
-import { sleep } from '../member-process.js';
+import { Cluster } from '../servers/cluster.js';
+import { sleep } from '../servers/member-process.js';
 import { Churn } from './churn.js';
 import type { Sample, Trend } from './sample.js';
 import { sampleAll, trend } from './sample.js';

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { ctl, ctlFlags } from '../cluster/etcdctl.js';
-import { peerTlsFlags } from '../cluster/layout.js';
-import { listMembers } from '../cluster/membership.js';
-import type { EtcdRelease } from '../cluster/options.js';
-import { Cluster } from '../cluster.js';
+import { ctl, ctlFlags } from '../servers/cluster/etcdctl.js';
+import { peerTlsFlags } from '../servers/cluster/layout.js';
+import { listMembers } from '../servers/cluster/membership.js';
+import type { EtcdRelease } from '../servers/cluster/options.js';
+import { Cluster } from '../servers/cluster.js';
 import { Traffic } from './traffic.js';
 import { TrialProcess } from './trial-process.js';
 

@@ -4,9 +4,9 @@ import { onTestFinished } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
 import type { Trouble } from '../../../src/testing/tcp-proxy.js';
 import { TcpProxy } from '../../../src/testing/tcp-proxy.js';
-import { LONG_TIMEOUTS } from '../cluster/etcdctl.js';
-import { Cluster } from '../cluster.js';
-import { freePorts } from '../ports.js';
+import { freePorts } from '../network/ports.js';
+import { LONG_TIMEOUTS } from '../servers/cluster/etcdctl.js';
+import { Cluster } from '../servers/cluster.js';
 import { startTrial } from './fixture.js';
 
 export const TOKEN_TTL_MS = 3000;

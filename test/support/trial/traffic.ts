@@ -1,7 +1,7 @@
-import { APP } from '../cluster/users.js';
-import type { Cluster } from '../cluster.js';
-import { sleep } from '../member-process.js';
-import type { RawClient } from '../raw-client.js';
+import type { RawClient } from '../clients/raw-client.js';
+import { APP } from '../servers/cluster/users.js';
+import type { Cluster } from '../servers/cluster.js';
+import { sleep } from '../servers/member-process.js';
 
 const TIMEOUT_MS = 30_000;
 

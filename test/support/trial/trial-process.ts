@@ -2,9 +2,9 @@ import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Report, TrialEvent } from '../../../src/tools/trial/events.js';
-import { KEEL_PROGRAM } from '../binaries.js';
-import { COMPILE_CACHE } from '../compile-cache.js';
-import { until } from '../until.js';
+import { KEEL_PROGRAM } from '../programs/binaries.js';
+import { COMPILE_CACHE } from '../programs/compile-cache.js';
+import { until } from '../time/until.js';
 
 /** `keel try` as a child process. */
 export class TrialProcess {

@@ -1,14 +1,14 @@
 /** The clients of one server during a workload. */
 
+import type { Json } from '../clients/etcd-proto.js';
+import { decodeJson, encode, methodOf } from '../clients/etcd-proto.js';
+import { H2Client } from '../clients/h2-client.js';
+import type { Ending } from '../clients/h2-stream.js';
+import { endingOf, messageReader } from '../clients/h2-stream.js';
 import { resolve } from '../differential/operations.js';
-import type { Json } from '../etcd-proto.js';
-import { decodeJson, encode, methodOf } from '../etcd-proto.js';
-import { H2Client } from '../h2-client.js';
-import type { Ending } from '../h2-stream.js';
-import { endingOf, messageReader } from '../h2-stream.js';
-import { sleep } from '../member-process.js';
 import { keyAt, repeat, valueAt } from '../memory/data.js';
 import { SlowLine } from '../memory/slow-line.js';
+import { sleep } from '../servers/member-process.js';
 import { transactionsOf } from './fill.js';
 import { revisionOf, Summary } from './summary.js';
 import type { Watched } from './watch-client.js';

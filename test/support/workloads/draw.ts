@@ -1,8 +1,8 @@
 /** Draws workloads with fast-check. */
 import fc from 'fast-check';
+import type { Json } from '../clients/etcd-proto.js';
 import type { Vocabulary } from '../differential/requests.js';
 import { message, once, requestsOf, watchCreationsOf, yes } from '../differential/requests.js';
-import type { Json } from '../etcd-proto.js';
 import { affordable } from './effort.js';
 import { revisionsOf } from './fill.js';
 import type { Action, Step, Store, Workload } from './workload.js';

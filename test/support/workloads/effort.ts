@@ -1,5 +1,5 @@
 /** Cuts down the clients and calls of drawn actions, by a rough estimate of etcd's CPU time in microseconds. */
-import type { Json } from '../etcd-proto.js';
+import type { Json } from '../clients/etcd-proto.js';
 import type { Action, Store, Workload } from './workload.js';
 import { operationsOf, WATCH, widthOf } from './workload.js';
 

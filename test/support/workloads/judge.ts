@@ -1,5 +1,5 @@
 /** Compares what Keel and another server did with the same workload. */
-import type { Ending } from '../h2-stream.js';
+import type { Ending } from '../clients/h2-stream.js';
 import type { StepResult } from './stage.js';
 import type { Watched } from './watch-client.js';
 import type { Step, Workload } from './workload.js';

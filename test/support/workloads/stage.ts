@@ -1,10 +1,10 @@
 /** Plays a workload on real processes of one server, and measures them from outside. Linux only. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { cpuMicros } from '../../../bench/proc.js';
-import { Cluster } from '../cluster.js';
-import type { Ending } from '../h2-stream.js';
-import { sleep } from '../member-process.js';
+import type { Ending } from '../clients/h2-stream.js';
 import { Gauge } from '../memory/gauge.js';
+import { Cluster } from '../servers/cluster.js';
+import { sleep } from '../servers/member-process.js';
 import { Clients, Refusal } from './clients.js';
 import { TXN_OPS_MAX } from './fill.js';
 import type { Watched } from './watch-client.js';

@@ -1,8 +1,8 @@
 /** Reduces an answer to a line of text, which is equal for two servers if the answers mean the same. */
 import { crc32 } from 'node:zlib';
+import type { Json } from '../clients/etcd-proto.js';
+import { decodeJson, methodOf } from '../clients/etcd-proto.js';
 import { masked } from '../differential/masks.js';
-import type { Json } from '../etcd-proto.js';
-import { decodeJson, methodOf } from '../etcd-proto.js';
 import { Fields } from './messages.js';
 
 const HEADER = 1;

@@ -1,10 +1,10 @@
 import { crc32 } from 'node:zlib';
+import type { Json } from '../clients/etcd-proto.js';
+import { decodeJson, encode, methodOf } from '../clients/etcd-proto.js';
+import type { H2Client } from '../clients/h2-client.js';
+import type { H2Stream } from '../clients/h2-stream.js';
+import { endingOf, messageReader } from '../clients/h2-stream.js';
 import { revisionOf } from '../differential/answers.js';
-import type { Json } from '../etcd-proto.js';
-import { decodeJson, encode, methodOf } from '../etcd-proto.js';
-import type { H2Client } from '../h2-client.js';
-import type { H2Stream } from '../h2-stream.js';
-import { endingOf, messageReader } from '../h2-stream.js';
 import { Fields } from './messages.js';
 import type { Action } from './workload.js';
 import { WATCH } from './workload.js';

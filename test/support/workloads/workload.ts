@@ -6,7 +6,7 @@
  *   value            `*300` is a value of 300 bytes
  *   revisions        `now-3` and `compact+1`, as in the differential test
  */
-import type { Json } from '../etcd-proto.js';
+import type { Json } from '../clients/etcd-proto.js';
 
 export interface Store {
   readonly keys: number;

@@ -1,4 +1,4 @@
-// etcd's Go client with its default options, under the control of a test (test/support/go-client.ts).
+// etcd's Go client with its default options, under the control of a test (test/support/clients/go-client.ts).
 // Arguments: the endpoints, a user and a password. Each line of the input is a command, and each line of the output is a result.
 package main
 

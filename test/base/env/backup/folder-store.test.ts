@@ -20,7 +20,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { FolderStore } from '../../../../src/base/env/backup/folder-store.js';
 import { backupUrlError } from '../../../../src/base/store/backup-url.js';
 import type { ListPage, StoredObject } from '../../../../src/base/util/interfaces/object-store.js';
-import { skipFor } from '../../../support/tiers.js';
+import { skipFor } from '../../../support/vitest/tiers.js';
 
 const POSIX = skipFor(
   process.platform === 'win32' ? 'Windows has neither modes nor named pipes in folders' : undefined,

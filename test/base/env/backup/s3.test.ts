@@ -17,10 +17,10 @@ import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openS3 } from '../../../../src/base/env/backup/s3/index.js';
 import type { ListPage, ObjectStoreOptions, StoredObject } from '../../../../src/base/util/interfaces/object-store.js';
-import { describeIsolated } from '../../../support/isolated.js';
-import type { Seaweedfs } from '../../../support/seaweedfs.js';
-import { ACCESS_KEY, BUCKET, S3_PORT, SECRET_KEY, startSeaweedfs } from '../../../support/seaweedfs.js';
-import { needs } from '../../../support/tiers.js';
+import { describeIsolated } from '../../../support/network/isolated.js';
+import type { Seaweedfs } from '../../../support/servers/seaweedfs.js';
+import { ACCESS_KEY, BUCKET, S3_PORT, SECRET_KEY, startSeaweedfs } from '../../../support/servers/seaweedfs.js';
+import { needs } from '../../../support/vitest/tiers.js';
 
 const MIB = 1024 * 1024;
 const FAULTS = ['none', 'slow down', 'internal error', 'lost request', 'lost answer', 'half an answer'] as const;

@@ -5,8 +5,8 @@ import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
 import type * as FileLock from '../../../../src/base/env/disk/file-lock.js';
-import { needsSystem } from '../../../support/systems.js';
-import { skipFor } from '../../../support/tiers.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
+import { skipFor } from '../../../support/vitest/tiers.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-locks-'));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { AuditFile } from '../../../../src/base/env/logs/audit-file.js';
 import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
 import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
-import { needsSystem } from '../../../support/systems.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
 
 const LONG = { timeout: 30_000 };
 

@@ -6,7 +6,7 @@ import { afterAll, beforeEach, describe, expect, test } from 'vitest';
 import { JsonLogger } from '../../../../src/base/env/logs/json-logger.js';
 import type { Rotation } from '../../../../src/base/env/logs/rotating-file.js';
 import { RotatingFile } from '../../../../src/base/env/logs/rotating-file.js';
-import { needsSystem } from '../../../support/systems.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
 
 const rotation: Rotation = { maxBytes: 10, maxAgeMs: 0, maxBackups: 0, localTime: false, compress: false };
 const DAY = Date.parse('2026-01-02T15:04:05.678Z');

@@ -1,6 +1,6 @@
 /** Draws sequences of frames as careless clients send them: late, repeated, after a reset, and on streams that were never opened. */
 import fc from 'fast-check';
-import { encode } from '../../../support/etcd-proto.js';
+import { encode } from '../../../support/clients/etcd-proto.js';
 import type { Header } from './wire.js';
 import {
   block,

@@ -10,7 +10,7 @@ import type {
 } from '../../../../src/base/h2/index.js';
 import { H2Server } from '../../../../src/base/h2/index.js';
 import type { AdmissionLimits } from '../../../../src/base/memory/index.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 import type { Frame } from './wire.js';
 import { F, FrameLog, PREFACE, settings, settingsAck, T } from './wire.js';
 

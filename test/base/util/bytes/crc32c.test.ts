@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { combine, crc32c, update } from '../../../../src/base/util/bytes/crc32c.js';
 import { compileBlocks } from '../../../../src/base/util/bytes/crc32c-blocks.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 /** Computes the checksum bit by bit, straight from the polynomial. */
 function bitwiseCrc(bytes: Uint8Array): number {

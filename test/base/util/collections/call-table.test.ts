@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CallTable } from '../../../../src/base/util/collections/call-table.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 test('a CallTable acts as a Map', () => {
   const step = fc.tuple(fc.constantFrom('set', 'set', 'delete', 'delete', 'clear'), fc.nat(6));

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { RingBuffer } from '../../../../src/base/util/collections/ring-buffer.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 type Step = ['push' | 'unshift', number] | ['shift'] | ['pop'] | ['clear'];
 

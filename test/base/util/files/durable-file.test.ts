@@ -12,7 +12,7 @@ import type { SnapshotFile } from '../../../../src/index.js';
 import { openPki } from '../../../../src/kube/app/pki.js';
 import { openStorePki } from '../../../../src/kube/app/store-pki.js';
 import type { Progress } from '../../../../src/tools/terminal/progress.js';
-import { skipFor } from '../../../support/tiers.js';
+import { skipFor } from '../../../support/vitest/tiers.js';
 
 /** Records the syncs and renames of the running test. @returns a function that tells whether a path would survive a power cut */
 function recordDisk(): (path: string) => boolean {

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import { KeelClient, Op } from '../../../../src/client/index.js';
-import type { ClusterOptions } from '../../../support/cluster.js';
-import { Cluster } from '../../../support/cluster.js';
-import type { CtlRun } from '../../../support/ctl.js';
-import { keelctlProgram, runKeelctl } from '../../../support/ctl.js';
+import type { CtlRun } from '../../../support/programs/ctl.js';
+import { keelctlProgram, runKeelctl } from '../../../support/programs/ctl.js';
+import type { ClusterOptions } from '../../../support/servers/cluster.js';
+import { Cluster } from '../../../support/servers/cluster.js';
 
 /** One member for the tests of a suite, with a client and a keelctl that keeps its plans in the member's folder. */
 export class Store {

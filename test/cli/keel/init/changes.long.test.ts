@@ -1,11 +1,11 @@
 /** Changes of the machines, by the commands that `keel init` prints. The tests of a group build on each other. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { etcdctlBinary, findProgram } from '../../../support/binaries.js';
-import { takeAddresses } from '../../../support/fixed-addresses.js';
-import { needsSystem } from '../../../support/systems.js';
-import { needs } from '../../../support/tiers.js';
-import { until } from '../../../support/until.js';
+import { takeAddresses } from '../../../support/network/fixed-addresses.js';
+import { etcdctlBinary, findProgram } from '../../../support/programs/binaries.js';
+import { until } from '../../../support/time/until.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
+import { needs } from '../../../support/vitest/tiers.js';
 import { commandsIn, Machines } from './machines.js';
 
 const OPTIONS = { ...needsSystem('loopback'), ...needs('etcdctl', 'keel-0.5.0'), timeout: 600_000 };

@@ -7,12 +7,12 @@ import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../../src/client/index.js';
 import { runbookCommands } from '../../../suites/guest/manual/page.js';
-import { etcdctlBinary } from '../../../support/binaries.js';
-import { Browser } from '../../../support/browser.js';
-import { takeAddresses } from '../../../support/fixed-addresses.js';
-import { needsSystem } from '../../../support/systems.js';
-import { needs } from '../../../support/tiers.js';
-import { until } from '../../../support/until.js';
+import { Browser } from '../../../support/clients/browser.js';
+import { takeAddresses } from '../../../support/network/fixed-addresses.js';
+import { etcdctlBinary } from '../../../support/programs/binaries.js';
+import { until } from '../../../support/time/until.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
+import { needs } from '../../../support/vitest/tiers.js';
 import { commandsIn, Machines, withMachinePaths } from './machines.js';
 
 const HOSTS = { a: '127.75.0.1', no: '127.75.0.2', root: '127.75.0.3', d: '127.75.0.4' };

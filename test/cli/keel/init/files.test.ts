@@ -13,9 +13,9 @@ import { init } from '../../../../src/cli/keel/init.js';
 import { readConfigFile } from '../../../../src/cli/keel/server/config-file.js';
 import { serverConfig } from '../../../../src/cli/keel/server/server-config.js';
 import { serverFlags } from '../../../../src/cli/keel/server/server-flags.js';
-import { findProgram, KEEL_PROGRAM, onPath, REPO_ROOT } from '../../../support/binaries.js';
-import { needsSystem } from '../../../support/systems.js';
-import { extended, needs, skipFor } from '../../../support/tiers.js';
+import { findProgram, KEEL_PROGRAM, onPath, REPO_ROOT } from '../../../support/programs/binaries.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
+import { extended, needs, skipFor } from '../../../support/vitest/tiers.js';
 import { commandsIn, Machines } from './machines.js';
 
 const THREE = ['a=10.0.0.1', 'b=10.0.0.2', 'c=10.0.0.3'];

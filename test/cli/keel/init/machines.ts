@@ -15,8 +15,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { KEEL_PROGRAM } from '../../../support/binaries.js';
-import { until } from '../../../support/until.js';
+import { KEEL_PROGRAM } from '../../../support/programs/binaries.js';
+import { until } from '../../../support/time/until.js';
 
 const COMMANDS_MS = 280_000;
 

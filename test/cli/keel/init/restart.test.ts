@@ -6,8 +6,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import type { CertificateSpec } from '../../../../src/base/pki/certificate.js';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
 import { check } from '../../../../src/tools/init/check/index.js';
-import { takeAddresses } from '../../../support/fixed-addresses.js';
-import { needsSystem } from '../../../support/systems.js';
+import { takeAddresses } from '../../../support/network/fixed-addresses.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
 import { commandsIn, Machines } from './machines.js';
 
 const [A, B] = ['127.75.3.1', '127.75.3.2'];

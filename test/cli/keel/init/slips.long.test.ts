@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runbookCommands } from '../../../suites/guest/manual/page.js';
-import { checkAsync } from '../../../support/fc.js';
-import { takeAddresses } from '../../../support/fixed-addresses.js';
-import { sleep } from '../../../support/member-process.js';
-import { needsSystem } from '../../../support/systems.js';
-import { until } from '../../../support/until.js';
+import { takeAddresses } from '../../../support/network/fixed-addresses.js';
+import { sleep } from '../../../support/servers/member-process.js';
+import { until } from '../../../support/time/until.js';
+import { checkAsync } from '../../../support/vitest/fc.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
 import { commandsIn, Machines, withMachinePaths } from './machines.js';
 
 const HOSTS = ['127.79.0.1', '127.79.0.2', '127.79.0.3'] as const;

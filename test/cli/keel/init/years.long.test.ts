@@ -11,12 +11,12 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { init } from '../../../../src/cli/keel/init.js';
 import type { CheckReport } from '../../../../src/tools/init/check/index.js';
 import { check } from '../../../../src/tools/init/check/index.js';
-import { etcdctlBinary, findProgram } from '../../../support/binaries.js';
-import { parameters } from '../../../support/fc.js';
-import { takeAddresses } from '../../../support/fixed-addresses.js';
-import { needsSystem } from '../../../support/systems.js';
-import { needs } from '../../../support/tiers.js';
-import { until } from '../../../support/until.js';
+import { takeAddresses } from '../../../support/network/fixed-addresses.js';
+import { etcdctlBinary, findProgram } from '../../../support/programs/binaries.js';
+import { until } from '../../../support/time/until.js';
+import { parameters } from '../../../support/vitest/fc.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
+import { needs } from '../../../support/vitest/tiers.js';
 import { commandsIn, Machines } from './machines.js';
 
 const OPTIONS = { ...needsSystem('loopback'), ...needs('etcdctl', 'keel-0.6.0'), timeout: 1_800_000 };

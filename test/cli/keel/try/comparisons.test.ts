@@ -3,7 +3,7 @@ import { KeelClient } from '../../../../src/client/index.js';
 import { Comparisons } from '../../../../src/tools/trial/comparisons.js';
 import { Etcd } from '../../../../src/tools/trial/etcd.js';
 import { Guard } from '../../../../src/tools/trial/guard.js';
-import { Members } from '../../../support/members.js';
+import { Members } from '../../../support/servers/members.js';
 
 const members = new Members();
 afterEach(() => members.dispose());

@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { TESTS_ALL } from '../../../support/slow.js';
-import { needs } from '../../../support/tiers.js';
 import { AGREED } from '../../../support/trial/fixture.js';
 import { linkedEtcd, TOKEN_TTL_MS } from '../../../support/trial/linked-etcd.js';
+import { TESTS_ALL } from '../../../support/vitest/slow.js';
+import { needs } from '../../../support/vitest/tiers.js';
 
 type Etcd = Awaited<ReturnType<typeof linkedEtcd>>;
 

@@ -6,11 +6,11 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../../../src/client/index.js';
 import { Etcd } from '../../../../src/tools/trial/etcd.js';
 import { Guard } from '../../../../src/tools/trial/guard.js';
-import { withCluster } from '../../../support/cluster.js';
-import { needs } from '../../../support/tiers.js';
+import { withCluster } from '../../../support/servers/cluster.js';
+import { until } from '../../../support/time/until.js';
 import { AGREED } from '../../../support/trial/fixture.js';
 import { linkedEtcd, TOKEN_TTL_MS } from '../../../support/trial/linked-etcd.js';
-import { until } from '../../../support/until.js';
+import { needs } from '../../../support/vitest/tiers.js';
 
 describe('keel try', { ...needs('etcd', 'etcd-3.7'), timeout: 240_000 }, () => {
   test('is inconclusive if the learner got a snapshot instead of some writes', async () => {

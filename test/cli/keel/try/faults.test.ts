@@ -3,13 +3,13 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Authority } from '../../../support/certificates.js';
-import { ctl } from '../../../support/cluster/etcdctl.js';
-import { changeMembers, listMembers } from '../../../support/cluster/membership.js';
-import { freePorts } from '../../../support/ports.js';
-import { needs } from '../../../support/tiers.js';
+import { freePorts } from '../../../support/network/ports.js';
+import { ctl } from '../../../support/servers/cluster/etcdctl.js';
+import { changeMembers, listMembers } from '../../../support/servers/cluster/membership.js';
+import { until } from '../../../support/time/until.js';
+import { Authority } from '../../../support/tls/certificates.js';
 import { AGREED, busyCluster, startTrial, trialDir } from '../../../support/trial/fixture.js';
-import { until } from '../../../support/until.js';
+import { needs } from '../../../support/vitest/tiers.js';
 
 const STEPS = [
   '"type":"plan"',

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { needs } from '../../../support/tiers.js';
 import { AGREED, busyCluster } from '../../../support/trial/fixture.js';
+import { needs } from '../../../support/vitest/tiers.js';
 
 const DEFAULT_QUOTA_BYTES = 2 * 2 ** 30;
 const VALUE_BYTES = 1 << 20;

@@ -6,12 +6,12 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ctl, LONG_TIMEOUTS } from '../../../support/cluster/etcdctl.js';
-import { changeMembers, listMembers } from '../../../support/cluster/membership.js';
-import { Cluster } from '../../../support/cluster.js';
-import { needs } from '../../../support/tiers.js';
+import { ctl, LONG_TIMEOUTS } from '../../../support/servers/cluster/etcdctl.js';
+import { changeMembers, listMembers } from '../../../support/servers/cluster/membership.js';
+import { Cluster } from '../../../support/servers/cluster.js';
+import { until } from '../../../support/time/until.js';
 import { AGREED, busyCluster, startTrial, trialDir, trialFlags } from '../../../support/trial/fixture.js';
-import { until } from '../../../support/until.js';
+import { needs } from '../../../support/vitest/tiers.js';
 
 /** The pause after a comparison is 50 times as long as that comparison, which a busy machine can delay by seconds. */
 const NEXT_COMPARISONS_MS = 400_000;

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import type { Value } from '../../../../src/kube/api/cel/index.js';
 import { CompileError, CostExceeded, compile, DYN, evaluate, fromJson } from '../../../../src/kube/api/cel/index.js';
-import { check, checkAsync } from '../../../support/fc.js';
+import { check, checkAsync } from '../../../support/vitest/fc.js';
 import { shown } from './shown.js';
 
 const numbers = Array.from({ length: 300 }, (_, i) => i);

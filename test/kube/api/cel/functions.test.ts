@@ -6,7 +6,7 @@ import type { Value } from '../../../../src/kube/api/cel/index.js';
 import { CostExceeded, fromJson, Optional } from '../../../../src/kube/api/cel/index.js';
 import { Meter } from '../../../../src/kube/api/cel/run.js';
 import { ComputedMap, kindOf, Span, Time, TypeValue, Uint } from '../../../../src/kube/api/cel/values.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 const texts = fc.oneof(
   fc.string({ unit: 'binary', maxLength: 12 }),

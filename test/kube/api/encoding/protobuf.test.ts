@@ -8,7 +8,7 @@ import type { JsonObject } from '../../../../src/kube/api/object.js';
 import { allRefs, findMessage, groupOf, isTopLevel, refOf } from '../../../../src/kube/api/types/groups.js';
 import { schemaOf } from '../../../../src/kube/api/types/index.js';
 import type { Field, FieldType } from '../../../../src/kube/api/types/line.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 import { bytesField, encodeBody, encodeMessage, intField } from './protobuf-encoder.js';
 
 const PROTOBUF = 'application/vnd.kubernetes.protobuf';

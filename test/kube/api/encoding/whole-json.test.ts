@@ -4,7 +4,7 @@ import { INT64_MAX, INT64_MIN } from '../../../../src/base/util/bytes/int64.js';
 import { jsonText, narrowed, parseWhole } from '../../../../src/kube/api/encoding/whole-json.js';
 import { parseYamlText } from '../../../../src/kube/api/encoding/yaml-text.js';
 import { equalJson } from '../../../../src/kube/api/json-value.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 test('any JSON value with 64-bit integers round-trips', () => {
   const text = fc.oneof(fc.string(), fc.constantFrom(':1234567890123456789', '\\', '",12345678901234567,"'));

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findProgram } from '../../../support/binaries.js';
+import { findProgram } from '../../../support/programs/binaries.js';
 
 export type LocalPatchType = 'json' | 'merge' | 'strategic';
 

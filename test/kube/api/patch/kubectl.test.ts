@@ -19,8 +19,8 @@ import type { JsonObject, KubeObject } from '../../../../src/kube/api/object.js'
 import { apiVersionOf } from '../../../../src/kube/api/object.js';
 import { applyStrategicPatch } from '../../../../src/kube/api/patch/strategic-patch.js';
 import { builtinKindList } from '../../../../src/kube/apiserver/kinds/index.js';
-import { findProgram } from '../../../support/binaries.js';
-import { needs } from '../../../support/tiers.js';
+import { findProgram } from '../../../support/programs/binaries.js';
+import { needs } from '../../../support/vitest/tiers.js';
 import { widgets } from '../discovery/served.js';
 
 const WIDGET = {

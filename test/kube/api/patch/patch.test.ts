@@ -6,8 +6,8 @@ import { applyJsonPatch, JSON_PATCH_OPERATIONS_MAX } from '../../../../src/kube/
 import { applyMergePatch } from '../../../../src/kube/api/patch/merge-patch.js';
 import { applyStrategicPatch } from '../../../../src/kube/api/patch/strategic-patch.js';
 import { schemaOf } from '../../../../src/kube/api/types/index.js';
-import { check } from '../../../support/fc.js';
-import { needs } from '../../../support/tiers.js';
+import { check } from '../../../support/vitest/fc.js';
+import { needs } from '../../../support/vitest/tiers.js';
 import { patchLocally } from './kubectl-local.js';
 import type { PatchCase } from './patch-cases.js';
 import { PATCH_CASES } from './patch-cases.js';

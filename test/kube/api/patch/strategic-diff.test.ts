@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { applyStrategicPatch } from '../../../../src/kube/api/patch/strategic-patch.js';
 import { schemaOf } from '../../../../src/kube/api/types/index.js';
-import { check } from '../../../support/fc.js';
-import { needs } from '../../../support/tiers.js';
+import { check } from '../../../support/vitest/fc.js';
+import { needs } from '../../../support/vitest/tiers.js';
 import { patchLocally } from './kubectl-local.js';
 import { createThreeWayPatch, createTwoWayPatch } from './strategic-diff.js';
 

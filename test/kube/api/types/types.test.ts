@@ -9,7 +9,7 @@ import { enumNames } from '../../../../src/kube/api/types/enums.js';
 import { allRefs, findMessage, isTopLevel, refOf } from '../../../../src/kube/api/types/groups.js';
 import { schemaOf, schemaOfKind } from '../../../../src/kube/api/types/index.js';
 import { parseLine } from '../../../../src/kube/api/types/line.js';
-import { REPO_ROOT } from '../../../support/binaries.js';
+import { REPO_ROOT } from '../../../support/programs/binaries.js';
 
 /** The schema at a path; `[]` steps into a list. */
 function at(schema: Schema, path: string): Schema {

@@ -11,8 +11,8 @@ import type { ApiServer, Peer } from '../../../../src/kube/apiserver/http/api-se
 import { Listener } from '../../../../src/kube/apiserver/http/listener.js';
 import { openSocket } from '../../../../src/kube/apiserver/http/proxy/open-socket.js';
 import { HttpApiClient } from '../../../../src/kube/kit/index.js';
-import { CHAINS, makeChain } from '../../../support/certificate-chains.js';
-import { extended } from '../../../support/tiers.js';
+import { CHAINS, makeChain } from '../../../support/tls/certificate-chains.js';
+import { extended } from '../../../support/vitest/tiers.js';
 
 const CASES = CHAINS.map(([what, verdict, specs, host]) => [what, { verdict, specs, host }] as const);
 /** OpenSSL must present weak certificates too. */

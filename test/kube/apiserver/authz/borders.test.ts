@@ -1,7 +1,7 @@
 // @module-tag extended
 /** Users with rights in one namespace, or on one object, who try to get beyond. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 

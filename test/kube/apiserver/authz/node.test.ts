@@ -1,6 +1,6 @@
 // @module-tag extended
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { PolicyRule } from '../../../../src/kube/api/api-types.js';
 import { notCovered, TooManyRulesError } from '../../../../src/kube/apiserver/authz/not-covered.js';
 import { ruleAllows } from '../../../../src/kube/apiserver/authz/rule.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 const listOf = (...values: string[]) => fc.uniqueArray(fc.constantFrom(...values), { maxLength: 3 });
 const rule = fc.record(

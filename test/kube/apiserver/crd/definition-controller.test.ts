@@ -12,7 +12,7 @@ import { openResources } from '../../../../src/kube/apiserver/rest/open-resource
 import type { Resource, Resources } from '../../../../src/kube/apiserver/rest/resource.js';
 import { serverContext } from '../../../../src/kube/apiserver/rest/server-user.js';
 import { REAL_CLOCK } from '../../../../src/kube/util/clock.js';
-import { until as poll } from '../../../support/until.js';
+import { until as poll } from '../../../support/time/until.js';
 import type { TestStore } from '../../support/store.js';
 import { startStore, TestRegistry } from '../../support/store.js';
 import { definition } from './sample.js';

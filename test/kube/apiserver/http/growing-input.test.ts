@@ -1,7 +1,7 @@
 // @module-tag extended
 /** Requests that are small, but would make much: memory, time, depth or text. Each gets a short answer. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { bytesField } from '../../api/encoding/protobuf-encoder.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';

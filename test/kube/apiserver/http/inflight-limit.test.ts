@@ -7,7 +7,7 @@ import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { InflightLimit } from '../../../../src/kube/apiserver/http/inflight-limit.js';
 import { readBody } from '../../../../src/kube/apiserver/http/request-body.js';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 

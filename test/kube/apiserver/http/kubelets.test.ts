@@ -16,7 +16,7 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { noteAddresses, UNVERIFIED_ADDRESSES } from '../../../../src/kube/apiserver/admission/node-addresses.js';
 import { TargetPolicy } from '../../../../src/kube/apiserver/http/index.js';
 import type { AdmissionRequest } from '../../../../src/kube/apiserver/rest/admission.js';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 

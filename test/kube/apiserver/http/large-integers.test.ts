@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { jsonText } from '../../../../src/kube/api/encoding/whole-json.js';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 import { WebhookServer } from '../../support/webhook-server.js';

@@ -2,7 +2,7 @@
 /** Input that is valid HTTP and JSON, but unusual: it gets its answer, and never an internal error. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { EncodedEvents } from '../../../../src/kube/apiserver/http/encoded-events.js';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 

@@ -8,7 +8,7 @@ import { createServer as createTcpServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
 import { KeelClient } from '../../../../src/client/index.js';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 import { ProcessAgent } from '../../support/process-agent.js';

@@ -21,8 +21,8 @@ import {
   SYN_STREAM,
   uint32,
 } from '../../../../src/kube/apiserver/http/streaming/spdy/frames.js';
-import { check } from '../../../support/fc.js';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
+import { check } from '../../../support/vitest/fc.js';
 import { settled, uncaughtWithin } from '../../support/server.js';
 
 const text = (...words: string[]): Buffer =>

@@ -1,9 +1,9 @@
 // @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { missing } from '../../../support/binaries.js';
-import { Cluster } from '../../../support/cluster.js';
-import { needs } from '../../../support/tiers.js';
-import { until } from '../../../support/until.js';
+import { missing } from '../../../support/programs/binaries.js';
+import { Cluster } from '../../../support/servers/cluster.js';
+import { until } from '../../../support/time/until.js';
+import { needs } from '../../../support/vitest/tiers.js';
 import type { Answer, WatchLines } from '../../support/api-client.js';
 import { ApiClient } from '../../support/api-client.js';
 import type { Outcome } from '../../support/kubectl.js';

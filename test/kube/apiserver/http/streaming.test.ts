@@ -15,7 +15,7 @@ import {
 } from '@kubernetes/client-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import WebSocket from 'ws';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { configOf } from '../../client-node/config.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';

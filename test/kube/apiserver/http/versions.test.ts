@@ -2,7 +2,7 @@
 /** What resourceVersions, limits and initial events mean, by requests that no library would send. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../../src/client/index.js';
-import { needs } from '../../../support/tiers.js';
+import { needs } from '../../../support/vitest/tiers.js';
 import type { WatchLines } from '../../support/api-client.js';
 import { ApiClient } from '../../support/api-client.js';
 import type { PlaneStore } from '../../support/plane.js';

@@ -7,7 +7,7 @@ import { apiVersionOf } from '../../../../src/kube/api/object.js';
 import type { Schema } from '../../../../src/kube/api/schema/schema.js';
 import { builtinKindList } from '../../../../src/kube/apiserver/kinds/index.js';
 import type { Kind } from '../../../../src/kube/apiserver/kinds/kind.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 const NOW = Date.parse('2026-07-01T12:00:00Z');
 const DEPTH = 7;

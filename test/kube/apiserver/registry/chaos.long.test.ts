@@ -4,8 +4,8 @@ import { KeelClient } from '../../../../src/client/index.js';
 import { ApiError } from '../../../../src/kube/api/api-error.js';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { openRegistry } from '../../../../src/kube/apiserver/registry/index.js';
-import { Cluster } from '../../../support/cluster.js';
-import { describeStores } from '../../../support/stores.js';
+import { Cluster } from '../../../support/servers/cluster.js';
+import { describeStores } from '../../../support/servers/stores.js';
 import { MAPS, map, RecordedWatch } from '../../support/store.js';
 
 const SECONDS = Number(process.env.KEEL_KUBE_CHAOS_SECONDS ?? 20);

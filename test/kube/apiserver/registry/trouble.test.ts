@@ -5,7 +5,7 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { ObjectStore } from '../../../../src/kube/apiserver/registry/index.js';
 import { encodeStored } from '../../../../src/kube/apiserver/registry/index.js';
 import { TcpProxy } from '../../../../src/testing/tcp-proxy.js';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { refused } from '../../support/fake-cluster.js';
 import type { TestStore } from '../../support/store.js';
 import { map, RecordedWatch, startStore, TestRegistry } from '../../support/store.js';

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { ObjectStore } from '../../../../src/kube/apiserver/registry/index.js';
-import { checkAsync } from '../../../support/fc.js';
+import { checkAsync } from '../../../support/vitest/fc.js';
 import type { TestStore } from '../../support/store.js';
 import { map, RecordedWatch, startStore, TestRegistry } from '../../support/store.js';
 

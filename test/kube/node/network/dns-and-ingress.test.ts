@@ -9,7 +9,7 @@ import { connect } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
-import { takeAddresses } from '../../../support/fixed-addresses.js';
+import { takeAddresses } from '../../../support/network/fixed-addresses.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 

@@ -13,7 +13,7 @@ import { publishKubeDns } from '../../../../src/kube/node/network/dns/kube-dns.j
 import { startLoadBalancers } from '../../../../src/kube/node/network/index.js';
 import { serveHostPorts } from '../../../../src/kube/node/network/proxy/host-ports.js';
 import { TcpRelay } from '../../../../src/kube/node/network/proxy/tcp-relay.js';
-import { takeAddresses } from '../../../support/fixed-addresses.js';
+import { takeAddresses } from '../../../support/network/fixed-addresses.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { call, EchoServer, expose, get, HttpBackend, publish } from './backends.js';
 

@@ -21,7 +21,7 @@ import { findNamespaces, MACHINE_FILES } from '../../../../src/kube/node/process
 import { planView } from '../../../../src/kube/node/process/view.js';
 import { viewScript } from '../../../../src/kube/node/process/view-script.js';
 import { giveToGroup } from '../../../../src/kube/node/process/volumes/ownership.js';
-import { onPath } from '../../../support/binaries.js';
+import { onPath } from '../../../support/programs/binaries.js';
 import { ProcessWorld } from './process-world.js';
 
 const namespaces = findNamespaces();

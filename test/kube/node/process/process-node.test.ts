@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { CONFIG_MAPS, EVENTS } from '../../../../src/kube/kit/index.js';
 import { findNamespaces } from '../../../../src/kube/node/process/machine.js';
-import { freePorts } from '../../../support/ports.js';
+import { freePorts } from '../../../support/network/ports.js';
 import { ProcessWorld } from './process-world.js';
 
 const sh = (script: string, more: object = {}) => ({ command: ['sh', '-c', script], ...more });

@@ -1,7 +1,7 @@
 // @module-tag extended
 import { Agent } from 'node:http';
 import { expect, test } from 'vitest';
-import { takeAddresses } from '../../../support/fixed-addresses.js';
+import { takeAddresses } from '../../../support/network/fixed-addresses.js';
 import { describeKubectl } from '../../support/kubectl.js';
 import { get } from '../network/backends.js';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { fromKubeconfig, HttpApiClient, PODS } from '../../../../src/kube/kit/index.js';
 import { isAlive } from '../../../../src/kube/node/process/processes.js';
-import { KEEL_PROGRAM, missing } from '../../../support/binaries.js';
+import { KEEL_PROGRAM, missing } from '../../../support/programs/binaries.js';
 
 const isLinux = process.platform === 'linux';
 const reason = isLinux ? missing('keel') : 'no Linux';

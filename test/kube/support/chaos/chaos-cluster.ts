@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import type { ApiClientOptions } from '../../../../src/kube/kit/index.js';
 import { fromKubeconfig } from '../../../../src/kube/kit/index.js';
-import { Cluster } from '../../../support/cluster.js';
-import { MemberProcess } from '../../../support/member-process.js';
-import { freePorts } from '../../../support/ports.js';
+import { freePorts } from '../../../support/network/ports.js';
+import { Cluster } from '../../../support/servers/cluster.js';
+import { MemberProcess } from '../../../support/servers/member-process.js';
 
 export interface ChaosClusterOptions {
   /** Members of the store. */

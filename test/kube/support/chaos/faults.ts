@@ -1,6 +1,6 @@
 import { randomFrom } from '../../../support/chaos/random.js';
-import type { MemberProcess } from '../../../support/member-process.js';
-import { sleep } from '../../../support/member-process.js';
+import type { MemberProcess } from '../../../support/servers/member-process.js';
+import { sleep } from '../../../support/servers/member-process.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 
 export interface Fault {

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { equalJson } from '../../../../src/kube/api/json-value.js';
 import { NODES, PODS, SERVICES } from '../../../../src/kube/kit/index.js';
-import { sleep } from '../../../support/member-process.js';
+import { sleep } from '../../../support/servers/member-process.js';
 import type { ChaosClusterOptions } from './chaos-cluster.js';
 import { ChaosCluster } from './chaos-cluster.js';
 import { doubled } from './doubled.js';

@@ -1,6 +1,6 @@
 import type { ApiClientOptions, Gvr, ResourceClient } from '../../../../src/kube/kit/index.js';
 import { ApiStatusError, HttpApiClient } from '../../../../src/kube/kit/index.js';
-import { sleep } from '../../../support/member-process.js';
+import { sleep } from '../../../support/servers/member-process.js';
 
 /** The outcome of a write is unknown: its server died, was silent, or could not reach the store. */
 export class UnknownOutcome extends Error {}

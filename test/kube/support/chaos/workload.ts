@@ -13,7 +13,7 @@ import {
   STATEFUL_SETS,
 } from '../../../../src/kube/kit/index.js';
 import { randomFrom } from '../../../support/chaos/random.js';
-import { sleep } from '../../../support/member-process.js';
+import { sleep } from '../../../support/servers/member-process.js';
 import { configMap, deployment, job, NAMESPACE, service, statefulSet } from './manifests.js';
 import { SteadyClient, UnknownOutcome } from './steady-client.js';
 import { TrackedObject } from './tracked-object.js';

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { onPath, REPO_ROOT } from '../../../support/binaries.js';
+import { onPath, REPO_ROOT } from '../../../support/programs/binaries.js';
 
 /** The release whose API Keel serves, as `1.37.2`. */
 export const RELEASE: string = JSON.parse(

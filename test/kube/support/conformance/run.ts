@@ -4,8 +4,8 @@ import { chmodSync, copyFileSync, createWriteStream, existsSync, mkdirSync, syml
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
-import { findProgram, KEEL_PROGRAM } from '../../../support/binaries.js';
-import { MemberProcess } from '../../../support/member-process.js';
+import { findProgram, KEEL_PROGRAM } from '../../../support/programs/binaries.js';
+import { MemberProcess } from '../../../support/servers/member-process.js';
 
 const READY_MS = 180_000;
 

@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { request } from 'node:https';
 import fc from 'fast-check';
-import type { Chain, Spec } from '../../../support/certificate-chains.js';
-import { makeChain } from '../../../support/certificate-chains.js';
-import { WITH_FAULTS, WITH_NAMES, WITH_POLICIES } from '../../../support/random-chains.js';
+import type { Chain, Spec } from '../../../support/tls/certificate-chains.js';
+import { makeChain } from '../../../support/tls/certificate-chains.js';
+import { WITH_FAULTS, WITH_NAMES, WITH_POLICIES } from '../../../support/tls/random-chains.js';
 import { Server } from './servers.js';
 
 const PROXY_EVERY = 4;

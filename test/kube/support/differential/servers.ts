@@ -12,8 +12,8 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
 import type { Loose } from '../../../../src/kube/api/object.js';
-import { findProgram, KEEL_PROGRAM } from '../../../support/binaries.js';
-import { until } from '../../../support/until.js';
+import { findProgram, KEEL_PROGRAM } from '../../../support/programs/binaries.js';
+import { until } from '../../../support/time/until.js';
 
 export interface Answer {
   /** HTTP status; 0 if the connection was dropped, as kube-apiserver does when it panics. */

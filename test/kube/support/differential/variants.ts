@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import type { Loose } from '../../../../src/kube/api/object.js';
 import type { Schema } from '../../../../src/kube/api/schema/schema.js';
 import { fieldSchemaOf } from '../../../../src/kube/api/schema/schema.js';
-import { REPO_ROOT } from '../../../support/binaries.js';
+import { REPO_ROOT } from '../../../support/programs/binaries.js';
 
 export const FOLDER = join(REPO_ROOT, 'test', 'kube', 'support', 'differential');
 

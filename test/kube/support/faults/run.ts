@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient, ConfigMap } from '../../../../src/kube/kit/index.js';
 import { CONFIG_MAPS, NAMESPACES, orNull } from '../../../../src/kube/kit/index.js';
-import { until } from '../../../support/until.js';
+import { until } from '../../../support/time/until.js';
 import { FaultyProxy } from './proxy.js';
 import { isPoisoned, Replica, versionsOf } from './replica.js';
 import type { Scenario, Step, Write } from './scenario.js';

@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HttpApiClient } from '../../../../src/kube/kit/index.js';
-import { findProgram, KEEL_PROGRAM } from '../../../support/binaries.js';
-import { Cluster } from '../../../support/cluster.js';
-import { freePorts } from '../../../support/ports.js';
-import { until } from '../../../support/until.js';
+import { freePorts } from '../../../support/network/ports.js';
+import { findProgram, KEEL_PROGRAM } from '../../../support/programs/binaries.js';
+import { Cluster } from '../../../support/servers/cluster.js';
+import { until } from '../../../support/time/until.js';
 
 export type ServerKind = 'keel' | 'kube-apiserver';
 

@@ -1,6 +1,6 @@
 /** Prepares a test host as the packages of containerd, the CNI plug-ins and the kubelet prepare a machine. */
 import { dirname } from 'node:path';
-import { findProgram } from '../../../support/binaries.js';
+import { findProgram } from '../../../support/programs/binaries.js';
 import type { Host } from './host.js';
 
 export const PAUSE_IMAGE = 'images.test/pause:1';

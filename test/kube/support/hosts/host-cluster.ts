@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../../../support/binaries.js';
+import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../../../support/programs/binaries.js';
 import { installContainers, PAUSE_IMAGE } from './container-host.js';
 import { Host, hostsProblem } from './host.js';
 import { buildImage, withBusybox } from './images.js';

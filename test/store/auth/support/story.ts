@@ -19,7 +19,7 @@ import {
   WatchCreateRequest,
   WatchKind,
 } from '../../../../src/base/wire/index.js';
-import type { Outcome, RawClient } from '../../../support/raw-client.js';
+import type { Outcome, RawClient } from '../../../support/clients/raw-client.js';
 
 /** Makes calls, and writes a line for each with caller, request and result. Keel and etcd should give the same lines. */
 export class Story {

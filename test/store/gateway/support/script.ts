@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
-import { REPO_ROOT } from '../../../support/binaries.js';
+import { REPO_ROOT } from '../../../support/programs/binaries.js';
 
 /**
  * Scripts of HTTP requests, in test/testdata/gateway. A step is a request, `----` and the response:

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CheckpointSource, CheckpointWalk } from '../../../../src/store/mvcc/index.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 import { TestStore } from '../support/harness.js';
 import { del, opDel, opPut, put, range, txn } from '../support/requests.js';
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Cut } from '../../../../src/store/mvcc/keys/histories.js';
 import { Histories } from '../../../../src/store/mvcc/keys/histories.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 type Revision = [main: number, mark: number, size: number];
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { KeyEntry } from '../../../../src/store/mvcc/keys/key-entry.js';
 import { KeyIndex } from '../../../../src/store/mvcc/keys/key-index.js';
 import type { Leaf } from '../../../../src/store/mvcc/keys/leaf.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 describe('a key entry', () => {
   it('knows which state existed at which revision', () => {

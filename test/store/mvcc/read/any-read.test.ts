@@ -4,7 +4,7 @@ import { Rng } from '../../../../src/base/util/rng.js';
 import type { RangeRequest, TxnRequest } from '../../../../src/base/wire/index.js';
 import { CompareResult, CompareTarget, SortOrder, SortTarget } from '../../../../src/base/wire/index.js';
 import type { Caller, MvccOptions } from '../../../../src/store/mvcc/index.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 import { plainRange, plainTxn } from '../support/answers.js';
 import { compare, del, opDel, opPut, opRange, range, txn } from '../support/requests.js';
 import { Twin } from '../support/twin.js';

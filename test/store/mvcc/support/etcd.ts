@@ -1,8 +1,8 @@
 import type { Codec, WatchCreateRequest } from '../../../../src/base/wire/index.js';
 import { WatchKind, WatchRequest, WatchResponse } from '../../../../src/base/wire/index.js';
-import { Cluster } from '../../../support/cluster.js';
-import { methodOf } from '../../../support/etcd-proto.js';
-import { RawClient } from '../../../support/raw-client.js';
+import { methodOf } from '../../../support/clients/etcd-proto.js';
+import { RawClient } from '../../../support/clients/raw-client.js';
+import { Cluster } from '../../../support/servers/cluster.js';
 
 /** A response, or the text of the error. */
 export type Answer<T> = T | string;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { test } from 'vitest';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 import type { Step } from '../support/model.js';
 import { anyBounds, anyStream, Model } from '../support/model.js';
 import { anyDelete, anyKey, anyPut, anyValue, anyWatch, opDel, opPut, txn } from '../support/requests.js';

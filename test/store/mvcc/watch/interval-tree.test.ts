@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { IntervalTree } from '../../../../src/store/mvcc/watch/interval-tree.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 
 const anyPoint = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\0', '\xff'), maxLength: 3 });
 const anyStep = fc.record({ add: fc.boolean(), begin: anyPoint, end: anyPoint, value: fc.nat(5) });

@@ -3,7 +3,7 @@ import type { RouterOptions, Status } from '../../../../src/store/rpc/index.js';
 import { Router, StreamCall, UnaryCall } from '../../../../src/store/rpc/index.js';
 import type { AuthGuard, MemberApi } from '../../../../src/store/server/index.js';
 import { ANONYMOUS } from '../../../../src/store/server/index.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 
 /** A member with ids and a leader; a test adds the calls that it means to make. */
 export function fakeMember(over: Partial<MemberApi> = {}): MemberApi {

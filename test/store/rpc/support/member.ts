@@ -1,7 +1,7 @@
 import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
 import type { MemberConfig, RunningMember, StartOptions } from '../../../../src/index.js';
-import { Members } from '../../../support/members.js';
-import { until } from '../../../support/until.js';
+import { Members } from '../../../support/servers/members.js';
+import { until } from '../../../support/time/until.js';
 
 /** A member in this process that is ready, and whose folder is removed with it. */
 export interface TestMember {

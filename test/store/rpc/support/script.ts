@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { REPO_ROOT } from '../../../support/binaries.js';
-import type { Method } from '../../../support/etcd-proto.js';
-import { decodeJson, encode, methodOf, READABLE } from '../../../support/etcd-proto.js';
-import { H2Client } from '../../../support/h2-client.js';
-import type { Answer, H2Stream } from '../../../support/h2-stream.js';
-import { framed } from '../../../support/h2-stream.js';
+import type { Method } from '../../../support/clients/etcd-proto.js';
+import { decodeJson, encode, methodOf, READABLE } from '../../../support/clients/etcd-proto.js';
+import { H2Client } from '../../../support/clients/h2-client.js';
+import type { Answer, H2Stream } from '../../../support/clients/h2-stream.js';
+import { framed } from '../../../support/clients/h2-stream.js';
+import { REPO_ROOT } from '../../../support/programs/binaries.js';
 
 /**
  * Scripts of calls, in test/testdata/rpc. A step is a command, `----` and what it printed:

@@ -13,7 +13,7 @@ import type { SimNode } from '../../../../src/sim/env/node.js';
 import { restoreMembers } from '../../../../src/sim/scenarios/restored.js';
 import { writeFile } from '../../../../src/store/server/data-dir/markers.js';
 import type { Completion, Member } from '../../../../src/store/server/index.js';
-import { extended } from '../../../support/tiers.js';
+import { extended } from '../../../support/vitest/tiers.js';
 import { NO_DEADLINE } from '../requests/members-support.js';
 
 const PASSWORD = 'the password of root';

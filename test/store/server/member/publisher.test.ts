@@ -3,7 +3,7 @@ import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { refusal } from '../../../../src/store/server/errors.js';
 import type { Completion } from '../../../../src/store/server/index.js';
 import { Publisher } from '../../../../src/store/server/member/publisher.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 
 function setup() {
   const time = new VirtualTime();

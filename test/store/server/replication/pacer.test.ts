@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Pacer } from '../../../../src/store/server/replication/pacer.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 
 /** A leader's log whose indexes the test moves, and a clock that it advances. */
 function setUp() {

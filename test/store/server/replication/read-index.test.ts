@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { refusal } from '../../../../src/store/server/errors.js';
 import { ReadIndexer } from '../../../../src/store/server/replication/read-index.js';
-import { mutated } from '../../../support/mutants.js';
+import { mutated } from '../../../support/programs/mutants.js';
 
 type Module = typeof import('../../../../src/store/server/replication/read-index.js');
 

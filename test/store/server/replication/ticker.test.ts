@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { Ticker } from '../../../../src/store/server/replication/ticker.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 
 const HEARTBEAT = 100;
 

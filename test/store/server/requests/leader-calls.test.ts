@@ -3,7 +3,7 @@ import type { PeerReply } from '../../../../src/store/peer/index.js';
 import type { ServerError } from '../../../../src/store/server/errors.js';
 import { refusal, SERVER_ERROR_CODES } from '../../../../src/store/server/errors.js';
 import { LeaderCalls } from '../../../../src/store/server/requests/leader-calls.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 
 /** A follower that calls its leader, on a clock that the test advances. */
 class Bench {

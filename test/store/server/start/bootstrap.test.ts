@@ -9,7 +9,7 @@ import { findSameUrls } from '../../../../src/store/server/requests/peer-urls.js
 import { asListed, bootstrapNew } from '../../../../src/store/server/start/bootstrap.js';
 import { confStateJson, parseConfState } from '../../../../src/store/server/state/conf-changes.js';
 import { MemberRecord, parseMember } from '../../../../src/store/server/state/member-record.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 
 const config = (more: Partial<MemberConfig> = {}): MemberConfig => ({ ...memberDefaults('a'), ...more });
 const three = ['a', 'b', 'c'].map((name, i) => ({ name, peerUrls: [`http://h:${i + 1}`] }));

@@ -11,7 +11,7 @@ import { clusterIdOf, memberDefaults, memberIdOf } from '../../../../src/store/s
 import { decide } from '../../../../src/store/server/start/decide.js';
 import type { Action, Facts, Flags, Heard, Peer } from '../../../../src/store/server/start/facts.js';
 import { restoreDigest } from '../../../../src/store/server/start/identity.js';
-import { extended } from '../../../support/tiers.js';
+import { extended } from '../../../support/vitest/tiers.js';
 
 /** The choices of the current run, each with the number of its values. */
 const trail: { taken: number; count: number }[] = [];

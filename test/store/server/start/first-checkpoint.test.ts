@@ -8,7 +8,7 @@ import { loadKeyspace } from '../../../../src/store/mvcc/load.js';
 import { findCheckpoint } from '../../../../src/store/server/maintenance/checkpoint-file.js';
 import type { RestoreOptions } from '../../../../src/store/server/start/restore.js';
 import { restoreMember } from '../../../../src/store/server/start/restore.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 import { readerOf } from '../../storage/bbolt/support.js';
 import type { Buckets, Row } from './database.js';
 import { databaseOf, putAt, revisionKey } from './database.js';

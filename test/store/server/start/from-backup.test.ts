@@ -5,7 +5,7 @@ import type { SimNode } from '../../../../src/sim/env/node.js';
 import { DataDirLab } from '../../../../src/sim/scenarios/harness.js';
 import { writeFile } from '../../../../src/store/server/data-dir/markers.js';
 import type { MemberConfig } from '../../../../src/store/server/index.js';
-import { extended } from '../../../support/tiers.js';
+import { extended } from '../../../support/vitest/tiers.js';
 
 const URL = 'file:///backup';
 

@@ -10,7 +10,7 @@ import { ANONYMOUS, ask } from '../../../../src/store/peer/index.js';
 import type { MemberInfo } from '../../../../src/store/server/index.js';
 import { memberIdOf } from '../../../../src/store/server/index.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
-import { extended } from '../../../support/tiers.js';
+import { extended } from '../../../support/vitest/tiers.js';
 import { NO_DEADLINE, Serving } from '../requests/members-support.js';
 
 const config = { autoRejoin: true };

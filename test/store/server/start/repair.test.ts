@@ -3,7 +3,7 @@ import { ioError } from '../../../../src/sim/env/disk/disk.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import { SegmentReader } from '../../../../src/store/storage/wal/segment-reader.js';
 import { DiskLab } from '../../../sim/support/disk-harness.js';
-import { TESTS_ALL } from '../../../support/slow.js';
+import { TESTS_ALL } from '../../../support/vitest/slow.js';
 
 const SEEDS = Number(process.env.KEEL_REPAIR_SEEDS ?? (TESTS_ALL ? 15 : 5));
 const KEY_ROWS = Buffer.from([1]);

@@ -4,9 +4,9 @@ import { promisify } from 'node:util';
 import { hashSync } from 'bcryptjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../../src/client/index.js';
-import { etcdctlBinary } from '../../../support/binaries.js';
-import { Members } from '../../../support/members.js';
-import { needs } from '../../../support/tiers.js';
+import { etcdctlBinary } from '../../../support/programs/binaries.js';
+import { Members } from '../../../support/servers/members.js';
+import { needs } from '../../../support/vitest/tiers.js';
 
 const PASSWORD = ' pässword: $x ';
 const HASH = hashSync(PASSWORD, 4);

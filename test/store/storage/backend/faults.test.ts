@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { KvStore } from '../../../../src/base/util/interfaces/env.js';
 import type { BackendError, BackendOptions, StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
-import { mutated } from '../../../support/mutants.js';
+import { mutated } from '../../../support/programs/mutants.js';
 import { SimWorld } from '../support/sim-world.js';
 
 const DIR = '/m/keel';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { check } from '../../../support/fc.js';
-import { mutated } from '../../../support/mutants.js';
-import { defaultSeed } from '../../../support/slow.js';
+import { mutated } from '../../../support/programs/mutants.js';
+import { check } from '../../../support/vitest/fc.js';
+import { defaultSeed } from '../../../support/vitest/slow.js';
 import type { ModelOptions } from './model.js';
 import { commands, runModel } from './model.js';
 

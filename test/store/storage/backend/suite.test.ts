@@ -1,6 +1,6 @@
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { MemoryBackend, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
-import { defaultSeed } from '../../../support/slow.js';
+import { defaultSeed } from '../../../support/vitest/slow.js';
 import { done, realEnv, tempDir } from '../support/real-env.js';
 import { SimWorld } from '../support/sim-world.js';
 import { backendSuite } from './suite.js';

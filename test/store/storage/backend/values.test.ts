@@ -4,7 +4,7 @@ import type { KvRow } from '../../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { BackendCursor, BackendPin, StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend, readKeelFile } from '../../../../src/store/storage/backend/index.js';
-import { defaultSeed } from '../../../support/slow.js';
+import { defaultSeed } from '../../../support/vitest/slow.js';
 import { SimWorld } from '../support/sim-world.js';
 
 const DIR = '/member/keel';

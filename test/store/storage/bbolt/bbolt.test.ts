@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { BUCKET_NAMES, Bucket } from '../../../../src/store/storage/backend/index.js';
 import { metaPage, parseMeta } from '../../../../src/store/storage/bbolt/format.js';
 import { BboltError, BboltExport } from '../../../../src/store/storage/bbolt/index.js';
-import { checkAsync } from '../../../support/fc.js';
+import { checkAsync } from '../../../support/vitest/fc.js';
 import type { Row } from './support.js';
 import { backendOf, digest, readAll, readerOf, sorted, timers, write } from './support.js';
 

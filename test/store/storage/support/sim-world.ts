@@ -3,7 +3,7 @@ import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimLevelOptions } from '../../../../src/sim/env/store.js';
 import { SimLevel } from '../../../../src/sim/env/store.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 import { MemDisk } from './mem-disk.js';
 
 /** A member's disk and stores in virtual time: the part of an environment that storage needs. */

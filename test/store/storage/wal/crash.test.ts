@@ -5,8 +5,8 @@ import { Rng } from '../../../../src/base/util/rng.js';
 import type { CrashMode, SimDisk, SimDiskOptions } from '../../../../src/sim/env/disk/disk.js';
 import type { WalOptions, WalPoint } from '../../../../src/store/storage/wal/index.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
-import { check } from '../../../support/fc.js';
-import { mutated } from '../../../support/mutants.js';
+import { mutated } from '../../../support/programs/mutants.js';
+import { check } from '../../../support/vitest/fc.js';
 import type { Written } from './harness.js';
 import { DIR, entry, expected, IDENTITY, saveNow, show, simDisk } from './harness.js';
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Entry } from '../../../../src/base/wire/index.js';
 import type { WalCursor } from '../../../../src/store/storage/wal/index.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 import { DIR, entry, IDENTITY, show, simDisk } from './harness.js';
 
 /** Each batch begins a term, and overwrites `back` entries of the earlier ones. */

@@ -8,7 +8,7 @@ import type { WalOpened } from '../../../../src/store/storage/wal/index.js';
 import { Wal, WalError } from '../../../../src/store/storage/wal/index.js';
 import { SLOT_STRIDE } from '../../../../src/store/storage/wal/mark.js';
 import { readLog } from '../../../../src/store/storage/wal/open.js';
-import { mutated } from '../../../support/mutants.js';
+import { mutated } from '../../../support/programs/mutants.js';
 import {
   DIR,
   diskWith,

@@ -6,9 +6,9 @@ import { RealDisk } from '../../../../src/base/env/disk/real-disk.js';
 import { Entry, encodeInternalRequest, InternalKind, PutRequest } from '../../../../src/base/wire/index.js';
 import type { WalOptions } from '../../../../src/store/storage/wal/index.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
-import { Cluster } from '../../../support/cluster.js';
-import type { RawClient } from '../../../support/raw-client.js';
-import { needs } from '../../../support/tiers.js';
+import type { RawClient } from '../../../support/clients/raw-client.js';
+import { Cluster } from '../../../support/servers/cluster.js';
+import { needs } from '../../../support/vitest/tiers.js';
 
 let dir = '';
 let disk: RealDisk;

@@ -6,7 +6,7 @@ import { decodeEntry, WalRecordType, WalSnapshot } from '../../../../src/base/wi
 import { segmentName, segmentsAmong } from '../../../../src/store/storage/wal/format.js';
 import { Wal, WalError } from '../../../../src/store/storage/wal/index.js';
 import { SegmentReader } from '../../../../src/store/storage/wal/segment-reader.js';
-import { check } from '../../../support/fc.js';
+import { check } from '../../../support/vitest/fc.js';
 import type { Written } from './harness.js';
 import { DIR, diskWith, entry, expected, IDENTITY, MARK, saveNow, show, simDisk } from './harness.js';
 

@@ -5,7 +5,7 @@ import type { SimDiskOptions } from '../../../../src/sim/env/disk/disk.js';
 import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import type { WalOptions } from '../../../../src/store/storage/wal/index.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 
 export const DIR = '/data/member/wal';
 export const MARK = '/data/member/wal.synced';

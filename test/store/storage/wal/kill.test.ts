@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RealDisk } from '../../../../src/base/env/disk/real-disk.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
-import { compile } from '../../../support/compile.js';
+import { compile } from '../../../support/programs/compile.js';
 import { entry } from './harness.js';
 
 /**

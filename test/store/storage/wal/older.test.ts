@@ -3,7 +3,7 @@ import { Rng } from '../../../../src/base/util/rng.js';
 import { Entry, entryWire } from '../../../../src/base/wire/index.js';
 import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 
 const DIR = '/m/wal';
 

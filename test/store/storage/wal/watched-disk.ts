@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import type { DiskFile } from '../../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import { SimDisk } from '../../../../src/sim/env/disk/disk.js';
-import { VirtualTime } from '../../../support/virtual-time.js';
+import { VirtualTime } from '../../../support/time/virtual-time.js';
 
 /** A simulated disk that tells what it was asked to do. */
 export class WatchedDisk extends SimDisk {

@@ -1,6 +1,6 @@
 /** The members of the recordings. They have the same flags in the guest and at their start after a crash. */
-import type { ClusterOptions } from '../../../support/cluster/options.js';
-import { DEFAULT_TIMING } from '../../../support/cluster/options.js';
+import type { ClusterOptions } from '../../../support/servers/cluster/options.js';
+import { DEFAULT_TIMING } from '../../../support/servers/cluster/options.js';
 
 /** The disk of `recorded` is recorded. The others are its peers in one scenario. */
 const NAMES = ['recorded', 'survivor', 'leader'] as const;

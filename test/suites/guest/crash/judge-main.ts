@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Cluster } from '../../../support/cluster.js';
+import { Cluster } from '../../../support/servers/cluster.js';
 import { base64, call } from '../gateway.js';
 import { expectPrefix } from '../ledger.js';
 import { clientPort, clusterOptions } from './cluster-options.js';

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Rng } from '../../../../src/base/util/rng.js';
-import { LOOPBACK_ONLY } from '../../../support/loopback-only.js';
+import { LOOPBACK_ONLY } from '../../../support/network/loopback-only.js';
 import type { Guest } from '../guest.js';
 import { inGuest } from '../guest.js';
 import { copySparse, runProgram, say } from '../host.js';

@@ -3,10 +3,10 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Rng } from '../../../../src/base/util/rng.js';
-import type { StoreKind } from '../../../support/binaries.js';
-import { Cluster } from '../../../support/cluster.js';
-import type { MemberProcess } from '../../../support/member-process.js';
-import { sleep } from '../../../support/member-process.js';
+import type { StoreKind } from '../../../support/programs/binaries.js';
+import { Cluster } from '../../../support/servers/cluster.js';
+import type { MemberProcess } from '../../../support/servers/member-process.js';
+import { sleep } from '../../../support/servers/member-process.js';
 import { runProgram } from '../host.js';
 import type { Ledger } from '../ledger.js';
 import { lastRevision, newLedger, writeSomething } from '../ledger.js';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
-import { KEEL_PROGRAM } from '../../../support/binaries.js';
+import { KEEL_PROGRAM } from '../../../support/programs/binaries.js';
 import { call } from '../gateway.js';
 import { runProgram } from '../host.js';
 import { compact } from '../ledger.js';

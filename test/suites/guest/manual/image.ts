@@ -1,6 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPO_ROOT } from '../../../support/binaries.js';
+import { REPO_ROOT } from '../../../support/programs/binaries.js';
 import { cached, runProgram } from '../host.js';
 import { buildInputs, offlineNpm } from '../package.js';
 import { nodeImageFiles } from '../system.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPO_ROOT } from '../../../support/binaries.js';
+import { REPO_ROOT } from '../../../support/programs/binaries.js';
 
 const outdent = (text: string, indent: string): string => text.replace(new RegExp(`^${indent}`, 'gm'), '');
 

@@ -1,7 +1,8 @@
 /** The program in the guest that plays one mix, given as JSON. Each member runs in the cgroup that has its name. */
-import { Cluster } from '../../../support/cluster.js';
+
 import type { Mix } from '../../../support/memory/mix.js';
 import { playMix } from '../../../support/memory/mix-run.js';
+import { Cluster } from '../../../support/servers/cluster.js';
 
 const mix: Mix = JSON.parse(process.argv[2] as string);
 const cluster = await Cluster.start({

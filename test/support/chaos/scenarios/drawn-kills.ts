@@ -1,5 +1,5 @@
-import type { ClusterOptions } from '../../cluster.js';
-import { until } from '../../until.js';
+import type { ClusterOptions } from '../../servers/cluster.js';
+import { until } from '../../time/until.js';
 import { hasCleanLogs } from '../checks.js';
 import { drawCycle, drawRound } from '../plan.js';
 import type { Scenario, Scene, Step } from '../scenario.js';

@@ -1,5 +1,5 @@
-import type { ClusterOptions } from '../../cluster.js';
-import { sleep } from '../../member-process.js';
+import type { ClusterOptions } from '../../servers/cluster.js';
+import { sleep } from '../../servers/member-process.js';
 import { hasCleanLogs } from '../checks.js';
 import type { Scenario, Scene, Step } from '../scenario.js';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { hashesUnderLoad } from '../../cluster/contents.js';
-import { corruptionChecks } from '../../cluster/etcd-flags.js';
-import { replaceMember } from '../../cluster/membership.js';
-import type { Kind } from '../../cluster/options.js';
-import { DEFAULT_TIMING } from '../../cluster/options.js';
-import { APP } from '../../cluster/users.js';
+import { hashesUnderLoad } from '../../servers/cluster/contents.js';
+import { corruptionChecks } from '../../servers/cluster/etcd-flags.js';
+import { replaceMember } from '../../servers/cluster/membership.js';
+import type { Kind } from '../../servers/cluster/options.js';
+import { DEFAULT_TIMING } from '../../servers/cluster/options.js';
+import { APP } from '../../servers/cluster/users.js';
 import { hasVersionOfEtcd, untilVersionOfEtcd } from '../checks.js';
 import type { Scenario, Step } from '../scenario.js';
 

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { withPodNet } from '../../../../../src/kube/node/process/network/pod-net.js';
-import { takeAddresses } from '../../../../support/fixed-addresses.js';
+import { takeAddresses } from '../../../../support/network/fixed-addresses.js';
 import { podOf } from '../../pod-of.js';
 
 const pod = (name: string, spec: object = {}) => ({ ...podOf([], spec), metadata: { name, namespace: 'shop' } });

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Holder } from '../../../../../src/kube/node/process/holder.js';
 import { findNamespaces } from '../../../../../src/kube/node/process/machine.js';
 import { isAlive } from '../../../../../src/kube/node/process/processes.js';
-import { KEEL_PROGRAM, onPath } from '../../../../support/binaries.js';
-import { needs, skipFor } from '../../../../support/tiers.js';
+import { KEEL_PROGRAM, onPath } from '../../../../support/programs/binaries.js';
+import { needs, skipFor } from '../../../../support/vitest/tiers.js';
 import { kubectlBinary } from '../../../support/kubectl.js';
 
 const hasFirewall = (onPath('iptables') ?? onPath('nft')) !== undefined;

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Page } from '../../../../../src/store/server/backup/write/pages.js';
 import { Pages } from '../../../../../src/store/server/backup/write/pages.js';
-import { check } from '../../../../support/fc.js';
+import { check } from '../../../../support/vitest/fc.js';
 
 test('records that are in use never share a byte, whichever others were released', () => {
   const anyStep = fc.record({ bytes: fc.integer({ min: 1, max: 80_000 }), releases: fc.nat(2) });

@@ -8,7 +8,7 @@ import { readMarker } from '../../../../../src/store/server/data-dir/markers.js'
 import { logFolder } from '../../../../../src/store/server/data-dir/paths.js';
 import { Wal } from '../../../../../src/store/storage/wal/index.js';
 import { DiskLab } from '../../../../sim/support/disk-harness.js';
-import { extended } from '../../../../support/tiers.js';
+import { extended } from '../../../../support/vitest/tiers.js';
 import type { Files } from './support.js';
 import { asEtcd, changed, ENDED, filesOf, importUntil, keptAs, putFiles, wait } from './support.js';
 

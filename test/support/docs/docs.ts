@@ -1,0 +1,85 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Program } from '../programs/binaries.js';
+import { REPO_ROOT } from '../programs/binaries.js';
+
+/** A fenced block of a page. */
+export interface Block {
+  readonly page: string;
+  /** Number of the block's first line. */
+  readonly line: number;
+  /** After the fence: `sh`, `text`, `ts` ... */
+  readonly language: string;
+  readonly text: string;
+  /** `<!-- not run: WHY -->` on the line before it. */
+  readonly notRun: string | undefined;
+}
+
+/** Pages whose commands take long, with the programs that they need besides ours. */
+export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
+  ['docs/tutorial.md', ['kubectl']],
+  ['docs/store/operations.md', []],
+  ['docs/store/members.md', []],
+  ['docs/store/migrating.md', ['etcd', 'etcdctl']],
+  ['docs/store/other-moves.md', ['etcd', 'etcdctl']],
+  ['docs/deploy/import.md', ['etcd', 'etcdctl', 'etcdutl']],
+  ['docs/store/troubleshooting.md', []],
+  ['docs/store/runbook.md', []],
+  ['docs/store/backup.md', []],
+  ['docs/store/undo.md', []],
+  ['docs/store/versions.md', ['keel-0.1.0', 'keel-0.2.0', 'keel-0.3.0', 'keel-0.4.0', 'keel-0.5.0', 'keel-0.6.0']],
+]);
+
+/** The pages that people read, by their paths from the root. */
+export function pages(): string[] {
+  const docs = readdirSync(join(REPO_ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => name.replaceAll('\\', '/'));
+  return ['README.md', ...docs.sort().map((name) => `docs/${name}`)];
+}
+
+export function blocksOf(page: string): Block[] {
+  const lines = readFileSync(join(REPO_ROOT, page), 'utf8').split('\n');
+  const blocks: Block[] = [];
+  for (let i = 0; i < lines.length; i++) {
+    // A setup block creates what the page assumes that its readers already have.
+    if (lines[i] === '<!-- setup') {
+      const end = lines.indexOf('-->', i);
+      const text = lines.slice(i + 1, end).join('\n');
+      blocks.push({ page, line: i + 2, language: 'sh', text, notRun: undefined });
+      i = end;
+      continue;
+    }
+    const fence = /^```(\w*)$/.exec(lines[i]!);
+    if (fence === null) continue;
+    const before = lines.slice(0, i).findLast((l) => l.trim() !== '');
+    const end = lines.indexOf('```', i + 1);
+    if (end < 0) throw new Error(`${page}:${i + 1}: the block has no end`);
+    const notRun = /^<!-- not run: (.+) -->$/.exec(before ?? '')?.[1];
+    blocks.push({ page, line: i + 2, language: fence[1]!, text: lines.slice(i + 1, end).join('\n'), notRun });
+    i = end;
+  }
+  return blocks;
+}
+
+/** A block of commands with its expected output, if the page gives one right after it. */
+export interface Step {
+  readonly block: Block;
+  readonly prints: readonly string[];
+}
+
+export function stepsOf(page: string): Step[] {
+  const blocks = blocksOf(page);
+  return blocks.flatMap((block, i) => {
+    if (block.language !== 'sh' || block.notRun !== undefined) return [];
+    const next = blocks[i + 1];
+    const follows = next?.language === 'text' && next.line === block.line + block.text.split('\n').length + 2;
+    return [{ block, prints: follows ? next.text.split('\n') : [] }];
+  });
+}
+
+/** A line of a page against a line that was printed: `...` stands for anything. */
+export function printedAs(expected: string, printed: string): boolean {
+  const parts = expected.split('...').map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
+  return new RegExp(`^${parts.join('.*')}$`).test(printed);
+}
