@@ -34,7 +34,7 @@ describe('damage on disk is detected and never served', () => {
     type Module = typeof import('../../src/sim/env/cluster.js');
     const { SimCluster: Cluster } = await mutated<Module>('wal-rot-as-torn', 'sim/env/cluster.js');
     for (const one of rot) {
-      expect(() => runCase({ ...one, lab: { Cluster } }, SEED), one.title).toThrow('rot taken for a torn tail');
+      expect(() => runCase({ ...one, harness: { Cluster } }, SEED), one.title).toThrow('rot taken for a torn tail');
     }
   });
 

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { drawOptions } from '../../src/sim/run/draw-options.js';
-import { worldsDrill } from '../../src/sim/scenarios/worlds/scenario.js';
+import { worldsScenario } from '../../src/sim/scenarios/worlds/scenario.js';
 import { mutated } from '../support/programs/mutants.js';
 import { extended } from '../support/vitest/tiers.js';
 
 describe('the second world', () => {
   test.each([1, 2, 3, 4, 5, 6])('does the first cluster no harm in seed %i', (seed) => {
-    expect(worldsDrill(seed)).toBeNull();
+    expect(worldsScenario(seed)).toBeNull();
   });
 
   test.each([
@@ -16,11 +16,11 @@ describe('the second world', () => {
     ['rejoin-asks-dialers', /has lost its seat|has keys of the/],
     ['tls-believes-plaintext', /takes itself for removed[\s\S]*a forced copy without TLS/],
   ])('finds the known bug %s', extended, async (name, harm) => {
-    const broken = await mutated<{ worldsDrill: typeof worldsDrill }>(name, 'sim/scenarios/worlds/scenario.js');
+    const broken = await mutated<{ worldsScenario: typeof worldsScenario }>(name, 'sim/scenarios/worlds/scenario.js');
     const seeds = Array.from({ length: 100 }, (_, i) => i + 1);
-    const seed = seeds.find((one) => harm.test(broken.worldsDrill(one) ?? ''));
+    const seed = seeds.find((one) => harm.test(broken.worldsScenario(one) ?? ''));
     expect(seed).toBeDefined();
-    expect(worldsDrill(seed as number)).toBeNull();
+    expect(worldsScenario(seed as number)).toBeNull();
   });
 
   test('is drawn in about a third of the seeds', () => {

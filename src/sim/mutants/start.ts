@@ -9,7 +9,7 @@ const IDENTITY = 'store/server/start/identity.js';
 const SURVEY = 'store/server/start/survey.js';
 const LOST_VOLUME = focus(['lost-volume'], { faultEveryMs: 1500 });
 
-/** Returns the options of a mutant that shows in one state of the data directory drill. */
+/** Returns the options of a mutant that shows in one state of the data directory scenario. */
 export function shownBy(state: DataDirState): Pick<Mutant, 'settings' | 'needs'> {
   return { settings: focus([], { members: 1, loadMs: 500 }), needs: ({ seed }) => drawnState(seed) === state };
 }

@@ -15,12 +15,12 @@ import type { Settle } from '../invariants/settle.js';
 import { beyondBounds, deletedRemains, measure, storeOf, tooManyOpen } from '../invariants/space.js';
 import type { SimOptions } from '../options.js';
 import { compactionScenario, drawnCompactionSituation } from '../scenarios/compaction.js';
-import { dataDirDrill } from '../scenarios/data-dir/scenario.js';
-import { leaderDrill } from '../scenarios/hand-over/scenario.js';
-import { listDrill } from '../scenarios/lists/scenario.js';
-import { hasMemoryDrill, memoryDrill } from '../scenarios/memory.js';
-import { spaceDrill } from '../scenarios/space.js';
-import { worldsDrill } from '../scenarios/worlds/scenario.js';
+import { dataDirScenario } from '../scenarios/data-dir/scenario.js';
+import { handOverScenario } from '../scenarios/hand-over/scenario.js';
+import { listScenario } from '../scenarios/lists/scenario.js';
+import { hasMemoryScenario, memoryScenario } from '../scenarios/memory.js';
+import { spaceScenario } from '../scenarios/space.js';
+import { worldsScenario } from '../scenarios/worlds/scenario.js';
 import { kvOf } from '../workload/requests.js';
 import type { SimClient } from '../workload/sim-client.js';
 
@@ -55,10 +55,10 @@ export function finalChecks(input: FinalInput): void {
   if (!input.failed()) checkSpace(input);
   if (!input.failed()) checkDataDir(input);
   if (!input.failed()) checkCompaction(input);
-  if (!input.failed()) checkListDrill(input);
+  if (!input.failed()) checkListScenario(input);
   if (!input.failed()) checkSecondWorld(input);
-  if (!input.failed()) checkMemoryDrill(input);
-  if (!input.failed()) checkLeaderDrill(input);
+  if (!input.failed()) checkMemoryScenario(input);
+  if (!input.failed()) checkHandOverScenario(input);
   if (input.failed() || input.rng.chance(1, 2)) return;
   const { cluster, note } = input;
   note('all lose power, once more');
@@ -68,7 +68,7 @@ export function finalChecks(input: FinalInput): void {
 }
 
 function checkDataDir({ oracle, options }: FinalInput): void {
-  const found = dataDirDrill(options.seed);
+  const found = dataDirScenario(options.seed);
   if (found !== null) oracle.report('data directory', found);
 }
 
@@ -78,23 +78,23 @@ function checkCompaction({ oracle, options }: FinalInput): void {
   if (found !== null) oracle.report('adaptive compaction', found);
 }
 
-function checkListDrill({ oracle, options }: FinalInput): void {
-  const found = options.lists ? listDrill(options.seed) : null;
+function checkListScenario({ oracle, options }: FinalInput): void {
+  const found = options.lists ? listScenario(options.seed) : null;
   if (found !== null) oracle.report('I26 member list', found);
 }
 
 function checkSecondWorld({ oracle, options }: FinalInput): void {
-  const found = options.secondWorld ? worldsDrill(options.seed) : null;
+  const found = options.secondWorld ? worldsScenario(options.seed) : null;
   if (found !== null) oracle.report('second world', found);
 }
 
-function checkMemoryDrill({ oracle, options }: FinalInput): void {
-  const found = hasMemoryDrill(options) ? memoryDrill(options.seed) : null;
+function checkMemoryScenario({ oracle, options }: FinalInput): void {
+  const found = hasMemoryScenario(options) ? memoryScenario(options.seed) : null;
   if (found !== null) oracle.report('I25 memory', found);
 }
 
-function checkLeaderDrill({ oracle, options }: FinalInput): void {
-  const found = leaderDrill(options.seed);
+function checkHandOverScenario({ oracle, options }: FinalInput): void {
+  const found = handOverScenario(options.seed);
   if (found !== null) oracle.report('leadership', found);
 }
 
@@ -139,7 +139,7 @@ function checkResources({ cluster, options, oracle }: FinalInput): void {
   if (left !== null) oracle.report('I16 resources', left);
 }
 
-/** I20: checks the bounds of each undamaged member's disk, defragments one member, and runs the drill. */
+/** I20: checks the bounds of each undamaged member's disk, defragments one member, and runs the scenario. */
 function checkSpace({ cluster, options, oracle, rng }: FinalInput): void {
   const nodes = cluster.nodes.filter((node) => node.ready && !node.leaving && !node.rotten);
   const beyond = (node: SimNode): string | null => {
@@ -155,7 +155,7 @@ function checkSpace({ cluster, options, oracle, rng }: FinalInput): void {
     }
   }
   const wrong = nodes.length > 0 ? keptByDefragment(cluster, rng.pick(nodes)) : null;
-  const found = wrong ?? spaceDrill(options.seed, rng.split('drill'));
+  const found = wrong ?? spaceScenario(options.seed, rng.split('drill'));
   if (found !== null) oracle.report('I20 space', found);
 }
 

@@ -8,7 +8,7 @@ import type { SimNode } from '../env/node.js';
 import type { SimpleOp } from '../history/index.js';
 import type { SimOptions } from '../options.js';
 import { send } from '../workload/requests.js';
-import { LabFailure } from './harness.js';
+import { HarnessFailure } from './harness.js';
 
 const QUOTA = 400_000;
 /** Sizes are in percent of the quota. */
@@ -34,7 +34,7 @@ class Harness {
 
   get leader(): SimNode {
     const leader = this.cluster.leader();
-    if (leader === null) throw new LabFailure('no member leads');
+    if (leader === null) throw new HarnessFailure('no member leads');
     return leader;
   }
 
@@ -77,7 +77,7 @@ class Harness {
 
   put(key: string, bytes = VALUE_BYTES): void {
     const outcome = this.tryPut(key, bytes);
-    if (outcome !== 'ok') throw new LabFailure(`a put fails at ${this.size}% of the quota: ${outcome}`);
+    if (outcome !== 'ok') throw new HarnessFailure(`a put fails at ${this.size}% of the quota: ${outcome}`);
   }
 
   /** Writes new keys as fast as they are taken, until the database has this size. */
@@ -97,7 +97,7 @@ class Harness {
   /** @returns the revision of the delete */
   delete(prefix: string): number {
     const outcome = this.#call({ kind: 'delete', key: `${prefix}/`, rangeEnd: `${prefix}0`, prev: false }, this.leader);
-    if (outcome !== 'ok') throw new LabFailure(`a delete fails: ${outcome}`);
+    if (outcome !== 'ok') throw new HarnessFailure(`a delete fails: ${outcome}`);
     return this.revision;
   }
 
@@ -105,13 +105,13 @@ class Harness {
   mustKeep(revision: number): void {
     const outcome = this.#call({ kind: 'range', key: 'k', rangeEnd: '', revision: revision - 1, serializable: false });
     if (outcome !== 'ok')
-      throw new LabFailure(`revision ${revision} is lost, at ${this.size}% of the quota: ${outcome}`);
+      throw new HarnessFailure(`revision ${revision} is lost, at ${this.size}% of the quota: ${outcome}`);
   }
 
   mustBeBetween(low: number, high: number): void {
     const { size } = this;
     if (size < low || size > high)
-      throw new LabFailure(`the database takes ${size}% of the quota, not ${low} to ${high}%`);
+      throw new HarnessFailure(`the database takes ${size}% of the quota, not ${low} to ${high}%`);
   }
 }
 
@@ -183,7 +183,7 @@ export function compactionScenario(seed: number, situation: CompactionSituation)
     COMPACTION_SITUATIONS[situation](new Harness(new Rng(seed).split('compaction scenario')));
     return null;
   } catch (err) {
-    if (err instanceof LabFailure) return `${situation}: ${err.message}`;
+    if (err instanceof HarnessFailure) return `${situation}: ${err.message}`;
     throw err;
   }
 }

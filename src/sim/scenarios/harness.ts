@@ -5,23 +5,23 @@ import type { SimNode } from '../env/node.js';
 import type { Response } from '../history/index.js';
 import { send } from '../workload/requests.js';
 
-export interface LabShape {
+export interface HarnessShape {
   /** `grown` begins with one member and adds two, as kubeadm does. */
   readonly members: 'one' | 'three' | 'grown';
   readonly hasWalDir: boolean;
 }
 
-export class LabFailure extends Error {}
+export class HarnessFailure extends Error {}
 
 export function mustRefuse(failure: Error | null, command: string): void {
   if (failure?.message.includes(command)) return;
-  throw new LabFailure(`the member must refuse and name "${command}", but ${failure?.message ?? 'it serves'}`);
+  throw new HarnessFailure(`the member must refuse and name "${command}", but ${failure?.message ?? 'it serves'}`);
 }
 
 /** Without a file at member/snap/db that is too short for a database, etcd would start here, and start scripts would see no data. */
 export function mustKeepEtcdOut({ name, disk, config }: SimNode): void {
   const size = disk.size(`${config.dataDir}/member/snap/db`);
-  if (size <= 0 || size >= 4096) throw new LabFailure(`etcd would start on the directory of ${name}`);
+  if (size <= 0 || size >= 4096) throw new HarnessFailure(`etcd would start on the directory of ${name}`);
 }
 
 const WAL_DIR = '/log-disk/wal';
@@ -31,15 +31,15 @@ const WITHIN_MS = 30_000;
 const valueFor = (key: string): string => key.padEnd(Number(key.slice(1)) % 3 === 0 ? 600 : 60, '.');
 
 /** A cluster without other faults, whose data directories an operator copies, replaces and moves. */
-export class DataDirLab {
+export class DataDirHarness {
   readonly cluster: SimCluster;
   readonly rng: Rng;
   /** Keys that every member must have. */
   acked: string[] = [];
-  readonly #shape: LabShape;
+  readonly #shape: HarnessShape;
   #keys = 0;
 
-  constructor(shape: LabShape, rng: Rng) {
+  constructor(shape: HarnessShape, rng: Rng) {
     this.#shape = shape;
     this.rng = rng;
     // A short log cannot rebuild a store, and a whole one is replayed through the time when the cluster had one member.
@@ -101,7 +101,7 @@ export class DataDirLab {
   serveAll(nodes = this.nodes): void {
     for (let left = 3; !nodes.every((node) => node.ready); left--) {
       const stopped = nodes.find((node) => node.failure !== null);
-      if (left === 0) throw new LabFailure(`${stopped?.name} does not start: ${stopped?.failure?.message}`);
+      if (left === 0) throw new HarnessFailure(`${stopped?.name} does not start: ${stopped?.failure?.message}`);
       for (const node of nodes) node.start();
       this.until('all serve', () => nodes.every((node) => node.ready) || nodes.some((node) => !node.up));
     }
@@ -116,7 +116,7 @@ export class DataDirLab {
       const answer = this.ask<Response>(node, (member, done) => send(member, all, done));
       const values = new Map(answer.kind === 'range' ? answer.kvs.map(({ key, value }) => [key, value]) : []);
       const lost = this.acked.filter((key) => values.get(key) !== valueFor(key));
-      if (lost.length > 0) throw new LabFailure(`${node.name} has lost acknowledged keys: ${lost.join(' ')}`);
+      if (lost.length > 0) throw new HarnessFailure(`${node.name} has lost acknowledged keys: ${lost.join(' ')}`);
     }
   }
 
@@ -124,13 +124,13 @@ export class DataDirLab {
     const got: (T | Error)[] = [];
     node.enter((member) => what(member, { ok: (value) => got.push(value), fail: (err) => got.push(err) }));
     this.until(`${node.name} answers`, () => got.length > 0);
-    if (got[0] instanceof Error) throw new LabFailure(`${node.name} answers: ${got[0].message}`);
+    if (got[0] instanceof Error) throw new HarnessFailure(`${node.name} answers: ${got[0].message}`);
     return got[0] as T;
   }
 
   until(what: string, isDone: () => boolean): void {
     if (!isDone()) this.cluster.run(WITHIN_MS, isDone);
-    if (!isDone()) throw new LabFailure(`not within ${WITHIN_MS} ms: ${what}`);
+    if (!isDone()) throw new HarnessFailure(`not within ${WITHIN_MS} ms: ${what}`);
   }
 
   /** Lists a member's files in the order of their names, with the mark last wherever the log is. */

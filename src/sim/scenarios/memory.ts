@@ -36,10 +36,10 @@ const PROMPT_MS = 1000;
 const PATIENT_MS = 20_000;
 const LEASE = 7n;
 
-class DrillFailure extends Error {}
+class ScenarioFailure extends Error {}
 
-/** The drill costs about as much as a run, so only a quarter of the seeds with a budget have it. */
-export function hasMemoryDrill({ seed, config }: SimOptions): boolean {
+/** The scenario costs about as much as a run, so only a quarter of the seeds with a budget have it. */
+export function hasMemoryScenario({ seed, config }: SimOptions): boolean {
   return Boolean(config.memoryBudget) && new Rng(seed).split('has memory drill').chance(1, 4);
 }
 
@@ -48,18 +48,18 @@ export function hasMemoryDrill({ seed, config }: SimOptions): boolean {
  * readers that would, through the real gRPC server. Its members are measured at random moments, and other clients must be served.
  * @returns what went wrong, for a report
  */
-export function memoryDrill(seed: number): string | null {
-  const drill = new Drill(seed, new Rng(seed).split('memory drill'));
+export function memoryScenario(seed: number): string | null {
+  const scenario = new Scenario(seed, new Rng(seed).split('memory drill'));
   try {
-    drill.run();
+    scenario.run();
     return null;
   } catch (err) {
-    const text = err instanceof DrillFailure ? err.message : (err as Error).stack;
-    return `in the drill, with ${drill.steps.join(', then ')}: ${text}`;
+    const text = err instanceof ScenarioFailure ? err.message : (err as Error).stack;
+    return `in the scenario, with ${scenario.steps.join(', then ')}: ${text}`;
   }
 }
 
-class Drill {
+class Scenario {
   readonly steps: string[] = [];
   readonly #cluster: SimCluster;
   readonly #rng: Rng;
@@ -242,7 +242,7 @@ class Drill {
       for (let i = 0; i < count; i++) renewals.send(LeaseKeepAliveRequest.encode({ id: LEASE }));
       this.#watchMemory(withinMs, () => renewals.messages === total);
       if (renewals.messages === total) continue;
-      throw new DrillFailure(`${renewals.messages} of ${total} renewals are answered after ${withinMs} ms`);
+      throw new ScenarioFailure(`${renewals.messages} of ${total} renewals are answered after ${withinMs} ms`);
     }
   }
 
@@ -250,7 +250,7 @@ class Drill {
     this.#watchMemory(withinMs, () => calls.every(isOver));
     const failed = calls.find(({ outcome }) => outcome !== 'OK');
     if (failed === undefined) return;
-    throw new DrillFailure(
+    throw new ScenarioFailure(
       `a call ${isOver(failed) ? `fails: ${failed.outcome}` : `has no answer after ${withinMs} ms`}`,
     );
   }
@@ -268,11 +268,11 @@ class Drill {
   #measure(node: SimNode): void {
     const { bytes, largest } = this.#held(node);
     if (bytes <= this.#idleBytes + BUDGET) return;
-    throw new DrillFailure(`${node.name} holds ${bytes} bytes with a budget of ${BUDGET}: ${largest}`);
+    throw new ScenarioFailure(`${node.name} holds ${bytes} bytes with a budget of ${BUDGET}: ${largest}`);
   }
 
   #held(node: SimNode) {
-    if (node.member === null) throw new DrillFailure(`${node.name} has stopped: ${node.failure?.stack}`);
+    if (node.member === null) throw new ScenarioFailure(`${node.name} has stopped: ${node.failure?.stack}`);
     return heldMemory(node === this.#node ? [node.member, this.#server] : [node.member]);
   }
 }

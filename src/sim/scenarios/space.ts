@@ -13,7 +13,7 @@ import { diskDefaults } from '../env/disk/disk-faults.js';
 import type { SimNode } from '../env/node.js';
 import { beyondBounds, deletedRemains, measure, tooManyOpen, valueFiles } from '../invariants/space.js';
 
-const DIR = '/drill';
+const DIR = '/scenario';
 const STORE = `${DIR}/db-1`;
 const ALL = [Buffer.alloc(1), Buffer.from([0xff])] as const;
 const ROUNDS = 7;
@@ -36,7 +36,7 @@ interface Reader {
   finish(): void;
 }
 
-class DrillFailure extends Error {}
+class ScenarioFailure extends Error {}
 
 /**
  * I20 under pressure. A cluster's run is too short and too busy for its stores to come to rest beside a slow reader or on a
@@ -44,18 +44,18 @@ class DrillFailure extends Error {}
  * and its bounds after each round.
  * @returns what went wrong, for a report
  */
-export function spaceDrill(seed: number, rng: Rng): string | null {
-  const drill = new Drill(seed, rng);
+export function spaceScenario(seed: number, rng: Rng): string | null {
+  const scenario = new Scenario(seed, rng);
   try {
-    drill.run();
+    scenario.run();
     return null;
   } catch (err) {
-    const text = err instanceof DrillFailure ? err.message : (err as Error).stack;
-    return `in the drill, after ${drill.steps.join(', ')}: ${text}`;
+    const text = err instanceof ScenarioFailure ? err.message : (err as Error).stack;
+    return `in the scenario, after ${scenario.steps.join(', ')}: ${text}`;
   }
 }
 
-class Drill {
+class Scenario {
   readonly steps: string[] = [];
   readonly #cluster: SimCluster;
   readonly #node: SimNode;
@@ -373,7 +373,7 @@ class Drill {
 
   #must(fault: string | null): void {
     if (this.#node.failure !== null) throw this.#node.failure;
-    if (fault !== null) throw new DrillFailure(fault);
+    if (fault !== null) throw new ScenarioFailure(fault);
   }
 
   #wait<T>(call: (cb: Callback<T>) => void): T {
@@ -392,7 +392,7 @@ class Drill {
       this.#wait(call);
       return null;
     } catch (err) {
-      if (err instanceof DrillFailure) throw err;
+      if (err instanceof ScenarioFailure) throw err;
       return err as Error;
     }
   }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { heldMemory } from '../../../src/sim/invariants/held-memory.js';
-import { memoryDrill } from '../../../src/sim/scenarios/memory.js';
+import { memoryScenario } from '../../../src/sim/scenarios/memory.js';
 import { extended } from '../../support/vitest/tiers.js';
 
 const MB = 1_000_000;
@@ -37,11 +37,11 @@ test('the walk leaves out what the simulated machine holds', () => {
   expect(megabytes(new Holder(new SimDisk(Buffer.alloc(MB))))).toBe(0);
 });
 
-test('a member stays within its memory budget in the drill', extended, () => {
-  expect(memoryDrill(1)).toBeNull();
+test('a member stays within its memory budget in the scenario', extended, () => {
+  expect(memoryScenario(1)).toBeNull();
 });
 
 // With this seed, the leader reads a large entry from its WAL for a follower again and again while its own disk hangs.
 test('a leader whose disk hangs does not keep the entries that it has sent', extended, () => {
-  expect(memoryDrill(253021)).toBeNull();
+  expect(memoryScenario(253021)).toBeNull();
 });

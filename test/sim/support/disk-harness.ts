@@ -15,7 +15,7 @@ import type { Completion, Member, MemberConfig, MemberTuning } from '../../../sr
 
 const NO_DEADLINE = { deadline: 0 };
 
-export interface LabOptions {
+export interface HarnessOptions {
   readonly seed: number;
   readonly size?: number;
   readonly config?: Partial<MemberConfig>;
@@ -28,7 +28,7 @@ export interface LabOptions {
  * A simulated cluster under a steady load of writes and reads. Every value tells its key, so that a wrong byte in any
  * answer is seen; every acknowledged write is remembered.
  */
-export class DiskLab {
+export class DiskHarness {
   readonly cluster: SimCluster;
   readonly lines: LogLine[] = [];
   readonly acked = new Map<string, number>();
@@ -37,7 +37,7 @@ export class DiskLab {
   reads = 0;
   #next = 0;
 
-  constructor({ seed, size = 3, config = {}, tuning = {}, Cluster = SimCluster }: LabOptions) {
+  constructor({ seed, size = 3, config = {}, tuning = {}, Cluster = SimCluster }: HarnessOptions) {
     this.cluster = new Cluster({
       seed,
       size,

@@ -1,7 +1,7 @@
 import type { SimNode } from '../../../src/sim/env/node.js';
 import type { Member } from '../../../src/store/server/index.js';
-import type { LabOptions } from './disk-harness.js';
-import { DiskLab } from './disk-harness.js';
+import type { HarnessOptions } from './disk-harness.js';
+import { DiskHarness } from './disk-harness.js';
 
 export const ROWS = [
   'WAL record',
@@ -22,9 +22,9 @@ export interface Case {
   readonly title: string;
   /** The member is down while it happens, and starts afterwards; else it is in the middle of its work. */
   readonly when: 'at rest' | 'live';
-  readonly lab?: Partial<LabOptions>;
+  readonly harness?: Partial<HarnessOptions>;
   /** @returns false where the case must be tried in another way (`attempt` is one more then) */
-  readonly act: (lab: DiskLab, node: SimNode, attempt: number) => void;
+  readonly act: (harness: DiskHarness, node: SimNode, attempt: number) => void;
   /** Expected log line or fatal error of the member, or of the leader for a snapshot in transit. */
   readonly says: RegExp;
   /** Outcome of the case. */
@@ -42,7 +42,7 @@ const REBUILT = 'store set aside, rebuilt from the log, which is complete';
 const FETCHED =
   'store set aside, and the log, which does not reach back; snapshot from the leader, vote withheld until then';
 /** Logs that are cut soon, so that no store can be rebuilt from them. */
-const SHORT_LOGS: Partial<LabOptions> = { config: { maxWals: 1 }, tuning: { walSegmentBytes: 2048 } };
+const SHORT_LOGS: Partial<HarnessOptions> = { config: { maxWals: 1 }, tuning: { walSegmentBytes: 2048 } };
 const STOPPED = 'member stops; starts again once the disk works';
 const SENT_AGAIN = 'refused, what came is removed; the leader sends it again';
 
@@ -86,11 +86,11 @@ function frames(node: SimNode, path: string): { at: number; bytes: number }[] {
   return found;
 }
 
-const newest = (lab: DiskLab, node: SimNode): string => lab.segments(node).at(-1) as string;
+const newest = (harness: DiskHarness, node: SimNode): string => harness.segments(node).at(-1) as string;
 
 /** A record in the middle of what the newest segment holds. */
-function middle(lab: DiskLab, node: SimNode): { path: string; at: number; bytes: number } {
-  const path = newest(lab, node);
+function middle(harness: DiskHarness, node: SimNode): { path: string; at: number; bytes: number } {
+  const path = newest(harness, node);
   const all = frames(node, path);
   return { path, ...(all[Math.floor(all.length / 2)] as { at: number; bytes: number }) };
 }
@@ -107,8 +107,8 @@ const walRecord: Omit<Case, 'row'>[] = [
     fault: 'flip',
     title: 'a bit of a synced record',
     when: 'at rest',
-    act: (lab, node) => {
-      const { path, at, bytes } = middle(lab, node);
+    act: (harness, node) => {
+      const { path, at, bytes } = middle(harness, node);
       node.disk.flipBit(path, at + Math.floor(bytes / 2), 5);
     },
     says: ROT,
@@ -118,8 +118,8 @@ const walRecord: Omit<Case, 'row'>[] = [
     fault: 'zero',
     title: 'a sector in the middle',
     when: 'at rest',
-    act: (lab, node) => {
-      const { path, at } = middle(lab, node);
+    act: (harness, node) => {
+      const { path, at } = middle(harness, node);
       node.disk.zeroSector(path, at - (at % SECTOR));
     },
     says: ROT,
@@ -129,8 +129,8 @@ const walRecord: Omit<Case, 'row'>[] = [
     fault: 'truncate',
     title: 'the newest segment ends in the middle of a synced record',
     when: 'at rest',
-    act: (lab, node) => {
-      const { path, at, bytes } = middle(lab, node);
+    act: (harness, node) => {
+      const { path, at, bytes } = middle(harness, node);
       truncate(node, path, at + Math.floor(bytes / 2));
     },
     says: ROT,
@@ -140,8 +140,8 @@ const walRecord: Omit<Case, 'row'>[] = [
     fault: 'torn',
     title: 'half a record behind what was synced',
     when: 'at rest',
-    act: (lab, node) => {
-      const { path, at, bytes } = middle(lab, node);
+    act: (harness, node) => {
+      const { path, at, bytes } = middle(harness, node);
       const last = frames(node, path).at(-1) as { at: number; bytes: number };
       const half = node.disk.read(path, at, bytes).subarray(0, Math.max(9, Math.floor(bytes / 2)));
       node.disk.overwrite(path, last.at + last.bytes, half);
@@ -153,9 +153,9 @@ const walRecord: Omit<Case, 'row'>[] = [
     fault: 'misdirect',
     title: 'a write goes 4 KiB further on',
     when: 'live',
-    act: (lab, node) => {
+    act: (harness, node) => {
       node.disk.inject({ kind: 'misdirected-write', path: inLog, shift: 4096 });
-      lab.load(150);
+      harness.load(150);
       node.crash('process');
       node.start();
     },
@@ -201,28 +201,28 @@ const head = (title: string, fault: Fault, act: Case['act'], says: RegExp = ROT)
 });
 
 const walHeader: Omit<Case, 'row'>[] = [
-  head('the length word of the first frame', 'flip', (lab, node) => node.disk.flipBit(newest(lab, node), 1, 4)),
-  head('the Crc record', 'flip', (lab, node) => node.disk.flipBit(newest(lab, node), 11, 2)),
-  head('the metadata', 'flip', (lab, node) => {
-    const path = newest(lab, node);
+  head('the length word of the first frame', 'flip', (harness, node) => node.disk.flipBit(newest(harness, node), 1, 4)),
+  head('the Crc record', 'flip', (harness, node) => node.disk.flipBit(newest(harness, node), 11, 2)),
+  head('the metadata', 'flip', (harness, node) => {
+    const path = newest(harness, node);
     const { at, bytes } = frames(node, path)[1] as { at: number; bytes: number };
     node.disk.flipBit(path, at + bytes - 10, 0);
   }),
-  head('the first sector of a segment', 'zero', (lab, node) => node.disk.zeroSector(newest(lab, node), 0)),
-  head('a segment is empty', 'truncate', (lab, node) => truncate(node, newest(lab, node), 0)),
-  head('of the head the first record is there', 'torn', (lab, node) => {
-    const path = newest(lab, node);
+  head('the first sector of a segment', 'zero', (harness, node) => node.disk.zeroSector(newest(harness, node), 0)),
+  head('a segment is empty', 'truncate', (harness, node) => truncate(node, newest(harness, node), 0)),
+  head('of the head the first record is there', 'torn', (harness, node) => {
+    const path = newest(harness, node);
     const { at } = frames(node, path)[1] as { at: number };
     node.disk.overwrite(path, at, Buffer.alloc(SECTOR - at));
   }),
   {
-    ...head('the head of another segment', 'misdirect', (lab, node) => {
-      const all = lab.segments(node);
+    ...head('the head of another segment', 'misdirect', (harness, node) => {
+      const all = harness.segments(node);
       const [crc, metadata] = frames(node, all[0] as string);
       const bytes = node.disk.read(all[0] as string, 0, (crc?.bytes ?? 0) + (metadata?.bytes ?? 0));
       node.disk.overwrite(all.at(-1) as string, 0, bytes);
     }),
-    lab: { tuning: { walSegmentBytes: 4096 } },
+    harness: { tuning: { walSegmentBytes: 4096 } },
   },
   {
     ...head(
@@ -238,9 +238,9 @@ const walHeader: Omit<Case, 'row'>[] = [
     title: 'when the next segment gets its head',
     when: 'live',
     attempts: 12,
-    act: (lab, node, attempt) => {
+    act: (harness, node, attempt) => {
       fill(node, attempt);
-      lab.load(1500);
+      harness.load(1500);
     },
     says: /stopped.*ENOSPC: simulated, write .*\.tmp/,
     outcome: STOPPED,
@@ -249,9 +249,9 @@ const walHeader: Omit<Case, 'row'>[] = [
     fault: 'fsync fail',
     title: 'of the next segment before it gets its name',
     when: 'live',
-    act: (lab, node) => {
+    act: (harness, node) => {
       node.disk.inject({ kind: 'sync-error', path: (path) => path.endsWith('.tmp') });
-      lab.load(1500);
+      harness.load(1500);
     },
     says: /stopped.*EIO: simulated, fdatasync .*\.tmp/,
     outcome: STOPPED,
@@ -290,9 +290,9 @@ function tamperSnapshot(node: SimNode, begun: () => void, tamper: (chunk: Buffer
 }
 
 /** Down for so long that the leader's log does not reach back to where it is. */
-function lagBehind(lab: DiskLab, node: SimNode): void {
+function lagBehind(harness: DiskHarness, node: SimNode): void {
   node.crash('process');
-  lab.load(2500);
+  harness.load(2500);
 }
 
 function chunk(
@@ -305,8 +305,8 @@ function chunk(
     fault,
     title,
     when: 'live',
-    act: (lab, node) => {
-      lagBehind(lab, node);
+    act: (harness, node) => {
+      lagBehind(harness, node);
       tamperSnapshot(node, () => {}, tamper);
       node.start();
     },
@@ -318,23 +318,23 @@ function chunk(
 function whileArriving(
   fault: Fault,
   title: string,
-  begun: (lab: DiskLab, node: SimNode) => void,
+  begun: (harness: DiskHarness, node: SimNode) => void,
   says: RegExp,
 ): Omit<Case, 'row'> {
   return {
     fault,
     title,
     when: 'live',
-    act: (lab, node) => {
+    act: (harness, node) => {
       // With nothing to replay, the member does not flush its old store, which would take the fault that is meant for the new one.
-      lab.settle();
-      lab.cluster.run(2000);
-      lagBehind(lab, node);
+      harness.settle();
+      harness.cluster.run(2000);
+      lagBehind(harness, node);
       let once = false;
       tamperSnapshot(
         node,
         () => {
-          if (!once) begun(lab, node);
+          if (!once) begun(harness, node);
           once = true;
         },
         (bytes) => bytes,
@@ -358,7 +358,7 @@ const snapshotChunk: Omit<Case, 'row'>[] = [
   whileArriving(
     'EIO',
     'the sender cannot read its rows',
-    (lab) => lab.leader?.stores.failNext('read', 'EIO'),
+    (harness) => harness.leader?.stores.failNext('read', 'EIO'),
     /failed to send database snapshot.*EIO|injected failure of read/,
   ),
   whileArriving(
@@ -404,7 +404,7 @@ const storeRecord: Omit<Case, 'row'>[] = [
       fault,
       title: `${title}, found at the start`,
       when: 'at rest',
-      act: (lab, node) => void node.stores.damage(lab.store(node), KEY_ROWS, change),
+      act: (harness, node) => void node.stores.damage(harness.store(node), KEY_ROWS, change),
       says: SAYS_STORE,
       outcome: SET_ASIDE_STORE,
     },
@@ -412,12 +412,12 @@ const storeRecord: Omit<Case, 'row'>[] = [
       fault,
       title: `${title}, found by a reader`,
       when: 'live',
-      lab: { ...SHORT_LOGS, tuning: { ...SHORT_LOGS.tuning, valueCacheBytes: 0 } },
-      act: (lab, node) => {
-        node.stores.damage(lab.store(node), KEY_ROWS, change);
+      harness: { ...SHORT_LOGS, tuning: { ...SHORT_LOGS.tuning, valueCacheBytes: 0 } },
+      act: (harness, node) => {
+        node.stores.damage(harness.store(node), KEY_ROWS, change);
         for (let i = 0; i < 500 && node.up; i++) {
-          lab.readSome(node);
-          lab.cluster.run(10);
+          harness.readSome(node);
+          harness.cluster.run(10);
         }
       },
       says: /stopped.*row key\/\w+ (fails its checksum|has \d+ bytes)/,
@@ -451,28 +451,28 @@ const storeRecord: Omit<Case, 'row'>[] = [
 ];
 
 /** Every revision goes to a value file, and every read to the disk. */
-const LARGE_ROWS: Partial<LabOptions> = { tuning: { largeRowBytes: 40, valueFileBytes: 3000, valueCacheBytes: 0 } };
+const LARGE_ROWS: Partial<HarnessOptions> = { tuning: { largeRowBytes: 40, valueFileBytes: 3000, valueCacheBytes: 0 } };
 const isValueFile = (path: string): boolean => path.endsWith('.val');
 
 /** Changes the oldest value file, which takes no further values; `other` is the next one. */
-function damageValues(lab: DiskLab, node: SimNode, change: Change): void {
-  const paths = node.disk.list(lab.store(node)).map((name) => `${lab.store(node)}/${name}`);
+function damageValues(harness: DiskHarness, node: SimNode, change: Change): void {
+  const paths = node.disk.list(harness.store(node)).map((name) => `${harness.store(node)}/${name}`);
   const [path, other] = paths.filter(isValueFile) as [string, string];
   replace(node, path, change(read(node, path), read(node, other)));
 }
 
-const valueFile: Omit<Case, 'row' | 'lab'>[] = [
+const valueFile: Omit<Case, 'row' | 'harness'>[] = [
   ...CHANGES.flatMap(([fault, , change]): Omit<Case, 'row'>[] => [
     {
       fault,
       title: 'a full file, found at the start',
       when: 'at rest',
-      act: (lab, node) => {
+      act: (harness, node) => {
         // A start moves LevelDB's log to a table. Values that the log still names would just be written again.
         node.start();
-        lab.load(200);
+        harness.load(200);
         node.crash('process');
-        damageValues(lab, node, change);
+        damageValues(harness, node, change);
       },
       says: SAYS_STORE,
       outcome: SET_ASIDE_STORE,
@@ -481,9 +481,9 @@ const valueFile: Omit<Case, 'row' | 'lab'>[] = [
       fault,
       title: 'a full file, found by a reader',
       when: 'live',
-      act: (lab, node) => {
-        damageValues(lab, node, change);
-        lab.readSome(node);
+      act: (harness, node) => {
+        damageValues(harness, node, change);
+        harness.readSome(node);
       },
       says: /stopped.*row key\/\w+ (fails its checksum|has \d+ bytes)/,
       outcome: SET_ASIDE_STORE,
@@ -517,8 +517,8 @@ const valueFile: Omit<Case, 'row' | 'lab'>[] = [
   },
 ];
 
-const keelFile = (lab: DiskLab, node: SimNode): string => `${lab.folder(node)}/keel/KEEL`;
-const markFile = (lab: DiskLab, node: SimNode): string => `${lab.folder(node)}/wal.synced`;
+const keelFile = (harness: DiskHarness, node: SimNode): string => `${harness.folder(node)}/keel/KEEL`;
+const markFile = (harness: DiskHarness, node: SimNode): string => `${harness.folder(node)}/wal.synced`;
 
 /** Damage of KEEL, of both slots of the mark, and of the counters' row. */
 function meta(fault: Fault, change: Change): Omit<Case, 'row'>[] {
@@ -529,8 +529,8 @@ function meta(fault: Fault, change: Change): Omit<Case, 'row'>[] {
       fault,
       title: 'KEEL',
       when: 'at rest',
-      lab: SHORT_LOGS,
-      act: (lab, node) => whole(node, keelFile(lab, node), markFile(lab, node)),
+      harness: SHORT_LOGS,
+      act: (harness, node) => whole(node, keelFile(harness, node), markFile(harness, node)),
       says: /damaged data was set aside.*KEEL is damaged/,
       outcome: SET_ASIDE_STORE,
     },
@@ -538,10 +538,10 @@ function meta(fault: Fault, change: Change): Omit<Case, 'row'>[] {
       fault,
       title: 'wal.synced',
       when: 'at rest',
-      act: (lab, node) => {
-        const path = markFile(lab, node);
+      act: (harness, node) => {
+        const path = markFile(harness, node);
         const slot = (at: number): Buffer => read(node, path).subarray(at, at + 84);
-        const other = Buffer.alloc(84, read(node, keelFile(lab, node)));
+        const other = Buffer.alloc(84, read(node, keelFile(harness, node)));
         const changed = [change(slot(0), other), change(slot(4096), other)] as [Buffer, Buffer];
         if (fault === 'truncate') return replace(node, path, changed[0]);
         node.disk.overwrite(path, 0, changed[0]);
@@ -554,9 +554,11 @@ function meta(fault: Fault, change: Change): Omit<Case, 'row'>[] {
       fault,
       title: 'the counters',
       when: 'at rest',
-      act: (lab, node) => {
-        const other = Buffer.from(node.stores.value(lab.store(node), node.stores.peek(lab.store(node)).at(-1)!)!);
-        node.stores.damage(lab.store(node), COUNTERS_ROW, (value) => change(value, other));
+      act: (harness, node) => {
+        const other = Buffer.from(
+          node.stores.value(harness.store(node), node.stores.peek(harness.store(node)).at(-1)!)!,
+        );
+        node.stores.damage(harness.store(node), COUNTERS_ROW, (value) => change(value, other));
       },
       says: SAYS_STORE,
       outcome: SET_ASIDE_STORE,
@@ -587,8 +589,8 @@ const manifest: Omit<Case, 'row'>[] = [
     title: 'KEEL, when a snapshot is swapped in',
     when: 'live',
     attempts: 8,
-    act: (lab, node, attempt) => {
-      lagBehind(lab, node);
+    act: (harness, node, attempt) => {
+      lagBehind(harness, node);
       tamperSnapshot(
         node,
         () => {},
@@ -606,8 +608,8 @@ const manifest: Omit<Case, 'row'>[] = [
     fault: 'fsync fail',
     title: 'KEEL, when a snapshot is swapped in',
     when: 'live',
-    act: (lab, node) => {
-      lagBehind(lab, node);
+    act: (harness, node) => {
+      lagBehind(harness, node);
       node.start();
       node.disk.inject({ kind: 'sync-error', path: (path) => path.includes('/KEEL') });
     },
@@ -618,9 +620,9 @@ const manifest: Omit<Case, 'row'>[] = [
     fault: 'fsync fail',
     title: 'wal.synced, when a segment is left',
     when: 'live',
-    act: (lab, node) => {
+    act: (harness, node) => {
       node.disk.inject({ kind: 'sync-error', path: (path) => path.endsWith('wal.synced') });
-      lab.load(1500);
+      harness.load(1500);
     },
     says: /stopped.*EIO: simulated, fdatasync .*wal\.synced/,
     outcome: STOPPED,
@@ -634,7 +636,7 @@ export const CASES: readonly Case[] = [
   ...of('WAL header', walHeader),
   ...of('snapshot chunk', snapshotChunk),
   ...of('store record', storeRecord),
-  ...of('value file', valueFile).map((one) => ({ ...one, lab: LARGE_ROWS })),
+  ...of('value file', valueFile).map((one) => ({ ...one, harness: LARGE_ROWS })),
   ...of('manifest/meta', manifest),
 ];
 
@@ -645,44 +647,44 @@ export const CASES: readonly Case[] = [
  */
 export function runCase(one: Case, seed: number): string {
   for (let attempt = 0; ; attempt++) {
-    const lab = new DiskLab({ seed, ...one.lab, config: { maxWals: 3, ...one.lab?.config } });
-    lab.start();
-    lab.load(1200);
-    const node = lab.follower();
-    const from = lab.lines.length;
+    const harness = new DiskHarness({ seed, ...one.harness, config: { maxWals: 3, ...one.harness?.config } });
+    harness.start();
+    harness.load(1200);
+    const node = harness.follower();
+    const from = harness.lines.length;
     if (one.when === 'at rest') {
       node.crash('process');
-      one.act(lab, node, attempt);
-      lab.load(200);
+      one.act(harness, node, attempt);
+      harness.load(200);
       node.start();
-    } else one.act(lab, node, attempt);
-    lab.load(1200);
+    } else one.act(harness, node, attempt);
+    harness.load(1200);
     node.disk.clearFaults();
     node.stores.clearFaults();
     node.disk.configure({ capacityBytes: 2 ** 40 });
     node.start();
-    lab.load(500);
-    lab.settle();
+    harness.load(500);
+    harness.settle();
     const said = [
-      ...lab.lines
+      ...harness.lines
         .slice(from)
         .map(
           (line) => `${line.msg} ${JSON.stringify(line.fields, (_k, v) => (typeof v === 'bigint' ? String(v) : v))}`,
         ),
-      ...lab.failures.map(({ err }) => `stopped: ${err.message}`),
+      ...harness.failures.map(({ err }) => `stopped: ${err.message}`),
     ];
     const missed = one.says === ROT ? said.find((text) => TAKEN_FOR_TORN.test(text)) : undefined;
     if (missed !== undefined) throw new Error(`rot taken for a torn tail: ${missed}`);
-    if (said.some((text) => one.says.test(text))) return outcomeOf(one, lab, node);
+    if (said.some((text) => one.says.test(text))) return outcomeOf(one, harness, node);
     if (attempt + 1 < (one.attempts ?? 1)) continue;
     throw new Error(`nobody said ${one.says} of it:\n${said.slice(-40).join('\n')}`);
   }
 }
 
 /** As the case has it, but for a store: what its log allowed was up to the member. */
-function outcomeOf(one: Case, lab: DiskLab, node: SimNode): string {
+function outcomeOf(one: Case, harness: DiskHarness, node: SimNode): string {
   if (one.outcome !== SET_ASIDE_STORE) return one.outcome;
-  const parts = lab.asides(node).map((line) => line.fields['set-aside']);
+  const parts = harness.asides(node).map((line) => line.fields['set-aside']);
   const how = parts.includes('store and log') || parts.includes('log') ? FETCHED : REBUILT;
   return one.when === 'live' ? `member stops before it answers; ${how}` : how;
 }

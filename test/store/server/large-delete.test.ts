@@ -12,7 +12,7 @@ import {
 } from '../../../src/base/wire/index.js';
 import type { SimNode } from '../../../src/sim/env/node.js';
 import type { Completion, Member } from '../../../src/store/server/index.js';
-import { DiskLab } from '../../sim/support/disk-harness.js';
+import { DiskHarness } from '../../sim/support/disk-harness.js';
 
 const ALL = { key: '\0', rangeEnd: '\0' };
 const CTX = { deadline: 0 };
@@ -36,8 +36,8 @@ type Deletion = keyof typeof deletions;
 const WAYS = Object.keys(deletions) as Deletion[];
 
 /** Keys of one lease on three members; every deletion takes more than a turn. */
-function lab(seed: number): DiskLab {
-  const it = new DiskLab({ seed, tuning: { txnSliceKeys: 1 } });
+function harness(seed: number): DiskHarness {
+  const it = new DiskHarness({ seed, tuning: { txnSliceKeys: 1 } });
   it.start();
   it.leader?.enter((member) => member.leaseGrant({ id: LEASE, ttl: 600 }, CTX, answer));
   it.cluster.run(1000);
@@ -50,7 +50,7 @@ function lab(seed: number): DiskLab {
 }
 
 /** Deletes all keys, and calls `within` in the middle of it on each member. @returns those on which it was done so far */
-function deleteAll(it: DiskLab, way: Deletion, within: (node: SimNode, member: Member) => void): string[] {
+function deleteAll(it: DiskHarness, way: Deletion, within: (node: SimNode, member: Member) => void): string[] {
   const done: string[] = [];
   for (const node of it.nodes) {
     const member = node.member as Member;
@@ -73,7 +73,7 @@ function deleteAll(it: DiskLab, way: Deletion, within: (node: SimNode, member: M
 
 describe.each(WAYS)('a %s that takes more than a turn', (way) => {
   test('a large delete is atomic for a concurrent read', () => {
-    const it = lab(1);
+    const it = harness(1);
     const counts: number[] = [];
     const req = { ...makeRangeRequest(), ...ALL, serializable: true, countOnly: true };
     const read = { ok: ({ count }: { count: number }) => counts.push(count), fail: () => {} };
@@ -86,7 +86,7 @@ describe.each(WAYS)('a %s that takes more than a turn', (way) => {
   });
 
   test.each(['process', 'mixed'] as const)('is applied again after a crash in between (%s)', (mode) => {
-    const it = lab(2);
+    const it = harness(2);
     let over = false;
     const done = deleteAll(it, way, (node) => it.cluster.engine.schedule(0, () => over || node.crash(mode)));
     it.cluster.run(1000);
@@ -97,7 +97,7 @@ describe.each(WAYS)('a %s that takes more than a turn', (way) => {
   });
 
   test('a large delete is finished before the member stops', () => {
-    const it = lab(3);
+    const it = harness(3);
     const leader = it.leader as SimNode;
     const stopped: string[] = [];
     const done = deleteAll(it, way, (node, member) => {

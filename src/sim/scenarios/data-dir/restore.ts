@@ -1,4 +1,4 @@
-/** States of the data directory drill for --restore-from. The checks know only what clients have written and read. */
+/** States of the data directory scenario for --restore-from. The checks know only what clients have written and read. */
 import { isoTime } from '../../../base/util/text/iso-time.js';
 import type { MemberConfig } from '../../../store/server/index.js';
 import type { SimNode } from '../../env/node.js';
@@ -6,8 +6,8 @@ import { WALL_START } from '../../env/objects.js';
 import type { RangeResponse } from '../../history/history.js';
 import type { Response } from '../../history/index.js';
 import { send } from '../../workload/requests.js';
-import type { DataDirLab } from '../harness.js';
-import { LabFailure, mustRefuse } from '../harness.js';
+import type { DataDirHarness } from '../harness.js';
+import { HarnessFailure, mustRefuse } from '../harness.js';
 import { mustBeWhole, withAutoRejoin } from './rejoin.js';
 
 const BACKUP_URL = 'file:///backup';
@@ -22,137 +22,140 @@ interface Seen extends RangeResponse {
 }
 
 /** The restore is interrupted again and again. Its flags then stay, through restarts, a lost volume and a second loss of all. */
-export function lostWithBackup(lab: DataDirLab): void {
-  const { rng, nodes } = lab;
-  const [earlier, newest] = runWithBackup(lab);
-  const [firstHistory = ''] = histories(lab);
+export function lostWithBackup(harness: DataDirHarness): void {
+  const { rng, nodes } = harness;
+  const [earlier, newest] = runWithBackup(harness);
+  const [firstHistory = ''] = histories(harness);
   const wanted = rng.pick([earlier, newest]);
-  loseAll(lab, { restoreTime: wanted === earlier ? earlier.time : '' });
-  for (let i = 0; i < 4; i++) interruptRestore(lab);
-  mustBeRestored(lab, wanted, newest);
+  loseAll(harness, { restoreTime: wanted === earlier ? earlier.time : '' });
+  for (let i = 0; i < 4; i++) interruptRestore(harness);
+  mustBeRestored(harness, wanted, newest);
 
-  lab.write(2);
+  harness.write(2);
   for (const node of nodes) node.crash('mixed');
-  mustBeWhole(lab);
+  mustBeWhole(harness);
   if (nodes.length > 1) rng.pick(nodes).loseVolume();
-  mustBeWhole(lab);
+  mustBeWhole(harness);
 
-  lab.cluster.run(REBOOT_PAUSE_MS);
-  const last = writeAndBackUp(lab);
-  loseAll(lab, { restoreTime: '' });
-  mustFail(lab, '--restore-history');
-  const restoreHistory = rng.pick([firstHistory, histories(lab).at(-1) ?? '']);
+  harness.cluster.run(REBOOT_PAUSE_MS);
+  const last = writeAndBackUp(harness);
+  loseAll(harness, { restoreTime: '' });
+  mustFail(harness, '--restore-history');
+  const restoreHistory = rng.pick([firstHistory, histories(harness).at(-1) ?? '']);
   reconfigure(nodes, { restoreHistory });
-  mustBeRestored(lab, restoreHistory === firstHistory ? newest : last, last);
+  mustBeRestored(harness, restoreHistory === firstHistory ? newest : last, last);
 }
 
 /** While the backup cannot give the state, no member serves. Afterwards nobody has to empty a directory. */
-export function lostWithBadBackup(lab: DataDirLab): void {
-  const { objects } = lab.cluster;
-  const [, newest] = runWithBackup(lab);
-  loseAll(lab, {});
+export function lostWithBadBackup(harness: DataDirHarness): void {
+  const { objects } = harness.cluster;
+  const [, newest] = runWithBackup(harness);
+  loseAll(harness, {});
   const intact = new Map(objects.objects);
   const damage = (part: string): void => {
     for (const [name, bytes] of intact) if (name.includes(part)) objects.objects.set(name, Buffer.alloc(bytes.length));
   };
-  lab.rng.pick([
+  harness.rng.pick([
     () => objects.objects.clear(),
-    () => objects.denials.set('*', [lab.rng.pick(['read', 'list'] as const)]),
+    () => objects.denials.set('*', [harness.rng.pick(['read', 'list'] as const)]),
     () => damage('/snapshots/'),
     () => damage('/log/'),
-    () => reconfigure(lab.nodes, { restoreTime: '2001-01-01T00:00:00Z' }),
+    () => reconfigure(harness.nodes, { restoreTime: '2001-01-01T00:00:00Z' }),
   ])();
-  for (let starts = 0; starts < 2; starts++) mustFail(lab, 'cannot restore');
+  for (let starts = 0; starts < 2; starts++) mustFail(harness, 'cannot restore');
 
   objects.denials.clear();
   for (const [name, bytes] of intact) objects.objects.set(name, bytes);
-  reconfigure(lab.nodes, { restoreTime: '' });
-  mustBeRestored(lab, newest, newest);
+  reconfigure(harness.nodes, { restoreTime: '' });
+  mustBeRestored(harness, newest, newest);
 }
 
 /** One member has other flags, as in the middle of a rollout. */
-export function lostWithUnevenFlags(lab: DataDirLab): void {
-  const [earlier, newest] = runWithBackup(lab);
-  loseAll(lab, {});
-  const odd = lab.rng.pick(lab.nodes);
-  odd.configure(lab.rng.pick([{ restoreFrom: '' }, { restoreTime: earlier.time }]));
-  mustNotServe(lab, lab.nodes, 'the members disagree on the restore');
+export function lostWithUnevenFlags(harness: DataDirHarness): void {
+  const [earlier, newest] = runWithBackup(harness);
+  loseAll(harness, {});
+  const odd = harness.rng.pick(harness.nodes);
+  odd.configure(harness.rng.pick([{ restoreFrom: '' }, { restoreTime: earlier.time }]));
+  mustNotServe(harness, harness.nodes, 'the members disagree on the restore');
   reconfigure([odd], { restoreFrom: BACKUP_URL, restoreTime: '' });
-  mustBeRestored(lab, newest, newest);
+  mustBeRestored(harness, newest, newest);
 }
 
 /** Old volumes, with writes that the backup lacks, come back while the backup is read. The old cluster must go on. */
-export function foundDuringRestore(lab: DataDirLab): void {
-  const { objects } = lab.cluster;
-  runWithBackup(lab);
+export function foundDuringRestore(harness: DataDirHarness): void {
+  const { objects } = harness.cluster;
+  runWithBackup(harness);
   objects.denials.set('*', ['write']);
-  lab.write(2);
-  const volumes = loseAll(lab, {});
+  harness.write(2);
+  const volumes = loseAll(harness, {});
   let reader = '';
   objects.onRead = (_name, { machine }) => (reader ||= machine);
-  lab.cluster.startAll();
-  lab.until('a member reads the backup', () => reader !== '');
-  const founder = lab.cluster.node(reader);
+  harness.cluster.startAll();
+  harness.until('a member reads the backup', () => reader !== '');
+  const founder = harness.cluster.node(reader);
   founder.hangDisk();
-  const others = lab.nodes.filter((node) => node !== founder);
-  for (const node of others) lab.putBack(node, volumes.get(node)!);
-  lab.serveAll(others);
-  lab.cluster.run(1000);
+  const others = harness.nodes.filter((node) => node !== founder);
+  for (const node of others) harness.putBack(node, volumes.get(node)!);
+  harness.serveAll(others);
+  harness.cluster.run(1000);
   founder.releaseDisk();
-  mustBeWhole(lab);
-  mustHaveNoDownload(lab);
+  mustBeWhole(harness);
+  mustHaveNoDownload(harness);
 }
 
 /** A volume of the lost cluster, or of an earlier restore, stops a restore and makes no quorum with a later one. */
-export function foundAfterRestore(lab: DataDirLab): void {
-  const [, newest] = runWithBackup(lab);
-  const [restoreHistory = ''] = histories(lab);
-  if (lab.rng.chance(1, 2)) {
-    loseAll(lab, { restoreHistory });
-    mustBeRestored(lab, newest, newest);
-    lab.write(2);
+export function foundAfterRestore(harness: DataDirHarness): void {
+  const [, newest] = runWithBackup(harness);
+  const [restoreHistory = ''] = histories(harness);
+  if (harness.rng.chance(1, 2)) {
+    loseAll(harness, { restoreHistory });
+    mustBeRestored(harness, newest, newest);
+    harness.write(2);
   }
-  const { acked } = lab;
-  const volumes = loseAll(lab, { restoreHistory });
-  const [returned, other] = lab.rng.shuffle([...lab.nodes]) as [SimNode, SimNode];
-  lab.putBack(returned, volumes.get(returned)!);
-  mustNotServe(lab, lab.nodes, 'one volume has data, and the others are empty');
-  const kept = loseAll(lab, {}).get(returned)!;
-  mustBeRestored(lab, newest, newest);
+  const { acked } = harness;
+  const volumes = loseAll(harness, { restoreHistory });
+  const [returned, other] = harness.rng.shuffle([...harness.nodes]) as [SimNode, SimNode];
+  harness.putBack(returned, volumes.get(returned)!);
+  mustNotServe(harness, harness.nodes, 'one volume has data, and the others are empty');
+  const kept = loseAll(harness, {}).get(returned)!;
+  mustBeRestored(harness, newest, newest);
 
-  for (const node of lab.nodes) node.crash('process');
-  lab.putBack(returned, kept);
-  mustNotServe(lab, [returned, other], 'the volumes are of two clusters');
-  lab.putBack(other, volumes.get(other)!);
-  lab.acked = acked;
-  lab.mustHaveAll([returned, other]);
+  for (const node of harness.nodes) node.crash('process');
+  harness.putBack(returned, kept);
+  mustNotServe(harness, [returned, other], 'the volumes are of two clusters');
+  harness.putBack(other, volumes.get(other)!);
+  harness.acked = acked;
+  harness.mustHaveAll([returned, other]);
 }
 
-function runWithBackup(lab: DataDirLab): [earlier: Seen, newest: Seen] {
-  withAutoRejoin(lab);
-  reconfigure(lab.nodes, { backupUrl: BACKUP_URL });
-  lab.begin();
+function runWithBackup(harness: DataDirHarness): [earlier: Seen, newest: Seen] {
+  withAutoRejoin(harness);
+  reconfigure(harness.nodes, { backupUrl: BACKUP_URL });
+  harness.begin();
   // The backup then lists a founder's ID as removed, and the restored cluster has that ID again.
-  if (lab.nodes.length > 1 && lab.rng.chance(1, 2)) lab.rng.pick(lab.nodes).loseVolume();
-  mustBeWhole(lab);
-  const earlier = writeAndBackUp(lab);
-  lab.cluster.run(BACKUP_LAG_MS);
-  return [earlier, writeAndBackUp(lab)];
+  if (harness.nodes.length > 1 && harness.rng.chance(1, 2)) harness.rng.pick(harness.nodes).loseVolume();
+  mustBeWhole(harness);
+  const earlier = writeAndBackUp(harness);
+  harness.cluster.run(BACKUP_LAG_MS);
+  return [earlier, writeAndBackUp(harness)];
 }
 
-function writeAndBackUp(lab: DataDirLab): Seen {
-  lab.write(lab.rng.between(1, 5));
-  lab.cluster.run(BACKUP_LAG_MS);
-  return { ...read(lab, lab.leader()), time: isoTime(WALL_START + Math.floor(lab.cluster.engine.now / 1000)) };
+function writeAndBackUp(harness: DataDirHarness): Seen {
+  harness.write(harness.rng.between(1, 5));
+  harness.cluster.run(BACKUP_LAG_MS);
+  return {
+    ...read(harness, harness.leader()),
+    time: isoTime(WALL_START + Math.floor(harness.cluster.engine.now / 1000)),
+  };
 }
 
-function read(lab: DataDirLab, node: SimNode, revision = 0): RangeResponse {
+function read(harness: DataDirHarness, node: SimNode, revision = 0): RangeResponse {
   const all = { kind: 'range', key: 'k', rangeEnd: 'l', revision, serializable: false } as const;
-  return lab.ask<Response>(node, (member, done) => send(member, all, done)) as RangeResponse;
+  return harness.ask<Response>(node, (member, done) => send(member, all, done)) as RangeResponse;
 }
 
 /** Returns the history of each file in the backup, in the order of their uploads. */
-function histories({ cluster }: DataDirLab): string[] {
+function histories({ cluster }: DataDirHarness): string[] {
   return [...cluster.objects.objects.keys()].map((name) => name.split('/')[1] ?? '');
 }
 
@@ -164,16 +167,16 @@ function reconfigure(nodes: readonly SimNode[], flags: Partial<MemberConfig>): v
 }
 
 /** @returns copies of the lost volumes */
-function loseAll(lab: DataDirLab, flags: Partial<MemberConfig>): Map<SimNode, Map<string, Buffer>> {
-  reconfigure(lab.nodes, { restoreFrom: BACKUP_URL, ...flags });
-  const volumes = new Map(lab.nodes.map((node) => [node, lab.copy(node, lab.files(node))]));
-  for (const node of lab.nodes) node.loseVolume();
+function loseAll(harness: DataDirHarness, flags: Partial<MemberConfig>): Map<SimNode, Map<string, Buffer>> {
+  reconfigure(harness.nodes, { restoreFrom: BACKUP_URL, ...flags });
+  const volumes = new Map(harness.nodes.map((node) => [node, harness.copy(node, harness.files(node))]));
+  for (const node of harness.nodes) node.loseVolume();
   return volumes;
 }
 
 /** Cuts the power of a member soon after it has begun to read the backup, or has got its store. */
-function interruptRestore(lab: DataDirLab): void {
-  const { cluster, rng } = lab;
+function interruptRestore(harness: DataDirHarness): void {
+  const { cluster, rng } = harness;
   const [folder, eventsMax] = rng.pick([
     ['from-backup', 80],
     ['keel', 4],
@@ -182,45 +185,47 @@ function interruptRestore(lab: DataDirLab): void {
   const isThere = ({ disk, config, ready }: SimNode): boolean =>
     ready || disk.isDirectory(`${config.dataDir}/member/${folder}`);
   cluster.startAll();
-  lab.until('the restore makes progress', () => lab.nodes.some(isThere));
-  const victim = rng.pick(lab.nodes.filter(isThere));
+  harness.until('the restore makes progress', () => harness.nodes.some(isThere));
+  const victim = rng.pick(harness.nodes.filter(isThere));
   victim.crashAfterEvents(rng.between(1, eventsMax), rng.pick(['process', 'mixed'] as const));
   cluster.run(3000, () => !victim.up);
   victim.crash('mixed');
 }
 
-function mustNotServe(lab: DataDirLab, nodes: readonly SimNode[], why: string): void {
+function mustNotServe(harness: DataDirHarness, nodes: readonly SimNode[], why: string): void {
   for (const node of nodes) node.start();
-  lab.cluster.run(6000);
+  harness.cluster.run(6000);
   const serving = nodes.find(({ ready }) => ready);
-  if (serving !== undefined) throw new LabFailure(`${serving.name} serves although ${why}`);
+  if (serving !== undefined) throw new HarnessFailure(`${serving.name} serves although ${why}`);
 }
 
-function mustFail(lab: DataDirLab, text: string): void {
-  mustNotServe(lab, lab.nodes, 'the restore cannot work');
-  mustRefuse(lab.nodes.find(({ failure }) => failure !== null)?.failure ?? null, text);
-  mustHaveNoDownload(lab);
+function mustFail(harness: DataDirHarness, text: string): void {
+  mustNotServe(harness, harness.nodes, 'the restore cannot work');
+  mustRefuse(harness.nodes.find(({ failure }) => failure !== null)?.failure ?? null, text);
+  mustHaveNoDownload(harness);
 }
 
 /** @param last the newest state that a client has seen */
-function mustBeRestored(lab: DataDirLab, wanted: Seen, last: Seen): void {
-  lab.acked = wanted.kvs.map(({ key }) => key);
-  mustBeWhole(lab);
-  for (const node of lab.nodes) {
-    const { kvs, revision } = read(lab, node);
+function mustBeRestored(harness: DataDirHarness, wanted: Seen, last: Seen): void {
+  harness.acked = wanted.kvs.map(({ key }) => key);
+  mustBeWhole(harness);
+  for (const node of harness.nodes) {
+    const { kvs, revision } = read(harness, node);
     if (JSON.stringify(kvs) !== JSON.stringify(wanted.kvs))
-      throw new LabFailure(`${node.name} does not have the keys of revision ${wanted.revision}`);
+      throw new HarnessFailure(`${node.name} does not have the keys of revision ${wanted.revision}`);
     if (revision <= last.revision)
-      throw new LabFailure(`${node.name} has revision ${revision}, and clients have seen ${last.revision}`);
-    if (!isCompacted(lab, node, last.revision))
-      throw new LabFailure(`a watcher could resume at ${node.name} from revision ${last.revision} of the lost cluster`);
+      throw new HarnessFailure(`${node.name} has revision ${revision}, and clients have seen ${last.revision}`);
+    if (!isCompacted(harness, node, last.revision))
+      throw new HarnessFailure(
+        `a watcher could resume at ${node.name} from revision ${last.revision} of the lost cluster`,
+      );
   }
-  mustHaveNoDownload(lab);
+  mustHaveNoDownload(harness);
 }
 
-function isCompacted(lab: DataDirLab, node: SimNode, revision: number): boolean {
+function isCompacted(harness: DataDirHarness, node: SimNode, revision: number): boolean {
   try {
-    read(lab, node, revision);
+    read(harness, node, revision);
     return false;
   } catch (err) {
     if (/compacted/i.test((err as Error).message)) return true;
@@ -228,7 +233,7 @@ function isCompacted(lab: DataDirLab, node: SimNode, revision: number): boolean 
   }
 }
 
-function mustHaveNoDownload(lab: DataDirLab): void {
-  const left = lab.nodes.flatMap((node) => lab.files(node)).find((path) => path.includes('/from-backup/'));
-  if (left !== undefined) throw new LabFailure(`the restore has left ${left} behind`);
+function mustHaveNoDownload(harness: DataDirHarness): void {
+  const left = harness.nodes.flatMap((node) => harness.files(node)).find((path) => path.includes('/from-backup/'));
+  if (left !== undefined) throw new HarnessFailure(`the restore has left ${left} behind`);
 }

@@ -8,7 +8,7 @@ import type { Stutter } from '../../faults/degraded.js';
 import { CLEAR_LINE, stutterFor } from '../../faults/degraded.js';
 import { FaultScene } from '../../faults/scene.js';
 import { send } from '../../workload/requests.js';
-import { LabFailure } from '../harness.js';
+import { HarnessFailure } from '../harness.js';
 
 /** What is wrong with a machine: all its lines, or its process. */
 export type Degradation = Partial<LineShape> | Stutter;
@@ -16,7 +16,7 @@ export type Degradation = Partial<LineShape> | Stutter;
 const CALL_EVERY_MS = 200;
 
 /** A cluster with a light load, in which machines are degraded for minutes. It judges by terms and calls alone. */
-export class LeaderLab {
+export class HandOverHarness {
   readonly cluster: SimCluster;
   readonly scene: FaultScene;
   readonly rng: Rng;
@@ -40,7 +40,7 @@ export class LeaderLab {
       member?.inside.raft.isLeader === true && member.raftTerm === this.term;
     if (!this.cluster.nodes.some(leads)) this.cluster.run(5000, () => this.cluster.nodes.some(leads));
     const leader = this.cluster.nodes.find(leads);
-    if (leader === undefined) throw new LabFailure('no member leads');
+    if (leader === undefined) throw new HarnessFailure('no member leads');
     return leader;
   }
 
@@ -80,7 +80,7 @@ export class LeaderLab {
     for (let left = ms; left > 0; left -= CALL_EVERY_MS) {
       for (const op of [put, get]) this.call(this.rng.pick(nodes), (member, done) => send(member, op, done));
       this.cluster.run(CALL_EVERY_MS, hasFailed);
-      if (this.#failure !== null) throw new LabFailure(this.#failure);
+      if (this.#failure !== null) throw new HarnessFailure(this.#failure);
     }
   }
 
@@ -88,14 +88,14 @@ export class LeaderLab {
     const { term } = this;
     this.run(ms);
     if (this.term !== term)
-      throw new LabFailure(`leadership does not rest: the term has risen from ${term} to ${this.term}`);
+      throw new HarnessFailure(`leadership does not rest: the term has risen from ${term} to ${this.term}`);
   }
 
   /** Checks that one change of leader within `ms` takes leadership away from these members. */
   mustMoveFrom(nodes: readonly SimNode[], ms = 20_000): void {
     const { term } = this;
     this.run(ms);
-    if (nodes.includes(this.leader)) throw new LabFailure(`${this.leader.name} leads after ${ms} ms`);
-    if (this.term !== term + 1) throw new LabFailure(`the hand-over took ${this.term - term} terms`);
+    if (nodes.includes(this.leader)) throw new HarnessFailure(`${this.leader.name} leads after ${ms} ms`);
+    if (this.term !== term + 1) throw new HarnessFailure(`the hand-over took ${this.term - term} terms`);
   }
 }

@@ -1,6 +1,6 @@
 import type { Rng } from '../../../base/util/rng.js';
 import type { SimNode } from '../../env/node.js';
-import { DataDirLab, LabFailure } from '../harness.js';
+import { DataDirHarness, HarnessFailure } from '../harness.js';
 import type { List } from './fleet.js';
 import { Fleet, giveFile, listOf, NAMES, textOf } from './fleet.js';
 
@@ -10,7 +10,7 @@ export function first(count: number): List {
 }
 
 /** Five machines with --members-file, without other faults. Nothing runs at first. */
-export class ListLab extends DataDirLab {
+export class ListHarness extends DataDirHarness {
   readonly fleet = new Fleet(this.cluster);
 
   constructor(rng: Rng) {
@@ -28,7 +28,7 @@ export class ListLab extends DataDirLab {
   reach(list: List): void {
     this.apply(list);
     for (let ms = 0; this.fleet.difference() !== null; ms += 100) {
-      if (ms > 60_000) throw new LabFailure(`the list is ${textOf(list)}, and ${this.fleet.difference()}`);
+      if (ms > 60_000) throw new HarnessFailure(`the list is ${textOf(list)}, and ${this.fleet.difference()}`);
       this.wait(100);
     }
     this.mustHaveAll(this.fleet.nodes);
@@ -59,13 +59,13 @@ export class ListLab extends DataDirLab {
     const before = members();
     act();
     this.wait(6000);
-    if (members() !== before) throw new LabFailure(`the members were ${before}, and are ${members()}`);
+    if (members() !== before) throw new HarnessFailure(`the members were ${before}, and are ${members()}`);
     this.write(1);
   }
 
   mustNotServe(nodes: readonly SimNode[]): void {
     this.wait(6000);
     const serving = nodes.find(({ ready }) => ready);
-    if (serving !== undefined) throw new LabFailure(`${serving.name} serves`);
+    if (serving !== undefined) throw new HarnessFailure(`${serving.name} serves`);
   }
 }

@@ -17,7 +17,7 @@ const MATCH_MS = 3 * VOTING_MS + 120_000;
 
 /**
  * Draws lists of 0 to 5 members and their addresses, and delivers them late. Each list names a machine with data, since it would
- * otherwise found a second cluster. `list-drill.ts` draws that limit.
+ * otherwise found a second cluster. `scenario.ts` draws that limit.
  */
 export class ListActor {
   readonly #cluster: SimCluster;

@@ -1,8 +1,8 @@
 import type { SimNode } from '../../env/node.js';
-import { LabFailure } from '../harness.js';
+import { HarnessFailure } from '../harness.js';
 import type { List } from './fleet.js';
 import { giveFile, listOf, NAMES } from './fleet.js';
-import type { ListLab } from './harness.js';
+import type { ListHarness } from './harness.js';
 
 export interface Spec {
   readonly size: number;
@@ -16,32 +16,32 @@ const UPDATE_MS = 400_000;
 
 /** Kubernetes' controller with podManagementPolicy Parallel, and kubelets that bring a new list late, and never to a deleted pod. */
 export class StatefulSet {
-  readonly #lab: ListLab;
+  readonly #harness: ListHarness;
   readonly #pods = new Map<SimNode, { readonly template: string; isDeleted: boolean }>();
   readonly #history: Spec[] = [];
 
-  constructor(lab: ListLab) {
-    this.#lab = lab;
-    for (const node of lab.nodes) node.configure({ statefulSet: true });
+  constructor(harness: ListHarness) {
+    this.#harness = harness;
+    for (const node of harness.nodes) node.configure({ statefulSet: true });
   }
 
   /** Rolls a change out, and checks that the wanted members then have all keys. */
   update(spec: Spec): void {
-    const lab = this.#lab;
+    const harness = this.#harness;
     this.#history.push(spec);
     const list = listOf(NAMES.slice(0, spec.size), (name) => `${spec.hasTls ? 'https' : 'http'}://${name}:2380`);
-    const deliveries = [...this.#pods].map(([node, pod]) => ({ node, pod, at: lab.rng.pick([0, 3000, 20_000]) }));
+    const deliveries = [...this.#pods].map(([node, pod]) => ({ node, pod, at: harness.rng.pick([0, 3000, 20_000]) }));
     for (let ms = 0; !this.#control(list, `${spec.hasTls} ${spec.image}`); ms += STEP_MS) {
-      if (ms > UPDATE_MS) throw new LabFailure(`the last update does not end: ${JSON.stringify(this.#history)}`);
+      if (ms > UPDATE_MS) throw new HarnessFailure(`the last update does not end: ${JSON.stringify(this.#history)}`);
       for (const { node, pod, at } of deliveries) if (at === ms && !pod.isDeleted) giveFile(node, list);
-      lab.cluster.run(STEP_MS);
+      harness.cluster.run(STEP_MS);
     }
-    lab.reach(list);
+    harness.reach(list);
   }
 
   /** @returns whether the update has ended */
   #control(list: List, template: string): boolean {
-    const { nodes, rng } = this.#lab;
+    const { nodes, rng } = this.#harness;
     for (const node of nodes) {
       if (node.failure !== null) throw node.failure;
       if (node.gone && !node.up && rng.chance(1, 20)) this.#pods.delete(node);
@@ -59,11 +59,11 @@ export class StatefulSet {
   #create(node: SimNode, list: List, template: string): void {
     this.#pods.set(node, { template, isDeleted: false });
     giveFile(node, list);
-    this.#lab.fleet.start(node, list.get(node.name) as string);
+    this.#harness.fleet.start(node, list.get(node.name) as string);
   }
 
   #delete(node: SimNode): void {
-    const { cluster, fleet, rng } = this.#lab;
+    const { cluster, fleet, rng } = this.#harness;
     const pod = this.#pods.get(node);
     if (pod === undefined || pod.isDeleted) return;
     pod.isDeleted = true;

@@ -3,7 +3,7 @@ import type { Completion, Member } from '../../../store/server/index.js';
 import type { SimNode } from '../../env/node.js';
 import type { Response } from '../../history/index.js';
 import { send } from '../../workload/requests.js';
-import { DataDirLab, LabFailure } from '../harness.js';
+import { DataDirHarness, HarnessFailure } from '../harness.js';
 import type { Mode } from './machines.js';
 import { describe, entryOf, giveList, MODES, urlOf } from './machines.js';
 
@@ -12,7 +12,7 @@ const SETTLE_MS = 30_000;
 const POLL_MS = 100;
 
 /** The cluster that must come to no harm. It is judged by what its operator has done, and by what its clients were told. */
-export class FirstWorld extends DataDirLab {
+export class FirstWorld extends DataDirHarness {
   readonly mode: Mode = this.rng.pick([...MODES, '--members-file']);
   /** The machines that the operator has made members. */
   members: SimNode[] = [...this.nodes];
@@ -52,7 +52,7 @@ export class FirstWorld extends DataDirLab {
 
   override until(what: string, isDone: () => boolean): void {
     super.until(what, () => this.#harm !== null || isDone());
-    if (this.#harm !== null) throw new LabFailure(this.#harm);
+    if (this.#harm !== null) throw new HarnessFailure(this.#harm);
   }
 
   wait(ms: number): void {
@@ -105,7 +105,7 @@ export class FirstWorld extends DataDirLab {
   /** Starts the present members, and waits until they follow one leader and list exactly the operator's members. */
   settle(): void {
     for (let ms = 0; this.#difference() !== null; ms += POLL_MS) {
-      if (ms > SETTLE_MS) throw new LabFailure(`after ${SETTLE_MS} ms, ${this.#difference()}`);
+      if (ms > SETTLE_MS) throw new HarnessFailure(`after ${SETTLE_MS} ms, ${this.#difference()}`);
       for (const node of this.present) node.start();
       this.wait(POLL_MS);
     }
@@ -113,7 +113,8 @@ export class FirstWorld extends DataDirLab {
     this.mustHaveAll(this.present);
     for (const node of this.present) {
       const foreign = this.keysOf(node).filter((key) => !this.acked.includes(key));
-      if (foreign.length > 0) throw new LabFailure(`${describe(node)} has keys of the second world: ${foreign.join()}`);
+      if (foreign.length > 0)
+        throw new HarnessFailure(`${describe(node)} has keys of the second world: ${foreign.join()}`);
     }
   }
 

@@ -1,6 +1,6 @@
 /** A cluster goes through drawn changes, beside copies of its members and strangers on the same network. */
 import { Rng } from '../../../base/util/rng.js';
-import { LabFailure } from '../harness.js';
+import { HarnessFailure } from '../harness.js';
 import { bringBack, possibleChanges } from './changes.js';
 import { FirstWorld } from './first-world.js';
 import { SecondWorld } from './second-world.js';
@@ -8,7 +8,7 @@ import { SecondWorld } from './second-world.js';
 const CHANGES = 6;
 
 /** @returns what went wrong and the steps that led to it, for a report */
-export function worldsDrill(seed: number): string | null {
+export function worldsScenario(seed: number): string | null {
   const root = new Rng(seed);
   const first = new FirstWorld(root.split('first world'));
   const second = new SecondWorld(first, root.split('second world'));
@@ -28,6 +28,6 @@ export function worldsDrill(seed: number): string | null {
     first.settle();
     return null;
   } catch (err) {
-    return [err instanceof LabFailure ? err.message : (err as Error).stack, ...first.story].join('\n  ');
+    return [err instanceof HarnessFailure ? err.message : (err as Error).stack, ...first.story].join('\n  ');
   }
 }

@@ -3,7 +3,7 @@ import type { MemberConfig } from '../../../store/server/index.js';
 import { AS_ROOT } from '../../caller.js';
 import { SimNode } from '../../env/node.js';
 import { send } from '../../workload/requests.js';
-import { LabFailure } from '../harness.js';
+import { HarnessFailure } from '../harness.js';
 import type { FirstWorld } from './first-world.js';
 import type { Mode } from './machines.js';
 import { copyDisk, describe, entryOf, giveList, MODES, urlOf } from './machines.js';
@@ -84,7 +84,7 @@ export class SecondWorld {
     giveList(clone, mode, members.map(entryOf));
     this.#start({ nodes: [clone], mode, keys: [...acked] }, 'a clone whose list names the original');
     this.#first.wait(4000);
-    if (this.#writers.has(clone)) throw new LabFailure(`the clone ${describe(clone)} has acknowledged a write`);
+    if (this.#writers.has(clone)) throw new HarnessFailure(`the clone ${describe(clone)} has acknowledged a write`);
     this.evict(url);
   }
 
@@ -121,7 +121,7 @@ export class SecondWorld {
           .keysOf(node)
           .filter((key) => this.#first.acked.includes(key) && !keys.includes(key));
         if (crossed.length > 0)
-          throw new LabFailure(`${describe(node)} has keys of the first world: ${crossed.join()}`);
+          throw new HarnessFailure(`${describe(node)} has keys of the first world: ${crossed.join()}`);
       }
     }
   }

@@ -1,6 +1,14 @@
 /**
  * A member is the process that answers at a URL which the operator has given to this cluster. DESIGN.md, "Who is a member", explains this
  * rule and its limits. The functions are pure.
+ *
+ * For example, a, b and c run at 10.0.0.1, 10.0.0.2 and 10.0.0.3. Somebody copies the disk of c, and starts the copy at 10.0.0.9. The copy
+ * has the IDs of c and of the cluster, so IDs cannot tell the two apart. But each process draws a random incarnation at its start.
+ * 1. a dials 10.0.0.3, the URL that it was given for c, and learns the incarnation that answers there.
+ * 2. c dials a, and names that incarnation. So c is the member, and a takes its messages.
+ * 3. The copy dials a, and names another incarnation. a refuses it, even while c is down, so the copy's votes never count.
+ * 4. The operator moves c on purpose, with `member update` to 10.0.0.9. Once the link to 10.0.0.3 is down, a dials the new URL, and the
+ *    process that answers there is the member.
  */
 import { canonicalUrl } from '../../../base/util/net/addresses.js';
 import type { PeerLink } from '../connection/peer-link.js';

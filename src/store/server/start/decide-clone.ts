@@ -7,7 +7,7 @@ import type { Decision, Facts, Flags } from './facts.js';
 import * as refuse from './refusals.js';
 
 /** @returns null if nothing shows that the directory is a clone */
-export function decideClone({ files, store, heard }: Facts, owner: Metadata, flags: Flags): Decision | null {
+export function decideClone({ files, store, discovery }: Facts, owner: Metadata, flags: Flags): Decision | null {
   // The operator has asked for a separate cluster, and the store may not have the new name yet.
   if (files.forcedAs === flags.name) return null;
   const { initialCluster: list, advertisePeerUrls, membersFile } = flags;
@@ -32,8 +32,8 @@ export function decideClone({ files, store, heard }: Facts, owner: Metadata, fla
   if (ownEntry !== undefined && (isRenamed || membersFile)) return refusal;
 
   // The list may only be older than a move, so the member is a clone only if the original answers.
-  if (heard === null) return { kind: 'ask' };
-  const asked = heard.peers.filter(({ urls }) => isGiven(urls, original.peerUrls));
+  if (discovery === null) return { kind: 'ask' };
+  const asked = discovery.peers.filter(({ urls }) => isGiven(urls, original.peerUrls));
   if (asked.some(({ response }) => response?.clusterId === hex(owner.clusterId))) return refusal;
   return asked.some(({ isPending }) => isPending) ? { kind: 'ask' } : null;
 }

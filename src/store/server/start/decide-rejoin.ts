@@ -6,13 +6,13 @@ import { hex } from '../../../base/util/bytes/hex.js';
 import type { MembersResponse } from '../../peer/index.js';
 import { rejoinIdsOf } from '../ids.js';
 import { urlsKey } from '../requests/peer-urls.js';
-import type { Action, Answered, Flags, Heard, Listed, Peer } from './facts.js';
+import type { Action, DiscoveryState, Flags, Peer, ReportedMember, RespondingPeer } from './facts.js';
 import { foundingOf, hasRun, joinAs, offeredVolume, restoreDigest, restoredClusterId } from './identity.js';
 import { listFlag } from './listed.js';
 
 interface RejoinFacts {
-  readonly heard: Heard;
-  readonly answered: readonly Answered[];
+  readonly discovery: DiscoveryState;
+  readonly answered: readonly RespondingPeer[];
   readonly flags: Flags;
   readonly hasDownload: boolean;
 }
@@ -29,16 +29,16 @@ export function decideRejoin(facts: RejoinFacts): Action {
   );
 }
 
-function awaitSameRestoreFlags({ heard, answered, flags }: RejoinFacts): Action | null {
-  if (allVolumes(heard) === null) return null;
+function awaitSameRestoreFlags({ discovery, answered, flags }: RejoinFacts): Action | null {
+  if (allVolumes(discovery) === null) return null;
   const dissenter = answered.find(({ response }) => response.rejoin?.restore !== restoreDigest(flags));
   return dissenter !== undefined ? { kind: 'ask', reason: otherRestoreFlags(dissenter) } : null;
 }
 
 /** Only the member with the lowest ID founds the cluster, so that two members never found it with different volumes. */
-function foundFirst({ heard, answered, flags, hasDownload }: RejoinFacts): Action | null {
+function foundFirst({ discovery, answered, flags, hasDownload }: RejoinFacts): Action | null {
   const { nodeId, ids } = foundingOf(flags);
-  const founders = allVolumes(heard);
+  const founders = allVolumes(discovery);
   if (founders === null || ids.some((id) => id < nodeId)) return null;
   if (!flags.restoreFrom) return foundWith(founders, answered);
   return hasDownload ? { kind: 'restore', founders } : { kind: 'download' };
@@ -46,13 +46,13 @@ function foundFirst({ heard, answered, flags, hasDownload }: RejoinFacts): Actio
 
 /** The other members follow if their own volume is among the founders. */
 function followFounder(facts: RejoinFacts): Action | null {
-  const { heard, answered, flags } = facts;
+  const { discovery, answered, flags } = facts;
   const id = hex(foundingOf(flags).nodeId);
   const isListedByAll = answered.every(({ response, own }) => response.members.length === 0 || own?.id === id);
-  if (!isListedByAll || heard.givenUp.includes(id)) return null;
+  if (!isListedByAll || discovery.givenUp.includes(id)) return null;
   const founding = foundingsWithThisVolume(facts).find(({ response, founders }) => {
     const clusterId = hex(foundingOf(flags, founders).clusterId);
-    return [response.clusterId, ...heard.clusters].every((seen) => seen === clusterId);
+    return [response.clusterId, ...discovery.clusters].every((seen) => seen === clusterId);
   });
   if (founding === undefined) return null;
   return awaitRestore(facts) ?? foundWith(founding.founders, answered);
@@ -69,14 +69,14 @@ function joinAsFounder(facts: RejoinFacts): Action | null {
 
 /** Takes an ID that the leader has made for this process, or one that has never run. */
 function takeListedId(facts: RejoinFacts): Action | null {
-  const { heard, answered, flags } = facts;
+  const { discovery, answered, flags } = facts;
   const { nodeId, clusterId } = foundingOf(flags);
   const leader = leaderAmong(answered);
   const witness = answered.find((peer) => {
     const { own, response } = peer;
-    if (own === undefined || heard.givenUp.includes(own.id)) return false;
+    if (own === undefined || discovery.givenUp.includes(own.id)) return false;
     const isCurrent = leader === undefined || peer === leader;
-    return heard.newIds.includes(own.id) || (isCurrent && isUnused(own, response, answered, nodeId));
+    return discovery.newIds.includes(own.id) || (isCurrent && isUnused(own, response, answered, nodeId));
   });
   if (witness?.own === undefined) return null;
   const { own, response } = witness;
@@ -86,16 +86,16 @@ function takeListedId(facts: RejoinFacts): Action | null {
   return awaitRestore(facts) ?? foundWith([], answered);
 }
 
-function askForNewId({ heard, answered }: RejoinFacts): Action | null {
+function askForNewId({ discovery, answered }: RejoinFacts): Action | null {
   const leader = leaderAmong(answered);
   if (leader === undefined) return null;
   // A member that was added by hand should keep its ID, so the other members get some time to confirm it.
-  const mayAsk = heard.hasListened || leader.own?.name !== '';
+  const mayAsk = discovery.hasListened || leader.own?.name !== '';
   return { kind: 'ask', reason: 'it has asked the leader for a new id', ...(mayAsk && { leader }) };
 }
 
-function keepWaiting({ heard, answered, flags }: RejoinFacts): Action {
-  return { kind: 'ask', reason: reasonToWait(heard, answered, flags) };
+function keepWaiting({ discovery, answered, flags }: RejoinFacts): Action {
+  return { kind: 'ask', reason: reasonToWait(discovery, answered, flags) };
 }
 
 /** A member with --restore-from does not help an empty cluster to its first leader. */
@@ -104,19 +104,22 @@ function awaitRestore({ answered, flags }: RejoinFacts): Action | null {
   return flags.restoreFrom && !isLive ? { kind: 'ask', reason: FOUNDED_EMPTY } : null;
 }
 
-function foundWith(founders: readonly string[], answered: readonly Answered[]): Action {
+function foundWith(founders: readonly string[], answered: readonly RespondingPeer[]): Action {
   // This member gives no vote in the other members' term, since its ID may have voted in that term on a volume that is now lost.
   const term = Math.max(1, ...answered.map(({ response }) => response.rejoin?.term ?? 0));
   return { kind: 'found', founders, term };
 }
 
-function leaderAmong(answered: readonly Answered[]): Answered | undefined {
+function leaderAmong(answered: readonly RespondingPeer[]): RespondingPeer | undefined {
   return answered.find(({ response }) => response.rejoin?.isLeader);
 }
 
 /** Returns the volumes of this member and of all its peers; null unless each of them offers one. */
-function allVolumes(heard: Heard): string[] | null {
-  const volumes = [offeredVolume(heard), ...heard.peers.map(({ response }) => response?.rejoin?.volume ?? null)];
+function allVolumes(discovery: DiscoveryState): string[] | null {
+  const volumes = [
+    offeredVolume(discovery),
+    ...discovery.peers.map(({ response }) => response?.rejoin?.volume ?? null),
+  ];
   return volumes.every((volume) => volume !== null) ? volumes : null;
 }
 
@@ -130,19 +133,19 @@ function isRestored({ response, founders }: Founding): boolean {
   return response.clusterId === hex(restoredClusterId(memberIds, founders));
 }
 
-function foundingsWithThisVolume({ heard, answered }: RejoinFacts): Founding[] {
+function foundingsWithThisVolume({ discovery, answered }: RejoinFacts): Founding[] {
   return answered
     .map(({ response }) => ({ response, founders: response.rejoin?.founders ?? [] }))
-    .filter(({ founders }) => founders.some((volume) => volume === heard.volume));
+    .filter(({ founders }) => founders.some((volume) => volume === discovery.volume));
 }
 
 /** Finds this member by its name, and under an ID that has never run, if the only cluster in sight was founded with this volume. */
-function unusedFounderSeats(facts: RejoinFacts): (Founding & { readonly own: Listed })[] {
-  const { heard, flags } = facts;
-  if (heard.clusters.length !== 1) return [];
+function unusedFounderSeats(facts: RejoinFacts): (Founding & { readonly own: ReportedMember })[] {
+  const { discovery, flags } = facts;
+  if (discovery.clusters.length !== 1) return [];
   return foundingsWithThisVolume(facts).flatMap((founding) => {
     const own = founding.response.members.find(({ name }) => name === flags.name);
-    return own === undefined || hasRun(own) || heard.givenUp.includes(own.id) ? [] : [{ ...founding, own }];
+    return own === undefined || hasRun(own) || discovery.givenUp.includes(own.id) ? [] : [{ ...founding, own }];
   });
 }
 
@@ -151,16 +154,16 @@ function unusedFounderSeats(facts: RejoinFacts): (Founding & { readonly own: Lis
  * members that cannot replace an ID. Every other member must confirm that the ID has never run.
  */
 function isUnused(
-  own: Listed,
+  own: ReportedMember,
   { members }: MembersResponse,
-  answered: readonly Answered[],
+  answered: readonly RespondingPeer[],
   foundingId: bigint,
 ): boolean {
   // Never take an ID that a leader made for an earlier process. The low half of such an ID is that process's nonce.
   if (rejoinIdsOf(own.peerUrls, Number(BigInt(`0x${own.id}`) & 0xffff_ffffn)).includes(own.id)) return false;
   const wasAdded = own.name === '' && own.id !== hex(foundingId);
   // Of the members that have a log, only a founder that runs Keel 0.3.0 calls itself fresh.
-  const foundsLikeEtcd = ({ response }: Answered): boolean =>
+  const foundsLikeEtcd = ({ response }: RespondingPeer): boolean =>
     response.rejoin === undefined || (response.rejoin.isFresh && response.members.length > 0);
   if (!wasAdded && !answered.some(foundsLikeEtcd)) return false;
   if (answered.some((peer) => (peer.own ?? own).id !== own.id)) return false;
@@ -168,11 +171,11 @@ function isUnused(
   return witnesses.every(({ peerUrls }) => answered.some(({ urls }) => urlsKey(urls) === urlsKey(peerUrls)));
 }
 
-function reasonToWait(heard: Heard, answered: readonly Answered[], flags: Flags): string {
-  if (flags.restoreFrom) return reasonNotRestored(heard, flags);
-  if (offeredVolume(heard) !== null)
+function reasonToWait(discovery: DiscoveryState, answered: readonly RespondingPeer[], flags: Flags): string {
+  if (flags.restoreFrom) return reasonNotRestored(discovery, flags);
+  if (offeredVolume(discovery) !== null)
     return `a new cluster starts when all members of ${listFlag(flags)} answer, and none has data`;
-  if (heard.peers.length === 0)
+  if (discovery.peers.length === 0)
     return `${listFlag(flags)} names no other member; list the members of its cluster there`;
   if (answered.some(({ response }) => response.rejoin === undefined)) {
     return (
@@ -183,11 +186,11 @@ function reasonToWait(heard: Heard, answered: readonly Answered[], flags: Flags)
   return 'it can only rejoin a cluster that has a leader; if most members have lost their data, see "The quorum is lost" in the runbook';
 }
 
-function reasonNotRestored(heard: Heard, flags: Flags): string {
-  if (heard.volume === null) {
+function reasonNotRestored(discovery: DiscoveryState, flags: Flags): string {
+  if (discovery.volume === null) {
     return 'it finds no leader, and --restore-from does nothing with --initial-cluster-state existing, or beside the data of a removed member';
   }
-  if (heard.clusters.length > 0) {
+  if (discovery.clusters.length > 0) {
     return (
       'a member with data has shown itself, so --restore-from does nothing; if that data is gone now, restart the empty members, ' +
       'and otherwise see "The quorum is lost" in the runbook'

@@ -132,7 +132,7 @@ function wantsForce({ forcedAs }: Files, flags: Flags): boolean {
 }
 
 function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Flags): Decision {
-  const { files, heard } = facts;
+  const { files, discovery } = facts;
   const { owner } = log;
   if (log.isBlank && flags.initialClusterState === 'new') {
     const founding = foundingOf(flags, files.founders);
@@ -154,12 +154,12 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
   // Ask the peers first, unless the peer URLs have changed. A copy on another machine is not the member that the cluster relies on.
   const own = store.members.find(({ id }) => id === owner.nodeId);
   if (own === undefined || keepsPeerUrl(own, flags)) {
-    const leader = heard?.peers.find(
+    const leader = discovery?.peers.find(
       ({ response }) => response?.isLeader && response.clusterId === hex(owner.clusterId),
     );
     if (leader)
       return { kind: 'serve', ignoresForce: `the cluster has a leader at ${leader.urls.join()}; remove the flag` };
-    if (heard === null || heard.peers.some(({ isPending }) => isPending)) return { kind: 'ask' };
+    if (discovery === null || discovery.peers.some(({ isPending }) => isPending)) return { kind: 'ask' };
   }
   if (log.hasServed) return { kind: 'force' };
   return refuse.nothingToForce(flags);

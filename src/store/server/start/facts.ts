@@ -25,7 +25,7 @@ export interface Facts {
   /** Whether this start has built the store for --restore-from in the download folder. */
   readonly hasDownload: boolean;
   /** Null until the peers are asked. */
-  readonly heard: Heard | null;
+  readonly discovery: DiscoveryState | null;
 }
 
 export type KnownMember = Pick<MemberRecord, 'id' | 'name' | 'peerUrls' | 'clientUrls'>;
@@ -49,7 +49,7 @@ export interface LogFacts {
   readonly isAlone: boolean;
 }
 
-export interface Heard {
+export interface DiscoveryState {
   readonly peers: readonly Peer[];
   /** The ID of this volume, if the member has --auto-rejoin and may take part in a founding. */
   readonly volume: string | null;
@@ -63,7 +63,7 @@ export interface Heard {
   readonly newIds: readonly string[];
 }
 
-export type Listed = MembersResponse['members'][number];
+export type ReportedMember = MembersResponse['members'][number];
 
 export interface Peer {
   readonly urls: readonly string[];
@@ -72,12 +72,12 @@ export interface Peer {
   /** The peer's response to the last request, or null if that request failed. */
   readonly response: MembersResponse | null;
   /** The member in that response that has this member's peer URLs. */
-  readonly own: Listed | undefined;
+  readonly own: ReportedMember | undefined;
   /** Why `response` is null, or why `own` is undefined. */
   readonly error: string;
 }
 
-export type Answered = Peer & { readonly response: MembersResponse };
+export type RespondingPeer = Peer & { readonly response: MembersResponse };
 
 export type Action =
   /** Leaves damage as it is, because no repair is possible. */

@@ -4,7 +4,7 @@ import { sha256 } from '../../../base/util/bytes/sha.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import type { MembersResponse } from '../../peer/index.js';
 import { clusterIdOf, memberIdOf } from '../ids.js';
-import type { Action, Flags, Heard, Listed } from './facts.js';
+import type { Action, DiscoveryState, Flags, ReportedMember } from './facts.js';
 
 /** Computes the IDs that --initial-cluster gives to this member, to its cluster, and to all members. */
 export function foundingOf(flags: Flags, founders: readonly string[] = []): Metadata & { ids: bigint[] } {
@@ -45,7 +45,7 @@ export function listedUrls({ initialCluster, name, advertisePeerUrls }: Flags): 
 }
 
 /** A member publishes its client URLs at its first start. */
-export function hasRun(member: Listed | undefined): boolean {
+export function hasRun(member: ReportedMember | undefined): boolean {
   return member !== undefined && member.clientUrls.length > 0;
 }
 
@@ -55,10 +55,10 @@ export function hasMember({ clusterId, members }: MembersResponse, member: Metad
 }
 
 /** Returns the volume ID that this member offers for founding a cluster; null while it first listens, or once it has seen a cluster. */
-export function offeredVolume({ volume, hasListened, clusters }: Heard): string | null {
+export function offeredVolume({ volume, hasListened, clusters }: DiscoveryState): string | null {
   return hasListened && clusters.length === 0 ? volume : null;
 }
 
-export function joinAs(own: Listed, { clusterId }: MembersResponse): Action & { kind: 'join' } {
+export function joinAs(own: ReportedMember, { clusterId }: MembersResponse): Action & { kind: 'join' } {
   return { kind: 'join', owner: { nodeId: BigInt(`0x${own.id}`), clusterId: BigInt(`0x${clusterId}`) } };
 }

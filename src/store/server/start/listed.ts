@@ -33,11 +33,11 @@ export function awaitListing(
  * Decides for a member that a peer has refused as removed. Until a leader confirms the removal, the member runs under its old ID: a voter
  * that does not know of the removal yet may need this member's vote.
  */
-export function decideRemoved({ list, heard }: Facts, owner: Metadata, flags: Flags): Decision {
+export function decideRemoved({ list, discovery }: Facts, owner: Metadata, flags: Flags): Decision {
   const waiting = awaitListing(list, flags);
   if (waiting !== null) return waiting;
-  if (heard === null) return { kind: 'ask' };
-  const isConfirmed = heard.peers.some(
+  if (discovery === null) return { kind: 'ask' };
+  const isConfirmed = discovery.peers.some(
     ({ response }) =>
       response?.clusterId === hex(owner.clusterId) &&
       // An etcd does not say whether it leads.
@@ -46,5 +46,5 @@ export function decideRemoved({ list, heard }: Facts, owner: Metadata, flags: Fl
       response.members.every(({ id }) => id !== hex(owner.nodeId)),
   );
   if (isConfirmed) return { kind: 'set-removed-aside' };
-  return heard.peers.some(({ isPending }) => isPending) ? { kind: 'ask' } : { kind: 'serve' };
+  return discovery.peers.some(({ isPending }) => isPending) ? { kind: 'ask' } : { kind: 'serve' };
 }

@@ -7,7 +7,7 @@ import type { InitialMember } from '../config.js';
 import type { DamagedPart } from '../data-dir/damage.js';
 import type { Files } from '../data-dir/inspect.js';
 import { logFolder, memberFolder, notePath, snapFolder } from '../data-dir/paths.js';
-import type { Flags, KnownMember, Listed, Peer } from './facts.js';
+import type { Flags, KnownMember, Peer, ReportedMember } from './facts.js';
 import { listFlag } from './listed.js';
 
 function nameOf({ nodeId, clusterId }: Metadata): string {
@@ -159,7 +159,7 @@ export function dataIsGone(trace: string, { dataDir }: Flags): string {
 }
 
 /** A member that has run before has lost its votes and the entries that it acknowledged, and could vote twice in a term. */
-export function wipedMember({ id }: Listed): string {
+export function wipedMember({ id }: ReportedMember): string {
   return (
     `member ${id} has already been bootstrapped, and its data directory is empty; ` +
     'mount its disk, or replace the member (keelctl member remove, member add)'

@@ -8,7 +8,7 @@ import { wait } from '../../../base/util/time/task.js';
 import type { Metadata } from '../../../base/wire/index.js';
 import type { MemberConfig } from '../config.js';
 import { ConfigError } from '../config.js';
-import type { Heard } from './facts.js';
+import type { DiscoveryState } from './facts.js';
 import { hasMember, hasRun } from './identity.js';
 
 const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z\d]{53}$/;
@@ -24,10 +24,10 @@ export function* initialRootHash(
   env: Env,
   config: MemberConfig,
   founder: Metadata,
-  heard: Heard | null,
+  discovery: DiscoveryState | null,
 ): Task<string | null> {
   const path = config.initialRootPasswordFile;
-  const othersServe = heard?.peers.some(
+  const othersServe = discovery?.peers.some(
     ({ response }) => response !== null && hasMember(response, founder) && response.members.some(hasRun),
   );
   if (!path || othersServe) return null;

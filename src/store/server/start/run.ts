@@ -30,7 +30,7 @@ import { openParts } from '../member/open.js';
 import { listKey, MembersFile, READ_MS } from '../reconcile/members-file.js';
 import { asListed, bootstrapNew, findOwn, forceNewCluster } from './bootstrap.js';
 import { decide, followsAnother, keepsPeerUrl } from './decide.js';
-import type { Action, Facts, Heard } from './facts.js';
+import type { Action, DiscoveryState, Facts } from './facts.js';
 import { discardDownload, downloadBackup, installDownload } from './from-backup.js';
 import { foundingOf, hasMember, listedUrls, mayFound, restoredClusterId } from './identity.js';
 import { importEtcdData } from './import/index.js';
@@ -74,7 +74,7 @@ class Start {
   #unlock: Unlock | null = null;
   #survey: Survey | null = null;
   /** The survey's results at the time when --members-file last changed. */
-  #heardEarlier: Heard | null = null;
+  #heardEarlier: DiscoveryState | null = null;
   /** The last reason for waiting that was logged. */
   #awaited = '';
   /** Describes the state that this start has built for --restore-from; null if it has built none. */
@@ -138,7 +138,7 @@ class Start {
     this.#forgetStoppedClusters();
     // End the survey if the list has changed. That withdraws this volume's offer for the old list, and the next survey listens again.
     if (listKey(this.#config.initialCluster) !== listKey(config.initialCluster)) {
-      this.#heardEarlier = this.#survey?.heard() ?? this.#heardEarlier;
+      this.#heardEarlier = this.#survey?.discovery() ?? this.#heardEarlier;
       this.#endSurvey();
     }
     const { store, log } = this.#storage.facts();
@@ -148,7 +148,7 @@ class Start {
     // Report damage only once the store has been opened or has failed to open, since a repair needs the store's facts.
     const found = store === null && this.#damage === null ? null : (files.noted ?? met);
     const damage = found && { ...found, ...inspectRemains(disk, config, store?.applied ?? 0) };
-    const heard = this.#survey?.heard() ?? null;
+    const discovery = this.#survey?.discovery() ?? null;
     return {
       files,
       list,
@@ -158,7 +158,7 @@ class Start {
       damage,
       repaired: this.#repaired,
       hasDownload: this.#download !== null,
-      heard,
+      discovery,
     };
   }
 
@@ -211,14 +211,14 @@ class Start {
           env.disk,
           config.dataDir,
           'joined.urls',
-          answeredWithoutTls(config, facts.heard?.peers ?? []).join() || null,
+          answeredWithoutTls(config, facts.discovery?.peers ?? []).join() || null,
         );
         if (action.isFounder)
           setNote(
             env.disk,
             config.dataDir,
             'root.hash',
-            yield* initialRootHash(env, config, action.owner, facts.heard),
+            yield* initialRootHash(env, config, action.owner, facts.discovery),
           );
         yield* this.#create(action.owner, action.founders ?? [], 'joining the cluster');
         // Close the log, so that the next turn opens it again, which records that its creation has finished. Otherwise the member could
@@ -227,8 +227,8 @@ class Start {
       case 'found': {
         const { entries, hardState } = bootstrapNew({ ...config, advertisePeerUrls: listedUrls(config) }, action.term);
         const { nodeId, clusterId } = foundingOf(config, action.founders);
-        const rootHash = yield* initialRootHash(env, config, { nodeId, clusterId }, facts.heard);
-        this.#warnOfStrangers({ nodeId, clusterId }, facts.heard);
+        const rootHash = yield* initialRootHash(env, config, { nodeId, clusterId }, facts.discovery);
+        this.#warnOfStrangers({ nodeId, clusterId }, facts.discovery);
         if (config.forceNewCluster && config.initialCluster.length === 1) this.#log.warn(FORCED_EMPTY);
         // After a crash before the first entries, the log exists already.
         if (facts.log === null)
@@ -246,15 +246,15 @@ class Start {
 
   *#readBackup(facts: Facts): Task<void> {
     const survey = this.#survey;
-    assert(survey !== null && facts.heard !== null, () => 'a member must not restore without asking its peers');
+    assert(survey !== null && facts.discovery !== null, () => 'a member must not restore without asking its peers');
     survey.explain('it is asking its peers what they see at --restore-from');
-    const views = yield* askForViews(this.#env, facts.heard.peers);
+    const views = yield* askForViews(this.#env, facts.discovery.peers);
     if (views === null) return yield* wait((done) => this.#env.timers.set(READ_MS, () => done(null)));
     survey.explain('it is reading the backup');
     this.#download = yield* downloadBackup(this.#env, this.#config, views);
-    const unchecked = facts.heard.peers.filter((peer) => !views.some(({ urls }) => urls === peer.urls));
+    const unchecked = facts.discovery.peers.filter((peer) => !views.some(({ urls }) => urls === peer.urls));
     if (unchecked.length === 0) return;
-    this.#download += `, not compared with ${unchecked.length} of ${facts.heard.peers.length} peers`;
+    this.#download += `, not compared with ${unchecked.length} of ${facts.discovery.peers.length} peers`;
     this.#log.warn(
       'the restored data was not compared with what some peers see, because they cannot read --restore-from or run Keel 0.7.0 or older; ' +
         'check that its revision is the one that you want',
@@ -262,8 +262,8 @@ class Start {
     );
   }
 
-  #warnOfStrangers(founder: Metadata, heard: Heard | null): void {
-    for (const { urls, response } of heard?.peers ?? []) {
+  #warnOfStrangers(founder: Metadata, discovery: DiscoveryState | null): void {
+    for (const { urls, response } of discovery?.peers ?? []) {
       if (response === null || response.members.length === 0 || hasMember(response, founder)) continue;
       this.#log.warn('a member of another cluster answers at a listed address; stop it, or correct --initial-cluster', {
         'remote-peer-urls': urls.join(),
@@ -317,7 +317,7 @@ class Start {
     this.#log.warn(
       'the members that had data have stopped, and this empty member forgets their cluster; ' +
         'unless one of them comes back with its data, a new cluster starts when all listed members answer and are empty',
-      { 'cluster-ids': this.#survey.heard().clusters },
+      { 'cluster-ids': this.#survey.discovery().clusters },
     );
     this.#heardEarlier = null;
     this.#endSurvey();

@@ -20,7 +20,7 @@ import { READ_MS } from '../reconcile/members-file.js';
 import { ID_USED } from '../reconcile/reconciler.js';
 import { trustsPlaintext } from '../reconcile/tls-change.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
-import type { Flags, Heard, Peer } from './facts.js';
+import type { DiscoveryState, Flags, Peer } from './facts.js';
 import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './identity.js';
 import { listFlag } from './listed.js';
 import { SourceViewer } from './source-views.js';
@@ -77,7 +77,7 @@ export class Survey implements WaitingHandlers {
   #isClosed = false;
 
   /** @param earlier what this process heard before --members-file last changed */
-  constructor(env: Env, flags: Flags, earlier: Heard | null = null) {
+  constructor(env: Env, flags: Flags, earlier: DiscoveryState | null = null) {
     this.#clusters = new Set(earlier?.clusters);
     this.#givenUp = new Set(earlier?.givenUp);
     this.#env = env;
@@ -127,7 +127,7 @@ export class Survey implements WaitingHandlers {
 
   /** Looks for a cluster that has no TLS yet, until some peer has shown its record. That record then names the URLs to ask. */
   #lookWithoutTls(urls: readonly string[]): void {
-    if (this.heard().peers.some(({ response }) => response?.members.length)) return;
+    if (this.discovery().peers.some(({ response }) => response?.members.length)) return;
     this.#ask(urls, joinTimeoutMs(this.#flags), ({ response }) => {
       if (response?.members.length && this.#isOurs(response)) this.#watch(urls);
       else this.#after(READ_MS, () => this.#lookWithoutTls(urls));
@@ -140,7 +140,7 @@ export class Survey implements WaitingHandlers {
     this.#announce();
   }
 
-  heard(): Heard {
+  discovery(): DiscoveryState {
     return {
       peers: [...this.#peers.values()],
       volume: this.#volume,
@@ -161,7 +161,7 @@ export class Survey implements WaitingHandlers {
     this.#reason = reason;
   }
 
-  /** Waits until `heard` has changed. @param leader a peer to ask for a new member ID meanwhile */
+  /** Waits until `discovery` has changed. @param leader a peer to ask for a new member ID meanwhile */
   *next(reason = '', leader?: Peer): Task<void> {
     this.explain(reason);
     if (leader === undefined) this.#refusal = '';
@@ -184,7 +184,7 @@ export class Survey implements WaitingHandlers {
     if (kind === 'give-up-id') return this.#giveUp(body as RequestOf<'give-up-id'>, reply);
     if (kind === 'restore-source') return this.#source.onRequest(reply);
     if (kind !== 'members') return reply({ code: 'ERR_STOPPED', message: 'this member has no data yet' }, null);
-    const volume = offeredVolume(this.heard());
+    const volume = offeredVolume(this.discovery());
     const restore = restoreDigest(this.#flags);
     const rejoin = {
       isFresh: volume !== null,
@@ -230,7 +230,7 @@ export class Survey implements WaitingHandlers {
         null,
       );
     }
-    const { peers, newIds } = this.heard();
+    const { peers, newIds } = this.discovery();
     if (
       !this.#isAskingForId ||
       !peers.some(({ response }) => response?.clusterId === clusterId) ||
@@ -324,7 +324,7 @@ export class Survey implements WaitingHandlers {
 
   #report(): void {
     this.#after(REPORT_MS, () => this.#report());
-    const { peers, clusters } = this.heard();
+    const { peers, clusters } = this.discovery();
     this.#reportStrangers(peers.flatMap(({ urls }) => urls));
     this.#env.log.warn('the data directory is empty, and this member waits', {
       caller: 'store/server/start/survey.ts',

@@ -298,14 +298,14 @@ describe('an index checkpoint', () => {
 });
 
 it('a long history is encoded over many calls, to the same bytes, while the key is written further', () => {
-  const lab = new TestStore();
-  const write = () => lab.apply((store) => store.applyPut(put('k', 'v')));
+  const harness = new TestStore();
+  const write = () => harness.apply((store) => store.applyPut(put('k', 'v')));
   for (let i = 0; i < 10_000; i++) write();
-  const atOnce = lab.store.checkpoint()!;
+  const atOnce = harness.store.checkpoint()!;
   const whole = atOnce.next(1 << 20)!;
   atOnce.close();
 
-  const walk = lab.store.checkpoint()!;
+  const walk = harness.store.checkpoint()!;
   let calls = 1;
   let block = walk.next(1000)!;
   for (; block.length === 0; calls++) {

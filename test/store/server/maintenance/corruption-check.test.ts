@@ -4,12 +4,12 @@ import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { MemberConfig } from '../../../../src/store/server/index.js';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket } from '../../../../src/store/storage/backend/index.js';
-import { DiskLab } from '../../../sim/support/disk-harness.js';
+import { DiskHarness } from '../../../sim/support/disk-harness.js';
 
 const NO_DEADLINE = { deadline: 0 };
 
 /** Changes a row behind the member's back: its own checksum is right, and so is what the member logs. */
-function tamper(lab: DiskLab, node: SimNode): void {
+function tamper(harness: DiskHarness, node: SimNode): void {
   const backend = node.member?.inside.backend as StoredBackend;
   let done = false;
   backend.getMany(Bucket.key, [rowAt(3)], (_err, [row]) => {
@@ -21,7 +21,7 @@ function tamper(lab: DiskLab, node: SimNode): void {
       done = true;
     });
   });
-  lab.until(5000, 'the row is changed', () => done);
+  harness.until(5000, 'the row is changed', () => done);
 }
 
 /** Key of the row at a main revision. */
@@ -32,69 +32,69 @@ function rowAt(revision: number): Buffer {
   return key;
 }
 
-function writes(lab: DiskLab, count: number): void {
+function writes(harness: DiskHarness, count: number): void {
   for (let i = 0; i < count; i++) {
-    lab.put(lab.leader as SimNode);
-    lab.cluster.run(20);
+    harness.put(harness.leader as SimNode);
+    harness.cluster.run(20);
   }
-  lab.cluster.run(300);
+  harness.cluster.run(300);
 }
 
-function compact(lab: DiskLab, revision: number): void {
+function compact(harness: DiskHarness, revision: number): void {
   const req = { revision, physical: false };
-  lab.leader?.enter((member) =>
+  harness.leader?.enter((member) =>
     member.compact(req, CompactionRequest.encode(req), NO_DEADLINE, { ok: () => {}, fail: () => {} }),
   );
-  lab.cluster.run(300);
+  harness.cluster.run(300);
 }
 
-const corrupt = (lab: DiskLab) =>
-  (lab.nodes.find((node) => node.ready)?.member?.alarms() ?? [])
+const corrupt = (harness: DiskHarness) =>
+  (harness.nodes.find((node) => node.ready)?.member?.alarms() ?? [])
     .filter(({ alarm }) => alarm === 2)
     .map(({ memberId }) => memberId);
 const idOf = (node: SimNode) => node.member?.memberId as bigint;
 
-function started(config: Partial<MemberConfig>, size = 3): DiskLab {
-  const lab = new DiskLab({ seed: 11, size, config });
-  lab.start();
-  writes(lab, 10);
-  return lab;
+function started(config: Partial<MemberConfig>, size = 3): DiskHarness {
+  const harness = new DiskHarness({ seed: 11, size, config });
+  harness.start();
+  writes(harness, 10);
+  return harness;
 }
 
 describe('--corrupt-check-time', () => {
   test('finds a follower whose keys differ from those of the leader', () => {
-    const lab = started({ corruptCheckMs: 500 });
-    lab.cluster.run(3000);
-    expect(corrupt(lab)).toEqual([]);
-    const node = lab.follower();
-    tamper(lab, node);
-    lab.until(5000, 'the alarm', () => corrupt(lab).length > 0);
-    expect(corrupt(lab)).toEqual([idOf(node)]);
+    const harness = started({ corruptCheckMs: 500 });
+    harness.cluster.run(3000);
+    expect(corrupt(harness)).toEqual([]);
+    const node = harness.follower();
+    tamper(harness, node);
+    harness.until(5000, 'the alarm', () => corrupt(harness).length > 0);
+    expect(corrupt(harness)).toEqual([idOf(node)]);
     const refusals: string[] = [];
     const value = Buffer.from('x');
-    lab.nodes[0]?.enter((member) =>
+    harness.nodes[0]?.enter((member) =>
       member.put({ key: 'k', value } as never, Buffer.from('0a016b120178', 'hex'), NO_DEADLINE, {
         ok: () => refusals.push('ok'),
         fail: (err) => refusals.push(err.code),
       }),
     );
-    lab.until(5000, 'an answer', () => refusals.length > 0);
+    harness.until(5000, 'an answer', () => refusals.length > 0);
     expect(refusals).toEqual(['ERR_CORRUPT']);
   });
 
   test('raises no alarm while members write, compact and lag', () => {
-    const lab = started({ corruptCheckMs: 100 });
+    const harness = started({ corruptCheckMs: 100 });
     for (let i = 0; i < 5; i++) {
-      const node = lab.follower();
+      const node = harness.follower();
       node.pause();
-      writes(lab, 10);
-      compact(lab, 5 + i * 8);
+      writes(harness, 10);
+      compact(harness, 5 + i * 8);
       node.resume();
-      lab.load(300);
+      harness.load(300);
     }
-    lab.cluster.run(3000);
-    expect(corrupt(lab)).toEqual([]);
-    expect(lab.lines.some((line) => line.msg === 'finished peer corruption check')).toBe(true);
+    harness.cluster.run(3000);
+    expect(corrupt(harness)).toEqual([]);
+    expect(harness.lines.some((line) => line.msg === 'finished peer corruption check')).toBe(true);
   });
 });
 
@@ -105,49 +105,49 @@ describe('the feature gate CompactHashCheck', () => {
     ['a follower', false],
     ['the leader', true],
   ])('finds the member that differs from the majority: %s', (_, leads) => {
-    const lab = started(config);
-    const node = leads ? (lab.leader as SimNode) : lab.follower();
-    tamper(lab, node);
-    lab.cluster.run(2000);
-    expect(corrupt(lab)).toEqual([]);
-    compact(lab, 9);
-    lab.until(5000, 'the alarm', () => corrupt(lab).length > 0);
-    expect(corrupt(lab)).toEqual([idOf(node)]);
+    const harness = started(config);
+    const node = leads ? (harness.leader as SimNode) : harness.follower();
+    tamper(harness, node);
+    harness.cluster.run(2000);
+    expect(corrupt(harness)).toEqual([]);
+    compact(harness, 9);
+    harness.until(5000, 'the alarm', () => corrupt(harness).length > 0);
+    expect(corrupt(harness)).toEqual([idOf(node)]);
   });
 
   test('raises the alarm for member 0 if two members differ', () => {
-    const lab = started(config, 2);
-    tamper(lab, lab.follower());
-    compact(lab, 9);
-    lab.until(5000, 'the alarm', () => corrupt(lab).length > 0);
-    expect(corrupt(lab)).toEqual([0n]);
+    const harness = started(config, 2);
+    tamper(harness, harness.follower());
+    compact(harness, 9);
+    harness.until(5000, 'the alarm', () => corrupt(harness).length > 0);
+    expect(corrupt(harness)).toEqual([0n]);
   });
 
   test('checks a compaction until all members were equal once', () => {
-    const lab = started(config);
-    compact(lab, 9);
-    lab.cluster.run(4000);
-    const checks = lab.lines.filter((line) => line.msg === 'finished compaction hash check');
+    const harness = started(config);
+    compact(harness, 9);
+    harness.cluster.run(4000);
+    const checks = harness.lines.filter((line) => line.msg === 'finished compaction hash check');
     expect(checks.length).toBeGreaterThan(0);
     expect(checks.length).toBeLessThan(3);
-    expect(corrupt(lab)).toEqual([]);
+    expect(corrupt(harness)).toEqual([]);
   });
 });
 
 describe('the feature gate InitialCorruptCheck', () => {
   test('refuses to serve with keys that differ from the peers, and serves with equal ones', () => {
-    const lab = started({ initialCorruptCheck: true });
-    const [sound, node] = [lab.follower(), lab.follower()];
+    const harness = started({ initialCorruptCheck: true });
+    const [sound, node] = [harness.follower(), harness.follower()];
     sound.crash('process');
     sound.start();
-    lab.until(20_000, 'it serves', () => sound.ready);
-    expect(lab.linesOf(sound).some((line) => line.msg.startsWith('initial corruption checking passed'))).toBe(true);
-    tamper(lab, node);
+    harness.until(20_000, 'it serves', () => sound.ready);
+    expect(harness.linesOf(sound).some((line) => line.msg.startsWith('initial corruption checking passed'))).toBe(true);
+    tamper(harness, node);
     node.crash('process');
     node.start();
-    lab.until(20_000, 'it ends', () => lab.failures.length > 0);
-    expect(lab.failures[0]?.node).toBe(node.name);
-    expect(lab.failures[0]?.err.message).toMatch(/^[0-9a-f]+ found data inconsistency with peers$/);
+    harness.until(20_000, 'it ends', () => harness.failures.length > 0);
+    expect(harness.failures[0]?.node).toBe(node.name);
+    expect(harness.failures[0]?.err.message).toMatch(/^[0-9a-f]+ found data inconsistency with peers$/);
     expect(node.ready).toBe(false);
   });
 });

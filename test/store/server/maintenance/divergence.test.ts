@@ -4,7 +4,7 @@ import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { MvccStore } from '../../../../src/store/mvcc/index.js';
 import type { HashPoint } from '../../../../src/store/server/maintenance/hash-trail.js';
 import { HashTrail, judge } from '../../../../src/store/server/maintenance/hash-trail.js';
-import { DiskLab } from '../../../sim/support/disk-harness.js';
+import { DiskHarness } from '../../../sim/support/disk-harness.js';
 
 describe('HashTrail', () => {
   test('keeps hashes densely for recent entries and sparsely for old ones', () => {
@@ -111,11 +111,11 @@ function skew(node: SimNode): void {
 const QUICK = { stateHashEvery: 4, stateHashCheckMs: 200 };
 
 /** Writes through every member but `not`, whose responses would be wrong. */
-function writes(lab: DiskLab, ms: number, not: SimNode): void {
-  const end = lab.cluster.engine.now + ms * 1000;
-  while (lab.cluster.engine.now < end) {
-    lab.put(lab.cluster.rng.pick(lab.nodes.filter((node) => node !== not)));
-    lab.cluster.run(15);
+function writes(harness: DiskHarness, ms: number, not: SimNode): void {
+  const end = harness.cluster.engine.now + ms * 1000;
+  while (harness.cluster.engine.now < end) {
+    harness.put(harness.cluster.rng.pick(harness.nodes.filter((node) => node !== not)));
+    harness.cluster.run(15);
   }
 }
 
@@ -128,90 +128,90 @@ describe('a diverged member', () => {
     ['a follower with a complete log', 2, false, { snapshotCount: 10_000 }],
     ['the leader', 3, true, {}],
   ])('%s stops, and its next start rebuilds the state of the majority', (_, seed, leads, config) => {
-    const lab = new DiskLab({ seed, tuning: QUICK, config });
-    lab.start();
-    lab.load(1000);
+    const harness = new DiskHarness({ seed, tuning: QUICK, config });
+    harness.start();
+    harness.load(1000);
     // Let requests in flight finish on a sound member.
-    lab.cluster.run(500);
-    const node = leads ? (lab.leader as SimNode) : lab.follower();
+    harness.cluster.run(500);
+    const node = leads ? (harness.leader as SimNode) : harness.follower();
     skew(node);
-    const started = lab.cluster.engine.now;
-    writes(lab, 2500, node);
-    expect(lab.failures.map(({ node: name, err }) => [name, err.code])).toEqual([[node.name, 'ERR_DIVERGED']]);
-    expect(lab.cluster.engine.now - started).toBeLessThan(3_000_000);
-    if (leads) expect(lab.leader?.name).not.toBe(node.name);
+    const started = harness.cluster.engine.now;
+    writes(harness, 2500, node);
+    expect(harness.failures.map(({ node: name, err }) => [name, err.code])).toEqual([[node.name, 'ERR_DIVERGED']]);
+    expect(harness.cluster.engine.now - started).toBeLessThan(3_000_000);
+    if (leads) expect(harness.leader?.name).not.toBe(node.name);
     node.start();
-    lab.until(30_000, 'it serves again', () => node.ready);
-    expect(lab.asides(node)).toHaveLength(1);
-    expect(String(lab.asides(node)[0]?.fields.reason)).toMatch(/^diverged: at entry \d+/);
-    lab.load(1000);
-    lab.settle();
+    harness.until(30_000, 'it serves again', () => node.ready);
+    expect(harness.asides(node)).toHaveLength(1);
+    expect(String(harness.asides(node)[0]?.fields.reason)).toMatch(/^diverged: at entry \d+/);
+    harness.load(1000);
+    harness.settle();
     expect(alarmsOf(node)).toEqual([]);
   });
 
   test('a member that diverges twice within an hour raises CORRUPT instead of being rebuilt', () => {
-    const lab = new DiskLab({ seed: 4, tuning: QUICK });
-    lab.start();
-    lab.load(500);
-    const node = lab.follower();
+    const harness = new DiskHarness({ seed: 4, tuning: QUICK });
+    harness.start();
+    harness.load(500);
+    const node = harness.follower();
     for (let round = 0; round < 2; round++) {
       skew(node);
-      writes(lab, 2500, node);
+      writes(harness, 2500, node);
       if (round === 0) {
-        expect(lab.failures).toHaveLength(1);
+        expect(harness.failures).toHaveLength(1);
         node.start();
-        lab.until(30_000, 'it serves again', () => node.ready);
+        harness.until(30_000, 'it serves again', () => node.ready);
       }
     }
-    expect(lab.failures).toHaveLength(1);
-    expect(alarmsOf(lab.nodes[0] as SimNode)).toEqual([[idOf(node), 2]]);
+    expect(harness.failures).toHaveLength(1);
+    expect(alarmsOf(harness.nodes[0] as SimNode)).toEqual([[idOf(node), 2]]);
   });
 
   test('with --on-disk-damage=stop a diverged member raises CORRUPT and sets nothing aside', () => {
-    const lab = new DiskLab({ seed: 5, tuning: QUICK, config: { onDiskDamage: 'stop' } });
-    lab.start();
-    const node = lab.follower();
+    const harness = new DiskHarness({ seed: 5, tuning: QUICK, config: { onDiskDamage: 'stop' } });
+    harness.start();
+    const node = harness.follower();
     skew(node);
-    writes(lab, 2500, node);
-    expect(lab.failures).toEqual([]);
-    expect(alarmsOf(lab.nodes[0] as SimNode)).toEqual([[idOf(node), 2]]);
+    writes(harness, 2500, node);
+    expect(harness.failures).toEqual([]);
+    expect(alarmsOf(harness.nodes[0] as SimNode)).toEqual([[idOf(node), 2]]);
   });
 
   test('two members that differ raise CORRUPT for member 0', () => {
-    const lab = new DiskLab({ seed: 6, size: 2, tuning: QUICK });
-    lab.start();
-    lab.load(300);
-    skew(lab.follower());
-    lab.load(2500);
-    expect(lab.failures).toEqual([]);
-    expect(alarmsOf(lab.leader as SimNode)).toEqual([[0n, 2]]);
+    const harness = new DiskHarness({ seed: 6, size: 2, tuning: QUICK });
+    harness.start();
+    harness.load(300);
+    skew(harness.follower());
+    harness.load(2500);
+    expect(harness.failures).toEqual([]);
+    expect(alarmsOf(harness.leader as SimNode)).toEqual([[0n, 2]]);
   });
 
   test('without the comparison of state hashes a diverged member keeps running', () => {
-    const lab = new DiskLab({ seed: 1, tuning: { ...QUICK, stateHashCheckMs: 0 } });
-    lab.start();
-    const node = lab.follower();
+    const harness = new DiskHarness({ seed: 1, tuning: { ...QUICK, stateHashCheckMs: 0 } });
+    harness.start();
+    const node = harness.follower();
     skew(node);
-    writes(lab, 2500, node);
-    expect(lab.failures).toEqual([]);
-    expect(() => lab.settle()).toThrow(/HashKV/);
+    writes(harness, 2500, node);
+    expect(harness.failures).toEqual([]);
+    expect(() => harness.settle()).toThrow(/HashKV/);
   });
 });
 
 test('members that restart, lag and receive snapshots do not count as diverged', { timeout: 60_000 }, () => {
   for (let seed = 20; seed < 23; seed++) {
-    const lab = new DiskLab({ seed, tuning: { ...QUICK, stateHashEvery: 1 } });
-    lab.start();
+    const harness = new DiskHarness({ seed, tuning: { ...QUICK, stateHashEvery: 1 } });
+    harness.start();
     for (let round = 0; round < 2; round++) {
-      lab.load(500);
-      const node = lab.cluster.rng.pick(lab.nodes);
-      node.crash(lab.cluster.rng.pick(['process', 'none', 'mixed']));
-      lab.load(lab.cluster.rng.pick([100, 1500]));
+      harness.load(500);
+      const node = harness.cluster.rng.pick(harness.nodes);
+      node.crash(harness.cluster.rng.pick(['process', 'none', 'mixed']));
+      harness.load(harness.cluster.rng.pick([100, 1500]));
       node.start();
     }
-    lab.load(500);
-    lab.settle();
-    expect(lab.failures).toEqual([]);
-    expect(lab.lines.filter((line) => line.level === 'error').map((line) => line.msg)).toEqual([]);
+    harness.load(500);
+    harness.settle();
+    expect(harness.failures).toEqual([]);
+    expect(harness.lines.filter((line) => line.level === 'error').map((line) => line.msg)).toEqual([]);
   }
 });

@@ -1,13 +1,13 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { DiskLab } from '../../../sim/support/disk-harness.js';
+import { DiskHarness } from '../../../sim/support/disk-harness.js';
 
 const WROTE = 'wrote an index checkpoint';
 const UNUSED = 'the index checkpoint is not used; every row is read';
 
-function lab(seed: number): DiskLab {
-  const it = new DiskLab({ seed, tuning: { checkpointRows: 5, checkpointIntervalMs: 200 } });
+function harness(seed: number): DiskHarness {
+  const it = new DiskHarness({ seed, tuning: { checkpointRows: 5, checkpointIntervalMs: 200 } });
   it.start();
   return it;
 }
@@ -16,13 +16,13 @@ function path(node: SimNode): string {
   return `/${node.name}/member/keel/index-db-1`;
 }
 
-function said(it: DiskLab, text: string): number {
+function said(it: DiskHarness, text: string): number {
   return it.lines.filter(({ msg }) => msg === text).length;
 }
 
 describe('an index checkpoint beside the store', () => {
   test('is written regularly, and restarted members load it with the right keys', () => {
-    const it = lab(1);
+    const it = harness(1);
     it.load(1500);
     expect(said(it, WROTE)).toBeGreaterThan(3);
     for (const node of it.nodes) {
@@ -37,14 +37,14 @@ describe('an index checkpoint beside the store', () => {
   });
 
   test('is written after many rows, before the member is idle or the interval is over', () => {
-    const it = new DiskLab({ seed: 5, tuning: { checkpointRows: 1, checkpointIntervalMs: 120_000 } });
+    const it = new DiskHarness({ seed: 5, tuning: { checkpointRows: 1, checkpointIntervalMs: 120_000 } });
     it.start();
     it.load(1000);
     expect(said(it, WROTE)).toBeGreaterThan(0);
   });
 
   test('is usable if a block was written in several pieces', () => {
-    const it = lab(6);
+    const it = harness(6);
     it.put(it.leader as SimNode, 'x'.repeat(300_000));
     it.load(1500);
     for (const node of it.nodes) {
@@ -56,7 +56,7 @@ describe('an index checkpoint beside the store', () => {
   });
 
   test('stays usable after a later compaction', () => {
-    const it = new DiskLab({ seed: 4, tuning: { checkpointRows: 50, checkpointIntervalMs: 200 } });
+    const it = new DiskHarness({ seed: 4, tuning: { checkpointRows: 50, checkpointIntervalMs: 200 } });
     it.start();
     it.load(3000);
     it.cluster.run(1000);
@@ -78,7 +78,7 @@ describe('an index checkpoint beside the store', () => {
     ['blocks', 4096 + 60],
   ] as const) {
     test(`is refused after damage in its ${where}`, () => {
-      const it = lab(2);
+      const it = harness(2);
       it.load(2000);
       const node = it.follower();
       node.crash('process');
@@ -92,7 +92,7 @@ describe('an index checkpoint beside the store', () => {
   }
 
   test('is deleted together with its store', () => {
-    const it = lab(3);
+    const it = harness(3);
     it.load(1000);
     const node = it.follower();
     node.crash('process');

@@ -2,34 +2,34 @@
 import { expect, test, vi } from 'vitest';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import { send } from '../../../../src/sim/workload/requests.js';
-import { DiskLab } from '../../../sim/support/disk-harness.js';
+import { DiskHarness } from '../../../sim/support/disk-harness.js';
 import { Serving } from '../requests/members-support.js';
 
 /** A removed member stops by itself, and its owner may call stop() at the same time. */
 test('every caller of stop() is called back once the member has stopped', () => {
-  const lab = new DiskLab({ seed: 1 });
-  lab.start();
-  const node = lab.leader as SimNode;
-  const closed = () => lab.linesOf(node).some(({ msg }) => msg === 'closed the member');
+  const harness = new DiskHarness({ seed: 1 });
+  harness.start();
+  const node = harness.leader as SimNode;
+  const closed = () => harness.linesOf(node).some(({ msg }) => msg === 'closed the member');
   const heard: boolean[] = [];
   const stop = () => node.enter((member) => member.stop(() => heard.push(closed())));
   stop();
   stop();
-  lab.cluster.run(1);
+  harness.cluster.run(1);
   stop();
-  lab.until(10_000, 'it stops', closed);
+  harness.until(10_000, 'it stops', closed);
   stop();
   expect(heard).toEqual([true, true, true, true]);
 });
 
 test.each(['hashKv', 'hash', 'defragment', 'snapshot'] as const)('a member that has stopped refuses %s', (call) => {
-  const lab = new DiskLab({ seed: 1 });
-  lab.start();
-  const node = lab.leader as SimNode;
+  const harness = new DiskHarness({ seed: 1 });
+  harness.start();
+  const node = harness.leader as SimNode;
   const answers: string[] = [];
   const done = { ok: () => void answers.push('ok'), fail: ({ code }: { code: string }) => void answers.push(code) };
   node.enter((member) => member.stop(() => (call === 'hashKv' ? member.hashKv(0, done) : member[call](done))));
-  lab.until(10_000, 'it answers', () => answers.length + lab.failures.length > 0);
+  harness.until(10_000, 'it answers', () => answers.length + harness.failures.length > 0);
   expect(answers).toEqual(['ERR_STOPPED']);
 });
 

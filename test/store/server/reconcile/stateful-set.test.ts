@@ -4,39 +4,39 @@ import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { List } from '../../../../src/sim/scenarios/lists/fleet.js';
 import { giveFile, listOf, NAMES } from '../../../../src/sim/scenarios/lists/fleet.js';
-import { first, ListLab } from '../../../../src/sim/scenarios/lists/harness.js';
+import { first, ListHarness } from '../../../../src/sim/scenarios/lists/harness.js';
 import { StatefulSet } from '../../../../src/sim/scenarios/lists/stateful-set.js';
 import { send } from '../../../../src/sim/workload/requests.js';
 import { setNote } from '../../../../src/store/server/data-dir/markers.js';
 
-let lab: ListLab;
+let harness: ListHarness;
 let set: StatefulSet;
 
 beforeEach(() => {
-  lab = new ListLab(new Rng(1));
-  set = new StatefulSet(lab);
+  harness = new ListHarness(new Rng(1));
+  set = new StatefulSet(harness);
 });
 
-const running = (): string[] => lab.nodes.filter(({ up }) => up).map(({ name }) => name);
+const running = (): string[] => harness.nodes.filter(({ up }) => up).map(({ name }) => name);
 
 function deleteAllPods(hasTls: boolean): void {
   set.update({ size: 3, hasTls, image: 0 });
-  lab.fleet.run(first(0));
-  lab.wait(3000);
+  harness.fleet.run(first(0));
+  harness.wait(3000);
 }
 
 test('if all pods are deleted, the first exits at once, and the others after three minutes', () => {
   deleteAllPods(false);
-  lab.wait(170_000);
+  harness.wait(170_000);
   expect(running()).toEqual(['m2', 'm3']);
-  lab.wait(12_000);
+  harness.wait(12_000);
   expect(running()).toEqual([]);
 });
 
 test('deleted pods exit as soon as the first one is back with a list that names them', () => {
   deleteAllPods(false);
-  lab.fleet.run(first(1));
-  lab.wait(10_000);
+  harness.fleet.run(first(1));
+  harness.wait(10_000);
   expect(running()).toEqual(['m1']);
 });
 
@@ -44,25 +44,25 @@ test.each([true, false])(
   'deleted pods with TLS serve a peer without it only if it has the right proof (%s)',
   (hasProof) => {
     deleteAllPods(true);
-    const node = lab.cluster.node('m1');
+    const node = harness.cluster.node('m1');
     if (!hasProof) setNote(node.disk, node.config.dataDir, 'tls.proof', 'another');
     giveFile(node, first(1));
-    lab.fleet.run(first(1));
-    lab.wait(20_000);
+    harness.fleet.run(first(1));
+    harness.wait(20_000);
     expect(node.ready).toBe(hasProof);
   },
 );
 
 test('a member with TLS ignores an empty member without it, until its own list turns TLS off', () => {
   set.update({ size: 1, hasTls: true, image: 0 });
-  const [old, added] = [lab.cluster.node('m1'), lab.cluster.node('m2')];
+  const [old, added] = [harness.cluster.node('m1'), harness.cluster.node('m2')];
   giveFile(added, first(2));
   giveFile(old, new Map(first(2)).set('m1', 'https://m1:2380'));
-  lab.fleet.run(first(2));
-  lab.wait(15_000);
+  harness.fleet.run(first(2));
+  harness.wait(15_000);
   expect(added.member).toBeNull();
   giveFile(old, first(2));
-  lab.wait(15_000);
+  harness.wait(15_000);
   expect(added.ready).toBe(true);
 });
 
@@ -71,17 +71,17 @@ const withTls = (count: number): List => listOf(NAMES.slice(0, count), (name) =>
 test.each([undefined, true, false])(
   'members with TLS keep their data beside a forced copy without it at a listed address (the flag is %s)',
   (flag) => {
-    if (flag !== undefined) for (const node of lab.nodes) node.configure({ allowPeerTlsChange: flag });
+    if (flag !== undefined) for (const node of harness.nodes) node.configure({ allowPeerTlsChange: flag });
     set.update({ size: 3, hasTls: true, image: 0 });
-    const [early, , copy] = lab.nodes as [SimNode, SimNode, SimNode];
-    for (const node of lab.nodes) node.crash('process');
+    const [early, , copy] = harness.nodes as [SimNode, SimNode, SimNode];
+    for (const node of harness.nodes) node.crash('process');
     copy.configure({ forceNewCluster: true, membersFile: '', advertisePeerUrls: ['http://m3:2380'] });
-    lab.serveAll([copy]);
-    for (let i = 0; i < 20; i++) lab.ask(copy, (member, done) => send(member, lab.nextPut(), done));
+    harness.serveAll([copy]);
+    for (let i = 0; i < 20; i++) harness.ask(copy, (member, done) => send(member, harness.nextPut(), done));
     early.start();
-    lab.cluster.run(20_000);
-    expect(lab.files(early).filter((path) => path.includes('/removed-'))).toEqual([]);
-    lab.mustHaveAll(lab.nodes.slice(0, 2));
+    harness.cluster.run(20_000);
+    expect(harness.files(early).filter((path) => path.includes('/removed-'))).toEqual([]);
+    harness.mustHaveAll(harness.nodes.slice(0, 2));
   },
 );
 
@@ -90,27 +90,27 @@ test.each([
   [false, false],
   [true, true],
 ])('an empty member with TLS joins a cluster without it only if the flag is true (%s)', (flag, joins) => {
-  if (flag !== undefined) for (const node of lab.nodes) node.configure({ allowPeerTlsChange: flag });
+  if (flag !== undefined) for (const node of harness.nodes) node.configure({ allowPeerTlsChange: flag });
   set.update({ size: 1, hasTls: false, image: 0 });
-  lab.apply(withTls(2));
-  lab.wait(15_000);
-  expect(lab.cluster.node('m2').member !== null).toBe(joins);
+  harness.apply(withTls(2));
+  harness.wait(15_000);
+  expect(harness.cluster.node('m2').member !== null).toBe(joins);
 });
 
 test('a cluster grows and gets TLS in one update, also with the old volumes of a time with TLS', () => {
   for (const size of [1, 3, 1, 3]) set.update({ size, hasTls: size === 3, image: 0 });
-  expect(lab.fleet.difference()).toBeNull();
+  expect(harness.fleet.difference()).toBeNull();
 });
 
 test('a pod with TLS lets the update go on only if the cluster without TLS is whole, and does not count on it', () => {
   set.update({ size: 3, hasTls: false, image: 0 });
-  const [replaced, added] = [lab.cluster.node('m3'), lab.cluster.node('m4')];
-  lab.apply(withTls(4));
-  lab.wait(4000);
+  const [replaced, added] = [harness.cluster.node('m3'), harness.cluster.node('m4')];
+  harness.apply(withTls(4));
+  harness.wait(4000);
   expect(added.waitsForTls).toBe(true);
   replaced.loseVolume();
-  lab.fleet.start(replaced, 'https://m3:2380');
-  lab.wait(6000);
+  harness.fleet.start(replaced, 'https://m3:2380');
+  harness.wait(6000);
   expect([replaced.waitsForTls, added.waitsForTls]).toEqual([false, false]);
 });
 
@@ -121,40 +121,40 @@ test.each([
   [3, 5],
 ])('%i pods are uninstalled, and %i with empty volumes found a new cluster once those are gone', (before, after) => {
   set.update({ size: before, hasTls: false, image: 0 });
-  const old = new Set(lab.fleet.nodes);
-  const { clusterId } = lab.leader().member!;
-  lab.fleet.run(first(0));
+  const old = new Set(harness.fleet.nodes);
+  const { clusterId } = harness.leader().member!;
+  harness.fleet.run(first(0));
   for (let seconds = 0; old.size > 0; seconds++) {
-    lab.wait(1000);
+    harness.wait(1000);
     // The old pods are killed one by one, instead of waiting for three minutes.
     if (seconds >= 8 && seconds % 2 === 0) [...old][0]?.crash('process');
-    for (const node of lab.nodes.filter(({ up }) => !up)) {
+    for (const node of harness.nodes.filter(({ up }) => !up)) {
       old.delete(node);
       node.loseVolume();
       giveFile(node, first(after));
     }
-    lab.fleet.run(listOf(NAMES.slice(0, after).filter((name) => !old.has(lab.cluster.node(name)))));
+    harness.fleet.run(listOf(NAMES.slice(0, after).filter((name) => !old.has(harness.cluster.node(name)))));
   }
-  lab.acked = [];
-  lab.reach(first(after));
-  expect(lab.leader().member!.clusterId).not.toBe(clusterId);
+  harness.acked = [];
+  harness.reach(first(after));
+  expect(harness.leader().member!.clusterId).not.toBe(clusterId);
 });
 
 test('an empty member founds no cluster after the members with data have vanished without stopping', () => {
   set.update({ size: 2, hasTls: false, image: 0 });
-  for (const node of lab.fleet.nodes) {
+  for (const node of harness.fleet.nodes) {
     node.loseVolume();
     node.start();
-    lab.wait(5000);
+    harness.wait(5000);
   }
-  lab.mustNotServe(lab.nodes);
+  harness.mustNotServe(harness.nodes);
 });
 
 test('a member that starts with a list too short for a quorum waits, and reports the reason', () => {
   set.update({ size: 3, hasTls: false, image: 0 });
-  for (const node of lab.nodes) node.crash('process');
-  lab.stopAll();
-  lab.apply(first(1));
-  lab.wait(8000);
-  expect(lab.cluster.node('m1').member?.metrics().listMismatch).toBe('no-quorum');
+  for (const node of harness.nodes) node.crash('process');
+  harness.stopAll();
+  harness.apply(first(1));
+  harness.wait(8000);
+  expect(harness.cluster.node('m1').member?.metrics().listMismatch).toBe('no-quorum');
 });

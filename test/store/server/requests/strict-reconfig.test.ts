@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { Completion } from '../../../../src/store/server/index.js';
-import { DiskLab } from '../../../sim/support/disk-harness.js';
+import { DiskHarness } from '../../../sim/support/disk-harness.js';
 
 const CTX = { deadline: 0 };
 
 /** Starts two members, and waits until they count as connected. */
-function pair(): { it: DiskLab; leader: SimNode; other: SimNode } {
-  const it = new DiskLab({ seed: 1, size: 2, config: { strictReconfigCheck: true } });
+function pair(): { it: DiskHarness; leader: SimNode; other: SimNode } {
+  const it = new DiskHarness({ seed: 1, size: 2, config: { strictReconfigCheck: true } });
   it.start();
   it.cluster.run(7000);
   const leader = it.leader as SimNode;
@@ -26,7 +26,7 @@ function outcome(ends: string[], next: () => void = () => {}): Completion<never>
 }
 
 test('the last voter is not removed, even without the strict check', () => {
-  const it = new DiskLab({ seed: 1, size: 1, config: { strictReconfigCheck: false } });
+  const it = new DiskHarness({ seed: 1, size: 1, config: { strictReconfigCheck: false } });
   it.start();
   const leader = it.leader as SimNode;
   const { memberId } = leader.member!;

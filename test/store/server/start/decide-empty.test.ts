@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { Flags, Listed, Peer } from '../../../../src/store/server/start/facts.js';
+import type { Flags, Peer, ReportedMember } from '../../../../src/store/server/start/facts.js';
 import { answered, decideOn, failed, heardFrom, NO_FILES, pending, STORE } from './fixed-facts.js';
 import { answerWith, HAS_RUN, listed, OWN } from './members.js';
 
 const EXISTING = { initialClusterState: 'existing' } as const;
 const decideAfter = (peers: Peer[], flags: Partial<Flags> = {}) =>
-  decideOn(NO_FILES, { heard: heardFrom(peers) }, flags);
+  decideOn(NO_FILES, { discovery: heardFrom(peers) }, flags);
 const wiped = (id: string): string => `member ${id} has already been bootstrapped, and its data directory is empty`;
 
 describe('an empty directory that has had data', () => {
@@ -58,7 +58,7 @@ describe('an empty member with --force-new-cluster and peers', () => {
   });
 
   test('joins a forced member only once that member has added it', () => {
-    const survivor = (...added: Listed[]) => [
+    const survivor = (...added: ReportedMember[]) => [
       answered('b', answerWith(null, { members: [listed('b', HAS_RUN), ...added] })),
     ];
     expect(decideAfter(survivor(), FORCED)).toContain('add it first');

@@ -16,8 +16,12 @@ interface Case {
 
 function opened({ files, log, own, peers, flags }: Case) {
   const members = [recordOf('b'), ...(own === null ? [] : [{ ...recordOf('a'), ...own }]), recordOf('c')];
-  const heard = peers === undefined ? null : heardFrom(peers);
-  return decideOn({ ...OWN_FILES, ...files }, { store: { ...STORE, members }, log: { ...LOG, ...log }, heard }, flags);
+  const discovery = peers === undefined ? null : heardFrom(peers);
+  return decideOn(
+    { ...OWN_FILES, ...files },
+    { store: { ...STORE, members }, log: { ...LOG, ...log }, discovery },
+    flags,
+  );
 }
 
 const SERVE = { kind: 'serve' };

@@ -2,12 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { hex } from '../../../../src/base/util/bytes/hex.js';
 import type { MembersResponse, RejoinState } from '../../../../src/store/peer/index.js';
 import { rejoinIdOf } from '../../../../src/store/server/ids.js';
-import type { Flags, Heard, Listed, Peer } from '../../../../src/store/server/start/facts.js';
+import type { DiscoveryState, Flags, Peer, ReportedMember } from '../../../../src/store/server/start/facts.js';
 import { answered, decideOn, failed, heardFrom, NO_FILES } from './fixed-facts.js';
 import { answerWith, foundedOn, HAS_RUN, idOf, listed, OWN, urlsOf } from './members.js';
 
-function decideAfter(peers: Peer[], heard: Partial<Heard> = {}, flags: Partial<Flags> = {}) {
-  return decideOn(NO_FILES, { heard: heardFrom(peers, heard) }, { autoRejoin: true, ...flags });
+function decideAfter(peers: Peer[], discovery: Partial<DiscoveryState> = {}, flags: Partial<Flags> = {}) {
+  return decideOn(NO_FILES, { discovery: heardFrom(peers, discovery) }, { autoRejoin: true, ...flags });
 }
 
 const state = (more: Partial<RejoinState> = {}) => ({ rejoin: { isFresh: false, term: 1, isLeader: false, ...more } });
@@ -37,13 +37,13 @@ describe('the founding of a cluster', () => {
     );
   });
 
-  test.each<[string, Peer[], Partial<Heard>]>([
+  test.each<[string, Peer[], Partial<DiscoveryState>]>([
     ['the member at http://b:2380 differs in --restore-from', offers, READY],
     ['member a restores the backup when all members answer', [failed('b')], READY],
     ['if that data is gone now, restart the empty members', offers, { ...READY, clusters: ['c1'] }],
     ['does nothing with --initial-cluster-state existing', offers, { ...READY, volume: null }],
-  ])('from a backup says why it waits: %s', (reason, peers, heard) => {
-    expect(decideAfter(peers, heard, { restoreFrom: 'file:///backup' })).toEqual(waits(reason));
+  ])('from a backup says why it waits: %s', (reason, peers, discovery) => {
+    expect(decideAfter(peers, discovery, { restoreFrom: 'file:///backup' })).toEqual(waits(reason));
   });
 
   test.each([
@@ -54,12 +54,12 @@ describe('the founding of a cluster', () => {
     expect(decideAfter([offers[0]!, peer], READY)).toEqual(waits('all members of --initial-cluster answer'));
   });
 
-  test.each<[string, Partial<Heard>]>([
+  test.each<[string, Partial<DiscoveryState>]>([
     ['has not listened long enough', { hasListened: false }],
     ['has heard of any cluster', { clusters: ['c1'] }],
     ['has no volume to offer', { volume: null }],
-  ])('is not done by a member that %s', (_, heard) => {
-    expect(decideAfter(offers, { ...READY, ...heard })).toEqual(
+  ])('is not done by a member that %s', (_, discovery) => {
+    expect(decideAfter(offers, { ...READY, ...discovery })).toEqual(
       waits('it can only rejoin a cluster that has a leader'),
     );
   });
@@ -68,7 +68,7 @@ describe('the founding of a cluster', () => {
 describe('a member whose peer has founded the cluster', () => {
   const founders = ['a1', 'b1', 'c1'];
   const clusterId = hex(foundedOn(founders));
-  const founder = (term = 1, own: Partial<Listed> | null = {}, id = clusterId): Peer =>
+  const founder = (term = 1, own: Partial<ReportedMember> | null = {}, id = clusterId): Peer =>
     answered('b', answerWith(own, { clusterId: id, ...state({ founders, term }) }));
   const HEARD = { volume: 'a1', clusters: [clusterId] };
 
@@ -81,7 +81,7 @@ describe('a member whose peer has founded the cluster', () => {
     expect(decideAfter([founder(7), other], HEARD)).toEqual({ kind: 'found', founders, term: 7 });
   });
 
-  test.each<[string, Peer[], Partial<Heard>]>([
+  test.each<[string, Peer[], Partial<DiscoveryState>]>([
     ['its volume is a new one', [founder()], { volume: 'dd' }],
     ['it has no volume', [founder()], { volume: null }],
     ['its ID has run before', [founder()], { givenUp: [hex(OWN.nodeId)] }],
@@ -89,8 +89,8 @@ describe('a member whose peer has founded the cluster', () => {
     ['the founders do not give the ID of that cluster', [founder(1, {}, 'c1')], { clusters: [] }],
     ['the cluster has removed it', [founder(1, null)], {}],
     ['one peer lists it under another ID', [founder(), founder(1, { id: 'add' })], {}],
-  ])('does not follow if %s', (_, peers, heard) => {
-    expect(decideAfter(peers, { ...HEARD, ...heard })).toEqual(WAITS);
+  ])('does not follow if %s', (_, peers, discovery) => {
+    expect(decideAfter(peers, { ...HEARD, ...discovery })).toEqual(WAITS);
   });
 });
 
@@ -128,7 +128,7 @@ describe('a member whose cluster was founded as etcd does it', () => {
 
 describe('a member that an operator has added', () => {
   const ADDED = { id: 'add', name: '' };
-  const peer = (name: string, own: Partial<Listed> | null = ADDED, more = state()) =>
+  const peer = (name: string, own: Partial<ReportedMember> | null = ADDED, more = state()) =>
     answered(name, answerWith(own, more));
 
   test('keeps its ID when every member that has run has answered', () => {
@@ -157,7 +157,7 @@ describe('a member that an operator has added', () => {
     expect(decideAfter([leader, failed('c')], { hasListened: true })).toEqual({ ...WAITS, leader });
   });
 
-  test.each<[string, Partial<Listed>]>([
+  test.each<[string, Partial<ReportedMember>]>([
     ['has a name', { id: 'add' }],
     ['is that of a founder without a name', { name: '' }],
     ['was made for an earlier process', { id: hex(rejoinIdOf(urlsOf('a'), 77, true)), name: '' }],

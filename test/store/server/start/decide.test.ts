@@ -9,7 +9,7 @@ import type { MembersResponse } from '../../../../src/store/peer/index.js';
 import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
 import { clusterIdOf, memberDefaults, memberIdOf } from '../../../../src/store/server/index.js';
 import { decide } from '../../../../src/store/server/start/decide.js';
-import type { Action, Facts, Flags, Heard, Peer } from '../../../../src/store/server/start/facts.js';
+import type { Action, DiscoveryState, Facts, Flags, Peer } from '../../../../src/store/server/start/facts.js';
 import { restoreDigest } from '../../../../src/store/server/start/identity.js';
 import { extended } from '../../../support/vitest/tiers.js';
 
@@ -102,7 +102,7 @@ function faultOf(action: Action): string | false {
   if (new Set(owners).size > 1 && (files.hasLog ? files.logOwner : files.promise) !== null)
     return 'it mixes two members';
   if (action.kind === 'restore') {
-    const isAgreed = flags.restoreFrom && facts.heard?.peers.every(({ response }) => response?.rejoin?.restore);
+    const isAgreed = flags.restoreFrom && facts.discovery?.peers.every(({ response }) => response?.rejoin?.restore);
     return isAgreed
       ? faultOfIdentity({ ...action, kind: 'found', term: 1 })
       : 'not all members have asked for a restore';
@@ -122,7 +122,7 @@ function faultOf(action: Action): string | false {
   const isCopy = flags.advertisePeerUrls[0] !== urlOf(FIRST)[0];
   return (
     !isCopy &&
-    !facts.heard?.peers.every(({ isPending, response }) => !isPending && !response?.isLeader) &&
+    !facts.discovery?.peers.every(({ isPending, response }) => !isPending && !response?.isLeader) &&
     'the cluster may be alive'
   );
 }
@@ -151,7 +151,7 @@ function faultOfRepair(action: Action): string | false {
 }
 
 function faultOfIdentity(action: Action & { kind: 'found' | 'join' }): string | false {
-  const { files, store, log, heard } = facts;
+  const { files, store, log, discovery } = facts;
   if (action.kind === 'found' && flags.initialClusterState !== 'new') return 'the flags say that the cluster exists';
   if (log !== null) return !(action.kind === 'found' && log.isBlank) && 'the log has an identity';
   const isJustRestored =
@@ -159,25 +159,25 @@ function faultOfIdentity(action: Action & { kind: 'found' | 'join' }): string | 
   if (isJustRestored) return (files.hasLog || files.promise !== null) && 'the restored member has had a log';
   if (files.hasLog || files.promise !== null || (store?.applied ?? 0) > 0 || files.noted !== null)
     return 'the directory is not empty';
-  if (heard === null) return 'it has not asked its peers';
+  if (discovery === null) return 'it has not asked its peers';
   const id = hex(action.kind === 'join' ? action.owner.nodeId : idOf(flags.name));
-  const answers = heard.peers.map(({ response }) => response);
+  const answers = discovery.peers.map(({ response }) => response);
   if (answers.some((response) => response?.members.some((one) => one.id === id && one.clientUrls.length > 0)))
     return 'the ID has run before';
-  if (heard.givenUp.includes(id)) return 'the ID was given up';
-  if (action.kind === 'join') return !heard.peers.some(({ own }) => own?.id === id) && 'no peer lists the ID';
+  if (discovery.givenUp.includes(id)) return 'the ID was given up';
+  if (action.kind === 'join') return !discovery.peers.some(({ own }) => own?.id === id) && 'no peer lists the ID';
   if (files.traces.length > 0 || store?.owner) return 'the directory has had data';
-  if (!flags.autoRejoin) return heard.peers.some(({ isPending }) => isPending) && 'a peer may still answer';
+  if (!flags.autoRejoin) return discovery.peers.some(({ isPending }) => isPending) && 'a peer may still answer';
   if (answers.some((response) => (response?.rejoin?.term ?? 0) > action.term))
     return "it could vote again in a peer's term";
   // Beside members that cannot draw a cluster ID, it only takes its place in the cluster that those have founded.
   if (action.founders.length === 0)
     return answers.some((response) => response === null) && 'a peer has not confirmed that the ID is unused';
-  if (!action.founders.includes(heard.volume ?? '')) return 'its volume is not among the founders';
+  if (!action.founders.includes(discovery.volume ?? '')) return 'its volume is not among the founders';
   const clusterId = hex(clusterIdOf([...IDS, ...action.founders.map((volume) => BigInt(`0x${volume}`))]));
-  if (heard.clusters.some((seen) => seen !== clusterId)) return 'another cluster has shown itself';
+  if (discovery.clusters.some((seen) => seen !== clusterId)) return 'another cluster has shown itself';
   if (answers.some((response) => response?.clusterId === clusterId)) return false;
-  const areAllEmpty = heard.hasListened && answers.every((response) => response?.rejoin?.volume !== undefined);
+  const areAllEmpty = discovery.hasListened && answers.every((response) => response?.rejoin?.volume !== undefined);
   return !(areAllEmpty && flags.name === FIRST) && 'a peer may have data, or may found a cluster too';
 }
 
@@ -260,7 +260,7 @@ function directories(files: () => Files): () => Facts {
         : [null, anyDamage()];
     },
     repaired: () => [[], ['store', 'log']],
-    heard: () => {
+    discovery: () => {
       const peers = [peerWith(SECOND, null, true), peerWith(SECOND, null), peerWith(SECOND, { isLeader: true })];
       return [null, ...peers.map((peer) => ({ ...NOTHING_HEARD, peers: [peer] }))];
     },
@@ -325,7 +325,7 @@ test(
       return [peerWith(name, null, true), peerWith(name, null), ...answers.map((response) => peerWith(name, response))];
     };
     const pairs: Record<string, Peer[][]> = {};
-    const anyHeard = anyOf<Heard>({
+    const anyHeard = anyOf<DiscoveryState>({
       peers: () => {
         if (pairs[flags.name] !== undefined) return pairs[flags.name]!;
         const [one, other] = THREE.filter(({ name }) => name !== flags.name).map(({ name }) => peersAt(name));
@@ -336,12 +336,16 @@ test(
       hasListened: EITHER,
       clusters: () => {
         const answered =
-          facts.heard?.peers.flatMap(({ response }) => (response?.members.length ? [response.clusterId] : [])) ?? [];
+          facts.discovery?.peers.flatMap(({ response }) => (response?.members.length ? [response.clusterId] : [])) ??
+          [];
         return [[], [founded], ['7']].map((dialers) => [...answered, ...dialers]);
       },
       givenUp: () => {
-        if (!flags.autoRejoin || facts.heard?.clusters.length === 0) return [[]];
-        return [[hex(idOf(flags.name))], ...(facts.heard?.peers.some(({ own }) => own?.clientUrls.length) ? [] : [[]])];
+        if (!flags.autoRejoin || facts.discovery?.clusters.length === 0) return [[]];
+        return [
+          [hex(idOf(flags.name))],
+          ...(facts.discovery?.peers.some(({ own }) => own?.clientUrls.length) ? [] : [[]]),
+        ];
       },
       newIds: () => [['fee']],
     });
@@ -355,7 +359,7 @@ test(
         damage: null,
         repaired: [],
         hasDownload: true,
-        heard: anyHeard(),
+        discovery: anyHeard(),
       }),
       anyOf(
         {

@@ -5,9 +5,9 @@ import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
 import { decide } from '../../../../src/store/server/start/decide.js';
 import type {
   Decision,
+  DiscoveryState,
   Facts,
   Flags,
-  Heard,
   LogFacts,
   Peer,
   StoreFacts,
@@ -39,11 +39,19 @@ export const LOG: LogFacts = { owner: OWN, isBlank: false, hasServed: true, isAl
 
 /** Decides for a locked directory. Without further facts, nothing is open and no peer has been asked. */
 export function decideOn(files: Files, facts: Partial<Facts> = {}, flags: Partial<Flags> = {}): Decision {
-  const nothing = { list: null, store: null, log: null, damage: null, repaired: [], hasDownload: false, heard: null };
+  const nothing = {
+    list: null,
+    store: null,
+    log: null,
+    damage: null,
+    repaired: [],
+    hasDownload: false,
+    discovery: null,
+  };
   return decide({ files, isLocked: true, ...nothing, ...facts }, flagsOf(flags));
 }
 
-export function heardFrom(peers: readonly Peer[], more: Partial<Heard> = {}): Heard {
+export function heardFrom(peers: readonly Peer[], more: Partial<DiscoveryState> = {}): DiscoveryState {
   return { peers, volume: null, hasListened: false, clusters: [], givenUp: [], newIds: [], ...more };
 }
 

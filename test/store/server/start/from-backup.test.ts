@@ -1,75 +1,77 @@
-/** --restore-from on simulated machines. The simulator's drill draws the longer stories (src/sim/scenarios/data-dir/restore.ts). */
+/** --restore-from on simulated machines. The simulator's scenario draws the longer stories (src/sim/scenarios/data-dir/restore.ts). */
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { DataDirLab } from '../../../../src/sim/scenarios/harness.js';
+import { DataDirHarness } from '../../../../src/sim/scenarios/harness.js';
 import { writeFile } from '../../../../src/store/server/data-dir/markers.js';
 import type { MemberConfig } from '../../../../src/store/server/index.js';
 import { extended } from '../../../support/vitest/tiers.js';
 
 const URL = 'file:///backup';
 
-function labOf(members: 'one' | 'three', flags: Partial<MemberConfig>, seed = 1): DataDirLab {
-  const lab = new DataDirLab({ members, hasWalDir: false }, new Rng(seed));
-  for (const node of lab.nodes) node.configure({ autoRejoin: true, ...flags });
-  return lab;
+function harnessOf(members: 'one' | 'three', flags: Partial<MemberConfig>, seed = 1): DataDirHarness {
+  const harness = new DataDirHarness({ members, hasWalDir: false }, new Rng(seed));
+  for (const node of harness.nodes) node.configure({ autoRejoin: true, ...flags });
+  return harness;
 }
 
 /** Returns empty members with --restore-from, and with the backup of a lost cluster of one. */
-function afterLoss(members: 'one' | 'three', backupEncryptTo = ''): DataDirLab {
-  const lost = labOf('one', { backupUrl: URL, backupEncryptTo }, 2);
+function afterLoss(members: 'one' | 'three', backupEncryptTo = ''): DataDirHarness {
+  const lost = harnessOf('one', { backupUrl: URL, backupEncryptTo }, 2);
   lost.begin();
   lost.cluster.run(5000);
-  const lab = labOf(members, { restoreFrom: URL });
-  for (const [name, bytes] of lost.cluster.objects.objects) lab.cluster.objects.objects.set(name, bytes);
-  lab.acked = lost.acked;
-  return lab;
+  const harness = harnessOf(members, { restoreFrom: URL });
+  for (const [name, bytes] of lost.cluster.objects.objects) harness.cluster.objects.objects.set(name, bytes);
+  harness.acked = lost.acked;
+  return harness;
 }
 
-function founderOf(lab: DataDirLab): SimNode {
-  lab.cluster.startAll();
-  lab.until('the cluster is founded', () => lab.cluster.members().length > 0);
-  return lab.nodes.find(({ member }) => member !== null)!;
+function founderOf(harness: DataDirHarness): SimNode {
+  harness.cluster.startAll();
+  harness.until('the cluster is founded', () => harness.cluster.members().length > 0);
+  return harness.nodes.find(({ member }) => member !== null)!;
 }
 
-function reportsMissedRestore(lab: DataDirLab): boolean {
-  lab.cluster.run(5000);
-  return lab.nodes.some(({ member }) => member?.metrics().isRestoreMissed);
+function reportsMissedRestore(harness: DataDirHarness): boolean {
+  harness.cluster.run(5000);
+  return harness.nodes.some(({ member }) => member?.metrics().isRestoreMissed);
 }
 
 describe('a missed restore', () => {
-  const restart = (lab: DataDirLab, flags: Partial<MemberConfig>): DataDirLab => {
-    for (const node of lab.nodes) {
+  const restart = (harness: DataDirHarness, flags: Partial<MemberConfig>): DataDirHarness => {
+    for (const node of harness.nodes) {
       if (node.up) node.crash('process');
       node.configure({ restoreFrom: '', backupUrl: '', ...flags });
     }
-    lab.serveAll();
-    return lab;
+    harness.serveAll();
+    return harness;
   };
 
   test.each(['one', 'three'] as const)(
     'is reported by a new cluster of %s, after a restart, and with a late --restore-from',
     (size) => {
-      const lab = afterLoss(size, 'age1x');
+      const harness = afterLoss(size, 'age1x');
       const steps = [{ backupUrl: URL }, { backupUrl: URL }, { restoreFrom: URL }, {}];
-      expect(steps.map((flags) => reportsMissedRestore(restart(lab, flags)))).toEqual([true, true, true, false]);
+      expect(steps.map((flags) => reportsMissedRestore(restart(harness, flags)))).toEqual([true, true, true, false]);
     },
   );
 
   test("is not reported for the cluster's own history, nor for a history without keys", () => {
-    const lab = restart(labOf('one', {}), { backupUrl: URL });
-    expect(reportsMissedRestore(lab)).toBe(false);
-    lab.nodes[0]!.loseVolume();
-    lab.begin();
-    expect(reportsMissedRestore(lab)).toBe(false);
-    expect(reportsMissedRestore(restart(lab, { backupUrl: URL, restoreFrom: URL }))).toBe(false);
+    const harness = restart(harnessOf('one', {}), { backupUrl: URL });
+    expect(reportsMissedRestore(harness)).toBe(false);
+    harness.nodes[0]!.loseVolume();
+    harness.begin();
+    expect(reportsMissedRestore(harness)).toBe(false);
+    expect(reportsMissedRestore(restart(harness, { backupUrl: URL, restoreFrom: URL }))).toBe(false);
   });
 
   test("is reported if a time in the cluster's own history was asked for", () => {
-    const lab = labOf('one', { backupUrl: URL });
-    lab.begin();
-    lab.cluster.run(5000);
-    expect(reportsMissedRestore(restart(lab, { restoreFrom: URL, restoreTime: '2023-11-14T22:13:22Z' }))).toBe(true);
+    const harness = harnessOf('one', { backupUrl: URL });
+    harness.begin();
+    harness.cluster.run(5000);
+    expect(reportsMissedRestore(restart(harness, { restoreFrom: URL, restoreTime: '2023-11-14T22:13:22Z' }))).toBe(
+      true,
+    );
   });
 });
 
@@ -85,102 +87,102 @@ describe('--restore-from', () => {
     [{ restoreIdentityFile: '/missing' }, '--restore-identity-file names no file'],
     [{ restoreIdentityFile: '/public' }, 'has no secret key'],
   ])('with %j fails with "%s", and works once the flags are right', (flags, text) => {
-    const lab = afterLoss('one', 'age1x');
-    const node = lab.nodes[0]!;
+    const harness = afterLoss('one', 'age1x');
+    const node = harness.nodes[0]!;
     const right = { ...node.config, restoreIdentityFile: '/secret' };
     node.startTool();
     writeFile(node.disk, '/public', 'age1x\n');
     writeFile(node.disk, '/secret', '# public key: age1x\r\nAGE-SECRET-KEY-1X\r\n');
     node.crash('process');
     node.configure(flags);
-    expect(lab.tryStart(node)?.message).toContain(text);
+    expect(harness.tryStart(node)?.message).toContain(text);
     node.configure(right);
-    lab.mustHaveAll();
+    harness.mustHaveAll();
   });
 
   test.each(['process', 'mixed'] as const)('restores all keys after a crash (%s) at any step', extended, (mode) => {
-    const lab = afterLoss('one');
-    const node = lab.nodes[0]!;
+    const harness = afterLoss('one');
+    const node = harness.nodes[0]!;
     for (let events = 1, hasServed = false; !hasServed; events++) {
       node.loseVolume();
       node.start();
       node.crashAfterEvents(events, mode);
-      lab.until('the member crashes or serves', () => !node.up || node.ready);
+      harness.until('the member crashes or serves', () => !node.up || node.ready);
       hasServed = node.ready;
       node.crash(mode);
-      expect(lab.tryStart(node), `after ${events} events`).toBeNull();
-      lab.mustHaveAll();
+      expect(harness.tryStart(node), `after ${events} events`).toBeNull();
+      harness.mustHaveAll();
     }
   });
 
   test('gives three members the keys of a lost cluster of one', () => {
-    const lab = afterLoss('three');
-    lab.mustHaveAll();
-    expect(reportsMissedRestore(lab)).toBe(false);
+    const harness = afterLoss('three');
+    harness.mustHaveAll();
+    expect(reportsMissedRestore(harness)).toBe(false);
   });
 
   test('follows a --members-file that grows during the restore, and ignores the password for a new cluster', () => {
-    const lab = afterLoss('three');
+    const harness = afterLoss('three');
     const writeFiles = (names: string[]): void => {
-      for (const { disk } of lab.nodes) {
+      for (const { disk } of harness.nodes) {
         writeFile(disk, '/members', names.map((name) => `${name}=http://${name}:2380`).join());
         writeFile(disk, '/password', 'secret');
       }
     };
-    for (const node of lab.nodes) node.startTool();
+    for (const node of harness.nodes) node.startTool();
     writeFiles(['m1', 'm2', 'm3']);
-    for (const node of lab.nodes) {
+    for (const node of harness.nodes) {
       node.crash('process');
       node.configure({ autoRejoin: false, membersFile: '/members', initialRootPasswordFile: '/password' });
     }
-    founderOf(lab);
+    founderOf(harness);
     writeFiles(['m1', 'm2', 'm3', 'm4']);
-    lab.mustHaveAll();
+    harness.mustHaveAll();
   });
 
   test('does nothing on members with data or beside them, and needs neither the backup nor its key then', () => {
-    const lab = labOf('three', {});
-    lab.begin();
-    for (const node of lab.nodes) {
+    const harness = harnessOf('three', {});
+    harness.begin();
+    for (const node of harness.nodes) {
       node.crash('process');
       node.configure({ restoreFrom: URL, restoreIdentityFile: '/missing' });
     }
-    lab.nodes[0]!.loseVolume();
-    lab.mustHaveAll();
-    expect(reportsMissedRestore(lab)).toBe(false);
+    harness.nodes[0]!.loseVolume();
+    harness.mustHaveAll();
+    expect(reportsMissedRestore(harness)).toBe(false);
   });
 
   test('keeps a member from completing the empty cluster that a member without the flag has founded', () => {
-    const lab = labOf('three', {});
-    const founder = founderOf(lab);
-    for (const node of lab.nodes.filter((other) => other !== founder)) {
+    const harness = harnessOf('three', {});
+    const founder = founderOf(harness);
+    for (const node of harness.nodes.filter((other) => other !== founder)) {
       node.crash('process');
       node.configure({ restoreFrom: URL });
       node.start();
     }
-    lab.cluster.run(10_000);
-    expect(lab.cluster.members()).toHaveLength(1);
+    harness.cluster.run(10_000);
+    expect(harness.cluster.members()).toHaveLength(1);
     expect(founder.ready).toBe(false);
   });
 
   test('serves nothing if the founder loses its volume before it has sent the state, until all are emptied', () => {
-    const lab = afterLoss('three');
-    const founder = founderOf(lab);
-    lab.until('another member joins', () => lab.cluster.members().length > 1);
+    const harness = afterLoss('three');
+    const founder = founderOf(harness);
+    harness.until('another member joins', () => harness.cluster.members().length > 1);
     founder.loseVolume();
     founder.start();
-    lab.cluster.run(10_000);
-    expect(lab.nodes.some(({ ready }) => ready)).toBe(false);
-    for (const node of lab.nodes) node.loseVolume();
-    lab.mustHaveAll();
+    harness.cluster.run(10_000);
+    expect(harness.nodes.some(({ ready }) => ready)).toBe(false);
+    for (const node of harness.nodes) node.loseVolume();
+    harness.mustHaveAll();
   });
 
   test('does not give a new log to a restored member that has served, and has then lost its log and its vote', () => {
-    const lab = afterLoss('one');
-    const node = lab.nodes[0]!;
-    lab.serveAll();
+    const harness = afterLoss('one');
+    const node = harness.nodes[0]!;
+    harness.serveAll();
     node.crash('process');
     for (const name of ['wal', 'wal.synced']) node.disk.removeTree(`${node.config.dataDir}/member/${name}`);
-    expect(lab.tryStart(node)).toMatchObject({ code: 'ERR_CONFIG' });
+    expect(harness.tryStart(node)).toMatchObject({ code: 'ERR_CONFIG' });
   });
 });

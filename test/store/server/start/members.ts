@@ -6,7 +6,7 @@ import type { MembersResponse } from '../../../../src/store/peer/index.js';
 import type { MemberConfig } from '../../../../src/store/server/config.js';
 import { defaultTuning, memberDefaults } from '../../../../src/store/server/config.js';
 import { clusterIdOf, memberIdOf } from '../../../../src/store/server/ids.js';
-import type { Listed } from '../../../../src/store/server/start/facts.js';
+import type { ReportedMember } from '../../../../src/store/server/start/facts.js';
 import { MemberRecord } from '../../../../src/store/server/state/member-record.js';
 
 const TOKEN = 'start';
@@ -44,14 +44,14 @@ export function recordOf(name: string, isLearner = false): MemberRecord {
 }
 
 /** A member in a peer's response. It has never run, unless `more` gives it client URLs. */
-export function listed(name: string, more: Partial<Listed> = {}): Listed {
+export function listed(name: string, more: Partial<ReportedMember> = {}): ReportedMember {
   return { id: hex(idOf(name)), name, peerUrls: urlsOf(name), clientUrls: [], ...more };
 }
 
 export const HAS_RUN = { clientUrls: ['http://host:2379'] };
 
 /** The response of a running peer. `own` changes its row about member a, and null leaves that row out. */
-export function answerWith(own: Partial<Listed> | null, more: Partial<MembersResponse> = {}): MembersResponse {
+export function answerWith(own: Partial<ReportedMember> | null, more: Partial<MembersResponse> = {}): MembersResponse {
   const members = [...(own === null ? [] : [listed('a', own)]), listed('b', HAS_RUN), listed('c', HAS_RUN)];
   return { clusterId: hex(OWN.clusterId), clusterVersion: '3.7.0', members, ...more };
 }

@@ -9,7 +9,7 @@ import { readerOf, snapshotOf } from '../../../../src/sim/scenarios/restored.js'
 
 const SNAPSHOT = snapshotOf(new Rng(1), [], () => {});
 
-class Drill extends SimCluster {
+class Scenario extends SimCluster {
   readonly lines: LogLine[];
 
   constructor({ size = 3, backupUrl = '' } = {}) {
@@ -64,74 +64,74 @@ class Drill extends SimCluster {
 
 describe('two restores of one file with one token', () => {
   test.each([3, 5])('of %i members refuse each other, even if only one member took part in both', (size) => {
-    const drill = new Drill({ size });
+    const scenario = new Scenario({ size });
     const majority = (size + 1) / 2;
-    const first = drill.nodes.slice(-majority);
-    const second = drill.nodes.slice(0, majority);
-    drill.restore(first);
-    drill.write(first[0]!, 20);
-    drill.crash(first);
-    drill.restore(second);
-    drill.write(second[0]!, 5);
-    drill.start(first.slice(1));
-    expect(drill.ready).toEqual(second.map(({ name }) => name));
-    expect(JSON.stringify(drill.lines)).toContain('was restored or forced twice');
-    expect(drill.nodes.flatMap(({ failure }) => failure ?? [])).toEqual([]);
+    const first = scenario.nodes.slice(-majority);
+    const second = scenario.nodes.slice(0, majority);
+    scenario.restore(first);
+    scenario.write(first[0]!, 20);
+    scenario.crash(first);
+    scenario.restore(second);
+    scenario.write(second[0]!, 5);
+    scenario.start(first.slice(1));
+    expect(scenario.ready).toEqual(second.map(({ name }) => name));
+    expect(JSON.stringify(scenario.lines)).toContain('was restored or forced twice');
+    expect(scenario.nodes.flatMap(({ failure }) => failure ?? [])).toEqual([]);
   });
 
   test('are not assumed if a member is restored late, or its note of the stamps is damaged', () => {
-    const drill = new Drill();
-    drill.restore(drill.nodes.slice(0, 2));
-    drill.write(drill.node('m1'), 5);
-    drill.restore([drill.node('m3')]);
-    drill.crash(drill.nodes);
-    drill.node('m1').disk.flipBit('/m1/member/stamps', 30, 0);
-    drill.start(drill.nodes);
-    expect(drill.ready).toEqual(['m1', 'm2', 'm3']);
+    const scenario = new Scenario();
+    scenario.restore(scenario.nodes.slice(0, 2));
+    scenario.write(scenario.node('m1'), 5);
+    scenario.restore([scenario.node('m3')]);
+    scenario.crash(scenario.nodes);
+    scenario.node('m1').disk.flipBit('/m1/member/stamps', 30, 0);
+    scenario.start(scenario.nodes);
+    expect(scenario.ready).toEqual(['m1', 'm2', 'm3']);
   });
 });
 
 describe('a forced cluster with a backup', () => {
   function started() {
-    const drill = new Drill({ backupUrl: 'file:///backup' });
-    drill.start(drill.nodes);
-    const survivor = drill.leader()!;
-    drill.write(survivor, 3);
-    return { drill, survivor, others: drill.nodes.filter((node) => node !== survivor) };
+    const scenario = new Scenario({ backupUrl: 'file:///backup' });
+    scenario.start(scenario.nodes);
+    const survivor = scenario.leader()!;
+    scenario.write(survivor, 3);
+    return { scenario, survivor, others: scenario.nodes.filter((node) => node !== survivor) };
   }
 
   test.each([
     ['was down', 0],
     ['has more entries than the backup, which were never committed', 30],
   ])('warns of later writes if its member %s', (_, uncommitted) => {
-    const { drill, survivor, others } = started();
-    drill.crash(others);
-    if (uncommitted > 0) drill.write(survivor, uncommitted);
-    drill.crash([survivor]);
-    drill.start(others);
+    const { scenario, survivor, others } = started();
+    scenario.crash(others);
+    if (uncommitted > 0) scenario.write(survivor, uncommitted);
+    scenario.crash([survivor]);
+    scenario.start(others);
     // Uploads pause after all machines have rebooted.
-    drill.run(30_000);
-    drill.write(others[0]!, 5);
-    drill.crash(others);
-    expect(drill.force(survivor)).toMatchObject([
+    scenario.run(30_000);
+    scenario.write(others[0]!, 5);
+    scenario.crash(others);
+    expect(scenario.force(survivor)).toMatchObject([
       { msg: expect.stringContaining('the backup has later writes'), fields: { 'backup-revision': 1 + 3 + 5 } },
     ]);
-    expect(drill.ready).toEqual([survivor.name]);
+    expect(scenario.ready).toEqual([survivor.name]);
   });
 
   test('does not warn if its member has missed only an election', () => {
-    const { drill, survivor, others } = started();
-    drill.crash([survivor]);
-    drill.run(15_000);
-    drill.crash(others);
-    expect(drill.force(survivor)).toEqual([]);
+    const { scenario, survivor, others } = started();
+    scenario.crash([survivor]);
+    scenario.run(15_000);
+    scenario.crash(others);
+    expect(scenario.force(survivor)).toEqual([]);
   });
 
   test.each(['fails', 'hangs'] as const)('starts if the destination %s, and says that it cannot tell', (kind) => {
-    const { drill, survivor } = started();
-    drill.crash(drill.nodes);
-    drill.objects.troubles.set(survivor.name, { kind, percent: 100 });
-    expect(drill.force(survivor)).toMatchObject([{ msg: expect.stringContaining('cannot tell') }]);
-    expect(drill.ready).toEqual([survivor.name]);
+    const { scenario, survivor } = started();
+    scenario.crash(scenario.nodes);
+    scenario.objects.troubles.set(survivor.name, { kind, percent: 100 });
+    expect(scenario.force(survivor)).toMatchObject([{ msg: expect.stringContaining('cannot tell') }]);
+    expect(scenario.ready).toEqual([survivor.name]);
   });
 });

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import { SimObjects } from '../../../../src/sim/env/objects.js';
-import { DataDirLab } from '../../../../src/sim/scenarios/harness.js';
+import { DataDirHarness } from '../../../../src/sim/scenarios/harness.js';
 import { readNote } from '../../../../src/store/server/data-dir/markers.js';
 import { memberIdOf } from '../../../../src/store/server/index.js';
 import { databaseOf, putAt } from './database.js';
@@ -17,9 +17,9 @@ const idOf = ({ config }: SimNode): bigint => memberIdOf(config.advertisePeerUrl
 
 /** Returns three empty members, each with a source of its own. The first source is the founder's. */
 function restoring(...sources: [Files, Files, Files]) {
-  const lab = new DataDirLab({ members: 'three', hasWalDir: false }, new Rng(1));
-  const { cluster } = lab;
-  const nodes = lab.nodes.toSorted((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+  const harness = new DataDirHarness({ members: 'three', hasWalDir: false }, new Rng(1));
+  const { cluster } = harness;
+  const nodes = harness.nodes.toSorted((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
   const stores = sources.map((files) => {
     const store = new SimObjects(cluster.engine, new Rng(2));
     for (const [name, bytes] of files) store.objects.set(name, bytes);
@@ -28,13 +28,13 @@ function restoring(...sources: [Files, Files, Files]) {
   cluster.objects.open = (caller, schedule) =>
     stores[nodes.findIndex(({ name }) => name === caller.machine)]!.open(caller, schedule);
   for (const node of nodes) node.configure({ autoRejoin: true, restoreFrom: URL });
-  return { lab, nodes, stores };
+  return { harness, nodes, stores };
 }
 
 /** @returns the error with which the founder has stopped */
-function failureOf({ lab, nodes }: ReturnType<typeof restoring>): string | undefined {
-  lab.cluster.startAll();
-  lab.cluster.run(20_000, () => !nodes[0]!.up);
+function failureOf({ harness, nodes }: ReturnType<typeof restoring>): string | undefined {
+  harness.cluster.startAll();
+  harness.cluster.run(20_000, () => !nodes[0]!.up);
   expect(nodes.filter(({ ready }) => ready)).toEqual([]);
   return nodes[0]!.failure?.message;
 }
@@ -46,7 +46,7 @@ function snapshotAt(revision: number): Files {
 
 /** Returns an earlier and a later copy of one backup, and the keys of the later one. */
 function backups(seed = 2) {
-  const lost = new DataDirLab({ members: 'one', hasWalDir: false }, new Rng(seed));
+  const lost = new DataDirHarness({ members: 'one', hasWalDir: false }, new Rng(seed));
   lost.nodes[0]!.configure({ backupUrl: URL });
   lost.begin();
   const [earlier, later] = [0, 1].map(() => {
@@ -67,7 +67,7 @@ describe('a snapshot file', () => {
     expect(failureOf(site)).toMatch(/the member at http:.* sees a file of \d+ bytes .* copy the right file/);
 
     site.stores[stale]!.objects.set('backup', friday.get('backup')!);
-    site.lab.serveAll();
+    site.harness.serveAll();
     expect(site.nodes.map(({ member }) => member?.revision)).toEqual(Array(3).fill(1_000_000_005));
     const [{ disk, config }] = site.nodes as [SimNode];
     expect(readNote(disk, config.dataDir, 'source')).toMatch(/Z: restored from file:\/\/\/backup, .* revision 5$/);
@@ -79,10 +79,10 @@ describe('a snapshot file', () => {
   });
 
   test('is restored if the peers have no file, or an empty one', () => {
-    const { lab } = restoring(friday, new Map(), new Map([['backup', Buffer.alloc(0)]]));
-    lab.serveAll();
-    expect(lab.leader().member?.revision).toBe(1_000_000_005);
-    const [{ disk, config }] = lab.nodes as [SimNode];
+    const { harness } = restoring(friday, new Map(), new Map([['backup', Buffer.alloc(0)]]));
+    harness.serveAll();
+    expect(harness.leader().member?.revision).toBe(1_000_000_005);
+    const [{ disk, config }] = harness.nodes as [SimNode];
     expect(readNote(disk, config.dataDir, 'source')).toMatch(/revision 5, not compared with 2 of 2 peers$/);
   });
 });
@@ -97,24 +97,24 @@ describe('a backup', () => {
 
   test('is restored whole if the peers see only a part of it, as when it still grows', () => {
     const { earlier, later, acked } = backups();
-    const { lab } = restoring(later, earlier, new Map());
-    lab.acked = acked;
-    lab.mustHaveAll();
+    const { harness } = restoring(later, earlier, new Map());
+    harness.acked = acked;
+    harness.mustHaveAll();
   });
 
   test.each(['fails', 'hangs'] as const)('is restored if the source %s for the peers', (kind) => {
     const { later, acked } = backups();
-    const { lab, stores } = restoring(later, later, later);
+    const { harness, stores } = restoring(later, later, later);
     for (const store of stores.slice(1)) store.troubles.set('*', { kind, percent: 100 });
-    lab.acked = acked;
-    lab.mustHaveAll();
+    harness.acked = acked;
+    harness.mustHaveAll();
   });
 
   test('is compared again with a peer that has crashed before it answered', () => {
     const { earlier, later } = backups();
     const site = restoring(earlier, earlier, later);
-    site.lab.cluster.startAll();
-    site.lab.until('the peer looks at its source', () => site.stores[2]!.calls.list > 0);
+    site.harness.cluster.startAll();
+    site.harness.until('the peer looks at its source', () => site.stores[2]!.calls.list > 0);
     site.nodes[2]!.crash('process');
     expect(failureOf(site)).toContain('only up to');
   });

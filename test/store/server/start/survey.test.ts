@@ -22,7 +22,7 @@ function begin(flags: Partial<Flags> = {}) {
     /** Sends a request to the member's own peer port. */
     request: (kind: string, body: unknown = {}) =>
       host.wait<unknown>((cb) => ask(host.env, ANONYMOUS, urlsOf('a'), { kind, body, timeoutMs: 100 } as never, cb)),
-    hosts: () => survey.heard().peers.map(({ urls }) => new URL(urls[0]!).hostname),
+    hosts: () => survey.discovery().peers.map(({ urls }) => new URL(urls[0]!).hostname),
     /** Passes on a decision, without waiting for news. */
     next: (...decision: Parameters<Survey['next']>) => void runTask(survey.next(...decision), () => {}),
   };
@@ -33,14 +33,14 @@ describe('a single round of questions', () => {
     const { host, survey } = begin({ advertisePeerUrls: urlsOf('alias') });
     const b = host.peer('b', { members: answerWith({}) });
     survey.askOnce([...clusterOf('abb'), { peerUrls: [] }, { peerUrls: urlsOf('alias') }], 500);
-    expect(survey.heard()).toMatchObject({
+    expect(survey.discovery()).toMatchObject({
       peers: [{ urls: urlsOf('b'), isPending: true, response: null, own: undefined, error: 'no answer yet' }],
       volume: null,
       hasListened: false,
     });
     host.pass(1000);
     expect(b.asked).toEqual([{ ms: 0, kind: 'members', body: {} }]);
-    expect(survey.heard().peers).toEqual([answered('b', answerWith({}))]);
+    expect(survey.discovery().peers).toEqual([answered('b', answerWith({}))]);
   });
 
   test.each([
@@ -52,7 +52,7 @@ describe('a single round of questions', () => {
     host.peer('b', { members });
     survey.askOnce(clusterOf('b'), 500, true);
     host.pass(501);
-    expect(survey.heard().peers).toEqual([
+    expect(survey.discovery().peers).toEqual([
       { urls: urlsOf('b'), isPending: false, response: null, own: undefined, error },
     ]);
   });
@@ -67,7 +67,7 @@ describe('a single round of questions', () => {
     host.peer('b', { members: answerWith({ id: 'add', peerUrls: urlsOf('10.0.0.1') }) });
     survey.askOnce(clusterOf('b'), 500, resolves);
     host.run(survey.next());
-    const [peer] = survey.heard().peers;
+    const [peer] = survey.discovery().peers;
     expect([peer?.own?.id, peer?.error]).toEqual([id, error]);
   });
 
@@ -130,7 +130,7 @@ describe('a member that keeps asking', () => {
     survey.onDialed({ clusterId: 0xc1n, peerUrls: urlsOf('f') });
     host.pass(1);
     expect(hosts()).toEqual(['b', 'c', 'd']);
-    expect(survey.heard()).toMatchObject({ clusters: ['c1', CLUSTER], givenUp: [] });
+    expect(survey.discovery()).toMatchObject({ clusters: ['c1', CLUSTER], givenUp: [] });
     survey.onDialed({ clusterId: OWN.clusterId, peerUrls: urlsOf('d') });
     host.pass(4000);
     expect(host.logged('a copy or a stranger dials')).toMatchObject([{ 'remote-peer-urls': 'http://f:2380' }]);
@@ -142,7 +142,7 @@ describe('a member that keeps asking', () => {
     listen();
     host.pass(1);
     for (let i = 1; i <= 25; i++) survey.onDialed({ clusterId: BigInt(i), peerUrls: urlsOf(`h${i}`) });
-    const { clusters, peers } = survey.heard();
+    const { clusters, peers } = survey.discovery();
     expect([clusters.length, peers.length]).toEqual([16, 19]);
   });
 
@@ -151,12 +151,12 @@ describe('a member that keeps asking', () => {
     const b = host.peer('b', { members: answerWith(null, { members: [] }) });
     listen();
     host.pass(1);
-    expect(survey.heard()).toMatchObject({ peers: [{ response: { members: [] } }, {}], clusters: [] });
+    expect(survey.discovery()).toMatchObject({ peers: [{ response: { members: [] } }, {}], clusters: [] });
     b.replies.members = answerWith(HAS_RUN);
     host.pass(200);
     b.replies.members = errorWith('ERR_STOPPED');
     host.pass(200);
-    expect(survey.heard()).toMatchObject({
+    expect(survey.discovery()).toMatchObject({
       peers: [{ response: null, error: 'peer: ERR_STOPPED' }, {}],
       clusters: [CLUSTER],
       givenUp: [hex(OWN.nodeId)],
@@ -172,9 +172,9 @@ describe('a member that keeps asking', () => {
     host.peer('b', { members: answerWith(null, { clusterId: 'c1', members: [listed(name), listed('y')] }) });
     listen();
     host.pass(1);
-    expect([survey.heard().clusters, hosts().includes('y')]).toEqual([clusters, clusters.length > 0]);
+    expect([survey.discovery().clusters, hosts().includes('y')]).toEqual([clusters, clusters.length > 0]);
     if (clusters.length > 0) return;
-    expect(survey.heard().peers[0]).toMatchObject({
+    expect(survey.discovery().peers[0]).toMatchObject({
       response: null,
       error: expect.stringMatching(/^it is of cluster c1; give all members the same --initial-cluster/),
     });
@@ -218,7 +218,7 @@ describe('a member that asks the leader for a new ID', () => {
     all.listen();
     all.host.pass(1);
     b.replies.members = undefined;
-    const leader = all.survey.heard().peers[0]!;
+    const leader = all.survey.discovery().peers[0]!;
     const requests = () => b.asked.filter(({ kind }) => kind === 'rejoin');
     const reason = () => all.host.logged('the data directory is empty, and this member waits').at(-1)?.reason;
     return { ...all, requests, reason, askLeader: () => all.next('it has asked', leader) };
@@ -252,10 +252,10 @@ describe('a member that asks the leader for a new ID', () => {
     ['ERR_NO_LEADER', true],
   ])('after the refusal %s keeps its nonce: %s', (code, isKept) => {
     const { host, survey, askLeader } = asking(errorWith(code));
-    const [before] = survey.heard().newIds;
+    const [before] = survey.discovery().newIds;
     askLeader();
     host.pass(1);
-    expect(survey.heard().newIds[0] === before).toBe(isKept);
+    expect(survey.discovery().newIds[0] === before).toBe(isKept);
   });
 
   test("reports the leader's refusal for as long as there is a leader", () => {
@@ -289,8 +289,8 @@ describe('a member that asks the leader for a new ID', () => {
     const { survey, askLeader, request } = asking(undefined, {});
     askLeader();
     const nonce = request('give-up-id', { clusterId: CLUSTER, id: 'dd' }) as number;
-    expect(survey.heard().givenUp).toEqual(['dd']);
-    expect(new Set(survey.heard().newIds)).toEqual(new Set(rejoinIdsOf(urlsOf('a'), nonce)));
+    expect(survey.discovery().givenUp).toEqual(['dd']);
+    expect(new Set(survey.discovery().newIds)).toEqual(new Set(rejoinIdsOf(urlsOf('a'), nonce)));
   });
 
   test('gives up no ID before it has asked, none for another cluster, and never its new one', () => {
@@ -302,7 +302,7 @@ describe('a member that asks the leader for a new ID', () => {
     expect(() => request('give-up-id', { clusterId: CLUSTER, id: 'dd' })).toThrow(refusal);
     askLeader();
     expect(() => request('give-up-id', { clusterId: 'c1', id: 'dd' })).toThrow(refusal);
-    expect(() => request('give-up-id', { clusterId: CLUSTER, id: survey.heard().newIds[0] })).toThrow(refusal);
-    expect(survey.heard().givenUp).toEqual([]);
+    expect(() => request('give-up-id', { clusterId: CLUSTER, id: survey.discovery().newIds[0] })).toThrow(refusal);
+    expect(survey.discovery().givenUp).toEqual([]);
   });
 });

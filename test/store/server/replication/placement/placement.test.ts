@@ -6,19 +6,19 @@ import type { SimNode } from '../../../../../src/sim/env/node.js';
 import { CLEAR_LINE } from '../../../../../src/sim/faults/degraded.js';
 import { LASTING_MS } from '../../../../../src/sim/faults/kinds.js';
 import type { Degradation } from '../../../../../src/sim/scenarios/hand-over/harness.js';
-import { LeaderLab } from '../../../../../src/sim/scenarios/hand-over/harness.js';
+import { HandOverHarness } from '../../../../../src/sim/scenarios/hand-over/harness.js';
 import type { LeaderSituation } from '../../../../../src/sim/scenarios/hand-over/scenario.js';
-import { LEADER_SITUATIONS, leaderDrill } from '../../../../../src/sim/scenarios/hand-over/scenario.js';
+import { handOverScenario, LEADER_SITUATIONS } from '../../../../../src/sim/scenarios/hand-over/scenario.js';
 
 const FAR = { delayUs: 50_000 };
 const QUIET = { maxDelayUs: 300, slowOneIn: 0 };
 
-function labOf(options: ConstructorParameters<typeof LeaderLab>[1] = {}): LeaderLab {
-  return new LeaderLab(new Rng(1), { size: 3, net: QUIET, ...options });
+function harnessOf(options: ConstructorParameters<typeof HandOverHarness>[1] = {}): HandOverHarness {
+  return new HandOverHarness(new Rng(1), { size: 3, net: QUIET, ...options });
 }
 
-function named(lab: LeaderLab): string[][] {
-  return lab.leader.member!.metrics().degraded.map(({ member, peer }) => [member, peer].filter(Boolean).sort());
+function named(harness: HandOverHarness): string[][] {
+  return harness.leader.member!.metrics().degraded.map(({ member, peer }) => [member, peer].filter(Boolean).sort());
 }
 
 /** Lets a member answer no request, as an older release does with those that it does not know. @returns the kinds that arrive */
@@ -32,7 +32,7 @@ function refuseRequests({ member }: SimNode): string[] {
 }
 
 test.each(Object.keys(LEADER_SITUATIONS) as LeaderSituation[])('%s', (situation) => {
-  expect(leaderDrill(1, situation)).toBeNull();
+  expect(handOverScenario(1, situation)).toBeNull();
 });
 
 describe.each([3, 5])('among %i members', (size) => {
@@ -44,21 +44,21 @@ describe.each([3, 5])('among %i members', (size) => {
     { stopMs: 200, everyMs: 1000 },
     { stopMs: 700, everyMs: 1000 },
   ])('a leader with %j hands over within 20 s, and is then named as degraded', (how) => {
-    const lab = labOf({ size });
-    const { leader } = lab;
-    lab.degrade(leader, how);
-    lab.mustMoveFrom([leader]);
-    lab.mustRest(20_000);
-    expect(named(lab)).toEqual([[leader.name]]);
+    const harness = harnessOf({ size });
+    const { leader } = harness;
+    harness.degrade(leader, how);
+    harness.mustMoveFrom([leader]);
+    harness.mustRest(20_000);
+    expect(named(harness)).toEqual([[leader.name]]);
   });
 });
 
 test('the log gives the reason for a hand-over, with the figures', () => {
   const lines = new Map<string, LogFields | undefined>();
   const logger: Logger = { ...nullLogger, with: () => logger, warn: (text, fields) => lines.set(text, fields) };
-  const lab = labOf({ logger });
-  lab.degrade(lab.leader, FAR);
-  lab.run(20_000);
+  const harness = harnessOf({ logger });
+  harness.degrade(harness.leader, FAR);
+  harness.run(20_000);
   expect(lines.get('handing leadership over to a member that reaches a quorum faster')).toMatchObject({
     'quorum-round-trip-ms': expect.closeTo(100, -1),
     'transferee-quorum-round-trip-ms': expect.closeTo(0, -1),
@@ -66,64 +66,64 @@ test('the log gives the reason for a hand-over, with the figures', () => {
 });
 
 test.each(['slow', 'cut'])('a %s link between two followers is named until it recovers', (fault) => {
-  const lab = labOf();
-  const { followers, scene } = lab;
+  const harness = harnessOf();
+  const { followers, scene } = harness;
   const pairs = scene.pairs(followers.slice(0, 1), followers.slice(1));
   if (fault === 'cut') scene.cut(pairs, 20_000);
   else scene.shape(pairs, { ...CLEAR_LINE, ...FAR }, 20_000);
-  lab.mustRest(20_000);
-  expect(named(lab)).toEqual([followers.map(({ name }) => name)]);
-  lab.mustRest(45_000);
-  expect(named(lab)).toEqual([]);
+  harness.mustRest(20_000);
+  expect(named(harness)).toEqual([followers.map(({ name }) => name)]);
+  harness.mustRest(45_000);
+  expect(named(harness)).toEqual([]);
 });
 
 /** Returns the different values that the metric has within `seconds`. */
-function namedDuring(lab: LeaderLab, seconds: number): string[] {
+function namedDuring(harness: HandOverHarness, seconds: number): string[] {
   const values = Array.from({ length: seconds }, () => {
-    lab.run(1000);
-    return named(lab).join(' ');
+    harness.run(1000);
+    return named(harness).join(' ');
   });
   return [...new Set(values)];
 }
 
 test('a follower behind a wrong MTU is named without a gap until the fault ends', () => {
-  const lab = labOf();
-  const follower = lab.followers[0]!;
+  const harness = harnessOf();
+  const follower = harness.followers[0]!;
   const setWrongMtu = (isWrong: boolean): void => {
-    for (const [from, to] of lab.scene.pairs([follower], lab.scene.others([follower])))
-      lab.cluster.net.setWrongMtu(from, to, isWrong);
+    for (const [from, to] of harness.scene.pairs([follower], harness.scene.others([follower])))
+      harness.cluster.net.setWrongMtu(from, to, isWrong);
   };
-  lab.valueBytes = 3000;
-  lab.cutOff.add(follower);
+  harness.valueBytes = 3000;
+  harness.cutOff.add(follower);
   setWrongMtu(true);
-  lab.mustRest(20_000);
-  expect(namedDuring(lab, 40)).toEqual([follower.name]);
+  harness.mustRest(20_000);
+  expect(namedDuring(harness, 40)).toEqual([follower.name]);
   setWrongMtu(false);
-  lab.mustRest(20_000);
-  expect(named(lab)).toEqual([]);
+  harness.mustRest(20_000);
+  expect(named(harness)).toEqual([]);
 });
 
 test('a slow leader does not hand over to a follower behind a wrong MTU', () => {
-  const lab = labOf();
-  const { leader, followers, scene } = lab;
+  const harness = harnessOf();
+  const { leader, followers, scene } = harness;
   for (const follower of followers) {
-    lab.cutOff.add(follower);
+    harness.cutOff.add(follower);
     for (const [from, to] of scene.pairs([follower], scene.others([follower])))
-      lab.cluster.net.setWrongMtu(from, to, true);
+      harness.cluster.net.setWrongMtu(from, to, true);
   }
-  lab.degrade(leader, FAR);
-  lab.run(60_000);
-  expect(lab.leader).toBe(leader);
+  harness.degrade(leader, FAR);
+  harness.run(60_000);
+  expect(harness.leader).toBe(leader);
 });
 
 test('a follower whose line is thinner than the load is named without a gap', () => {
-  const lab = labOf();
-  const follower = lab.followers[0]!;
-  lab.valueBytes = 10_000;
-  lab.cutOff.add(follower);
-  lab.degrade(follower, { bytesPerSecond: 20_000, queueUs: 50_000 });
-  lab.mustRest(50_000);
-  expect(namedDuring(lab, 60)).toEqual([follower.name]);
+  const harness = harnessOf();
+  const follower = harness.followers[0]!;
+  harness.valueBytes = 10_000;
+  harness.cutOff.add(follower);
+  harness.degrade(follower, { bytesPerSecond: 20_000, queueUs: 50_000 });
+  harness.mustRest(50_000);
+  expect(namedDuring(harness, 60)).toEqual([follower.name]);
 });
 
 test.each<[Degradation, number]>([
@@ -131,90 +131,90 @@ test.each<[Degradation, number]>([
   [{ stopMs: 300, everyMs: 2000 }, 10],
   [FAR, 5000],
 ])('a follower with %j stays named under values of %i bytes', (how, valueBytes) => {
-  const lab = labOf();
-  const follower = lab.followers[0]!;
-  lab.valueBytes = valueBytes;
-  lab.degrade(follower, how);
-  lab.mustRest(60_000);
-  expect(namedDuring(lab, 120)).toEqual([follower.name]);
+  const harness = harnessOf();
+  const follower = harness.followers[0]!;
+  harness.valueBytes = valueBytes;
+  harness.degrade(follower, how);
+  harness.mustRest(60_000);
+  expect(namedDuring(harness, 120)).toEqual([follower.name]);
 });
 
 test('a member that is down is not named as degraded', () => {
-  const lab = labOf();
-  lab.followers[0]!.crash('process');
-  lab.mustRest(20_000);
-  expect(named(lab)).toEqual([]);
+  const harness = harnessOf();
+  harness.followers[0]!.crash('process');
+  harness.mustRest(20_000);
+  expect(named(harness)).toEqual([]);
 });
 
 test('with --auto-move-leader=false a degraded leader stays, and is named', () => {
-  const lab = labOf({ config: { autoMoveLeader: false } });
-  lab.degrade(lab.leader, FAR);
-  lab.mustRest();
-  expect(named(lab)).toEqual([[lab.leader.name]]);
+  const harness = harnessOf({ config: { autoMoveLeader: false } });
+  harness.degrade(harness.leader, FAR);
+  harness.mustRest();
+  expect(named(harness)).toEqual([[harness.leader.name]]);
 });
 
 test('a healthy cluster sends no probes', () => {
-  const lab = labOf();
-  lab.run(10_000);
-  const kinds = refuseRequests(lab.followers[0]!);
-  lab.mustRest();
+  const harness = harnessOf();
+  harness.run(10_000);
+  const kinds = refuseRequests(harness.followers[0]!);
+  harness.mustRest();
   expect(new Set(kinds)).toEqual(new Set(['state-hashes']));
 });
 
 test('a leader that sends in bulk stays until the load drops', () => {
-  const lab = labOf();
-  lab.valueBytes = 120_000;
-  lab.degrade(lab.leader, FAR);
-  lab.mustRest(20_000);
-  lab.valueBytes = 10;
-  lab.mustMoveFrom([lab.leader], 45_000);
+  const harness = harnessOf();
+  harness.valueBytes = 120_000;
+  harness.degrade(harness.leader, FAR);
+  harness.mustRest(20_000);
+  harness.valueBytes = 10;
+  harness.mustMoveFrom([harness.leader], 45_000);
 });
 
 test('bursts of writes that fill the links cause no survey', () => {
-  const lab = labOf();
-  lab.run(10_000);
-  const kinds = refuseRequests(lab.followers[0]!);
+  const harness = harnessOf();
+  harness.run(10_000);
+  const kinds = refuseRequests(harness.followers[0]!);
   for (let burst = 0; burst < 6; burst++) {
-    lab.valueBytes = 250_000;
-    lab.degrade(lab.leader, { delayUs: 20_000 }, 2000);
-    lab.run(2000);
-    lab.valueBytes = 10;
-    lab.run(6000);
+    harness.valueBytes = 250_000;
+    harness.degrade(harness.leader, { delayUs: 20_000 }, 2000);
+    harness.run(2000);
+    harness.valueBytes = 10;
+    harness.run(6000);
   }
   expect(kinds).not.toContain('measure-links');
 });
 
 test('a slow link between two followers is named although the leader sends in bulk', () => {
-  const lab = labOf();
-  const { followers, scene } = lab;
-  lab.valueBytes = 120_000;
+  const harness = harnessOf();
+  const { followers, scene } = harness;
+  harness.valueBytes = 120_000;
   scene.shape(scene.pairs(followers.slice(0, 1), followers.slice(1)), { ...CLEAR_LINE, ...FAR }, LASTING_MS);
-  lab.mustRest(35_000);
-  expect(named(lab)).toEqual([followers.map(({ name }) => name)]);
+  harness.mustRest(35_000);
+  expect(named(harness)).toEqual([followers.map(({ name }) => name)]);
 });
 
 test('members that report nothing get leadership only from a leader that stops', () => {
-  const lab = labOf();
-  const { leader, followers } = lab;
+  const harness = harnessOf();
+  const { leader, followers } = harness;
   for (const node of followers) refuseRequests(node);
-  lab.degrade(leader, FAR);
-  lab.mustRest(20_000);
+  harness.degrade(leader, FAR);
+  harness.mustRest(20_000);
   leader.terminate();
-  lab.cluster.run(80);
+  harness.cluster.run(80);
   expect(followers.some(({ member }) => member!.inside.raft.isLeader)).toBe(true);
 });
 
 test.each([0, 1, 2, 3])(
   'a chosen leader that stops hands over to the only follower (%i) that reaches all others',
   (n) => {
-    const lab = labOf({ size: 5 });
-    const { leader, followers, scene } = lab;
+    const harness = harnessOf({ size: 5 });
+    const { leader, followers, scene } = harness;
     const [best] = followers.splice(n, 1);
-    lab.call<void>(leader, (member, done) => member.moveLeader(member.memberId, { deadline: 0 }, done));
+    harness.call<void>(leader, (member, done) => member.moveLeader(member.memberId, { deadline: 0 }, done));
     scene.cut(scene.pairs(followers.slice(0, 1), followers.slice(1)), LASTING_MS);
-    lab.mustRest(15_000);
+    harness.mustRest(15_000);
     leader.terminate();
-    lab.cluster.run(100);
-    expect(lab.leader.name).toBe(best!.name);
+    harness.cluster.run(100);
+    expect(harness.leader.name).toBe(best!.name);
   },
 );

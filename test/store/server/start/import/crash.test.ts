@@ -7,7 +7,7 @@ import type { SimNode } from '../../../../../src/sim/env/node.js';
 import { readMarker } from '../../../../../src/store/server/data-dir/markers.js';
 import { logFolder } from '../../../../../src/store/server/data-dir/paths.js';
 import { Wal } from '../../../../../src/store/storage/wal/index.js';
-import { DiskLab } from '../../../../sim/support/disk-harness.js';
+import { DiskHarness } from '../../../../sim/support/disk-harness.js';
 import { extended } from '../../../../support/vitest/tiers.js';
 import type { Files } from './support.js';
 import { asEtcd, changed, ENDED, filesOf, importUntil, keptAs, putFiles, wait } from './support.js';
@@ -44,14 +44,14 @@ function expectSafeForEtcd(node: SimNode, etcd: Files): void {
 
 function crashAtEveryStep(seed: number, walDir: string, modesAt: (step: number) => readonly CrashMode[]): void {
   const tuning = { walSegmentBytes: 4096 };
-  const lab = new DiskLab({ seed, size: 1, config: { walDir }, tuning });
-  lab.start();
-  lab.load(900);
-  lab.cluster.run(20);
-  const original = lab.nodes[0]!;
+  const harness = new DiskHarness({ seed, size: 1, config: { walDir }, tuning });
+  harness.start();
+  harness.load(900);
+  harness.cluster.run(20);
+  const original = harness.nodes[0]!;
   original.crash('process');
-  const etcd = asEtcd(lab.cluster, original);
-  const expected = startAndDescribe(lab.cluster, original);
+  const etcd = asEtcd(harness.cluster, original);
+  const expected = startAndDescribe(harness.cluster, original);
 
   let step = 0;
   for (let isCut = true; isCut; step++) {
@@ -85,13 +85,13 @@ describe('an import that crashes at any step is finished by the next start', () 
 
 // The simulated disk makes both ends of a rename durable with either folder. A real one may keep the removal alone.
 test('an import syncs the folder that a file has moved to before the folder that it has left', () => {
-  const lab = new DiskLab({ seed: 1, size: 1, config: { importEtcdData: true } });
-  const node = lab.nodes[0]!;
-  lab.start();
+  const harness = new DiskHarness({ seed: 1, size: 1, config: { importEtcdData: true } });
+  const node = harness.nodes[0]!;
+  harness.start();
   node.crash('process');
-  putFiles(node.disk, asEtcd(lab.cluster, node));
+  putFiles(node.disk, asEtcd(harness.cluster, node));
   const [renames, syncs] = [vi.spyOn(node.disk, 'rename'), vi.spyOn(node.disk, 'fsyncDir')];
-  importUntil(lab.cluster, node, Number.POSITIVE_INFINITY, 'process');
+  importUntil(harness.cluster, node, Number.POSITIVE_INFINITY, 'process');
   const moves = renames.mock.calls.flatMap(([from, to], i) => {
     const next = syncs.mock.invocationCallOrder.findIndex((order) => order > renames.mock.invocationCallOrder[i]!);
     return dirname(from) === dirname(to) ? [] : [{ synced: syncs.mock.calls[next]?.[0], target: dirname(to) }];
@@ -103,24 +103,24 @@ test('an import syncs the folder that a file has moved to before the folder that
 describe('a cluster whose members are killed and imported one by one under load', () => {
   test.each([1, 4])('loses no acknowledged write and finds no divergence (seed %i)', (seed) => {
     const tuning = { stateHashEvery: 4, stateHashCheckMs: 200 };
-    const lab = new DiskLab({ seed, config: { importEtcdData: true, walDir: seed % 2 ? '' : '/log' }, tuning });
-    const { cluster } = lab;
-    if (seed % 4 === 0) lab.restore();
-    lab.start();
-    for (const node of lab.nodes) {
-      lab.load(500);
-      lab.put(node);
+    const harness = new DiskHarness({ seed, config: { importEtcdData: true, walDir: seed % 2 ? '' : '/log' }, tuning });
+    const { cluster } = harness;
+    if (seed % 4 === 0) harness.restore();
+    harness.start();
+    for (const node of harness.nodes) {
+      harness.load(500);
+      harness.put(node);
       cluster.run(cluster.rng.below(8));
       node.crash('process');
       putFiles(node.disk, asEtcd(cluster, node));
       importUntil(cluster, node, cluster.rng.below(150), cluster.rng.pick(MODES));
       node.start();
-      lab.until(30_000, `${node.name} serves`, () => node.ready);
-      expect([readMarker(node.disk, node.config.dataDir), lab.withheld(node)]).toEqual(['imported', false]);
-      lab.load(1500);
+      harness.until(30_000, `${node.name} serves`, () => node.ready);
+      expect([readMarker(node.disk, node.config.dataDir), harness.withheld(node)]).toEqual(['imported', false]);
+      harness.load(1500);
     }
-    lab.settle();
-    expect(lab.failures.filter(({ err }) => err !== ENDED)).toEqual([]);
-    expect(lab.lines.filter(({ level }) => level === 'error')).toEqual([]);
+    harness.settle();
+    expect(harness.failures.filter(({ err }) => err !== ENDED)).toEqual([]);
+    expect(harness.lines.filter(({ level }) => level === 'error')).toEqual([]);
   });
 });

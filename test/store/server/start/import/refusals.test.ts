@@ -6,7 +6,7 @@ import type { SimNode } from '../../../../../src/sim/env/node.js';
 import type { MemberConfig } from '../../../../../src/store/server/index.js';
 import { asInRaft, membershipOf, v2Keys } from '../../../../../src/store/server/start/import/etcd-members.js';
 import { MemberRecord } from '../../../../../src/store/server/state/member-record.js';
-import { DiskLab } from '../../../../sim/support/disk-harness.js';
+import { DiskHarness } from '../../../../sim/support/disk-harness.js';
 import { NO_DEADLINE, Serving } from '../../requests/members-support.js';
 import type { Files } from './support.js';
 import { asEtcd, changed, filesOf, importUntil, putFiles } from './support.js';
@@ -16,15 +16,15 @@ const tuning = { walSegmentBytes: 4096 };
 
 /** The directories of one member at two times, with a snapshot of its log between them. */
 function history(walDir = ''): { old: Files; now: Files; revision: number } {
-  const lab = new DiskLab({ seed: 3, size: 1, config: { walDir, maxWals: 100 }, tuning });
+  const harness = new DiskHarness({ seed: 3, size: 1, config: { walDir, maxWals: 100 }, tuning });
   const [old, now] = [300, 1500].map((ms) => {
-    lab.start();
-    lab.load(ms);
-    lab.cluster.run(200);
-    lab.nodes[0]!.crash('process');
-    return asEtcd(lab.cluster, lab.nodes[0]!);
+    harness.start();
+    harness.load(ms);
+    harness.cluster.run(200);
+    harness.nodes[0]!.crash('process');
+    return asEtcd(harness.cluster, harness.nodes[0]!);
   });
-  return { old: old!, now: now!, revision: Math.max(...lab.acked.values()) };
+  return { old: old!, now: now!, revision: Math.max(...harness.acked.values()) };
 }
 
 function machine(files: Files, config: Partial<MemberConfig> = {}): { cluster: SimCluster; node: SimNode } {
@@ -93,11 +93,14 @@ describe('a data directory is refused and left as it is', () => {
   });
 
   test('if it is of another member of its cluster', () => {
-    const lab = new DiskLab({ seed: 3, tuning });
-    lab.start();
-    lab.load(300);
-    lab.nodes[0]!.crash('process');
-    const host = machine(asEtcd(lab.cluster, lab.nodes[0]!), { name: 'm2', advertisePeerUrls: ['http://m2:2380'] });
+    const harness = new DiskHarness({ seed: 3, tuning });
+    harness.start();
+    harness.load(300);
+    harness.nodes[0]!.crash('process');
+    const host = machine(asEtcd(harness.cluster, harness.nodes[0]!), {
+      name: 'm2',
+      advertisePeerUrls: ['http://m2:2380'],
+    });
     expect(start(host)).toMatch(/left as it is: .*belongs to member "m1"/);
   });
 

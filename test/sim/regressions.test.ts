@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { CompactionRequest, encodePutRequest, makePutRequest } from '../../src/base/wire/index.js';
 import { SimCluster } from '../../src/sim/env/cluster.js';
 import type { SimNode } from '../../src/sim/env/node.js';
-import { dataDirDrill } from '../../src/sim/scenarios/data-dir/scenario.js';
+import { dataDirScenario } from '../../src/sim/scenarios/data-dir/scenario.js';
 import type { Member } from '../../src/store/server/index.js';
 import { Bucket } from '../../src/store/storage/backend/index.js';
 
@@ -15,7 +15,7 @@ function put(node: SimNode, key: string): void {
 
 describe('a member whose folder was set aside', () => {
   test('founds no cluster of its own if it had lost the last election, and crashes after the first entry of its repair', () => {
-    expect(dataDirDrill(584_558_242_747, { state: 'without its store' })).toBeNull();
+    expect(dataDirScenario(584_558_242_747, { state: 'without its store' })).toBeNull();
   });
 
   test.each([0, 1, 2])(
