@@ -50,6 +50,8 @@ export function blocksOf(page: string): Block[] {
       i = end;
       continue;
     }
+    const name = /^<!-- test: (\S+) -->$/.exec(lines[i]!)?.[1];
+    if (name !== undefined) blocks.push({ page, line: i + 1, language: 'test', text: name, notRun: undefined });
     const fence = /^```(\w*)$/.exec(lines[i]!);
     if (fence === null) continue;
     const before = lines.slice(0, i).findLast((l) => l.trim() !== '');
@@ -68,9 +70,11 @@ export interface Step {
   readonly prints: readonly string[];
 }
 
+/** Returns the steps of a page. A line `<!-- test: NAME -->` adds those of test/docs/steps/NAME.md at its place. */
 export function stepsOf(page: string): Step[] {
   const blocks = blocksOf(page);
   return blocks.flatMap((block, i) => {
+    if (block.language === 'test') return stepsOf(`test/docs/steps/${block.text}.md`);
     if (block.language !== 'sh' || block.notRun !== undefined) return [];
     const next = blocks[i + 1];
     const follows = next?.language === 'text' && next.line === block.line + block.text.split('\n').length + 2;
