@@ -30,15 +30,6 @@ const shipped = {
   },
 };
 
-/** It puts another module in the place of one of ours, which only the sources let it. */
-const OF_SOURCES = 'test/store/rpc/grpc-js.long.test.ts';
-
-const EVERY = 'test/**/*.test.ts';
-const projects = [
-  { extends: true as const, plugins: [shipped], test: { name: 'shipped', include: [EVERY], exclude: [OF_SOURCES] } },
-  { extends: true as const, test: { name: 'sources', include: [OF_SOURCES] } },
-];
-
 const isShipped = process.env.KEEL_TEST_SHIPPED === '1';
 
 /** Whether a run other than test:all need not load this file. */
@@ -66,9 +57,9 @@ function extraWorkers(): number {
 export default defineConfig({
   // Vite's default leaves out .cts.
   oxc: { include: /\.([cm]?ts|tsx)$/ },
-  plugins: isShipped && !all ? [shipped] : [],
+  plugins: isShipped ? [shipped] : [],
   test: {
-    ...(isShipped && all ? { projects } : { include: [EVERY] }),
+    include: ['test/**/*.test.ts'],
     exclude: all ? [] : leftOutFiles(),
     tags: [{ name: 'extended', description: 'Slow, or uses an outside program: not in `npm test`.' }],
     setupFiles: ['test/support/vitest/setup.ts'],

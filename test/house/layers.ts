@@ -105,7 +105,7 @@ const SEEN_ONLY_BY: Readonly<Record<string, readonly string[]>> = {
 const PACKAGES: Record<string, readonly string[]> = {
   '@aws-sdk/client-s3': ['base/env/backup/s3'],
   '@smithy/core': ['base/env/backup/s3'],
-  '@grpc/grpc-js': ['store/rpc', 'client'],
+  '@grpc/grpc-js': ['client'],
   '@grpc/proto-loader': ['store/embed'],
   '@opentelemetry/api': ['base/env'],
   '@opentelemetry/core': ['base/env'],
