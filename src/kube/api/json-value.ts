@@ -14,11 +14,6 @@ export function setOwn(object: JsonObject, name: string, value: JsonValue | unde
   } else object[name] = value;
 }
 
-/** Reads an own field, never an inherited one. For all names from outside: `constructor` is a valid label. */
-export function getOwn<T>(object: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
-  return object != null && Object.hasOwn(object, name) ? object[name] : undefined;
-}
-
 /** The texts from which some objects were parsed; see encoding/raw-json.ts. A copy has the text of its original. */
 export const sourceTexts = new WeakMap<object, string>();
 

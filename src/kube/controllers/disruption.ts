@@ -1,8 +1,8 @@
 /** Keeps the status of PodDisruptionBudgets, which decides on evictions. Source: Kubernetes disruptions. */
 
+import { getOwn } from '../../base/util/objects/own.js';
 import type { LabelSelector, Pod, PodDisruptionBudget } from '../api/api-types.js';
 import { withCondition } from '../api/conditions.js';
-import { getOwn } from '../api/json-value.js';
 import type { OwnerReference } from '../api/object.js';
 import { parseApiVersion } from '../api/object.js';
 import { labelSelectorOf, matchesLabels } from '../api/selectors/label-selector.js';

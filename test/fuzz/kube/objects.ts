@@ -1,7 +1,8 @@
 /** Objects of the built-in kinds: a valid one with some members changed as its schema allows, or does not. */
 
+import { getOwn } from '../../../src/base/util/objects/own.js';
 import { jsonText } from '../../../src/kube/api/encoding/whole-json.js';
-import { copyJson, getOwn, isJsonObject, setOwn } from '../../../src/kube/api/json-value.js';
+import { copyJson, isJsonObject, setOwn } from '../../../src/kube/api/json-value.js';
 import type { Loose } from '../../../src/kube/api/object.js';
 import { apiVersionOf } from '../../../src/kube/api/object.js';
 import type { Schema } from '../../../src/kube/api/schema/schema.js';

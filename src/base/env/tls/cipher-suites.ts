@@ -1,6 +1,6 @@
 import type { SecureVersion } from 'node:tls';
 import { getCiphers } from 'node:tls';
-import { own } from '../../util/objects/own.js';
+import { getOwn } from '../../util/objects/own.js';
 import type { TlsVersions } from './settings.js';
 import { TlsError } from './settings.js';
 
@@ -56,7 +56,7 @@ export function tlsVersions(suites: readonly string[], min: string, max: string)
 
 function version(name: string): SecureVersion | undefined {
   if (name === '') return undefined;
-  const known = own(VERSIONS, name);
+  const known = getOwn(VERSIONS, name);
   if (known === undefined)
     throw new TlsError(`unexpected TLS version ${JSON.stringify(name)} (must be one of: TLS1.2, TLS1.3)`);
   return known;

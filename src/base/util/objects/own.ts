@@ -1,4 +1,4 @@
-/** Looks a name from outside up in a table, without finding `constructor` and the other properties of every object. */
-export function own<T>(table: Readonly<Record<string, T>>, name: string): T | undefined {
-  return Object.hasOwn(table, name) ? table[name] : undefined;
+/** Reads an own field, never an inherited one. For all names from outside: `constructor` is a valid label. */
+export function getOwn<T>(object: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
+  return object != null && Object.hasOwn(object, name) ? object[name] : undefined;
 }

@@ -1,6 +1,6 @@
 import { causeOf } from '../../../base/util/files/system-error.js';
 import { readText } from '../../../base/util/files/text-file.js';
-import { own } from '../../../base/util/objects/own.js';
+import { getOwn } from '../../../base/util/objects/own.js';
 import { nearest } from '../../../base/util/text/did-you-mean.js';
 import type { Yaml } from '../../../tools/config/config-yaml.js';
 import { PAST_FLAGS } from '../flags/features.js';
@@ -77,8 +77,8 @@ export async function readConfigFile(flags: readonly Flag[], path: string): Prom
   };
   for (const [written, value] of Object.entries(fields)) {
     const key = written.toLowerCase();
-    const section = own(SECTIONS, key);
-    if (section === undefined) take(key, own(OTHER_NAMES, key) ?? key, value);
+    const section = getOwn(SECTIONS, key);
+    if (section === undefined) take(key, getOwn(OTHER_NAMES, key) ?? key, value);
     else if (value !== null) {
       if (!isObject(value)) throw wrongValue(key, 'indented lines of "name: value"', value);
       for (const [inner, v] of key === 'discovery-config' ? leaves(value) : Object.entries(value))

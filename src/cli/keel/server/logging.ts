@@ -3,7 +3,7 @@ import type { Rotation } from '../../../base/env/logs/rotating-file.js';
 import { causeOf } from '../../../base/util/files/system-error.js';
 import type { LogLevel } from '../../../base/util/interfaces/log.js';
 import { LOG_LEVELS } from '../../../base/util/interfaces/log.js';
-import { own } from '../../../base/util/objects/own.js';
+import { getOwn } from '../../../base/util/objects/own.js';
 import { FlagError } from '../flags/flag-set.js';
 import { journal } from './journal.js';
 
@@ -26,7 +26,7 @@ export function logConfig(get: <T>(name: string) => T): LogConfig {
   const logger = get<string>('logger');
   if (logger !== 'zap') throw new FlagError(`unknown logger option ${JSON.stringify(logger)}`);
   const written = get<string>('log-level').toLowerCase();
-  const level = own(OTHER_LEVELS, written) ?? written;
+  const level = getOwn(OTHER_LEVELS, written) ?? written;
   if (!(LOG_LEVELS as readonly string[]).includes(level)) {
     throw new FlagError(`unrecognized level: ${JSON.stringify(level)}; --log-level takes ${LOG_LEVELS.join(', ')}`);
   }

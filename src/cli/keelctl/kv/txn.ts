@@ -1,6 +1,6 @@
 import { quote, unquote } from '../../../base/go/quote.js';
 import { parseInteger } from '../../../base/go/strconv.js';
-import { own } from '../../../base/util/objects/own.js';
+import { getOwn } from '../../../base/util/objects/own.js';
 import * as wire from '../../../base/wire/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import type { Command } from '../../common/command.js';
@@ -74,9 +74,9 @@ export function parseCompare(line: string): wire.Compare {
     const got = `${name}(${quote(key ?? '')}) ${op ?? ''} ${quote(value ?? '')}`;
     throw invalid(`malformed comparison: ${line}; got ${got}`);
   }
-  const target = own(TARGETS, name);
+  const target = getOwn(TARGETS, name);
   if (target === undefined) throw invalid(`malformed comparison: ${line} (unknown target ${name})`);
-  const result = own(RESULTS, op);
+  const result = getOwn(RESULTS, op);
   if (result === undefined) throw invalid(`malformed comparison: ${line} (unknown operator ${op})`);
   const compare = wire.makeCompare();
   compare.key = key.toString('latin1');

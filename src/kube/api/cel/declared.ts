@@ -1,5 +1,5 @@
 /** Types of a schema's values. Source: schemas.go in pkg/cel/common of k8s.io/apiserver. */
-import { getOwn } from '../json-value.js';
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { Schema } from '../schema/schema.js';
 import type { CelField, CelType } from './types.js';
 import { BOOL, BYTES, DOUBLE, DURATION, DYN, INT, listOf, mapOf, STRING, TIMESTAMP } from './types.js';

@@ -1,8 +1,9 @@
 /** Makes values of JSON, by the types that its schema declares. */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import { isInt64 } from '../encoding/whole-json.js';
 import { formattedDuration } from '../formats.js';
-import { getOwn, jsonKey } from '../json-value.js';
+import { jsonKey } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 import { parseTime } from './times.js';
 import type { CelType } from './types.js';

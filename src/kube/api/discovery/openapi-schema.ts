@@ -2,7 +2,7 @@
  * Converts schemas to OpenAPI v3: structs as references, with the extensions that patches and `kubectl explain` need.
  */
 
-import { getOwn } from '../json-value.js';
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { Schema } from '../schema/schema.js';
 import { groupOf, isTopLevel } from '../types/groups.js';
 import { schemaOf } from '../types/index.js';

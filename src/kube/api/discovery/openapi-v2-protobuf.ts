@@ -1,7 +1,7 @@
 /** Encodes an OpenAPI v2 document as protobuf, which kubectl asks for. Field numbers: openapi.v2 of Google's gnostic. */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import { jsonText } from '../encoding/whole-json.js';
-import { getOwn } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 
 /** Encodes the content of a length-delimited field. */

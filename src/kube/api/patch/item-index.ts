@@ -1,4 +1,5 @@
-import { getOwn, isJsonObject, jsonKey } from '../json-value.js';
+import { getOwn } from '../../../base/util/objects/own.js';
+import { isJsonObject, jsonKey } from '../json-value.js';
 import type { JsonValue } from '../object.js';
 
 /**

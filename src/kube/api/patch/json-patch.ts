@@ -4,11 +4,12 @@
  * count as null, and `replace` creates a missing field and may alone replace the whole document.
  */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import { runSync } from '../../util/turn.js';
 import { ApiError, badRequest } from '../api-error.js';
 import { checkNesting } from '../encoding/json-text.js';
 import { jsonText } from '../encoding/whole-json.js';
-import { copyJson, equalJson, getOwn, isJsonObject, setOwn } from '../json-value.js';
+import { copyJson, equalJson, isJsonObject, setOwn } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 
 /** Patches with more operations are refused with 413. */

@@ -1,5 +1,6 @@
 /** JSON merge patch (RFC 7386). */
-import { getOwn, isJsonObject, setOwn } from '../json-value.js';
+import { getOwn } from '../../../base/util/objects/own.js';
+import { isJsonObject, setOwn } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 
 /**

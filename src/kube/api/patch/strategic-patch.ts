@@ -8,8 +8,10 @@
  *
  * Tests compare the results with kubectl's.
  */
+
+import { getOwn } from '../../../base/util/objects/own.js';
 import { ApiError, badRequest } from '../api-error.js';
-import { equalJson, getOwn, goText, isJsonObject, setOwn } from '../json-value.js';
+import { equalJson, goText, isJsonObject, setOwn } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 import type { Schema } from '../schema/schema.js';
 import { fieldSchemaOf } from '../schema/schema.js';

@@ -5,8 +5,9 @@
  *   .status.conditions[?(@.type=="Ready")].status
  */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import { isNumeric, parseWhole } from '../encoding/whole-json.js';
-import { equalJson, getOwn, isJsonObject } from '../json-value.js';
+import { equalJson, isJsonObject } from '../json-value.js';
 import type { JsonValue } from '../object.js';
 
 type Step =

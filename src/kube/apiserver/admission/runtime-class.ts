@@ -1,7 +1,8 @@
 /** Sets a pod's overhead, node selector and tolerations from its RuntimeClass. Source: Kubernetes runtime classes. */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import { forbidden } from '../../api/api-error.js';
-import { copyJson, equalJson, getOwn } from '../../api/json-value.js';
+import { copyJson, equalJson } from '../../api/json-value.js';
 import type { ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin } from '../rest/admission.js';
 import { isPod } from './pod.js';

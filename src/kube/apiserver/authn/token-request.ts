@@ -1,10 +1,10 @@
 /** Handler of `serviceaccounts/token`, which issues tokens for a service account. */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import { badRequest, conflict, notFound } from '../../api/api-error.js';
 import type { BoundObjectReference, Pod, TokenRequest } from '../../api/api-types.js';
 import type { FieldError } from '../../api/field-error.js';
 import { invalid, invalidObject } from '../../api/field-error.js';
-import { getOwn } from '../../api/json-value.js';
 import type { KubeObject } from '../../api/object.js';
 import { parseApiVersion } from '../../api/object.js';
 import { timeText } from '../../api/time-text.js';

@@ -1,7 +1,9 @@
 /** Defaults custom resources by their schema, and prunes unknown fields. */
+
+import { getOwn } from '../../../base/util/objects/own.js';
 import { tooLarge } from '../../api/api-error.js';
 import { jsonText } from '../../api/encoding/whole-json.js';
-import { copyJson, getOwn, isJsonObject, setOwn } from '../../api/json-value.js';
+import { copyJson, isJsonObject, setOwn } from '../../api/json-value.js';
 import type { JsonObject, JsonValue } from '../../api/object.js';
 import type { Schema } from '../../api/schema/schema.js';
 import { fieldSchemaOf } from '../../api/schema/schema.js';

@@ -3,6 +3,7 @@
  * those of kube-apiserver.
  */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { JSONSchemaProps, ValidationRule } from '../../api/api-types.js';
 import type { CelType, CompileOptions, Program } from '../../api/cel/index.js';
 import {
@@ -20,7 +21,7 @@ import {
 } from '../../api/cel/index.js';
 import type { FieldError } from '../../api/field-error.js';
 import { duplicate, forbiddenField, invalid, required } from '../../api/field-error.js';
-import { equalJson, getOwn, isJsonObject } from '../../api/json-value.js';
+import { equalJson, isJsonObject } from '../../api/json-value.js';
 import type { JsonObject, JsonValue } from '../../api/object.js';
 import type { Schema } from '../../api/schema/schema.js';
 import { itemFinder } from './custom-validation.js';

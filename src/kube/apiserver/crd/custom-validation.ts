@@ -3,12 +3,13 @@
  * tests compare them.
  */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { CustomResourceSubresourceScale, JSONSchemaProps } from '../../api/api-types.js';
 import { isInt64, isNumeric, jsonText } from '../../api/encoding/whole-json.js';
 import type { FieldError } from '../../api/field-error.js';
 import { invalid, tooMany, typeInvalid } from '../../api/field-error.js';
 import { hasFormat, isKnownFormat } from '../../api/formats.js';
-import { equalJson, getOwn, isJsonObject, jsonKey } from '../../api/json-value.js';
+import { equalJson, isJsonObject, jsonKey } from '../../api/json-value.js';
 import { validateMetadata } from '../../api/metadata-validation.js';
 import type { JsonObject, JsonValue, ObjectMeta } from '../../api/object.js';
 import { matchesPattern } from '../../api/pattern.js';

@@ -1,6 +1,8 @@
 /** Paths by which rules and selectable fields name a field: `.spec.size`, `.labels['a.b']`. */
+
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { JSONSchemaProps } from '../../api/api-types.js';
-import { getOwn, isJsonObject } from '../../api/json-value.js';
+import { isJsonObject } from '../../api/json-value.js';
 
 const STEP = /\.([^.[\]'][^.[\]]*)|\['((?:[^'\\]|\\[abfnrtv'\\])*)'\]/gy;
 

@@ -1,10 +1,11 @@
 /** Validates the schemas of a definition in the stages of a cluster: structure, defaults, keywords, rules. */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { JSONSchemaProps } from '../../api/api-types.js';
 import type { FieldError } from '../../api/field-error.js';
 import { ERRORS_MAX, invalid, notAmong } from '../../api/field-error.js';
 import { isKnownFormat } from '../../api/formats.js';
-import { equalJson, getOwn } from '../../api/json-value.js';
+import { equalJson } from '../../api/json-value.js';
 import type { JsonValue } from '../../api/object.js';
 import { conform, TypeMismatchError } from '../../api/schema/conform.js';
 import type { Schema } from '../../api/schema/schema.js';

@@ -1,7 +1,8 @@
 /** Checks that a schema is structural: every value has a type, and restrictions add no structure. */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { JSONSchemaProps } from '../../api/api-types.js';
-import { equalJson, getOwn } from '../../api/json-value.js';
+import { equalJson } from '../../api/json-value.js';
 import { patternProblem } from '../../api/pattern.js';
 import { isSet, mustBe } from './schema-keywords.js';
 import type { SchemaField } from './subschemas.js';

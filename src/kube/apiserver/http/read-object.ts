@@ -1,11 +1,11 @@
 /** Reads the body of a request as the type that its handler needs. */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import { badRequest, unknownResource, unsupportedMediaType } from '../../api/api-error.js';
 import type { DecodedBody } from '../../api/encoding/accept.js';
 import { duplicateText, mediaTypeOf, readObject as readObjectBody } from '../../api/encoding/accept.js';
 import { TextError } from '../../api/encoding/json-text.js';
 import { forbiddenField, invalidObject, required } from '../../api/field-error.js';
-import { getOwn } from '../../api/json-value.js';
 import type { JsonObject, JsonValue, KubeObject } from '../../api/object.js';
 import { schemaOfKind } from '../../api/types/index.js';
 import { yieldIfBusy } from '../../util/turn.js';

@@ -2,8 +2,10 @@
  * Lists the fields that an update changed, for refusals: a client that sends a whole object cannot see which one is
  * immutable.
  */
+
+import { getOwn } from '../../../base/util/objects/own.js';
 import { quoted } from '../../api/field-error.js';
-import { equalJson, getOwn, isJsonObject } from '../../api/json-value.js';
+import { equalJson, isJsonObject } from '../../api/json-value.js';
 
 const MOST = 10;
 

@@ -3,6 +3,7 @@
  * items share its list of errors.
  */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import { isNumeric } from '../../api/encoding/whole-json.js';
 import type { FieldError } from '../../api/field-error.js';
 import {
@@ -18,7 +19,7 @@ import {
   tooLong,
   tooMany,
 } from '../../api/field-error.js';
-import { equalJson, getOwn } from '../../api/json-value.js';
+import { equalJson } from '../../api/json-value.js';
 
 export const IMMUTABLE = 'field is immutable';
 export const NOT_NEGATIVE = 'must be greater than or equal to 0';

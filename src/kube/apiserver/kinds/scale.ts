@@ -1,6 +1,8 @@
 /** The subresource /scale: an object of its own that stands for a part of its parent. Source: autoscaling/v1 Scale. */
+
+import { getOwn } from '../../../base/util/objects/own.js';
 import { badRequest } from '../../api/api-error.js';
-import { getOwn, setOwn } from '../../api/json-value.js';
+import { setOwn } from '../../api/json-value.js';
 import type { JsonObject, KubeObject } from '../../api/object.js';
 import type { Kind } from './kind.js';
 

@@ -1,8 +1,8 @@
 /** Reads metrics of pods and other objects from metrics.k8s.io, custom.metrics.k8s.io and external.metrics.k8s.io. */
 
 import { parseDurationMs } from '../../../base/go/duration.js';
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { MetricIdentifier } from '../../api/api-types.js';
-import { getOwn } from '../../api/json-value.js';
 import type { Loose } from '../../api/object.js';
 import { parseApiVersion, qualifiedResource } from '../../api/object.js';
 import { parseQuantity, quantityMillis } from '../../api/quantity.js';

@@ -3,9 +3,10 @@
  * change: they are assumed to use nothing when scaling up, and their full target when scaling down. Source: Kubernetes
  * horizontal pod autoscaling, algorithm details.
  */
+
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { Pod } from '../../api/api-types.js';
 import { conditionOf } from '../../api/conditions.js';
-import { getOwn } from '../../api/json-value.js';
 import { parseQuantity, quantityMillis } from '../../api/quantity.js';
 import { isTerminating, podPhase } from '../pods.js';
 

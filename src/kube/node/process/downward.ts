@@ -2,8 +2,8 @@
  * Values of fieldRef and resourceFieldRef, for pods that read their own fields. Source: core/v1 ObjectFieldSelector.
  */
 
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { Container, Pod, ResourceFieldSelector } from '../../api/api-types.js';
-import { getOwn } from '../../api/json-value.js';
 import { parseQuantity } from '../../api/quantity.js';
 import type { ControllerContext } from '../../kit/index.js';
 import { NODES, orNull } from '../../kit/index.js';

@@ -1,4 +1,4 @@
-import { getOwn } from '../../api/json-value.js';
+import { getOwn } from '../../../base/util/objects/own.js';
 import { matchesLabels } from '../../api/selectors/selectors.js';
 import { NAMESPACES } from '../../kit/index.js';
 import type { Snapshot } from '../cache.js';

@@ -1,4 +1,4 @@
-import { getOwn } from '../../api/json-value.js';
+import { getOwn } from '../../../base/util/objects/own.js';
 import type { LabelSelector } from '../../api/selectors/selectors.js';
 import { labelSelectorOf, labelSelectorOfMap, matchesLabels } from '../../api/selectors/selectors.js';
 import { isTolerated, SERVICES, tolerationsOf, wantsNode } from '../../kit/index.js';

@@ -3,8 +3,10 @@
  * apply`: from the live object to the wanted one, removing only what the last applied one had. strategic-patch.ts
  * applies them.
  */
+
+import { getOwn } from '../../../../src/base/util/objects/own.js';
 import { badRequest } from '../../../../src/kube/api/api-error.js';
-import { equalJson, getOwn, goText, isJsonObject, setOwn } from '../../../../src/kube/api/json-value.js';
+import { equalJson, goText, isJsonObject, setOwn } from '../../../../src/kube/api/json-value.js';
 import type { JsonObject, JsonValue } from '../../../../src/kube/api/object.js';
 import {
   DELETE_FROM_LIST,

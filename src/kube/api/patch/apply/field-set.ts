@@ -7,9 +7,9 @@
  * never in the set, so an empty root is the empty set. Nodes are immutable and shared between sets.
  */
 
+import { getOwn } from '../../../../base/util/objects/own.js';
 import { appendPath } from '../../encoding/json-text.js';
 import { jsonText, parseWhole } from '../../encoding/whole-json.js';
-import { getOwn } from '../../json-value.js';
 import type { JsonValue } from '../../object.js';
 import type { Schema } from '../../schema/schema.js';
 

@@ -1,5 +1,6 @@
 /** Values in server-side apply: merges a configuration into the live object, and removes what it no longer contains. */
-import { getOwn, setOwn } from '../../json-value.js';
+import { getOwn } from '../../../../base/util/objects/own.js';
+import { setOwn } from '../../json-value.js';
 import type { JsonObject, JsonValue } from '../../object.js';
 import type { Schema } from '../../schema/schema.js';
 import { fieldSchemaOf } from '../../schema/schema.js';

@@ -1,4 +1,6 @@
 /** Validates HorizontalPodAutoscalers in their v2 form. */
+
+import { getOwn } from '../../../../base/util/objects/own.js';
 import type {
   CrossVersionObjectReference,
   HorizontalPodAutoscalerSpec,
@@ -7,7 +9,6 @@ import type {
   MetricSpec,
   MetricTarget,
 } from '../../../api/api-types.js';
-import { getOwn } from '../../../api/json-value.js';
 import { checkDnsLabel, checkPathSegment } from '../../../api/names.js';
 import type { Field } from '../field.js';
 import type { Rule, Rules } from '../field-rules.js';

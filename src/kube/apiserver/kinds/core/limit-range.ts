@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import { getOwn } from '../../../../base/util/objects/own.js';
 import type { LimitRange, LimitRangeItem } from '../../../api/api-types.js';
-import { getOwn } from '../../../api/json-value.js';
 import { checkQualifiedName } from '../../../api/names.js';
 import { CREATED_AT, NAME } from '../columns.js';
 import { defineKind } from '../define.js';

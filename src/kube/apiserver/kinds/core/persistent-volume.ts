@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
+import { getOwn } from '../../../../base/util/objects/own.js';
 import type { PersistentVolume, PersistentVolumeSpec, VolumeNodeAffinity } from '../../../api/api-types.js';
-import { copyJson, equalJson, getOwn } from '../../../api/json-value.js';
+import { copyJson, equalJson } from '../../../api/json-value.js';
 import { checkDnsSubdomain } from '../../../api/names.js';
 import { AGE, NAME, text, UNSET, wide } from '../columns.js';
 import { defineKind } from '../define.js';

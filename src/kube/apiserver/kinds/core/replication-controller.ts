@@ -1,5 +1,5 @@
+import { getOwn } from '../../../../base/util/objects/own.js';
 import type { ReplicationController } from '../../../api/api-types.js';
-import { getOwn } from '../../../api/json-value.js';
 import { labelSelectorOfMap, printLabelSelector } from '../../../api/selectors/label-selector.js';
 import { REPLICA_COLUMNS } from '../apps/replica-set.js';
 import { labelsText, selectorColumn } from '../columns.js';

@@ -1,5 +1,6 @@
+import { getOwn } from '../../../../base/util/objects/own.js';
 import type { ResourceQuota, ResourceQuotaSpec } from '../../../api/api-types.js';
-import { equalJson, getOwn } from '../../../api/json-value.js';
+import { equalJson } from '../../../api/json-value.js';
 import { AGE, NAME, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';

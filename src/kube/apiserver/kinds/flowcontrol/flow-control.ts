@@ -1,12 +1,12 @@
 /** Objects of API priority and fairness. They are kept for clients that manage them; their status says that they have no effect. */
 
+import { getOwn } from '../../../../base/util/objects/own.js';
 import type {
   FlowSchema,
   FlowSchemaCondition,
   PolicyRulesWithSubjects,
   PriorityLevelConfiguration,
 } from '../../../api/api-types.js';
-import { getOwn } from '../../../api/json-value.js';
 import { checkDnsLabel, checkDnsSubdomain } from '../../../api/names.js';
 import type { KubeObject } from '../../../api/object.js';
 import { AGE, NAME, nameOf, text } from '../columns.js';

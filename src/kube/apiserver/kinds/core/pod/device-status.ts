@@ -1,6 +1,7 @@
 /** Validates what the status of a pod says of its devices: their claims, and their health. */
+
+import { getOwn } from '../../../../../base/util/objects/own.js';
 import type { Container, PodSpec, PodStatus, ResourceStatus } from '../../../../api/api-types.js';
-import { getOwn } from '../../../../api/json-value.js';
 import { checkDnsLabel, checkDnsSubdomain } from '../../../../api/names.js';
 import type { Field } from '../../field.js';
 

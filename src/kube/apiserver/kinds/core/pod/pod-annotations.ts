@@ -1,6 +1,8 @@
 /** Annotations of pods and templates that have rules, most of them the predecessors of fields. */
+
+import { getOwn } from '../../../../../base/util/objects/own.js';
 import type { AppArmorProfile, Pod, PodTemplateSpec, Toleration } from '../../../../api/api-types.js';
-import { equalJson, getOwn } from '../../../../api/json-value.js';
+import { equalJson } from '../../../../api/json-value.js';
 import { conform } from '../../../../api/schema/conform.js';
 import { schemaOf } from '../../../../api/types/index.js';
 import type { Field } from '../../field.js';

@@ -1,7 +1,7 @@
 /** Defaults of pods and pod templates that depend on other fields. They only set absent ones, so they are idempotent. */
 
+import { getOwn } from '../../../../../base/util/objects/own.js';
 import type { Pod, PodSpec, PodTemplateSpec, ResourceRequirements, Volume } from '../../../../api/api-types.js';
-import { getOwn } from '../../../../api/json-value.js';
 import { containersTotal, isPodLevel } from '../../../../api/pod-resources.js';
 import { listOf } from '../../../../api/resource-amounts.js';
 import { nanosOf } from '../../quantities.js';

@@ -1,7 +1,8 @@
 /** Rules of pods/resize: changes of requests and limits of running containers. */
 
+import { getOwn } from '../../../../../base/util/objects/own.js';
 import type { Container, Pod, PodSpec, ResourceRequirements } from '../../../../api/api-types.js';
-import { copyJson, equalJson, getOwn } from '../../../../api/json-value.js';
+import { copyJson, equalJson } from '../../../../api/json-value.js';
 import { putBack } from '../../changed-fields.js';
 import type { Field } from '../../field.js';
 import { MIRROR } from './pod-annotations.js';

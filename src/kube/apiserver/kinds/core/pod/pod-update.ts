@@ -1,6 +1,8 @@
 /** Validation of pod updates, which may change very little. */
+
+import { getOwn } from '../../../../../base/util/objects/own.js';
 import type { NodeSelectorTerm, Pod, PodSpec, Toleration } from '../../../../api/api-types.js';
-import { copyJson, equalJson, getOwn, jsonKey } from '../../../../api/json-value.js';
+import { copyJson, equalJson, jsonKey } from '../../../../api/json-value.js';
 import { changedFields, putBack } from '../../changed-fields.js';
 import type { Field } from '../../field.js';
 import { MIRROR, validateAnnotationsUpdate } from './pod-annotations.js';

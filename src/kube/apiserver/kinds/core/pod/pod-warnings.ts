@@ -2,6 +2,8 @@
  * Warnings about pods that are valid but probably wrong. Clients print them: `Warning: spec.nodeSelector[...]:
  * deprecated ...`.
  */
+
+import { getOwn } from '../../../../../base/util/objects/own.js';
 import type {
   ContainerPort,
   EnvVar,
@@ -11,7 +13,6 @@ import type {
   PodTemplateSpec,
   Volume,
 } from '../../../../api/api-types.js';
-import { getOwn } from '../../../../api/json-value.js';
 import { checkDnsLabel, checkLabelValue } from '../../../../api/names.js';
 import type { KubeObject } from '../../../../api/object.js';
 import { nameOf } from '../../columns.js';

@@ -1,4 +1,6 @@
 /** Validates requests, limits and resource claims, of containers and of a whole pod. */
+
+import { getOwn } from '../../../../../base/util/objects/own.js';
 import type {
   ContainerResizePolicy,
   PodResourceClaim,
@@ -6,7 +8,6 @@ import type {
   ResourceClaim,
   ResourceRequirements,
 } from '../../../../api/api-types.js';
-import { getOwn } from '../../../../api/json-value.js';
 import { checkDnsLabel, checkDnsSubdomain } from '../../../../api/names.js';
 import { containersTotal, isPodLevel } from '../../../../api/pod-resources.js';
 import { listOf } from '../../../../api/resource-amounts.js';

@@ -1,4 +1,6 @@
 /** Validates the scheduling constraints of a pod: tolerations, affinity, topology spread, node selectors. */
+
+import { getOwn } from '../../../../../base/util/objects/own.js';
 import type {
   Affinity,
   LabelSelector,
@@ -11,7 +13,7 @@ import type {
   Toleration,
   TopologySpreadConstraint,
 } from '../../../../api/api-types.js';
-import { equalJson, getOwn } from '../../../../api/json-value.js';
+import { equalJson } from '../../../../api/json-value.js';
 import { checkDnsLabel, checkDnsSubdomain, checkLabelValue, checkQualifiedName } from '../../../../api/names.js';
 import { validateLabelSelector, validateRequirement } from '../../../../api/selectors/label-selector.js';
 import { Field } from '../../field.js';
