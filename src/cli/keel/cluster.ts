@@ -7,7 +7,7 @@ import type { ClusterConfig } from '../../cluster/index.js';
 import { ClusterConfigError, loadClusterConfig, readRunFile, Supervisor, sendControl } from '../../cluster/index.js';
 import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
 import { outliveReaders } from './closed-pipes.js';
-import { FlagError, parseLine, UsageError } from './flags/flag-set.js';
+import { FlagValueError, parseLine, UsageError } from './flags/flag-set.js';
 import { acceptedKubeFlags } from './kube/kube-flags.js';
 import { serverFlags } from './server/server-flags.js';
 
@@ -90,7 +90,7 @@ export async function clusterCommand(args: readonly string[]): Promise<void> {
     try {
       return await up(config, kube === null ? null : withNodes(kube), notes);
     } catch (err) {
-      if (!(err instanceof UsageError) && !(err instanceof FlagError)) throw err;
+      if (!(err instanceof UsageError) && !(err instanceof FlagValueError)) throw err;
       const message = err.message.replace(/^flag provided but not defined/, 'unknown flag');
       return fail(message.replace(/(?<= )--?(?=[a-z])/g, '--kube-'), 2);
     }
@@ -103,7 +103,7 @@ function fail(message: string, status: number): void {
   process.exitCode = status;
 }
 
-/** @throws UsageError, FlagError with the flag names of `keel kube` */
+/** @throws UsageError, FlagValueError with the flag names of `keel kube` */
 function withNodes(given: readonly string[]): readonly string[] {
   const { given: told } = parseLine(acceptedKubeFlags, given);
   return told.has('nodes') || told.has('node') ? given : [`--nodes=${KUBE_NODES}`, ...given];

@@ -12,7 +12,7 @@ import { KubeConfigError, startKube } from '../../kube/app/index.js';
 import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
 import { outliveReaders } from './closed-pipes.js';
 import type { Parsed } from './flags/flag-set.js';
-import { FlagError, parseLine, UsageError } from './flags/flag-set.js';
+import { FlagValueError, parseLine, UsageError } from './flags/flag-set.js';
 import { acceptedKubeFlags, BACKUP_FLAGS, kubeUsage } from './kube/kube-flags.js';
 import { printJoinCommand } from './kube/kube-join.js';
 import type { EmbeddedStore } from './kube/kube-store.js';
@@ -39,7 +39,8 @@ function readSettings(args: readonly string[], print: (text: string) => void): S
   try {
     return settingsOf(parseLine(acceptedKubeFlags, args));
   } catch (err) {
-    if (!(err instanceof UsageError) && !(err instanceof FlagError) && !(err instanceof KubeConfigError)) throw err;
+    if (!(err instanceof UsageError) && !(err instanceof FlagValueError) && !(err instanceof KubeConfigError))
+      throw err;
     print(`Error: ${unknownFlag(err.message)}\n\nUse "keel kube --help" for the flags there are.\n`);
     return err instanceof KubeConfigError ? 1 : 2;
   }

@@ -10,7 +10,7 @@ import { STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
 import { sizeHeapFor } from '../../tools/v8/size-heap.js';
 import { outliveReaders } from './closed-pipes.js';
 import type { Parsed } from './flags/flag-set.js';
-import { FlagError, parseLine, ShadowedError, UsageError, withVariables } from './flags/flag-set.js';
+import { FlagValueError, parseLine, ShadowedError, UsageError, withVariables } from './flags/flag-set.js';
 import { overriddenByFile, readConfigFile } from './server/config-file.js';
 import { createLogger, toggleDebug } from './server/logging.js';
 import type { ServerConfig } from './server/server-config.js';
@@ -90,7 +90,7 @@ function reportFlagError(err: unknown): void {
     process.exitCode = 2;
     return;
   }
-  if (!(err instanceof FlagError) && !(err instanceof ConfigError)) throw err;
+  if (!(err instanceof FlagValueError) && !(err instanceof ConfigError)) throw err;
   process.exitCode = 1;
   const log = new JsonLogger({ caller: 'cli/keel/server.ts' });
   if (err instanceof ShadowedError) {

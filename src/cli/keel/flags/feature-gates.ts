@@ -1,5 +1,5 @@
 import type { Flag } from './flag-set.js';
-import { FlagError, UsageError } from './flag-set.js';
+import { FlagValueError, UsageError } from './flag-set.js';
 import type { FlagValue } from './flag-value.js';
 
 /** Feature gates of etcd 3.7 and their defaults. Those that are on are beta, the others alpha. */
@@ -88,12 +88,12 @@ interface Given {
   readonly given: ReadonlySet<string>;
 }
 
-/** @throws FlagError for a flag that is given by both of its names */
+/** @throws FlagValueError for a flag that is given by both of its names */
 export function mustUseOneName({ given }: Given): void {
   for (const name of RENAMED) {
     const older = `experimental-${name}`;
     if (!given.has(name) || !given.has(older)) continue;
-    throw new FlagError(`cannot set --${older} and --${name} at the same time, please use --${name} only`);
+    throw new FlagValueError(`cannot set --${older} and --${name} at the same time, please use --${name} only`);
   }
 }
 
@@ -103,7 +103,7 @@ export function byEitherName({ values, given }: Given, name: string): FlagValue 
   return values.get(given.has(older) ? older : name) as FlagValue;
 }
 
-/** @throws UsageError for an unknown gate, FlagError for an invalid combination */
+/** @throws UsageError for an unknown gate, FlagValueError for an invalid combination */
 export function featureGates({ values, given }: Given): (gate: string) => boolean {
   const on = new Map<string, boolean>();
   const bad = (text: string, why: string): Error =>
@@ -122,7 +122,7 @@ export function featureGates({ values, given }: Given): (gate: string) => boolea
   for (const [flag, gate] of OLD_GATES) {
     if (!given.has(flag)) continue;
     if (text.includes(`${gate}=`)) {
-      throw new FlagError(
+      throw new FlagValueError(
         `cannot specify both flags: --${flag} and --feature-gates=${gate}=true/false at the same time`,
       );
     }
@@ -133,7 +133,9 @@ export function featureGates({ values, given }: Given): (gate: string) => boolea
     return on.get(gate) ?? on.get(initial ? 'AllBeta' : 'AllAlpha') ?? initial;
   };
   if (isOn('LeaseCheckpointPersist') && !isOn('LeaseCheckpoint')) {
-    throw new FlagError('enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint');
+    throw new FlagValueError(
+      'enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint',
+    );
   }
   return isOn;
 }

@@ -11,12 +11,12 @@ export class UsageError extends Error {
 }
 
 /** Invalid value; the exit status is 1. */
-export class FlagError extends Error {
-  override readonly name: string = 'FlagError';
+export class FlagValueError extends Error {
+  override readonly name: string = 'FlagValueError';
 }
 
 /** An environment variable and a flag set the same option. */
-export class ShadowedError extends FlagError {
+export class ShadowedError extends FlagValueError {
   override readonly name = 'ShadowedError';
   /** The environment variable, as NAME=value. */
   readonly variable: string;
@@ -63,7 +63,7 @@ export function parseFlags(
 
 /**
  * Parses the command line alone.
- * @throws UsageError, FlagError
+ * @throws UsageError, FlagValueError
  */
 export function parseLine(flags: readonly Flag[], args: readonly string[]): Parsed {
   const byName = new Map(flags.map((flag) => [flag.name, flag]));
@@ -73,7 +73,7 @@ export function parseLine(flags: readonly Flag[], args: readonly string[]): Pars
     const arg = args[i] as string;
     if (!arg.startsWith('-') || arg === '-') throw misplacedWord(arg, args[i - 1], byName);
     if (arg === '--') {
-      if (i + 1 < args.length) throw new FlagError(`"${args[i + 1]}" is not a valid flag`);
+      if (i + 1 < args.length) throw new FlagValueError(`"${args[i + 1]}" is not a valid flag`);
       break;
     }
     const text = arg.slice(arg.startsWith('--') ? 2 : 1);
@@ -109,10 +109,10 @@ export function parseLine(flags: readonly Flag[], args: readonly string[]): Pars
 }
 
 /** Builds the error for a word in place of a flag: usually the value of a boolean, or a flag without dashes. */
-function misplacedWord(word: string, before: string | undefined, flags: ReadonlyMap<string, Flag>): FlagError {
+function misplacedWord(word: string, before: string | undefined, flags: ReadonlyMap<string, Flag>): FlagValueError {
   const isValue = flags.get(before?.replace(/^--?/, '') ?? '')?.kind === 'bool' && /^(true|false)$/i.test(word);
   const meant = isValue ? `${before}=${word}` : flags.has(word) ? `--${word}` : '';
-  return new FlagError(`"${word}" is not a valid flag${meant === '' ? '' : `; did you mean ${meant}?`}`);
+  return new FlagValueError(`"${word}" is not a valid flag${meant === '' ? '' : `; did you mean ${meant}?`}`);
 }
 
 const WANTED: Readonly<Record<FlagKind, string>> = {
@@ -151,7 +151,7 @@ export function defaults(flags: readonly Flag[]): Map<string, FlagValue> {
 
 /**
  * Adds values from environment variables for flags that are not on the command line.
- * @throws ShadowedError, FlagError
+ * @throws ShadowedError, FlagValueError
  */
 export function withVariables(
   flags: readonly Flag[],
@@ -174,7 +174,7 @@ export function withVariables(
       try {
         values.set(flag.name, parseValue(flag, value));
       } catch (err) {
-        throw new FlagError(`invalid value "${value}" for ${name}: ${(err as Error).message}`);
+        throw new FlagValueError(`invalid value "${value}" for ${name}: ${(err as Error).message}`);
       }
       given.add(flag.name);
       const shown = flag.name.endsWith('password') ? '***' : withoutCredentials(value);

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { joinCommand } from '../../../kube/app/index.js';
-import { FlagError, parseLine, UsageError } from '../flags/flag-set.js';
+import { FlagValueError, parseLine, UsageError } from '../flags/flag-set.js';
 import { joinFlags, joinUsage } from './kube-flags.js';
 
 const LOCAL =
@@ -20,7 +20,7 @@ export async function printJoinCommand(args: readonly string[]): Promise<void> {
     process.stdout.write(`${line}\n`);
     if (isLocal) process.stderr.write(LOCAL);
   } catch (err) {
-    const isUsage = err instanceof UsageError || err instanceof FlagError;
+    const isUsage = err instanceof UsageError || err instanceof FlagValueError;
     process.stderr.write(`Error: ${(err as Error).message}\n${isUsage ? `\n${joinUsage()}` : ''}`);
     process.exitCode = isUsage ? 2 : 1;
   }

@@ -5,7 +5,7 @@ import { nearest } from '../../../base/util/text/did-you-mean.js';
 import type { Yaml } from '../../../tools/config/config-yaml.js';
 import { PAST_FLAGS } from '../flags/features.js';
 import type { Flag, Note, Parsed } from '../flags/flag-set.js';
-import { defaults, FlagError, variable } from '../flags/flag-set.js';
+import { defaults, FlagValueError, variable } from '../flags/flag-set.js';
 import { settingOf, wrongValue } from './config-value.js';
 
 const LOADED =
@@ -47,7 +47,7 @@ const UNREAD_IN_SECTION = /-transport-security\.(?:client-)?(?:cert-allowed-|crl
 /**
  * Reads a configuration file in YAML, which includes JSON. Keys are the flags' names; unknown keys only cause a
  * warning.
- * @throws FlagError
+ * @throws FlagValueError
  */
 export async function readConfigFile(flags: readonly Flag[], path: string): Promise<Parsed> {
   // Imported here, since a start without a file does not need the YAML library.
@@ -71,7 +71,7 @@ export async function readConfigFile(flags: readonly Flag[], path: string): Prom
       values.set(name, setting);
       given.add(name);
     } catch (err) {
-      if (!(err instanceof FlagError) || !mayIgnore(flag, place, value)) throw err;
+      if (!(err instanceof FlagValueError) || !mayIgnore(flag, place, value)) throw err;
       warn(`${err.message}; it is ignored, as in etcd`);
     }
   };
@@ -132,18 +132,18 @@ function load(
     text = readText(path);
   } catch (err) {
     const code = (err as NodeJS.ErrnoException).code;
-    if (code === undefined) throw new FlagError((err as Error).message);
-    throw new FlagError(`open ${path}: ${causeOf(err)}`);
+    if (code === undefined) throw new FlagValueError((err as Error).message);
+    throw new FlagValueError(`open ${path}: ${causeOf(err)}`);
   }
   let yaml: Yaml;
   try {
     yaml = parseYaml(text);
   } catch (err) {
-    throw new FlagError(`error converting YAML to JSON: yaml: ${(err as Error).message.split('\n')[0]}`);
+    throw new FlagValueError(`error converting YAML to JSON: yaml: ${(err as Error).message.split('\n')[0]}`);
   }
   const fields = yaml.value ?? {};
   if (!isObject(fields)) {
-    throw new FlagError(
+    throw new FlagValueError(
       `${path} takes lines of "name: value", not ${Array.isArray(fields) ? 'a list' : 'a single value'}`,
     );
   }

@@ -2,7 +2,7 @@
 import { parseDurationMs } from '../../../base/go/duration.js';
 import { parseUrls } from '../../../base/go/url.js';
 import { parseByteSize } from '../../../base/util/text/byte-size.js';
-import { FlagError } from '../flags/flag-set.js';
+import { FlagValueError } from '../flags/flag-set.js';
 import type { Flag, FlagValue } from '../flags/flag-value.js';
 import { parseValue } from '../flags/flag-value.js';
 
@@ -27,7 +27,7 @@ interface Form {
 /**
  * @param key as the file has it, with its section
  * @param unquoted gives the value that a word has without quotes
- * @throws FlagError
+ * @throws FlagValueError
  */
 export function settingOf(flag: Flag, key: string, value: unknown, unquoted: (word: string) => unknown): FlagValue {
   const form = formOf(flag, key);
@@ -38,12 +38,12 @@ export function settingOf(flag: Flag, key: string, value: unknown, unquoted: (wo
   // YAML reads the value of `proxy: off` as false.
   const isOff = bare === false || bare === 0 || bare === '';
   if (flag.unbuilt !== undefined && isOff) return parseValue(flag, flag.initial);
-  if (flag.name.endsWith('password')) throw new FlagError(`${key} takes ${form.takes}`);
+  if (flag.name.endsWith('password')) throw new FlagValueError(`${key} takes ${form.takes}`);
   throw wrongValue(key, form.takes, value);
 }
 
-export function wrongValue(key: string, takes: string, value: unknown): FlagError {
-  return new FlagError(`${key} takes ${takes}, not ${described(value)}`);
+export function wrongValue(key: string, takes: string, value: unknown): FlagValueError {
+  return new FlagValueError(`${key} takes ${takes}, not ${described(value)}`);
 }
 
 function described(value: unknown): string {
@@ -98,7 +98,7 @@ function urls(key: string): Form {
       try {
         return isText(value) ? parseUrls(value) : null;
       } catch (err) {
-        throw new FlagError(`unexpected error setting up ${key}: ${(err as Error).message}`);
+        throw new FlagValueError(`unexpected error setting up ${key}: ${(err as Error).message}`);
       }
     },
   };

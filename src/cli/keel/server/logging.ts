@@ -4,7 +4,7 @@ import { causeOf } from '../../../base/util/files/system-error.js';
 import type { LogLevel } from '../../../base/util/interfaces/log.js';
 import { LOG_LEVELS } from '../../../base/util/interfaces/log.js';
 import { getOwn } from '../../../base/util/objects/own.js';
-import { FlagError } from '../flags/flag-set.js';
+import { FlagValueError } from '../flags/flag-set.js';
 import { journal } from './journal.js';
 
 /** Settings of the log flags. */
@@ -21,27 +21,29 @@ const OTHER_LEVELS: Readonly<Record<string, LogLevel>> = { '': 'info', warning: 
 const JOURNAL = 'systemd/journal';
 const STREAMS = ['default', 'stderr', 'stdout', JOURNAL];
 
-/** @throws FlagError with etcd's message */
+/** @throws FlagValueError with etcd's message */
 export function logConfig(get: <T>(name: string) => T): LogConfig {
   const logger = get<string>('logger');
-  if (logger !== 'zap') throw new FlagError(`unknown logger option ${JSON.stringify(logger)}`);
+  if (logger !== 'zap') throw new FlagValueError(`unknown logger option ${JSON.stringify(logger)}`);
   const written = get<string>('log-level').toLowerCase();
   const level = getOwn(OTHER_LEVELS, written) ?? written;
   if (!(LOG_LEVELS as readonly string[]).includes(level)) {
-    throw new FlagError(`unrecognized level: ${JSON.stringify(level)}; --log-level takes ${LOG_LEVELS.join(', ')}`);
+    throw new FlagValueError(
+      `unrecognized level: ${JSON.stringify(level)}; --log-level takes ${LOG_LEVELS.join(', ')}`,
+    );
   }
   const format = get<string>('log-format') || 'json';
   if (format !== 'json' && format !== 'console') {
-    throw new FlagError(`unknown log format: ${format}, supported values json, console`);
+    throw new FlagValueError(`unknown log format: ${format}, supported values json, console`);
   }
   const outputs = get<string>('log-outputs').split(',').filter(Boolean);
   if (outputs.length === 0) outputs.push('default');
   if (outputs.length > 1 && outputs.includes('default')) {
-    throw new FlagError('multi logoutput for "default" is not supported yet');
+    throw new FlagValueError('multi logoutput for "default" is not supported yet');
   }
   const rotates = get<boolean>('enable-log-rotation');
   if (rotates && (outputs.length > 1 || STREAMS.includes(outputs[0] as string))) {
-    throw new FlagError('--log-outputs requires a single file path when --log-rotate-config-json is defined');
+    throw new FlagValueError('--log-outputs requires a single file path when --log-rotate-config-json is defined');
   }
   const rotation = rotates ? rotationOf(get<string>('log-rotation-config-json')) : null;
   return { level: level as LogLevel, format, outputs: [...new Set(outputs)], rotation };
@@ -49,13 +51,13 @@ export function logConfig(get: <T>(name: string) => T): LogConfig {
 
 const FIELDS = { maxsize: 'int', maxage: 'int', maxbackups: 'int', localtime: 'bool', compress: 'bool' } as const;
 
-/** @throws FlagError with etcd's message */
+/** @throws FlagValueError with etcd's message */
 export function rotationOf(text: string): Rotation {
   let given: unknown;
   try {
     given = text.trim() === '' ? {} : JSON.parse(text);
   } catch (err) {
-    throw new FlagError(`improperly formatted log rotation config: ${(err as Error).message}`);
+    throw new FlagValueError(`improperly formatted log rotation config: ${(err as Error).message}`);
   }
   const fields: Record<string, unknown> = typeof given === 'object' && given !== null ? { ...given } : {};
   for (const [name, type] of Object.entries(FIELDS)) {
@@ -63,7 +65,7 @@ export function rotationOf(text: string): Rotation {
     const fits = type === 'int' ? Number.isInteger(value) : typeof value === 'boolean';
     if (value === undefined || value === null || fits) continue;
     const found = typeof value === 'boolean' ? 'bool' : Array.isArray(value) ? 'array' : typeof value;
-    throw new FlagError(
+    throw new FlagValueError(
       `invalid log rotation config: json: cannot unmarshal ${found} into Go struct field logRotationConfig.Logger.${name} of type ${type}`,
     );
   }
@@ -79,7 +81,7 @@ export function rotationOf(text: string): Rotation {
 
 /**
  * Creates the logger for these settings.
- * @throws FlagError for a file that cannot be written
+ * @throws FlagValueError for a file that cannot be written
  */
 export function createLogger(config: LogConfig): JsonLogger {
   const { rotation, ...others } = config;
@@ -87,16 +89,16 @@ export function createLogger(config: LogConfig): JsonLogger {
   try {
     return new JsonLogger(rotation === null ? options : { ...options, rotation });
   } catch (err) {
-    if (err instanceof FlagError) throw err;
+    if (err instanceof FlagValueError) throw err;
     const { path = config.outputs.join(',') } = err as NodeJS.ErrnoException;
-    throw new FlagError(`open sink ${JSON.stringify(path)}: open ${path}: ${causeOf(err)}`);
+    throw new FlagValueError(`open sink ${JSON.stringify(path)}: open ${path}: ${causeOf(err)}`);
   }
 }
 
 function toJournal(): (line: string) => void {
   const output = journal(toStream(process.stderr));
   if (output !== null) return output;
-  throw new FlagError(
+  throw new FlagValueError(
     `--log-outputs=${JOURNAL}: there is no systemd journal here; use stderr, which systemd adds to the journal of a unit`,
   );
 }

@@ -5,7 +5,7 @@ import { ConfigError, memberDefaults, validateConfig } from '../../../index.js';
 import { FALLBACK_RETENTION } from '../../../tools/config/fallback-retention.js';
 import { byEitherName, featureGates, mustUseOneName } from '../flags/feature-gates.js';
 import type { Flag, Parsed } from '../flags/flag-set.js';
-import { FlagError } from '../flags/flag-set.js';
+import { FlagValueError } from '../flags/flag-set.js';
 import type { FlagValue } from '../flags/flag-value.js';
 import { parseValue } from '../flags/flag-value.js';
 import type { LogConfig } from './logging.js';
@@ -23,7 +23,7 @@ export interface ServerConfig {
 
 /**
  * Builds a member's options from its flags, and refuses what etcd refuses, with its messages.
- * @throws FlagError or ConfigError
+ * @throws FlagValueError or ConfigError
  */
 export function serverConfig(parsed: Parsed): ServerConfig {
   const get = <T>(name: string): T => byEitherName(parsed, name) as T;
@@ -56,7 +56,7 @@ function memberConfig(parsed: Parsed, get: <T>(name: string) => T): Partial<Memb
   const cost = get<number>('bcrypt-cost');
   const compactHashCheckMs = get<number>('compact-hash-check-time');
   if (compactHashCheckMs <= 0) {
-    throw new FlagError(`--compact-hash-check-time must be >0 (set to ${compactHashCheckMs}ms)`);
+    throw new FlagValueError(`--compact-hash-check-time must be >0 (set to ${compactHashCheckMs}ms)`);
   }
   return {
     dataDir: get<string>('data-dir') || defaults.dataDir,
@@ -122,7 +122,7 @@ function mustHaveGoodUrls({ values, given, file }: Parsed): void {
   for (const url of listened.flatMap(get)) mustBeBindable(url);
   for (const name of ['initial-advertise-peer-urls', 'advertise-client-urls']) mustBeReachable(name, get(name));
   if (file === undefined && given.has('listen-client-urls') && !given.has('advertise-client-urls')) {
-    throw new FlagError('--advertise-client-urls is required when --listen-client-urls is set explicitly');
+    throw new FlagValueError('--advertise-client-urls is required when --listen-client-urls is set explicitly');
   }
 }
 
@@ -135,12 +135,12 @@ function mustHaveOneBootstrap({ values, given }: Parsed): void {
     (name) => given.has(name) && values.get(name) !== '',
   );
   if (set.length > 1) {
-    throw new FlagError(
+    throw new FlagValueError(
       'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
     );
   }
   if ((values.get('discovery-token') === '') !== (values.get('discovery-endpoints') === '')) {
-    throw new FlagError('both --discovery-token and --discovery-endpoints must be set');
+    throw new FlagValueError('both --discovery-token and --discovery-endpoints must be set');
   }
 }
 
@@ -148,7 +148,7 @@ function mustHaveOneBootstrap({ values, given }: Parsed): void {
 function refuseUnsupportedFlags({ values, given }: Parsed): void {
   for (const flag of serverFlags) {
     if (flag.unbuilt === undefined || !given.has(flag.name)) continue;
-    if (!isDefault(flag, values.get(flag.name))) throw new FlagError(`--${flag.name}: ${flag.unbuilt}`);
+    if (!isDefault(flag, values.get(flag.name))) throw new FlagValueError(`--${flag.name}: ${flag.unbuilt}`);
   }
 }
 
@@ -161,21 +161,21 @@ function mustBeBindable(url: string): void {
   const host = /^https?:\/\/(\[[^\]]*\]|[^:/]*):/.exec(url)?.[1];
   if (host === undefined || host === 'localhost' || host === '' || /^[\d.]+$/.test(host) || host.startsWith('['))
     return;
-  throw new FlagError(`expected IP in URL for binding (${url})`);
+  throw new FlagValueError(`expected IP in URL for binding (${url})`);
 }
 
 /** Refuses advertised URLs without a host, which are usually the result of an unset variable. */
 function mustBeReachable(flag: string, urls: readonly string[]): void {
   const bare = urls.find((url) => /^https?:\/\/:/.test(url));
   if (bare === undefined) return;
-  throw new FlagError(
+  throw new FlagValueError(
     `--${flag} ${JSON.stringify(urls.join(','))} must be "host:port" (unexpected empty host (${bare}))`,
   );
 }
 
 function oneOf(flag: string, value: string, allowed: readonly string[]): string {
   if (allowed.includes(value)) return value;
-  throw new FlagError(`invalid value "${value}" for flag -${flag}: must be one of ${allowed.join(', ')}`);
+  throw new FlagValueError(`invalid value "${value}" for flag -${flag}: must be one of ${allowed.join(', ')}`);
 }
 
 function initialCluster(text: string, name: string, advertise: readonly string[]): MemberConfig['initialCluster'] {
@@ -183,7 +183,7 @@ function initialCluster(text: string, name: string, advertise: readonly string[]
     const members = parseInitialCluster(text);
     return members.length === 0 ? [{ name, peerUrls: advertise }] : members;
   } catch (err) {
-    throw new FlagError(`error setting up initial cluster: ${(err as Error).message}`);
+    throw new FlagValueError(`error setting up initial cluster: ${(err as Error).message}`);
   }
 }
 
@@ -200,13 +200,13 @@ function autoCompaction(
   mode: string,
   retention: string,
 ): Pick<MemberConfig, 'autoCompactionMode' | 'autoCompactionRetention'> {
-  if (mode !== 'periodic' && mode !== 'revision') throw new FlagError(`unknown auto-compaction-mode "${mode}"`);
+  if (mode !== 'periodic' && mode !== 'revision') throw new FlagValueError(`unknown auto-compaction-mode "${mode}"`);
   if (/^(?:\+?\d+)?$/.test(retention)) {
     const unit = mode === 'revision' ? 1 : HOUR_MS;
     return { autoCompactionMode: mode, autoCompactionRetention: Number(retention) * unit };
   }
   const ms = parseDurationMs(retention);
-  if (typeof ms === 'string') throw new FlagError(`error parsing CompactionRetention: ${ms}`);
+  if (typeof ms === 'string') throw new FlagValueError(`error parsing CompactionRetention: ${ms}`);
   // etcd takes a duration's nanoseconds for the number of revisions.
   return { autoCompactionMode: mode, autoCompactionRetention: mode === 'revision' ? Math.round(ms * 1e6) : ms };
 }

@@ -2,11 +2,11 @@ import type { TlsOptions } from '../../../index.js';
 import { TlsError, tlsVersions } from '../../../index.js';
 import { byEitherName } from '../flags/feature-gates.js';
 import type { Parsed } from '../flags/flag-set.js';
-import { FlagError } from '../flags/flag-set.js';
+import { FlagValueError } from '../flags/flag-set.js';
 
 /**
  * Reads the TLS options for clients and peers.
- * @throws FlagError with etcd's message
+ * @throws FlagValueError with etcd's message
  */
 export function tlsOptions(parsed: Parsed): { clientTls: TlsOptions; peerTls: TlsOptions } {
   const text = (name: string): string => parsed.values.get(name) as string;
@@ -48,7 +48,7 @@ export function tlsOptions(parsed: Parsed): { clientTls: TlsOptions; peerTls: Tl
       },
     };
   } catch (err) {
-    if (err instanceof TlsError) throw new FlagError(err.message);
+    if (err instanceof TlsError) throw new FlagValueError(err.message);
     throw err;
   }
 }
