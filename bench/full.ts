@@ -1,7 +1,7 @@
 import { Histogram } from '../src/tools/bench/histogram.js';
-import type { Request } from './load/drive.js';
-import { delay, driveAtRate, driveClosed, newCall, withConnections } from './load/drive.js';
-import { PUT, putMessage, RANGE, rangeMessage, TXN, txnPutsMessage } from './load/requests.js';
+import type { Request } from '../test/support/load/drive.js';
+import { delay, driveAtRate, driveClosed, newCall, withConnections } from '../test/support/load/drive.js';
+import { PUT, putMessage, RANGE, rangeMessage, TXN, txnPutsMessage } from '../test/support/load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf, quantiles, toMetrics } from './metrics.js';
 import type { BenchOptions, Group } from './options.js';

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { newCall, withConnections } from '../test/support/load/drive.js';
+import { PUT, putMessage } from '../test/support/load/requests.js';
 import { Cluster } from '../test/support/servers/cluster.js';
 import { sleep } from '../test/support/servers/member-process.js';
-import { newCall, withConnections } from './load/drive.js';
-import { PUT, putMessage } from './load/requests.js';
 import type { BenchOptions } from './options.js';
 
 const PROBE = new URL('./hops-probe.mjs', import.meta.url).href;

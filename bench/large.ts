@@ -2,10 +2,10 @@
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { rest } from '../src/tools/bench/method/rest.js';
+import { delay, newCall, withConnections } from '../test/support/load/drive.js';
+import { WATCH, watchMessage } from '../test/support/load/requests.js';
 import { etcdctlBinary, etcdutlBinary, KEEL_PROGRAM } from '../test/support/programs/binaries.js';
 import { Cluster } from '../test/support/servers/cluster.js';
-import { delay, newCall, withConnections } from './load/drive.js';
-import { WATCH, watchMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf } from './metrics.js';
 import type { BenchOptions } from './options.js';

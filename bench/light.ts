@@ -1,7 +1,7 @@
 /** The work that most clusters have: a moderate rate of writes, and a container with little memory. */
 import { randomBytes } from 'node:crypto';
-import { delay, driveAtRate, driveClosed, newCall, withConnections } from './load/drive.js';
-import { PUT, pageMessage, putMessage, RANGE, WATCH, watchMessage } from './load/requests.js';
+import { delay, driveAtRate, driveClosed, newCall, withConnections } from '../test/support/load/drive.js';
+import { PUT, pageMessage, putMessage, RANGE, WATCH, watchMessage } from '../test/support/load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf, toMetrics } from './metrics.js';
 import type { BenchOptions } from './options.js';

@@ -1,5 +1,5 @@
-import { delay, newCall, withConnections } from './load/drive.js';
-import { WATCH, watchMessage } from './load/requests.js';
+import { delay, newCall, withConnections } from '../test/support/load/drive.js';
+import { WATCH, watchMessage } from '../test/support/load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf } from './metrics.js';
 import type { BenchOptions } from './options.js';

@@ -1,7 +1,7 @@
 import type { Histogram } from '../src/tools/bench/histogram.js';
 import type { Background } from '../src/tools/bench/method/slices.js';
 import type { Comparison } from '../src/tools/bench/method/statistics.js';
-import type { DriveResult } from './load/drive.js';
+import type { DriveResult } from '../test/support/load/drive.js';
 
 /** What one slice of a round has measured on one system. */
 export interface Metrics {

@@ -1,9 +1,6 @@
 import { threadsMicros } from '../src/tools/bench/method/rest.js';
-import { onPath } from '../test/support/programs/binaries.js';
-import type { Request } from './load/drive.js';
-import { delay, driveAtRate, driveClosed } from './load/drive.js';
-import { driveFanOut } from './load/fan-out.js';
-import { runH2load } from './load/h2load.js';
+import type { Request } from '../test/support/load/drive.js';
+import { delay, driveAtRate, driveClosed } from '../test/support/load/drive.js';
 import {
   KEEP_ALIVE,
   keepAliveMessage,
@@ -13,7 +10,10 @@ import {
   rangeMessage,
   TXN,
   txnPutIfPresentMessage,
-} from './load/requests.js';
+} from '../test/support/load/requests.js';
+import { onPath } from '../test/support/programs/binaries.js';
+import { driveFanOut } from './load/fan-out.js';
+import { runH2load } from './load/h2load.js';
 import type { Measured, Metrics } from './metrics.js';
 import { amountOf, toMetrics } from './metrics.js';
 import type { BenchOptions, Group, Load } from './options.js';

@@ -1,9 +1,9 @@
 /** Rounds in which the disk of one member is slow, while every member has clients. */
 
 import { Histogram } from '../src/tools/bench/histogram.js';
+import { driveAtRate, driveClosed } from '../test/support/load/drive.js';
+import { PUT, putMessage } from '../test/support/load/requests.js';
 import type { SlowDisk } from './conditions.js';
-import { driveAtRate, driveClosed } from './load/drive.js';
-import { PUT, putMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';
 import { toMetrics } from './metrics.js';
 import type { BenchOptions } from './options.js';

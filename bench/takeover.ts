@@ -1,6 +1,6 @@
 import { LoadConnection } from '../src/tools/bench/connection.js';
-import { delay, newCall } from './load/drive.js';
-import { PUT, putMessage } from './load/requests.js';
+import { delay, newCall } from '../test/support/load/drive.js';
+import { PUT, putMessage } from '../test/support/load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf } from './metrics.js';
 import type { System } from './system.js';

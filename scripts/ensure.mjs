@@ -178,7 +178,6 @@ async function ensureProgramsBuilt({ folder, out, config }) {
     'test/base/h2',
     'test/store/storage',
     'test/base/wire',
-    'bench/load',
   ];
   const stamp = sourceHash([folder, ...shared, 'src', 'tsconfig.json', config]);
   await ensureFolder(out, stamp, {}, async (next) => {

@@ -1,6 +1,6 @@
 import { Histogram } from '../../src/tools/bench/histogram.js';
-import { delay, newCall, withConnections } from './drive.js';
-import { eventTails, MessageReader, PUT, putMessage, WATCH, watchMessage } from './requests.js';
+import { delay, newCall, withConnections } from '../../test/support/load/drive.js';
+import { eventTails, MessageReader, PUT, putMessage, WATCH, watchMessage } from '../../test/support/load/requests.js';
 
 export interface FanOutResult {
   puts: number;

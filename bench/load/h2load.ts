@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Request } from './drive.js';
+import type { Request } from '../../test/support/load/drive.js';
 
 export interface H2loadResult {
   done: number;

@@ -2,13 +2,13 @@ import type { Http2Server } from 'node:http2';
 import { createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Request } from '../../bench/load/drive.js';
-import { driveAtRate, driveClosed } from '../../bench/load/drive.js';
-import { eventTails, MessageReader, PUT, putMessage, RANGE, rangeMessage } from '../../bench/load/requests.js';
 import { parseOptions } from '../../bench/options.js';
 import { grpcMessage, HeaderBlocks } from '../../src/base/h2/client-frames.js';
 import { Histogram } from '../../src/tools/bench/histogram.js';
 import { decode, encode } from '../support/clients/etcd-proto.js';
+import type { Request } from '../support/load/drive.js';
+import { driveAtRate, driveClosed } from '../support/load/drive.js';
+import { eventTails, MessageReader, PUT, putMessage, RANGE, rangeMessage } from '../support/load/requests.js';
 
 /** Node's own HTTP/2 is the judge of what the generator sends. */
 const servers: Http2Server[] = [];

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { driveClosed, newCall } from '../../../bench/load/drive.js';
-import { PUT, putMessage, RANGE, rangeMessage } from '../../../bench/load/requests.js';
 import type { Op, Response } from '../../../src/sim/history/index.js';
 import { LoadConnection } from '../../../src/tools/bench/connection.js';
 import type { RawClient } from '../../support/clients/raw-client.js';
+import { driveClosed, newCall } from '../../support/load/drive.js';
+import { PUT, putMessage, RANGE, rangeMessage } from '../../support/load/requests.js';
 import type { Cluster, Member } from '../../support/servers/cluster.js';
 import { clientAddress, hostOf } from './network.js';
 

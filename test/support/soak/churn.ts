@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { newCall } from '../../../bench/load/drive.js';
-import { GRANT, KEEP_ALIVE, PUT, RANGE, REVOKE, TXN, WATCH, watchMessage } from '../../../bench/load/requests.js';
 import { grpcMessage } from '../../../src/base/h2/client-frames.js';
 import type { Call } from '../../../src/tools/bench/connection.js';
 import { LoadConnection } from '../../../src/tools/bench/connection.js';
 import { encode } from '../clients/etcd-proto.js';
+import { newCall } from '../load/drive.js';
+import { GRANT, KEEP_ALIVE, PUT, RANGE, REVOKE, TXN, WATCH, watchMessage } from '../load/requests.js';
 import type { Cluster } from '../servers/cluster.js';
 
 /** Calls go out in bursts this far apart: members then sync many writes at once, which saves most of the CPU. */

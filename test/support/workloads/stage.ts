@@ -1,6 +1,6 @@
 /** Plays a workload on real processes of one server, and measures them from outside. Linux only. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { cpuMicros } from '../../../bench/proc.js';
+import { cpuMicros } from '../../../src/tools/bench/costs.js';
 import type { Ending } from '../clients/h2-stream.js';
 import { Gauge } from '../memory/gauge.js';
 import { Cluster } from '../servers/cluster.js';

@@ -1,7 +1,7 @@
-import type { Call } from '../../src/tools/bench/connection.js';
-import { LoadConnection } from '../../src/tools/bench/connection.js';
-import { Histogram } from '../../src/tools/bench/histogram.js';
-import { arrivals } from '../../src/tools/bench/method/slices.js';
+import type { Call } from '../../../src/tools/bench/connection.js';
+import { LoadConnection } from '../../../src/tools/bench/connection.js';
+import { Histogram } from '../../../src/tools/bench/histogram.js';
+import { arrivals } from '../../../src/tools/bench/method/slices.js';
 
 export interface Request {
   path: string;

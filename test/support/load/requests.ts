@@ -1,4 +1,4 @@
-import { grpcMessage } from '../../src/base/h2/client-frames.js';
+import { grpcMessage } from '../../../src/base/h2/client-frames.js';
 
 /** The few requests of the load, as bytes with their gRPC prefix. Field numbers are those of etcd's rpc.proto. */
 export const PUT = '/etcdserverpb.KV/Put';
