@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { PATIENCE_MS } from './test/support/time/until.js';
 import { hasModuleTag, mayHaveExtendedTests } from './test/support/vitest/file-tiers.js';
 import { SlowFirst } from './test/support/vitest/slow-first.js';
 
@@ -77,7 +78,7 @@ export default defineConfig({
     hookTimeout: 120_000,
     teardownTimeout: 10_000,
     // What is polled for may come late where the machine stood still for a moment; Vitest waits for a second.
-    expect: { poll: { timeout: 30_000 } },
+    expect: { poll: { timeout: PATIENCE_MS } },
     server: { deps: { external: [/\/dist\//] } },
   },
 });

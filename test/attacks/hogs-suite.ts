@@ -56,7 +56,7 @@ export function hogSuite(keys: number): void {
     await pause(1000);
     before = await resourceUsage(victim);
     honest.latencies();
-  }, 60_000);
+  });
   // Clean up after a failed test too, or its connections would disturb the next one.
   afterEach(() => {
     for (const attacker of attacking) attacker.destroy();
@@ -71,7 +71,7 @@ export function hogSuite(keys: number): void {
     const reader = await RawH2.open(victim.first.clientPort, [4, 0x7fffffff]);
     reader.onlyCount();
     reader.write(windowUpdate(0, 0x7fff0000 - 65_535), everything(1));
-    await reader.until(() => reader.bytes > keys * VALUE_BYTES, 60_000);
+    await reader.until(() => reader.bytes > keys * VALUE_BYTES);
     reader.destroy();
     return reader.bytes;
   }
@@ -110,7 +110,7 @@ export function hogSuite(keys: number): void {
     const during = await resourceUsage(victim, false);
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     await finish('too many that read nothing', attackers, 6000);
-  }, 90_000);
+  });
 
   test('a member survives unread watches from the first revision', async () => {
     const attackers = await attack(10);

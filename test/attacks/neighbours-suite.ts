@@ -37,7 +37,7 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
     beforeAll(async () => {
       victim = await Cluster.start(inspectable());
       await fill(victim.first.endpoint, keys, 60);
-    }, 120_000);
+    });
     afterAll(() => mustStopCleanly(victim));
 
     test.each<[string, Record<string, unknown>]>([
@@ -59,7 +59,7 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
       for (let id = 1; Date.now() < until; id += 2, ranges++) {
         const before = reader.bytes;
         reader.write(headers(id, call('KV/Range')), data(id, message(request), true));
-        await reader.until(() => reader.bytes - before > enough, 60_000);
+        await reader.until(() => reader.bytes - before > enough);
       }
       reader.destroy();
       const beside = honest.latencies();
@@ -78,7 +78,7 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
 
     beforeAll(async () => {
       cluster = await Cluster.start({ kind: 'keel', electionMs: 1000, heartbeatMs: 100 });
-    }, 60_000);
+    });
     afterAll(() => cluster.dispose());
 
     test('keep their leader, and renew a short lease through each member', async () => {

@@ -131,16 +131,14 @@ export function slowSuite(isLong: boolean): void {
     await pause(500);
     before = await resourceUsage(victim);
     honest.latencies();
-  }, 60_000);
+  });
   afterAll(async () => {
     await honest.stop();
     await Promise.all([mustStopCleanly(victim), mustStopCleanly(secure)]);
     ca.remove();
   });
 
-  test('clients that stall in the middle of a request are cut off, and delay no other client', {
-    timeout: 60_000,
-  }, async () => {
+  test('clients that stall in the middle of a request are cut off, and delay no other client', async () => {
     const ends = await Promise.all(chosen.flatMap((one) => Array.from({ length: 10 }, () => attack(one))));
     const seen = honest.latencies();
     for (const { name, within, told } of chosen) {

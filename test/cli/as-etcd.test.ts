@@ -13,7 +13,6 @@ import { linkAsEtcd } from '../support/programs/etcd-links.js';
 import { needsSystem } from '../support/vitest/systems.js';
 import { extended, skipFor } from '../support/vitest/tiers.js';
 
-const PATIENT = { timeout: 60_000 };
 let dir: string;
 let env: NodeJS.ProcessEnv;
 const children: { child: ChildProcess; closed: Promise<unknown> }[] = [];
@@ -24,7 +23,7 @@ function run(program: string, ...args: string[]) {
   children.push({ child, closed });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
-  const says = (text: string) => expect.poll(() => output, PATIENT).toContain(text);
+  const says = (text: string) => expect.poll(() => output).toContain(text);
   return { child, closed, says, printed: () => closed.then(() => output) };
 }
 
@@ -43,7 +42,7 @@ async function flagsOf(name: string, peers: Record<string, string>): Promise<str
   ];
 }
 
-describe("under etcd's names", { ...needsSystem('linux'), timeout: 120_000 }, () => {
+describe("under etcd's names", needsSystem('linux'), () => {
   beforeEach(() => {
     dir = mkdtempSync(join(tmpdir(), 'keel-as-etcd-'));
     env = { PATH: linkAsEtcd(dir) };

@@ -1,10 +1,11 @@
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { StoreKind } from '../support/programs/binaries.js';
 import type { CtlResult } from '../support/programs/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
 import { describeNewestEtcd, storesNamed } from '../support/servers/stores.js';
+import { PATIENCE_MS, untilPasses } from '../support/time/until.js';
 import { utf8 } from './parity/mask.js';
 
 /**
@@ -23,7 +24,7 @@ describeNewestEtcd(`keelctl and etcdctl on three members of ${kinds}`, () => {
   });
   afterAll(() => Promise.all([...clusters.values()].map((cluster) => cluster.dispose())));
 
-  it('print the same while a member is added, becomes leader and is removed', { timeout: 60_000 }, async () => {
+  it('print the same while a member is added, becomes leader and is removed', async () => {
     const told = await Promise.all(
       kinds.map(async (kind) => {
         const cluster = clusters.get(kind)!;
@@ -43,13 +44,10 @@ describeNewestEtcd(`endpoint status of ${kinds}`, () => {
       for (const format of ['simple', 'table', 'fields', 'json']) {
         const args = ['--endpoints', cluster.endpoints.join(','), 'endpoint', 'status', '-w', format];
         // A cluster that has just begun agrees on its version, and its log grows by that.
-        await vi.waitFor(
-          async () => {
-            const ours = await runKeelctl({ args });
-            expect(ours).toEqual({ ...(await runEtcdctl({ args })), code: 0 });
-          },
-          { timeout: 30_000 },
-        );
+        await untilPasses(async () => {
+          const ours = await runKeelctl({ args });
+          expect(ours).toEqual({ ...(await runEtcdctl({ args })), code: 0 });
+        });
       }
     } finally {
       await cluster.dispose();
@@ -76,7 +74,7 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
   const say = async (args: string, endpoints = founders) => tell(args, await ask(args, endpoints));
   /** Again while it is not well enough, or not in sync yet. */
   const insist = async (args: string): Promise<CtlResult> => {
-    for (const end = Date.now() + 40_000; ; await sleep(100)) {
+    for (const end = Date.now() + PATIENCE_MS; ; await sleep(100)) {
       const result = await ask(args);
       if (result.code === 0 || Date.now() > end) return tell(args, result);
     }

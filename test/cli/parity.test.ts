@@ -13,12 +13,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { StoreKind } from '../support/programs/binaries.js';
 import type { CtlResult } from '../support/programs/ctl.js';
 import { runEtcdctl, runKeelctl, withoutOwnCommands } from '../support/programs/ctl.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { describeNewestEtcd, storesNamed } from '../support/servers/stores.js';
+import { untilPasses } from '../support/time/until.js';
 import { TESTS_ALL } from '../support/vitest/slow.js';
 import type { Line } from './parity/lines.js';
 import { LINES } from './parity/lines.js';
@@ -104,5 +105,5 @@ async function runLine(line: Line, seat: Seat): Promise<CtlResult> {
 
 function stored(endpoint: string, { prefix, has }: NonNullable<Line['until']>): Promise<void> {
   const args = ['--endpoints', endpoint, 'get', '--prefix', prefix];
-  return vi.waitFor(async () => expect((await runKeelctl({ args })).out).toContain(has), { timeout: 30_000 });
+  return untilPasses(async () => expect((await runKeelctl({ args })).out).toContain(has));
 }

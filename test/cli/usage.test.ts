@@ -86,7 +86,7 @@ describeStores('keelctl usage', (kind) => {
   beforeAll(async () => {
     cluster = await Cluster.start({ kind, size: 1, flags: ['--bcrypt-cost=4'] });
     client = new KeelClient({ endpoints: cluster.endpoints, requestTimeoutMs: 60_000 });
-  }, 90_000);
+  });
   beforeEach(compact);
   afterAll(async () => {
     await client?.close();

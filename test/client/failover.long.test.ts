@@ -28,12 +28,12 @@ describeStores('client, three members, long failovers', (kind) => {
   beforeAll(async () => {
     cluster = await Cluster.start({ kind, size: 3, electionMs: 500 });
     await cluster.leader();
-  }, 60_000);
+  });
 
   afterEach(async () => {
     await Promise.all(clients.splice(0).map((c) => c.close()));
     await heal();
-  }, 60_000);
+  });
 
   afterAll(async () => {
     await cluster?.dispose();
@@ -56,7 +56,7 @@ describeStores('client, three members, long failovers', (kind) => {
     // The stopped member was tried once, for a third of the timeout, and avoided afterwards.
     expect(times.filter((t) => t > 900).length).toBeLessThanOrEqual(1);
     await client.put('stopped', 'w');
-  }, 30_000);
+  });
 
   it('a stopped leader costs one timeout, then the client uses the next member', async () => {
     const client = connect({ requestTimeoutMs: 4000 });
@@ -74,7 +74,7 @@ describeStores('client, three members, long failovers', (kind) => {
     }
     expect(tries).toBeLessThanOrEqual(3);
     expect(performance.now() - start).toBeLessThan(12_000);
-  }, 40_000);
+  });
 
   it('a lease is kept alive while the leader is killed', async () => {
     const client = connect();
@@ -91,8 +91,8 @@ describeStores('client, three members, long failovers', (kind) => {
     expect(lost).toBeNull();
     expect((await client.get('kept')).count).toBe(1);
     kept.stop();
-    await expect.poll(async () => (await client.get('kept')).count, { timeout: 10_000, interval: 200 }).toBe(0);
-  }, 40_000);
+    await expect.poll(async () => (await client.get('kept')).count, { interval: 200 }).toBe(0);
+  });
 
   it('without a quorum, serializable reads succeed and other calls fail at their deadline (K2)', async () => {
     const client = connect({ requestTimeoutMs: 2000 });
@@ -110,5 +110,5 @@ describeStores('client, three members, long failovers', (kind) => {
     await expect(client.put('quorum', 'w')).rejects.toMatchObject({ code: late });
     await expect(client.get('quorum', { requireLeader: true })).rejects.toMatchObject({ grpcCode: 4 });
     expect(performance.now() - start).toBeLessThan(5000);
-  }, 30_000);
+  });
 });

@@ -15,8 +15,6 @@ import { Authority } from '../support/tls/certificates.js';
 import { needs } from '../support/vitest/tiers.js';
 import { keysOf } from './one-member.js';
 
-const PATIENCE = { timeout: 60_000 };
-
 function start(program: string, args: string[], cwd: string): ChildProcess {
   const child = spawn(program, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
   onTestFinished(() => void child.kill('SIGKILL'));
@@ -92,9 +90,9 @@ async function survives(options: ClusterOptions): Promise<void> {
     const before = lines.length;
     const sayers = (pattern: RegExp) =>
       [...new Set(lines.slice(before).flatMap((one) => (pattern.test(one.text) ? [one.name] : [])))].sort();
-    await expect.poll(() => [sayers(/^counts/), troubles()], PATIENCE).toEqual([names, []]);
+    await expect.poll(() => [sayers(/^counts/), troubles()]).toEqual([names, []]);
     await admin.put('app/settings/step', step);
-    await expect.poll(() => sayers(new RegExp(`^sees step=${step}$`)), PATIENCE).toEqual(names);
+    await expect.poll(() => sayers(new RegExp(`^sees step=${step}$`))).toEqual(names);
     expect(await keysOf(admin.namespace('app/up/'))).toEqual(names);
   };
 
@@ -103,8 +101,8 @@ async function survives(options: ClusterOptions): Promise<void> {
 
   const vacancies: number[] = [];
   for (const name of ['c', 'd']) {
-    await expect.poll(() => keysOf(admin, 'app/leader/'), PATIENCE).toHaveLength(2);
-    await expect.poll(() => said(/^leads/), PATIENCE).toHaveLength(vacancies.length + 1);
+    await expect.poll(() => keysOf(admin, 'app/leader/')).toHaveLength(2);
+    await expect.poll(() => said(/^leads/)).toHaveLength(vacancies.length + 1);
     const leader = said(/^leads/).at(-1)?.name as string;
     const child = running.get(leader) as ChildProcess;
     running.delete(leader);
@@ -122,7 +120,7 @@ async function survives(options: ClusterOptions): Promise<void> {
 
   for (const name of ['m2', 'm3']) cluster.net?.hold('m1', name);
   const health = () => fetch(`http://${cluster.endpoints[0]}/health`).then(({ status }) => status);
-  await expect.poll(health, PATIENCE).toBe(503);
+  await expect.poll(health).toBe(503);
   await allWork('cut');
   cluster.net?.heal();
 

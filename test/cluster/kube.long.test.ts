@@ -34,15 +34,15 @@ describe.skipIf(reason !== undefined)(`keel cluster up --kube${reason === undefi
     writeFileSync(join(dir, 'cluster.config.json'), JSON.stringify({ dataDir: 'data', members }));
 
     const { child, said } = up('--kube', '--kube-secure-port=0');
-    await expect.poll(() => said.text, { timeout: 60_000 }).toContain('keel: export KUBECONFIG=');
+    await expect.poll(() => said.text).toContain('keel: export KUBECONFIG=');
     const kubeconfig = /KUBECONFIG=(.*)\n/.exec(said.text)?.[1] ?? '';
     expect(existsSync(kubeconfig)).toBe(true);
     expect(said.text).toMatch(/Kubernetes API at https:\/\/127\.0\.0\.1:\d+, ready in/);
     child.kill('SIGINT');
-    await expect.poll(() => said.code, { timeout: 30_000 }).toBe(0);
+    await expect.poll(() => said.code).toBe(0);
 
     const wrong = up('--kube-nope=1');
-    await expect.poll(() => wrong.said.code, { timeout: 60_000 }).toBe(2);
+    await expect.poll(() => wrong.said.code).toBe(2);
     expect(wrong.said.text).toContain('Error: unknown flag: --kube-nope');
   }, 180_000);
 });

@@ -54,7 +54,7 @@ test('members stop when their cluster process is killed', async () => {
   expect(await isServed(clientPort)).toBe(true);
   up.kill('SIGKILL');
   await exited;
-  await expect.poll(() => isServed(clientPort), { timeout: 10_000 }).toBe(false);
+  await expect.poll(() => isServed(clientPort)).toBe(false);
 });
 
 test('a cluster keeps running when the reader of its output has gone', async () => {
@@ -64,6 +64,6 @@ test('a cluster keeps running when the reader of its output has gone', async () 
   // The cluster reports that the member has ended, and so writes to the closed pipe.
   await cluster('kill', 'm');
   await cluster('restart', 'm');
-  await expect.poll(() => isServed(clientPort), { timeout: 30_000 }).toBe(true);
+  await expect.poll(() => isServed(clientPort)).toBe(true);
   expect(up.exitCode).toBeNull();
 });

@@ -66,7 +66,7 @@ test.for(['without', 'with'])(
     const config = tls === 'with' ? secured(all).config : all;
     const [a, b] = config.members as [ClusterMember, ClusterMember];
     let output = '';
-    const says = (text: RegExp) => expect.poll(() => output, { timeout: 60_000 }).toMatch(text);
+    const says = (text: RegExp) => expect.poll(() => output).toMatch(text);
     const up = async (members: ClusterMember[]): Promise<void> => {
       await supervisor?.stop();
       output = '';

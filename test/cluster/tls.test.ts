@@ -42,7 +42,7 @@ test('keel cluster up --tls accepts only clients with the certificate in its fol
   const pem = (name: string): Buffer => readFileSync(join(dir, 'safe', 'pki', 'etcd', name));
   for (const flags of [['--tls'], []]) {
     const { child, said } = up('safe', ports, ...flags);
-    await expect.poll(() => said.text, { timeout: 20_000 }).toMatch(/keel: leader n1, term/);
+    await expect.poll(() => said.text).toMatch(/keel: leader n1, term/);
     expect(said.text).toContain(`--cert ${join(dir, 'safe', 'pki', 'etcd', 'client.crt')}`);
     const endpoints = `https://127.0.0.1:${ports[0]}`;
     const ca = pem('ca.crt');
@@ -54,13 +54,13 @@ test('keel cluster up --tls accepts only clients with the certificate in its fol
     await stranger.close();
     expect(await letsIn(ports[1]!)).toBe(false);
     child.kill('SIGTERM');
-    await expect.poll(() => said.code, { timeout: 20_000 }).toBe(0);
+    await expect.poll(() => said.code).toBe(0);
   }
 });
 
 test('keel cluster up --tls refuses a folder whose members were created without TLS', async () => {
   mkdirSync(join(dir, 'open', 'n1', 'member'), { recursive: true });
   const { said } = up('open', await freePorts(2), '--tls');
-  await expect.poll(() => said.code, { timeout: 20_000 }).toBe(1);
+  await expect.poll(() => said.code).toBe(1);
   expect(said.text).toMatch(/^Error: --tls: .* began without TLS; begin a new one with another "dataDir"\n$/);
 });

@@ -5,11 +5,11 @@
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { vi } from 'vitest';
 import type { Host } from '../kube/support/hosts/host.js';
 import type { HostCluster } from '../kube/support/hosts/host-cluster.js';
 import { clusterProblem, joinAs, PATIENT } from '../kube/support/hosts/host-cluster.js';
 import { missingProgram } from '../support/programs/binaries.js';
+import { untilPasses } from '../support/time/until.js';
 import { buildKeelImage } from './image.js';
 
 /** Returns why this machine cannot run the image on kubelets, or undefined. */
@@ -52,7 +52,7 @@ export async function startKubelets(
     await cluster.kubectl(`-n kube-system patch configmap coredns --patch-file ${patch}`);
   }
   await Promise.all(cluster.nodes.map((host) => joinAs(host, line)));
-  await vi.waitFor(() => cluster.kubectl(`get nodes ${cluster.nodes.map(({ name }) => name).join(' ')}`), PATIENT);
+  await untilPasses(() => cluster.kubectl(`get nodes ${cluster.nodes.map(({ name }) => name).join(' ')}`), PATIENT);
   await cluster.kubectl('wait --for condition=Ready nodes --all --timeout 170s');
   await cluster.addRoutes();
   await cluster.kubectl('-n kube-system rollout status deployment/coredns --timeout 170s');

@@ -1,7 +1,8 @@
 /** A client in a pod that writes through a Service, and tells which of its writes were acknowledged. */
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import type { HostCluster } from '../kube/support/hosts/host-cluster.js';
 import { PATIENT } from '../kube/support/hosts/host-cluster.js';
+import { untilPasses } from '../support/time/until.js';
 import { jsonFile } from './kubelets.js';
 
 /** Puts one key after the other, each until it is acknowledged, and prints the key and the time. */
@@ -60,7 +61,7 @@ export class Writer {
   async expectProgress(): Promise<void> {
     const now = Date.now();
     const later = async () => (await this.acknowledged()).filter(({ time }) => time > now);
-    await vi.waitFor(async () => expect((await later()).length).toBeGreaterThan(5), { ...PATIENT, interval: 5000 });
+    await untilPasses(async () => expect((await later()).length).toBeGreaterThan(5), { ...PATIENT, interval: 5000 });
   }
 
   async acknowledged(): Promise<{ key: string; time: number }[]> {

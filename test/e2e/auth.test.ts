@@ -10,9 +10,7 @@ const reason = missing('keel');
 if (reason) console.warn(`SKIPPED users on three members: ${reason}`);
 
 describe.skipIf(reason)('auth on three members', () => {
-  it('all members accept a token from any of them at once, and apply a change of permissions', {
-    timeout: 60_000,
-  }, async () => {
+  it('all members accept a token from any of them at once, and apply a change of permissions', async () => {
     await withCluster({ kind: 'keel', size: 3, flags: ['--bcrypt-cost', '4'] }, async (cluster) => {
       const callers = cluster.endpoints.map((endpoint) => new RawClient(endpoint));
       const [first] = callers as [RawClient];

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { describeIsolated, isIsolated } from '../support/network/isolated.js';
 import { findProgram, KEEL_PROGRAM } from '../support/programs/binaries.js';
 import { runKeelctl, runProgram } from '../support/programs/ctl.js';
@@ -12,6 +12,7 @@ import { runKeelutl } from '../support/programs/utl.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { ApiServer } from '../support/servers/kube-apiserver.js';
 import { ACCESS_KEY, BUCKET, SECRET_KEY, startSeaweedfs } from '../support/servers/seaweedfs.js';
+import { untilPasses } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 
 const URL = `s3://${BUCKET}/cluster`;
@@ -56,7 +57,7 @@ function backupFolder(): { dir: string; url: string } {
 }
 
 function backedUp(cluster: Cluster, revision: number): Promise<void> {
-  return vi.waitFor(async () => {
+  return untilPasses(async () => {
     const metrics = await (await fetch(`http://${cluster.member(await cluster.leader()).endpoint}/metrics`)).text();
     expect(Number(/^keel_backup_revision (\d+)$/m.exec(metrics)?.[1])).toBeGreaterThanOrEqual(revision);
   }, WAIT);
@@ -113,7 +114,7 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
     onTestFinished(load.stop);
     const write = (count: number) => {
       const until = load.acknowledged + count;
-      return vi.waitFor(() => expect(load.acknowledged).toBeGreaterThan(until), WAIT);
+      return untilPasses(() => expect(load.acknowledged).toBeGreaterThan(until), WAIT);
     };
     await ctl(cluster, 'role', 'add', 'reader');
     await ctl(cluster, 'user', 'add', 'ada:secret');
@@ -139,7 +140,7 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
     for (const { name } of cluster.members) {
       const put = () =>
         cluster.client(name).run({ kind: 'put', key: '/last', value: name, lease: '0' } as never, 60_000);
-      await vi.waitFor(async () => expect((await put()).ok).toBe(true), WAIT);
+      await untilPasses(async () => expect((await put()).ok).toBe(true), WAIT);
     }
     const revision = await cluster.converged();
     const time = new Date();

@@ -21,7 +21,6 @@ const SETTLE_MS = 6000;
 const timeoutMs = 6500;
 const SENT_AWAY = 'there is no connection available';
 const ROOT = { user: 'root', password: 'secret' };
-const PATIENT = { timeout: 60_000 };
 
 const times = <T>(length: number, make: (i: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, i) => make(i)));
@@ -87,9 +86,9 @@ describe("Go's client", needs('go'), () => {
       await admin.kv.put('watched', 'new');
       // A watch with a password that was open before the cut stays at its member.
       const current = login === ROOT ? watches.slice(3) : watches;
-      await expect.poll(() => current, PATIENT).toEqual(current.map(() => ['created', 'new']));
+      await expect.poll(() => current).toEqual(current.map(() => ['created', 'new']));
       heal();
-      await expect.poll(() => watches, PATIENT).toEqual(Array(6).fill(['created', 'new']));
+      await expect.poll(() => watches).toEqual(Array(6).fill(['created', 'new']));
       await connect(endpoints.slice(0, 1), login);
       expect((await admin.kv.get('k')).kvs[0]?.version).toBe(30);
     });
@@ -113,7 +112,7 @@ describe("Go's client", needs('go'), () => {
       expect(await both({ op: 'serializable', key: 'k' })).toEqual([['ok'], ['ok']]);
       expect(await both({ op: 'members' })).toEqual([['ok'], ['ok']]);
       expect(await single.run({ op: 'put', key: 'k', requireLeader: true })).toEqual(['etcdserver: no leader']);
-      await expect.poll(() => strict, PATIENT).toEqual(Array(2).fill(['created', 'etcdserver: no leader']));
+      await expect.poll(() => strict).toEqual(Array(2).fill(['created', 'etcdserver: no leader']));
       // This outlasts the timeout of a login, and all 100 attempts of a call that is always refused at once.
       await sleep(8000);
       heal();
@@ -121,7 +120,7 @@ describe("Go's client", needs('go'), () => {
       expect((await Promise.all(waiting)).flat(2)).toEqual(Array(6).fill('ok'));
       expect((await admin.kv.get('k')).kvs[0]?.version).toBe(6);
       await admin.kv.put('watched', 'new');
-      await expect.poll(() => watches, PATIENT).toEqual(Array(4).fill(['created', 'new']));
+      await expect.poll(() => watches).toEqual(Array(4).fill(['created', 'new']));
       expect(sessions).toEqual([['created'], ['created']]);
       expect(single.log.filter((line) => line.includes('KV/Put')).length).toBeLessThan(25 * waiting.length);
     });

@@ -17,6 +17,7 @@ import { Rng } from '../../src/base/util/rng.js';
 import { keelBuilt } from '../support/programs/binaries.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
+import { PATIENCE_MS } from '../support/time/until.js';
 
 /*
  * Real LevelDB files and real log segments of a member that is down are damaged; it is started again in its cluster. It
@@ -114,7 +115,7 @@ async function startVictim(): Promise<string> {
 
 /** Every row that the victim serves by itself is the right one, and none is missing in the end. */
 async function wholeState(): Promise<void> {
-  const until = Date.now() + 20_000;
+  const until = Date.now() + PATIENCE_MS;
   for (;;) {
     const op = { kind: 'range', key: '\0', rangeEnd: '\0', revision: 0, serializable: true, limit: 0 };
     const result = await cluster.client(VICTIM).run(op as never, 10_000);

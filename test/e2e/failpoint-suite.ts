@@ -144,7 +144,7 @@ export class FailpointCluster {
       expect(answer?.status ?? 204).toBe(204);
       if (typeof by === 'function') await by(cluster, target);
     }
-    const until = Date.now() + 15_000;
+    const until = Date.now() + 60_000;
     while (process.running && Date.now() < until) await this.write(target);
     expect(process.running, `${failpoint} was not reached at ${target}, logs in ${cluster.dir}`).toBe(false);
     expect(await process.exited()).toBe('exited with code 2');

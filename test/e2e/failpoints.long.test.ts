@@ -13,7 +13,7 @@ describe.skipIf(reason)('every failpoint', () => {
 
   beforeAll(async () => {
     all = await FailpointCluster.start();
-  }, 60_000);
+  });
 
   afterAll(async () => {
     await all?.cluster.dispose({ keep: passed <= inLife.length });
@@ -22,29 +22,21 @@ describe.skipIf(reason)('every failpoint', () => {
   const inLife = Object.keys(PLACES).filter((name) => PLACES[name]!.by !== 'birth');
   const atBirth = Object.keys(PLACES).filter((name) => PLACES[name]!.by === 'birth');
 
-  it.each(atBirth)(
-    '%s: a new member dies there, and the cluster still forms',
-    async (name) => {
-      const born = await FailpointCluster.start(name);
-      try {
-        for (let i = 0; i < 10; i++) await born.write('m1');
-        await born.check();
-        expect(born.acknowledged).toBeGreaterThan(0);
-      } finally {
-        await born.cluster.dispose();
-      }
-    },
-    60_000,
-  );
+  it.each(atBirth)('%s: a new member dies there, and the cluster still forms', async (name) => {
+    const born = await FailpointCluster.start(name);
+    try {
+      for (let i = 0; i < 10; i++) await born.write('m1');
+      await born.check();
+      expect(born.acknowledged).toBeGreaterThan(0);
+    } finally {
+      await born.cluster.dispose();
+    }
+  });
 
-  it.each(inLife)(
-    '%s: a member dies there, and nothing is lost',
-    async (name) => {
-      await all.panicAt(name);
-      passed++;
-    },
-    90_000,
-  );
+  it.each(inLife)('%s: a member dies there, and nothing is lost', async (name) => {
+    await all.panicAt(name);
+    passed++;
+  });
 
   it('a sleep failpoint stalls a leader while it is set, and can be cleared over HTTP', async () => {
     const leader = await all.cluster.leader();
@@ -55,7 +47,7 @@ describe.skipIf(reason)('every failpoint', () => {
     expect((await all.gofail(leader, 'DELETE', 'raftBeforeSave')).status).toBe(204);
     expect(performance.now() - start).toBeLessThan(1500);
     await all.check();
-  }, 60_000);
+  });
 
   it('no acknowledged write is lost at any failpoint', async () => {
     await all.check();

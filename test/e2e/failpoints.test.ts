@@ -26,11 +26,7 @@ describe.skipIf(reason)('members that panic at a failpoint', () => {
     expect(names.map((line) => line.split('=')[0]).sort()).toEqual(Object.keys(PLACES).sort());
   });
 
-  it.each(['raftBeforeSave', 'beforeCommit', 'compactBeforeSetFinishedCompact'])(
-    '%s',
-    (name) => all.panicAt(name),
-    60_000,
-  );
+  it.each(['raftBeforeSave', 'beforeCommit', 'compactBeforeSetFinishedCompact'])('%s', (name) => all.panicAt(name));
 
   it('no acknowledged write is lost at any failpoint', async () => {
     await all.check();

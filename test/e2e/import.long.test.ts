@@ -212,8 +212,8 @@ describe('the import', { ...skipFor(missingProgram('etcd')), timeout: 900_000 },
         await writer;
         const { items } = (await api.call('GET', maps)).body;
         expect(items.map(({ metadata }: any) => metadata.name)).toEqual(expect.arrayContaining(created));
-        await expect.poll(() => told.slice(0, created.length), { timeout: 60_000 }).toEqual(created);
-        await expect.poll(() => hashesAtRest(cluster), { timeout: 60_000 }).toHaveLength(1);
+        await expect.poll(() => told.slice(0, created.length)).toEqual(created);
+        await expect.poll(() => hashesAtRest(cluster)).toHaveLength(1);
       } finally {
         server?.stop();
         await cluster.dispose();

@@ -6,6 +6,7 @@ import { H2Client } from '../support/clients/h2-client.js';
 import { Cluster, withCluster } from '../support/servers/cluster.js';
 import { ApiServer } from '../support/servers/kube-apiserver.js';
 import { sleep } from '../support/servers/member-process.js';
+import { PATIENCE_MS } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 
 /**
@@ -209,7 +210,7 @@ describe('a real kube-apiserver', needs('kube-apiserver'), () => {
           else await sleep(100);
         }
         for (
-          const until = Date.now() + 30_000;
+          const until = Date.now() + PATIENCE_MS;
           told.filter((name) => /-\d+$/.test(name)).length < 40;
           await sleep(100)
         ) {
@@ -217,7 +218,7 @@ describe('a real kube-apiserver', needs('kube-apiserver'), () => {
         }
         const survivor = cluster.members.find((member) => member.process.running)!;
         const store = new Store(survivor.endpoint);
-        for (const until = Date.now() + 40_000; ; await sleep(500)) {
+        for (const until = Date.now() + PATIENCE_MS; ; await sleep(500)) {
           const { compact_revision } = await store.call('Maintenance/HashKV', {});
           if (compact_revision > 0) break;
           if (Date.now() > until) throw new Error('it has not compacted');

@@ -5,6 +5,7 @@ import { kindUnderTest, missing } from '../support/programs/binaries.js';
 import type { Cluster, Member } from '../support/servers/cluster.js';
 import { withCluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
+import { PATIENCE_MS } from '../support/time/until.js';
 
 /** Puts and linearizable reads without a pause, and what they saw. */
 class Load {
@@ -201,7 +202,7 @@ class Turnover {
 
   /** Again while the cluster is not well enough for the change, or a learner has not caught up. */
   async #until<T>(change: () => Promise<T>): Promise<T> {
-    const until = Date.now() + 20_000;
+    const until = Date.now() + PATIENCE_MS;
     for (;;) {
       try {
         return await change();

@@ -1,11 +1,12 @@
 // @module-tag extended
 import { rmSync } from 'node:fs';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember } from '../../src/index.js';
 import { freePorts } from '../support/network/ports.js';
 import { withCluster } from '../support/servers/cluster.js';
 import { Members } from '../support/servers/members.js';
+import { until, untilPasses } from '../support/time/until.js';
 import { Authority } from '../support/tls/certificates.js';
 import { needs } from '../support/vitest/tiers.js';
 
@@ -27,12 +28,12 @@ test('a killed leader whose data directory is deleted rejoins with the same flag
     await cluster.kill9(lost.name);
     rmSync(lost.dataDir, { recursive: true });
     await cluster.restart(lost.name);
-    await vi.waitFor(async () => expect(await recordOf()).toMatchObject([{ isLearner: false }]), PATIENT);
+    await untilPasses(async () => expect(await recordOf()).toMatchObject([{ isLearner: false }]), PATIENT);
     expect((await recordOf())[0]?.id).not.toBe(old?.id);
 
     // The quorum now needs the vote of the new member.
     await cluster.kill9(cluster.names.find((name) => name !== lost.name) as string);
-    await vi.waitFor(async () => expect(String((await root.get('precious')).kvs[0]?.value)).toBe('kept'), PATIENT);
+    await untilPasses(async () => expect(String((await root.get('precious')).kvs[0]?.value)).toBe('kept'), PATIENT);
   });
 }, 240_000);
 
@@ -55,7 +56,7 @@ test('members with --auto-rejoin found a cluster and rejoin it over peer TLS wit
     await first.stop();
     rmSync(members.path('m0'), { recursive: true });
     const { member } = await start(0);
-    await vi.waitFor(() => expect(member.configuration.voters).toContain(member.memberId), PATIENT);
+    await untilPasses(() => expect(member.configuration.voters).toContain(member.memberId), PATIENT);
     expect(member.configuration.voters).toHaveLength(3);
     expect(member.memberId).not.toBe(first.member.memberId);
   } finally {
@@ -75,11 +76,11 @@ test('beside etcd members, an empty member with --auto-rejoin waits until it is 
       const lost = cluster.member('m1');
       await using client = new KeelClient({ endpoints: cluster.member('m2').endpoint });
       const ownRecord = async () => (await client.cluster.memberList()).members.find(({ name }) => name === 'm1');
-      const old = await vi.waitUntil(ownRecord, PATIENT);
+      const old = await until(ownRecord);
       await cluster.kill9('m1');
       rmSync(lost.dataDir, { recursive: true });
       lost.process.start();
-      await vi.waitFor(
+      await untilPasses(
         () => expect(lost.process.log()).toContain('not all members run Keel with --auto-rejoin'),
         PATIENT,
       );
@@ -87,7 +88,7 @@ test('beside etcd members, an empty member with --auto-rejoin waits until it is 
 
       await client.cluster.memberRemove(old.id);
       const { member } = await client.cluster.memberAdd([`http://127.0.0.1:${lost.peerPort}`]);
-      await vi.waitFor(async () => expect((await ownRecord())?.id).toBe(member.id), PATIENT);
+      await untilPasses(async () => expect((await ownRecord())?.id).toBe(member.id), PATIENT);
     },
   );
 });

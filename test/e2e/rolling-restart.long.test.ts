@@ -9,6 +9,7 @@ import { minorPlus, STORAGE_VERSION } from '../../src/base/release/versions.js';
 import { KeelClient, KeelError } from '../../src/client/index.js';
 import { findProgram, KEEL_PROGRAM, kindUnderTest, reportIfMissing } from '../support/programs/binaries.js';
 import { Cluster } from '../support/servers/cluster.js';
+import { PATIENCE_MS } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 
 const kind = kindUnderTest();
@@ -88,15 +89,15 @@ async function restartTwice(old: string | undefined): Promise<void> {
         const all = await Promise.all(cluster.endpoints.map((endpoint) => client.maintenance.status(endpoint)));
         return [...new Set(all.map((status) => status.storageVersion))].join();
       };
-      await expect.poll(storageVersion, { timeout: 30_000 }).toBe(STORAGE_VERSION);
+      await expect.poll(storageVersion).toBe(STORAGE_VERSION);
       await client.maintenance.downgrade('enable', minorPlus(STORAGE_VERSION, -1));
-      await expect.poll(storageVersion, { timeout: 30_000 }).toBe(minorPlus(STORAGE_VERSION, -1));
+      await expect.poll(storageVersion).toBe(minorPlus(STORAGE_VERSION, -1));
     }
     for (const name of cluster.names) {
       const before = reads + writes;
       await new Promise((done) => setTimeout(done, PAUSE_MS));
       // The load continued while the previous member restarted.
-      await expect.poll(() => reads + writes, { timeout: 30_000 }).toBeGreaterThan(before);
+      await expect.poll(() => reads + writes).toBeGreaterThan(before);
       expect(await cluster.stop(name)).toBe('was ended by SIGTERM');
       if (old) cluster.member(name).process.spec.program = round === 0 ? KEEL_PROGRAM : old;
       await cluster.restart(name);
@@ -107,7 +108,7 @@ async function restartTwice(old: string | undefined): Promise<void> {
   expect((await client.lease.timeToLive(id)).ttl).toBeGreaterThan(0);
   const missed = () =>
     acked.flatMap((list, worker) => list.filter((n) => !seen[worker]?.includes(n)).map((n) => `count/${worker} ${n}`));
-  const until = Date.now() + 10_000;
+  const until = Date.now() + PATIENCE_MS;
   while (missed().length > 0 && Date.now() < until) await new Promise((done) => setTimeout(done, 50));
   // For each missed event, find out whether the watch or the store lost it.
   for (const name of missed()) {

@@ -15,6 +15,5 @@ describe('the soak test', () => {
       expect(report.operations).toBeGreaterThan(2000);
       expect(report.samples).toHaveLength(36);
     },
-    120_000,
   );
 });

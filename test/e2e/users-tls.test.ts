@@ -181,28 +181,21 @@ async function tellEtcd3(url: string): Promise<string[]> {
   return lines;
 }
 
-test('etcdctl and etcd3 work over mutual TLS with users and roles', {
-  ...needs('etcd', 'etcdctl'),
-  timeout: 120_000,
-}, async () => {
+test('etcdctl and etcd3 work over mutual TLS with users and roles', needs('etcd', 'etcdctl'), async () => {
   const ours = await tell('keel', runEtcdctl);
   expect(ours).toContain('alice  put app/1 by certificate: 0 | OK');
   expect(ours.filter((text) => text.startsWith('etcd3 '))).toHaveLength(5 * 8);
   expect(ours).toEqual(await tell('etcd', runEtcdctl));
 });
 
-test.skipIf(!keelBuilt())(
-  'keelctl and etcd3 work over mutual TLS with users and roles, as etcdctl does',
-  { timeout: 60_000 },
-  async () => {
-    const ours = await tell('keel', runKeelctl);
-    // Errors that etcdctl raises itself have its own wording.
-    const plain = ours.filter(
-      (text) => !/^(nobody|root|alice|bob)/.test(text) || / 0 \||: 0|permission denied/.test(text),
-    );
-    expect(plain.length).toBeGreaterThan(50);
-    for (const want of ['alice  put app/1 by certificate: 0 | OK', 'bob  put app/2 without a password: 0 | OK']) {
-      expect(ours).toContain(want);
-    }
-  },
-);
+test.skipIf(!keelBuilt())('keelctl and etcd3 work over mutual TLS with users and roles, as etcdctl does', async () => {
+  const ours = await tell('keel', runKeelctl);
+  // Errors that etcdctl raises itself have its own wording.
+  const plain = ours.filter(
+    (text) => !/^(nobody|root|alice|bob)/.test(text) || / 0 \||: 0|permission denied/.test(text),
+  );
+  expect(plain.length).toBeGreaterThan(50);
+  for (const want of ['alice  put app/1 by certificate: 0 | OK', 'bob  put app/2 without a password: 0 | OK']) {
+    expect(ours).toContain(want);
+  }
+});

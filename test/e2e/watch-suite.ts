@@ -22,6 +22,7 @@ import { missing } from '../support/programs/binaries.js';
 import type { Cluster } from '../support/servers/cluster.js';
 import { withCluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
+import { PATIENCE_MS } from '../support/time/until.js';
 import { defaultSeed } from '../support/vitest/slow.js';
 
 const STREAMS = 20;
@@ -376,7 +377,7 @@ export function watchTest(seconds: number): void {
         const end = new Writer(cluster, rng, kept, all);
         while (!(await end.write()));
         const watchers = streams.flatMap((stream) => stream.watchers);
-        for (const until = Date.now() + 30_000; watchers.some(({ next }) => next <= end.last); await sleep(50)) {
+        for (const until = Date.now() + PATIENCE_MS; watchers.some(({ next }) => next <= end.last); await sleep(50)) {
           const late = watchers.filter(({ next }) => next <= end.last).length;
           if (Date.now() > until) {
             const where = streams.map((stream) => stream.toString(end.last)).filter((text) => text !== '');

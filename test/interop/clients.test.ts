@@ -21,7 +21,6 @@ test.skipIf(reportIfMissing('programs with real clients', 'keel'))(
       expect(stages.get('full')!.calls, program.name).toBeGreaterThan(20);
     }
   },
-  120_000,
 );
 
 test('the clients suite tolerates failed calls only while a killed member is down', () => {

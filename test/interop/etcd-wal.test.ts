@@ -15,7 +15,7 @@ import { needs } from '../support/vitest/tiers.js';
 const kind = kindUnderTest();
 
 describe(`a real etcd on a copy of the log of ${kind}`, needs('etcd'), () => {
-  test('replays it to the same revision and hash', { timeout: 90_000 }, async () => {
+  test('replays it to the same revision and hash', async () => {
     const options = { kind, snapshotCount: 1_000_000, keelFlags: ['--cluster-version-max', '3.5'] };
     await withCluster(options, async (cluster) => {
       await write(cluster);
@@ -50,9 +50,7 @@ describe(`a real etcd on a copy of the log of ${kind}`, needs('etcd'), () => {
 describe(`a folder of ${kind} on which an etcd was started by mistake`, needs('etcd'), () => {
   const put = (key: string) => ({ kind: 'put', key, value: 'x', lease: '0', prev: false }) as const;
 
-  test('keeps that etcd out; without its marker, it is refused until the operator has chosen a history', {
-    timeout: 60_000,
-  }, async () => {
+  test('keeps that etcd out; without its marker, it is refused until the operator has chosen a history', async () => {
     await withCluster({ kind, size: 1, keelFlags: ['--cluster-version-max', '3.5'] }, async (cluster) => {
       await must(cluster, 'm1', put('before'));
       await cluster.stop('m1');

@@ -30,7 +30,7 @@ describe(`etcdctl against ${kind}, compared with a real etcd`, needs('etcd', 'et
     await Promise.all([ours?.dispose({ keep: failed }), theirs?.dispose({ keep: failed })]);
   });
 
-  it('gives the same HashKV for the same history', { timeout: 60_000 }, async () => {
+  it('gives the same HashKV for the same history', async () => {
     const hashes = await Promise.all(
       [ours, theirs].map(async (cluster) => {
         const ctl = new Etcdctl(cluster);
@@ -48,7 +48,7 @@ describe(`etcdctl against ${kind}, compared with a real etcd`, needs('etcd', 'et
   });
 
   for (const [index, role] of ['the leader', 'a follower'].entries()) {
-    it(`prints the same at ${role}`, { timeout: 120_000 }, async () => {
+    it(`prints the same at ${role}`, async () => {
       const transcripts = await Promise.all(
         [ours, theirs].map(async (cluster) => {
           const ctl = new Etcdctl(cluster, [await nth(cluster, index)]);

@@ -15,7 +15,7 @@ afterEach(async ({ task }) => {
 
 const metricsOf = async (endpoint: string) => (await fetch(`http://${endpoint}/metrics`)).text();
 
-describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 120_000 }, () => {
+describe('a cluster of Keel and etcd', needs('etcd', 'etcdctl'), () => {
   test('a Keel learner joins three etcds, catches up from their leader, votes, and leads', async () => {
     cluster = await Cluster.start({ ...DEFAULT_TIMING, kinds: ['etcd', 'etcd', 'etcd'] });
     for (let i = 0; i < 20; i++) await ctl(cluster, 'put', `a${i}`, 'before');
@@ -59,7 +59,7 @@ describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 1
     expect(await hashesAtRest(cluster)).toHaveLength(1);
     // Members of etcd are probed every 4 s.
     const probed = async () => /peer_round_trip_time_seconds_count\{[^}]*\} [1-9]/.test(await metricsOf(keel.endpoint));
-    await expect.poll(probed, { timeout: 20_000 }).toBe(true);
+    await expect.poll(probed).toBe(true);
   });
   test('members that were down get the database from a leader of the other implementation', async () => {
     const flags = shortLogFlags(50);
@@ -135,7 +135,7 @@ describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 1
     cluster.member('m3').isServing = false;
     await cluster.restart('m1', 'm2');
     expect(await cluster.leader()).toBe('m2');
-    await expect.poll(() => clusterVersions(cluster!), { timeout: 10_000 }).toEqual(['3.0.0']);
+    await expect.poll(() => clusterVersions(cluster!)).toEqual(['3.0.0']);
     const joined = await addMember(cluster, 'm4', 'etcd', { learner: true });
     await ctl(cluster, 'put', 'a', 'after');
     await expect.poll(() => ctlAt(cluster!, joined, 'get', 'a', '--consistency=s')).toBe('a\nafter\n');

@@ -53,7 +53,7 @@ beforeAll(async () => {
   own(dir);
   const ports = await freePorts(4);
   nodes = ['one', 'two'].map((name, i) => layOut(name, ports[i * 2]!, ports[i * 2 + 1]!));
-}, 60_000);
+});
 
 afterAll(async () => {
   for (const node of nodes) await kill(node);

@@ -1,11 +1,12 @@
 /** etcd's own proxies in front of Keel, which has none. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ctl, useMembers } from '../store/embed/members.js';
 import { freePorts } from '../support/network/ports.js';
 import { findProgram } from '../support/programs/binaries.js';
 import { runKeelctl } from '../support/programs/ctl.js';
+import { untilPasses } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 
 const { path, start } = useMembers();
@@ -25,7 +26,7 @@ describe('a proxy of etcd 3.7 in front of Keel', needs('etcd-3.7'), () => {
       return out + err;
     };
     try {
-      await vi.waitFor(async () => expect(await through('get k')).toBe('k\nv\n'), { timeout: 60_000 });
+      await untilPasses(async () => expect(await through('get k')).toBe('k\nv\n'));
       const lease = (await through('lease grant 500')).split(' ')[1];
       expect(await through(`put k w --lease ${lease}`)).toBe('OK\n');
       expect(await through(`lease keep-alive --once ${lease}`)).toContain('keepalived with TTL(');

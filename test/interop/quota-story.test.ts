@@ -36,7 +36,7 @@ const programs: [string, typeof runKeelctl, Program[]][] = [
 ];
 
 describe.each(programs)('the quota alarm, driven by %s', (program, run, needed) => {
-  test('Keel raises and clears the quota alarm as recorded', { ...needs(...needed), timeout: 60_000 }, async () => {
+  test('Keel raises and clears the quota alarm as recorded', needs(...needed), async () => {
     const ctl: Ctl = (args, stdin) =>
       run({ args: [`--endpoints=${ours.endpoint}`, ...args], ...(stdin ? { stdin } : {}) });
     expect(await story(ctl)).toMatchInlineSnapshot(`
@@ -81,10 +81,7 @@ describe.each(programs)('the quota alarm, driven by %s', (program, run, needed) 
     `);
   });
 
-  test('a real etcd raises and clears the quota alarm as recorded', {
-    ...needs('etcd', ...needed),
-    timeout: 60_000,
-  }, async () => {
+  test('a real etcd raises and clears the quota alarm as recorded', needs('etcd', ...needed), async () => {
     const both: string[][] = [];
     for (const endpoint of [ours.endpoint, theirs!.endpoints[0]!]) {
       const ctl: Ctl = (args, stdin) =>

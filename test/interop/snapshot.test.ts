@@ -112,11 +112,11 @@ function snapshotTests(withKeelAlone: boolean): void {
     await ctl(etcd, 'del', 'k/9');
     // etcd writes its storage version some time after its start.
     const status = () => ctl(etcd, 'endpoint', 'status', '-w', 'json');
-    if (etcdMinor() > 5) await expect.poll(status, { timeout: 60_000 }).toContain('"storageVersion":"3.7.0"');
+    if (etcdMinor() > 5) await expect.poll(status).toContain('"storageVersion":"3.7.0"');
     return etcd;
   }
 
-  it('goes from etcd to Keel and back to etcd', { timeout: 120_000 }, async () => {
+  it('goes from etcd to Keel and back to etcd', async () => {
     const etcd = await history();
     const before = await contentOf(etcd);
     expect(before.leases.join('')).toMatch(/TTL\(5000s\), remaining, attached keys\(\[leased\]\)\n.*TTL\(7000s\)/);
@@ -182,7 +182,7 @@ function snapshotTests(withKeelAlone: boolean): void {
     expect(rowsOf(last, ...passing)).toEqual(rowsOf(first, ...passing));
   });
 
-  it('keeps users, their passwords and their permissions', { timeout: 120_000 }, async () => {
+  it('keeps users, their passwords and their permissions', async () => {
     const etcd = await history();
     await ctl(etcd, 'snapshot', 'save', at('users.db'));
     await etcd.stop('m1');
@@ -219,7 +219,7 @@ function snapshotTests(withKeelAlone: boolean): void {
     expect((await runEtcdctl({ args })).err).toContain('etcdserver: permission denied');
   }
 
-  it('bumps revisions as etcdutl does, with equal hashes afterwards', { timeout: 120_000 }, async () => {
+  it('bumps revisions as etcdutl does, with equal hashes afterwards', async () => {
     const etcd = await history();
     await ctl(etcd, 'snapshot', 'save', at('bump.db'));
     await etcd.stop('m1');
@@ -244,7 +244,7 @@ function snapshotTests(withKeelAlone: boolean): void {
   });
 
   if (!withKeelAlone) return;
-  it('of a store under load is consistent, and does not block writes', { timeout: 120_000 }, async () => {
+  it('of a store under load is consistent, and does not block writes', async () => {
     const keel = keep(await Cluster.start({ kind: 'keel', size: 1 }));
     const client = keel.client('m1');
     const put = (i: number) =>

@@ -16,12 +16,11 @@ afterEach(async ({ task }) => {
   cluster = undefined;
 });
 
-const TIMEOUT = { timeout: 120_000 };
 /** Spares the 5 s for which members must be connected before each change. */
 const QUICK = ['--strict-reconfig-check=false', '--bcrypt-cost=4'];
 
 function withEachEtcd(): void {
-  test('with users, a Keel that follows an etcd promotes a learner once it has caught up', TIMEOUT, async () => {
+  test('with users, a Keel that follows an etcd promotes a learner once it has caught up', async () => {
     cluster = await Cluster.start({ ...DEFAULT_TIMING, kinds: ['etcd', 'keel'], flags: QUICK });
     await makeLeader(cluster, 'm1');
     await ctl(cluster, 'user', 'add', 'root:secret');
@@ -40,10 +39,10 @@ function withEachEtcd(): void {
     expect(await ctlAt(cluster, cluster.member('m1'), 'member', 'list')).not.toContain('true');
   });
 
-  test('a Keel takes the place of an etcd and gives it back, by snapshots, at its version', TIMEOUT, async () => {
+  test('a Keel takes the place of an etcd and gives it back, by snapshots, at its version', async () => {
     cluster = await Cluster.start({ ...DEFAULT_TIMING, kinds: ['etcd'], flags: [...QUICK, ...shortLogFlags(50)] });
     const version = [`3.${etcdMinor()}.0`];
-    await expect.poll(() => clusterVersions(cluster!), { timeout: 60_000 }).toEqual(version);
+    await expect.poll(() => clusterVersions(cluster!)).toEqual(version);
     for (const [old, name, kind] of [
       ['m1', 'k1', 'keel'],
       ['k1', 'e1', 'etcd'],
@@ -61,12 +60,12 @@ function withEachEtcd(): void {
 describe('versions (etcd)', needs('etcd', 'etcdctl'), () => {
   withEachEtcd();
 
-  test('after a downgrade, etcds of the older version take the place of a Keel', TIMEOUT, async () => {
+  test('after a downgrade, etcds of the older version take the place of a Keel', async () => {
     const minor = etcdMinor();
     const keelFlags = [`--cluster-version-max=3.${minor + 1}`];
     cluster = await Cluster.start({ ...DEFAULT_TIMING, kinds: ['keel'], flags: QUICK, keelFlags });
     await ctl(cluster, 'put', 'a', 'before');
-    await expect.poll(() => clusterVersions(cluster!), { timeout: 60_000 }).toEqual([`3.${minor + 1}.0`]);
+    await expect.poll(() => clusterVersions(cluster!)).toEqual([`3.${minor + 1}.0`]);
     const keelctl = async (...args: string[]) =>
       (await runKeelctl({ args: ['--endpoints', cluster!.member('m1').endpoint, ...args] })).out;
     expect(await keelctl('downgrade', 'enable', `3.${minor}`)).toBe(
@@ -74,7 +73,7 @@ describe('versions (etcd)', needs('etcd', 'etcdctl'), () => {
     );
     await addMember(cluster, 'e1', 'etcd', { learner: true });
     const isEnabled = async () => (await fetch(`${cluster!.member('e1').peerUrl}/downgrade/enabled`)).text();
-    await expect.poll(isEnabled, { timeout: 60_000 }).toBe('false');
+    await expect.poll(isEnabled).toBe('false');
     await promote(cluster, 'e1');
     await replaceMember(cluster, 'm1', 'e2', 'etcd');
     expect(await ctl(cluster, 'get', 'a')).toBe('a\nbefore\n');

@@ -3,11 +3,12 @@ import { Resolver } from 'node:dns/promises';
 import { readdirSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { root } from '../house/house.js';
+import { untilPasses } from '../support/time/until.js';
 import { describeKubectl } from './support/kubectl.js';
 
-const PATIENCE = { timeout: 60_000, interval: 200 };
+const PATIENCE = { interval: 200 };
 const EXAMPLES = join(root, 'examples');
 
 /** Each file, and what comes of it. In this order: some build on others. */
@@ -36,17 +37,17 @@ describeKubectl(
     const apply = (name: (typeof EFFECTS)[number]) => kubectl().run(`apply -f ${join(EXAMPLES, `${name}.yaml`)}`);
     /** Until a command says so. */
     const says = (line: string, what: string | RegExp) =>
-      vi.waitFor(async () => {
+      untilPasses(async () => {
         const { stdout, stderr } = await kubectl().outcome(line);
         expect(stdout + stderr).toMatch(what);
       }, PATIENCE);
 
-    test('deployment and ingress: three servers answer at one host', { timeout: 120_000 }, async () => {
+    test('deployment and ingress: three servers answer at one host', async () => {
       await Promise.all([apply('deployment'), apply('ingress')]);
       await kubectl().run('rollout status deployment/web --timeout=60s');
       const url = new URL(kubectl().plane.kube.ingress[0] as string);
       const names = new Set<string>();
-      await vi.waitFor(async () => {
+      await untilPasses(async () => {
         const answer = await kubectl().outcome('get --raw /api/v1/namespaces/default/services/web:http/proxy/');
         expect(answer.stdout).toMatch(/^version 1 from web-/);
         const text = await new Promise<string>((resolve, reject) => {
@@ -63,22 +64,20 @@ describeKubectl(
       }, PATIENCE);
     });
 
-    test('stateful-set: a replaced pod keeps its name and volume', { timeout: 120_000 }, async () => {
+    test('stateful-set: a replaced pod keeps its name and volume', async () => {
       await apply('stateful-set');
       await kubectl().run('rollout status statefulset/store --timeout=60s');
       const resolver = new Resolver();
       resolver.setServers([kubectl().plane.kube.dns as string]);
       const ip = await kubectl().field('pod/store-1', 'status.podIP');
       const name = 'store-1.store.default.svc.cluster.local';
-      await vi.waitFor(async () => expect(await resolver.resolve4(name)).toEqual([ip]), PATIENCE);
+      await untilPasses(async () => expect(await resolver.resolve4(name)).toEqual([ip]), PATIENCE);
       await says('exec store-0 -- cat /data/started', /^.+\n$/);
       await kubectl().run('delete pod store-0');
       await says('exec store-0 -- cat /data/started', /^.+\n.+\n$/);
     });
 
-    test('daemon-set, job, cron-job and config-map: the pods log the expected output', {
-      timeout: 120_000,
-    }, async () => {
+    test('daemon-set, job, cron-job and config-map: the pods log the expected output', async () => {
       await Promise.all([apply('daemon-set'), apply('job'), apply('cron-job'), apply('config-map')]);
       const node = (await kubectl().field('nodes', 'items[0].metadata.name')).trim();
       await says('logs daemonset/watcher', `watching ${node}`);
@@ -104,13 +103,13 @@ describeKubectl(
     test('custom-resource and backup: a kind with a schema', async () => {
       await apply('custom-resource');
       await kubectl().run('wait --for=condition=established crd/backups.example.com --timeout=30s');
-      await vi.waitFor(() => apply('backup'), PATIENCE);
+      await untilPasses(() => apply('backup'), PATIENCE);
       expect(await kubectl().field('backup/nightly', 'spec.keep')).toBe('7');
       const refused = await kubectl().refused(`patch backup nightly --type=merge -p '{"spec":{"keep":0}}'`);
       expect(refused.stderr).toContain('spec.keep');
     });
 
-    test('network-policy: a pod without the label gets no response', { timeout: 120_000 }, async () => {
+    test('network-policy: a pod without the label gets no response', async () => {
       await apply('network-policy');
       const call = `require('http').get('http://web',r=>r.pipe(process.stdout)).on('error',()=>console.log('no answer'))`;
       const run = (name: string, labels: string) =>

@@ -21,7 +21,7 @@ describe('helm', needs('helm', 'kubectl'), () => {
 
   beforeAll(async () => {
     plane = await Plane.start('embedded', { controllers: ['*'], nodes: 2 });
-  }, 60_000);
+  });
   afterAll(() => plane?.stop());
 
   test('installs, tests, upgrades and removes a chart', async () => {
@@ -45,7 +45,7 @@ describe('helm', needs('helm', 'kubectl'), () => {
     const sets = async () => (await client.resource(REPLICA_SETS).list('default')).items;
     expect((await sets()).map((set) => set.status?.readyReplicas)).toEqual([3]);
     await helm('uninstall', 'a', '--wait', '--timeout=60s');
-    await expect.poll(sets, { timeout: 20_000 }).toEqual([]);
+    await expect.poll(sets).toEqual([]);
     client.close();
   }, 200_000);
 });

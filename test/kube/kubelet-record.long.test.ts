@@ -6,10 +6,11 @@ import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { HttpApiClient } from '../../src/kube/kit/index.js';
 import { findProgram, missingProgram } from '../support/programs/binaries.js';
+import { untilPasses } from '../support/time/until.js';
 import { skipFor } from '../support/vitest/tiers.js';
 import type { Host } from './support/hosts/host.js';
 import { clusterProblem, HostCluster, IMAGE, joinAs, PATIENT, program } from './support/hosts/host-cluster.js';
@@ -47,9 +48,9 @@ async function startNode(cluster: HostCluster, host: Host): Promise<void> {
   host.start('registry', `${findProgram('docker-registry')} serve /etc/registry.yaml`);
   await host.sh(`ctr -n k8s.io images tag ${IMAGE} ${LOADED_IMAGES.join(' ')}`);
   for (const name of PUSHED_IMAGES)
-    await vi.waitFor(() => host.sh(`ctr -n k8s.io images push --plain-http ${name} ${TO_PUSH}`), PATIENT);
+    await untilPasses(() => host.sh(`ctr -n k8s.io images push --plain-http ${name} ${TO_PUSH}`), PATIENT);
   await joinAs(host, await cluster.joinCommand());
-  await vi.waitFor(() => cluster.kubectl(`wait --for condition=Ready node/${host.name}`), PATIENT);
+  await untilPasses(() => cluster.kubectl(`wait --for condition=Ready node/${host.name}`), PATIENT);
 }
 
 /** The API server is in the network of its host, and a Unix socket leads there. */
@@ -73,7 +74,7 @@ const OPTIONS = { ...skipFor(clusterProblem() ?? missingProgram('docker-registry
 
 test('a real kubelet does with each pod what the record says', OPTIONS, async () => {
   const cluster = await HostCluster.boot(['real']);
-  onTestFinished(() => cluster.stop(), 120_000);
+  onTestFinished(() => cluster.stop());
   // That controller would delete pods before the kubelet has judged them.
   await cluster.startKeel(`--controllers '*,-taint-eviction-controller'`);
   await startNode(cluster, cluster.nodes[0] as Host);

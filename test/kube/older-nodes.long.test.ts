@@ -1,7 +1,8 @@
 /** A test host joins Keel 0.2.0 with the kubeadm and kubelet of Kubernetes 1.34. Then the control plane alone is upgraded. */
 import { dirname } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { findProgram, missingProgram } from '../support/programs/binaries.js';
+import { untilPasses } from '../support/time/until.js';
 import { skipFor } from '../support/vitest/tiers.js';
 import { clusterProblem, HostCluster, IMAGE, joinAs, KEEL, PATIENT } from './support/hosts/host-cluster.js';
 
@@ -17,7 +18,7 @@ test('a machine that joined with Kubernetes 1.34 keeps working', {
     await cluster.stop();
   }, 300_000);
   const { control, kubectl } = cluster;
-  const retried = (words: string) => vi.waitFor(() => kubectl(words), PATIENT);
+  const retried = (words: string) => untilPasses(() => kubectl(words), PATIENT);
   const flags = `--data-dir ${cluster.dir}/kube --bind-address 0.0.0.0`;
   const released = `${process.execPath} ${findProgram('keel-0.2.0')} kube`;
 
@@ -29,7 +30,7 @@ test('a machine that joined with Kubernetes 1.34 keeps working', {
   }
 
   control.start('keel', `${released} ${flags}`);
-  const line = await vi.waitFor(() => control.sh(`${released} join-command`), PATIENT);
+  const line = await untilPasses(() => control.sh(`${released} join-command`), PATIENT);
   await cluster.installRuntime();
   await joinAs(cluster.nodes[0]!, line);
   await runPod('first');

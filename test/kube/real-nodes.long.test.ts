@@ -111,7 +111,7 @@ describe('kubelets on two hosts', { ...skipFor(clusterProblem()), timeout: 600_0
   afterAll(async () => {
     await cluster?.stop();
     expect(machineSettings()).toEqual(settings);
-  }, 120_000);
+  });
 
   test('kubeadm joins nothing with a deleted token', async () => {
     const deleted = await control.sh(`${KEEL} join-command`);

@@ -10,7 +10,6 @@ test.each([
   [103, 1],
 ])(
   'a cluster that accepts few pending proposals keeps its guarantees (seed %i, limit %i)',
-  { timeout: 60_000 },
   (seed, maxPendingProposals) => {
     const drawn = drawOptions(seed);
     const options = {

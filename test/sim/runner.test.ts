@@ -24,7 +24,7 @@ describe('a failing seed of the simulator', () => {
   type Seed = typeof import('../../src/sim/runner/seed.js');
   type Shrink = typeof import('../../src/sim/runner/shrink.js');
 
-  test('is found, shrunk, and reproduced by the printed command', { timeout: 60_000 }, async () => {
+  test('is found, shrunk, and reproduced by the printed command', async () => {
     const { runSeed } = await mutated<Seed>(mutant, 'sim/runner/seed.js');
     const { faultsOf, shrink } = await mutated<Shrink>(mutant, 'sim/runner/shrink.js');
     let seed = 1;

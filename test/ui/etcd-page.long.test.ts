@@ -6,9 +6,10 @@ import { Browser } from '../support/clients/browser.js';
 import { KEEL_PROGRAM } from '../support/programs/binaries.js';
 import { runKeelctl } from '../support/programs/ctl.js';
 import { withCluster } from '../support/servers/cluster.js';
+import { PATIENCE_MS } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 
-const WAIT = { timeout: 30_000 };
+const WAIT = { timeout: PATIENCE_MS };
 
 test(
   'keel ui shows the keys and members of a real etcd, and puts a deleted key back',

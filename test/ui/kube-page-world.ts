@@ -4,8 +4,9 @@ import type { KubeOptions } from '../../src/kube/app/index.js';
 import { ApiClient } from '../kube/support/api-client.js';
 import { Plane } from '../kube/support/plane.js';
 import { Browser } from '../support/clients/browser.js';
+import { PATIENCE_MS } from '../support/time/until.js';
 
-export const WAIT = { timeout: 30_000 };
+export const WAIT = { timeout: PATIENCE_MS };
 export const DEPLOYMENTS = '/apis/apps/v1/namespaces/default/deployments';
 const TOKEN = 'a-token/of+ann?';
 

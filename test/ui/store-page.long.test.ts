@@ -1,9 +1,10 @@
 /** More of the store's page: the keyboard, new keys, users. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { PATIENCE_MS } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 import { StoreWorld } from './store-world.js';
 
-const WAIT = { timeout: 30_000 };
+const WAIT = { timeout: PATIENCE_MS };
 
 describe("the store's page in a long session", needs('chromium'), () => {
   let world: StoreWorld;
@@ -44,7 +45,7 @@ describe("the store's page in a long session", needs('chromium'), () => {
     await named.waitFor({ timeout: 90_000 }).finally(() => clearInterval(stalls));
     expect(await cluster.leader()).toBe(leader);
     await page.close();
-  }, 120_000);
+  });
 
   test('can be navigated with the keyboard', async () => {
     await ctl('put', '/walk/a/one', '1');

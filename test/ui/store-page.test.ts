@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../support/servers/cluster.js';
+import { PATIENCE_MS } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 import { StoreWorld } from './store-world.js';
 
-const WAIT = { timeout: 30_000 };
+const WAIT = { timeout: PATIENCE_MS };
 
 describe("the store's page", needs('chromium'), () => {
   let world: StoreWorld;

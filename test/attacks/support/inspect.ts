@@ -2,6 +2,7 @@ import * as http from 'node:http';
 import { DEFAULT_TIMING } from '../../support/servers/cluster/options.js';
 import type { Cluster, ClusterOptions } from '../../support/servers/cluster.js';
 import { sleep } from '../../support/servers/member-process.js';
+import { PATIENCE_MS } from '../../support/time/until.js';
 
 /** Resources that a member holds after a garbage collection. */
 export interface ResourceUsage {
@@ -71,7 +72,7 @@ export async function resourceUsage(cluster: Cluster, collects = true): Promise<
 export async function recovered(
   cluster: Cluster,
   before: ResourceUsage,
-  ms = 20_000,
+  ms = PATIENCE_MS,
   roomBytes = 32 << 20,
 ): Promise<ResourceUsage> {
   const until = Date.now() + ms;

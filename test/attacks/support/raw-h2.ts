@@ -1,6 +1,7 @@
 import * as net from 'node:net';
 import * as tls from 'node:tls';
 import { FrameLog, frame, PREFACE, settings, settingsAck, T } from '../../base/h2/support/wire.js';
+import { until } from '../../support/time/until.js';
 
 /** An HTTP/2 client that can send arbitrary frames over a real socket. */
 export class RawH2 {
@@ -56,9 +57,9 @@ export class RawH2 {
 
   /** Writes as fast as the other side takes it, until it hangs up, `ms` have passed, or all is out. @returns bytes written */
   async flood(bytesOf: (n: number) => Buffer | null, ms = 1500): Promise<number> {
-    const until = Date.now() + ms;
+    const end = Date.now() + ms;
     let written = 0;
-    for (let n = 0; !this.closed && Date.now() < until; n++) {
+    for (let n = 0; !this.closed && Date.now() < end; n++) {
       const bytes = bytesOf(n);
       if (bytes === null) break;
       written += bytes.length;
@@ -81,12 +82,8 @@ export class RawH2 {
     this.#keeps = false;
   }
 
-  async until(done: () => boolean, ms = 15_000): Promise<void> {
-    const end = Date.now() + ms;
-    while (!done()) {
-      if (Date.now() > end) throw new Error('it does not come');
-      await pause(5);
-    }
+  async until(done: () => boolean): Promise<void> {
+    await until(done);
   }
 
   /** The code of the last GOAWAY and its text; undefined: there was none. */

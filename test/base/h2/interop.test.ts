@@ -142,7 +142,7 @@ describe.each(['plain', 'TLS'])('@grpc/grpc-js over %s', (how) => {
     expect((await unary('/t.T/Echo', Buffer.alloc(100_000, 5), gzip)).body!.length).toBe(100_000);
   });
 
-  test('streams 20 MB in both directions', { timeout: 60_000 }, async () => {
+  test('streams 20 MB in both directions', async () => {
     const stream = client.makeBidiStreamRequest('/t.T/Stream', asIs, asIs);
     let bytes = 0;
     let next = 0;

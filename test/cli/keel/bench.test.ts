@@ -37,7 +37,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-describe('keel bench', { timeout: 120_000 }, () => {
+describe('keel bench', () => {
   test('paces the writes of an ordinary cluster over TLS, and shows what they cost', needsSystem('linux'), async () => {
     const { code, out } = await bench(...'--work=ordinary --pods=60 --warm=0 --writes=100 --rate=100'.split(' '));
     const figure = (label: string) => Number(new RegExp(`^${label} +(\\S+)`, 'm').exec(out)?.[1]?.replaceAll(',', ''));

@@ -16,6 +16,7 @@ import { fromKubeconfig, HttpApiClient, SERVICES } from '../../../src/kube/kit/i
 import { freePorts } from '../../support/network/ports.js';
 import { KEEL_PROGRAM, missing } from '../../support/programs/binaries.js';
 import { runKeelutl } from '../../support/programs/utl.js';
+import { PATIENCE_MS } from '../../support/time/until.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 
 const reason = missing('keel');
@@ -56,7 +57,7 @@ function start(command: string, args: readonly string[], enough?: string): Runni
       return ended;
     },
     async until(text) {
-      for (const late = Date.now() + 40_000; Date.now() < late; ) {
+      for (const late = Date.now() + PATIENCE_MS; Date.now() < late; ) {
         const match = text.exec(said.stdout);
         if (match !== null) return match;
         if (running.code !== null) break;
@@ -144,10 +145,10 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
     const running = keel(['kube', '--data-dir', join(dir, 'backed-up'), '--secure-port=0', ...flags]);
     await running.until(/export KUBECONFIG/);
     const listed = async () => (await runKeelutl(['backup', 'list', flags[1]!])).out;
-    await expect.poll(listed, { timeout: 60_000 }).toMatch(/revisions \d+ to \d\d+,/);
+    await expect.poll(listed).toMatch(/revisions \d+ to \d\d+,/);
     expect(await running.stop('SIGTERM')).toBe(0);
     const refused = keel(['kube', '--etcd-servers=http://127.0.0.1:1', ...flags]);
-    await expect.poll(() => refused.stderr, { timeout: 60_000 }).toContain('--backup-url is for the embedded store');
+    await expect.poll(() => refused.stderr).toContain('--backup-url is for the embedded store');
   });
 
   test('names the flag for a free port if another program has the port', async () => {

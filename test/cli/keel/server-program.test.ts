@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../../support/network/ports.js';
 import { etcdBinary, KEEL_PROGRAM, keelBuilt } from '../../support/programs/binaries.js';
+import { PATIENCE_MS } from '../../support/time/until.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
 
@@ -19,7 +20,7 @@ const clean = { PATH: process.env.PATH ?? '' };
 /** Runs it to its end. */
 function run(program: readonly string[], args: readonly string[], env: Env = {}) {
   const [command, ...before] = program as [string, ...string[]];
-  const options = { cwd: folder, env: { ...clean, ...env }, encoding: 'utf8', timeout: 20_000 } as const;
+  const options = { cwd: folder, env: { ...clean, ...env }, encoding: 'utf8', timeout: PATIENCE_MS } as const;
   const { status, stdout, stderr } = spawnSync(command, [...before, ...args], options);
   const lines = stderr
     .split('\n')
@@ -163,7 +164,7 @@ describe.skipIf(!keelBuilt())('keel server', () => {
       });
       try {
         const text = () => (existsSync(log) ? readFileSync(log, 'utf8') : '');
-        await expect.poll(text, { timeout: 20_000 }).toContain('successfully notified init daemon');
+        await expect.poll(text).toContain('successfully notified init daemon');
         expect(readFileSync(join(folder, 'notified'), 'utf8')).toBe('/run/none READY=1\n');
         const lines = text()
           .trim()

@@ -28,7 +28,7 @@ function run(...args: string[]) {
   children.push({ child, closed: once(child, 'close') });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
-  const says = (text: string) => expect.poll(() => output, { timeout: 30_000 }).toContain(text);
+  const says = (text: string) => expect.poll(() => output).toContain(text);
   return { child, says, output: () => output };
 }
 

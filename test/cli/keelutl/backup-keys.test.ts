@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { brotliDecompressSync } from 'node:zlib';
 import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { LogLine } from '../../../src/base/util/interfaces/log.js';
 import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { KeelClient } from '../../../src/client/index.js';
@@ -20,6 +20,7 @@ import { noNamespace } from '../../support/network/loopback-only.js';
 import { KEEL_PROGRAM } from '../../support/programs/binaries.js';
 import { runKeelctl } from '../../support/programs/ctl.js';
 import { runKeelutl } from '../../support/programs/utl.js';
+import { untilPasses } from '../../support/time/until.js';
 import { skipFor } from '../../support/vitest/tiers.js';
 
 const SECRET = 'a value that must not be readable. '.repeat(3000);
@@ -61,7 +62,7 @@ beforeAll(async () => {
   });
   await keel.ready;
   client = new KeelClient({ endpoints: keel.clientUrls[0]!, requestTimeoutMs: 60_000 });
-}, 60_000);
+});
 afterAll(async () => {
   await client.close();
   await keel.stop();
@@ -146,7 +147,7 @@ describe('an encrypted backup', () => {
   test('is made of compressed age files', async () => {
     await client.put('secret', SECRET);
     await present('');
-    await vi.waitFor(() => expect(keel.member.metrics().backup?.lagSeconds).toBe(0), { timeout: 60_000 });
+    await untilPasses(() => expect(keel.member.metrics().backup?.lagSeconds).toBe(0));
     const decrypter = new Decrypter();
     decrypter.addIdentity(identity);
     const names = readdirSync(join(dir, 'backup'), { recursive: true, encoding: 'utf8' }).filter((name) =>

@@ -17,14 +17,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import fc from 'fast-check';
-import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { memberDefaults, nullLogger, startMember } from '../../../src/index.js';
 import { KEEL_PROGRAM } from '../../support/programs/binaries.js';
 import { runKeelctl } from '../../support/programs/ctl.js';
 import { runKeelutl } from '../../support/programs/utl.js';
+import { untilPasses } from '../../support/time/until.js';
 import { skipFor } from '../../support/vitest/tiers.js';
 
-const WAIT = { timeout: 60_000 };
 const POSIX = skipFor(process.platform === 'win32' ? 'Windows has neither signals nor modes' : undefined);
 
 let base: string;
@@ -55,7 +55,7 @@ async function withMember(
       expect(code, err).toBe(0);
       return out;
     }, origin);
-    await vi.waitFor(() => expect(keel.member.metrics().backup?.lagSeconds ?? 0).toBe(0), WAIT);
+    await untilPasses(() => expect(keel.member.metrics().backup?.lagSeconds ?? 0).toBe(0));
   } finally {
     await keel.stop();
   }
@@ -74,7 +74,7 @@ beforeAll(async () => {
   const made = join(base, 'made');
   const config = { dataDir: join(base, 'data'), backupUrl: pathToFileURL(made).href, bcryptCost: 4 };
   await withMember(config, async (ctl) => {
-    await vi.waitFor(() => expect(files('snapshots', made)).toHaveLength(1), WAIT);
+    await untilPasses(() => expect(files('snapshots', made)).toHaveLength(1));
     await ctl('role', 'add', 'reader');
     await ctl('user', 'add', 'ada:secret');
     const lease = (await ctl('lease', 'grant', '3600')).split(' ')[1]!;
@@ -83,7 +83,7 @@ beforeAll(async () => {
   await withMember(config, async (ctl) => void (await ctl('put', 'b', '1')));
   const now = Date.now();
   between = new Date(now).toISOString();
-  await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(now));
+  await untilPasses(() => expect(Date.now()).toBeGreaterThan(now));
   await withMember(config, async (ctl) => void (await ctl('del', 'a')));
   await withMember(config, async (ctl) => void (await ctl('put', 'b', '2')));
   // A request that changes nothing makes the log larger than the store, so that a snapshot is due.
@@ -91,10 +91,10 @@ beforeAll(async () => {
     { ...config, tuning: { ...memberDefaults().tuning, backupLogBytes: 50_000 } },
     async (ctl, origin) => {
       await ctl('del', 'x'.repeat(50_000));
-      await vi.waitFor(() => expect(files('snapshots', made)).toHaveLength(2), WAIT);
+      await untilPasses(() => expect(files('snapshots', made)).toHaveLength(2));
       await ctl('put', 'c', '1');
       const scrape = async () => (metrics = await (await fetch(`${origin}/metrics`)).text());
-      await vi.waitFor(async () => expect(await scrape()).toContain('keel_backup_revision 6\n'), WAIT);
+      await untilPasses(async () => expect(await scrape()).toContain('keel_backup_revision 6\n'));
     },
   );
   history = readdirSync(join(made, 'v2'))[0]!;

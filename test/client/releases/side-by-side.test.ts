@@ -14,7 +14,7 @@ const options = { ttl: 120 };
 
 describe.each(['keel', 'etcd'] as const)(
   'replicas of 0.6.0 and of today on %s',
-  { ...needs('keel-0.6.0', 'etcd'), timeout: 120_000 },
+  needs('keel-0.6.0', 'etcd'),
   (kind) => {
     const { cluster, connect } = oneMember(kind);
 

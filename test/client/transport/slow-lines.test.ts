@@ -72,7 +72,7 @@ test('a connection that hangs in its handshake is redialed after 20 s', async ()
   const hanging = await line((from, to) => connections++ > 0 && from.pipe(to));
   // An endpoint that is only named in a call gets no health checks, which would open further connections.
   const answer = clientOf(port, { dialTimeoutMs: 100 }).maintenance.status(`127.0.0.1:${hanging}`);
-  await expect.poll(() => connections, { timeout: 20_000 }).toBe(1);
+  await expect.poll(() => connections).toBe(1);
   const now = performance.now.bind(performance);
   vi.spyOn(performance, 'now').mockImplementation(() => now() + 20_000);
   await answer;

@@ -8,11 +8,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import type { TestContext } from 'vitest';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { HostCluster, program } from '../../kube/support/hosts/host-cluster.js';
 import { buildImage, withBusybox } from '../../kube/support/hosts/images.js';
 import { findProgram, missingProgram } from '../../support/programs/binaries.js';
 import { ACCESS_KEY, BUCKET, prepareSeaweedfs, S3_PORT, SECRET_KEY } from '../../support/servers/seaweedfs.js';
+import { untilPasses } from '../../support/time/until.js';
 import { skipFor } from '../../support/vitest/tiers.js';
 import { KEEL_IMAGE } from '../image.js';
 import { addVolumes, kubeletsProblem, startKubelets } from '../kubelets.js';
@@ -97,7 +98,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     control.start('s3', `env -C ${dir} -u TMPDIR unshare ${args.join(' ')}`);
     const endpoint = `http://${control.address}:${S3_PORT}`;
     const create = `echo s3.bucket.create -name ${BUCKET} | ${findProgram('weed')} shell -master ${control.address}:9333 -filer ${control.address}:8888`;
-    await vi.waitFor(async () => expect(await control.sh(create)).toContain('created bucket'), SLOWLY);
+    await untilPasses(async () => expect(await control.sh(create)).toContain('created bucket'), SLOWLY);
     await release.kubectl(
       `create secret generic s3 --from-literal AWS_ACCESS_KEY_ID=${ACCESS_KEY} --from-literal AWS_SECRET_ACCESS_KEY=${SECRET_KEY}`,
     );
@@ -112,7 +113,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     for (const replicaCount of [3, 5, 3, 1, 3]) await scale(release, replicaCount, 'upgrade');
     await release.underLoad('3 to 1, rolled back at once', async () => {
       await release.upgrade({ replicaCount: 1 });
-      await vi.waitFor(async () => expect((await release.pods())[1].metadata.deletionTimestamp).toBeDefined(), SLOWLY);
+      await untilPasses(async () => expect((await release.pods())[1].metadata.deletionTimestamp).toBeDefined(), SLOWLY);
       await release.helm('rollback app');
     });
     expect(await release.pods()).toHaveLength(3);
@@ -139,7 +140,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
 
     await release.underLoad('uninstall and reinstall', async () => {
       await release.helm('uninstall app');
-      await vi.waitFor(async () => expect(await release.pods()).toEqual([]), SLOWLY);
+      await untilPasses(async () => expect(await release.pods()).toEqual([]), SLOWLY);
       await release.upgrade({});
     });
     expect(await release.members()).toEqual(second);
@@ -203,7 +204,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     await release.secure();
     await release.upgrade({ replicaCount: 3, backup });
     await release.startWriter();
-    const list = await vi.waitFor(
+    const list = await untilPasses(
       () => release.kubectl(`exec app-etcd-0 -- keelutl backup list ${backup.url}`),
       SLOWLY,
     );
@@ -263,7 +264,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
           release.kubectl(
             `get pod ${name} -o 'jsonpath={.spec.containers[0].image} {.status.phase} {.status.containerStatuses[0].ready}'`,
           );
-        await vi.waitFor(async () => expect(await state()).toBe('keel:local Running false'), SLOWLY);
+        await untilPasses(async () => expect(await state()).toBe('keel:local Running false'), SLOWLY);
         // The update must not go on by itself, since each further pod would take another member away.
         await sleep(45_000);
         expect(await state()).toBe('keel:local Running false');
@@ -299,7 +300,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     ).toBe('written/0');
     await scale(release, 3, 'apply');
     await release.underLoad('http to https', () => release.apply({ auth }));
-    await vi.waitFor(async () => expect(await release.etcdctl(0, 'member list')).not.toContain('http:'), SLOWLY);
+    await untilPasses(async () => expect(await release.etcdctl(0, 'member list')).not.toContain('http:'), SLOWLY);
     // A terminating pod gets no new list, so the hardest case is a leader that has to leave.
     const { 'app-etcd-2': last } = await release.members();
     await Promise.any([0, 1, 2].map((member) => release.etcdctl(member, `move-leader ${last}`)));

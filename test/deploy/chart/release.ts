@@ -1,10 +1,11 @@
 /** A release named `app` on real kubelets, in a namespace of its own. etcd's own etcdctl checks its members from outside. */
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'vitest';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import type { HostCluster } from '../../kube/support/hosts/host-cluster.js';
 import { runbookCommands } from '../../suites/guest/manual/page.js';
 import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
+import { untilPasses } from '../../support/time/until.js';
 import { jsonFile } from '../kubelets.js';
 import { Writer } from '../writer.js';
 import { CLIENT_TLS, PEER_TLS } from './changes.js';
@@ -131,7 +132,7 @@ export class Release {
 
   /** Waits until the pods are those that the StatefulSet asks for, and all are ready. @returns their number */
   settled(): Promise<number> {
-    return vi.waitFor(async () => {
+    return untilPasses(async () => {
       const [set, ...pods] = await this.#cluster.items(
         `-n ${this.#namespace} statefulsets,pods -l app.kubernetes.io/name=etcd`,
       );
@@ -175,7 +176,7 @@ export class Release {
     const since = Date.now();
     await change();
     const members = [...Array(await this.settled()).keys()];
-    await vi.waitFor(
+    await untilPasses(
       async () => expect(Object.keys(await this.members()).sort()).toEqual(members.map(podName)),
       SLOWLY,
     );

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { Rng } from '../../../src/base/util/rng.js';
 import { clusterProblem, HostCluster } from '../../kube/support/hosts/host-cluster.js';
 import { missingProgram, REPO_ROOT } from '../../support/programs/binaries.js';
+import { untilPasses } from '../../support/time/until.js';
 import { skipFor } from '../../support/vitest/tiers.js';
 import { addVolumes, startKubelets } from '../kubelets.js';
 import type { Choices, Values } from './changes.js';
@@ -54,7 +55,7 @@ async function expectWantedMembers(release: Release): Promise<void> {
   expect(images).toEqual(Array(replicaCount).fill(`keel:${keelImage.tag}`));
   const schemes = async () => (await release.etcdctl(0, 'member list')).match(/https?(?=:\S+:2380)/g);
   const wanted = Array(replicaCount).fill(auth.peer ? 'https' : 'http');
-  await vi.waitFor(async () => expect(await schemes()).toEqual(wanted), SLOWLY);
+  await untilPasses(async () => expect(await schemes()).toEqual(wanted), SLOWLY);
 }
 
 vi.setConfig({ maxConcurrency: 8 });

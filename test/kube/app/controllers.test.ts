@@ -97,7 +97,7 @@ describe("controllers in the server's process", () => {
     const running = startControllers({ client, log: nullLogger, controllers: [['idle', idle]] });
     await new Promise((done) => setTimeout(done, 50));
     await withoutTimeouts(15_000, () => running.stop());
-  }, 40_000);
+  });
 
   test('run in one of two replicas, and the other takes over when it stops', async () => {
     const runs: string[] = [];

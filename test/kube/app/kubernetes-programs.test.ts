@@ -59,7 +59,7 @@ describe('--kubernetes-bin', posix, () => {
     await expect(checkKubernetesPrograms({ ...options, node: 'process' })).rejects.toThrow('--node=process');
   });
 
-  test('restarts a program that exits, logs its errors, and stops it', { timeout: 60_000 }, async () => {
+  test('restarts a program that exits, logs its errors, and stops it', async () => {
     const log: LogLine[] = [];
     const program = new ChildProgram('/bin/sh', ['-c', 'echo E0101 $$ >&2; exec sleep 600'], memoryLogger(log));
     onTestFinished(() => program.stop());

@@ -114,12 +114,12 @@ test('the start waits for an unreachable store, and logs the reason', async () =
   const url = `http://127.0.0.1:${port}`;
   const log: LogLine[] = [];
   const starting = start({ endpoints: [url], dataDir: join(dir, 'early'), log: memoryLogger(log) });
-  await expect.poll(() => log[0]?.msg, { timeout: 10_000 }).toBe('waiting for the store');
+  await expect.poll(() => log[0]?.msg).toBe('waiting for the store');
   expect(log[0]?.fields.error).toContain(`no connection to ${url}: connect ECONNREFUSED`);
   const late = await startTestMember({}, { listenClientUrls: [url] });
   await (await starting).stop();
   await late.stop();
-}, 30_000);
+});
 
 test("the server's addresses follow from the bind address and the Service range", () => {
   expect(firstServiceIp('10.96.0.0/12')).toBe('10.96.0.1');

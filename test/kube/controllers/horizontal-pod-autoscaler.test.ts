@@ -310,21 +310,16 @@ describe('the autoscaler controller', () => {
   const said = async (name: string) =>
     (await world.list(EVENTS, 'default')).filter((one) => one.involvedObject.name === name).map((one) => one.message);
   const PERIOD_MS = 15_000;
-  const LATE_MS = 60_000;
   /** Puts the clock on by a period, and again where the controller was at work and has slept through it. */
   const later = async (what: string, ask: () => Promise<boolean>, sleepMs = 300) => {
     let skippedAt = 0;
-    await world.until(
-      what,
-      () => {
-        if (Date.now() - skippedAt > sleepMs) {
-          clock.skip(PERIOD_MS);
-          skippedAt = Date.now();
-        }
-        return ask();
-      },
-      LATE_MS,
-    );
+    await world.until(what, () => {
+      if (Date.now() - skippedAt > sleepMs) {
+        clock.skip(PERIOD_MS);
+        skippedAt = Date.now();
+      }
+      return ask();
+    });
   };
   const reason = async (name: string, type: string) => (await condition(name, type))?.reason;
   const cpu = (text: string) => ({ 'sim.keel/cpu': text });
@@ -346,13 +341,13 @@ describe('the autoscaler controller', () => {
       const status = (await world.get(DEPLOYMENTS, 'default', 'web'))?.status;
       return status?.readyReplicas === count && status.replicas === count;
     };
-    await world.until('a pod', () => ready(1), LATE_MS);
+    await world.until('a pod', () => ready(1));
     const target = { type: 'Utilization', averageUtilization: 50 };
     const metrics = [{ type: 'Resource', resource: { name: 'cpu', target } }];
     await scaler('web', { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' }, { metrics });
     await later('all that it may have', () => ready(5));
     const above = 'reason: cpu resource utilization (percentage of request) above target';
-    await world.until('events', async () => (await said('web')).includes(`New size: 5; ${above}`), LATE_MS);
+    await world.until('events', async () => (await said('web')).includes(`New size: 5; ${above}`));
     expect(await said('web')).toContain(`New size: 2; ${above}`);
     // The round that asked for the fifth said so as well, of four.
     await later('its limit', async () => {
@@ -372,17 +367,17 @@ describe('the autoscaler controller', () => {
     clock.skip(5 * 60_000);
     await later('one pod', () => ready(1));
     const below = 'New size: 1; reason: All metrics below target';
-    await world.until('why', async () => (await said('web')).includes(below), LATE_MS);
+    await world.until('why', async () => (await said('web')).includes(below));
     // The event goes ahead of the status.
     const scaled = async () => {
       const status = (await world.get(AUTOSCALERS, 'default', 'web'))?.status;
       return status?.desiredReplicas === 1 && status;
     };
-    const { lastScaleTime } = await world.until('one wanted', scaled, LATE_MS);
+    const { lastScaleTime } = await world.until('one wanted', scaled);
     expect(Date.parse(lastScaleTime)).toBeGreaterThan(Date.now());
     // Two for the same pods hinder each other.
     await scaler('too', { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' });
-    const ambiguous = await world.until('a word', () => condition('too', 'ScalingActive'), LATE_MS);
+    const ambiguous = await world.until('a word', () => condition('too', 'ScalingActive'));
     expect(ambiguous).toMatchObject({ status: 'False', reason: 'AmbiguousSelector' });
   }, 180_000);
 
@@ -394,7 +389,7 @@ describe('the autoscaler controller', () => {
     await world.create(DEPLOYMENTS, { ...head, metadata: { name: 'paused', namespace: 'default' }, spec });
     const external = { metric: { name: 'queue' }, target: { type: 'Value', value: '1' } };
     await scaler('paused', { ...head, name: 'paused' }, { minReplicas: 0, metrics: [{ type: 'External', external }] });
-    const active = await world.until('a condition', () => condition('paused', 'ScalingActive'), LATE_MS);
+    const active = await world.until('a condition', () => condition('paused', 'ScalingActive'));
     expect(active).toMatchObject({ status: 'False', reason: 'ScalingDisabled' });
   });
 
@@ -420,9 +415,9 @@ describe('the autoscaler controller', () => {
     });
     const farm = { apiVersion: 'example.com/v1', kind: 'Farm' };
     const metadata = { name: 'f', namespace: 'default' };
-    await world.until('farms', () => world.create(farms, { ...farm, metadata, spec: { replicas: 9 } }), LATE_MS);
+    await world.until('farms', () => world.create(farms, { ...farm, metadata, spec: { replicas: 9 } }));
     await scaler('f', { ...farm, name: 'f' }, { minReplicas: 2 });
-    await world.until('five', async () => (await world.get(farms, 'default', 'f'))?.spec.replicas === 5, LATE_MS);
+    await world.until('five', async () => (await world.get(farms, 'default', 'f'))?.spec.replicas === 5);
     await later('a word', async () => (await reason('f', 'ScalingActive')) === 'InvalidSelector');
     await world.client.resource(farms).patch('default', 'f', 'merge', { spec: { replicas: 0 } });
     await later('rest', async () => (await reason('f', 'ScalingActive')) === 'ScalingDisabled');
@@ -431,10 +426,7 @@ describe('the autoscaler controller', () => {
     await scaler('daemons', { apiVersion: 'apps/v1', kind: 'DaemonSet', name: 'd' });
     await scaler('what', { apiVersion: 'apps/v1', kind: 'What', name: 'd' });
     const why = async (name: string) =>
-      (await world.until(name, () => condition(name, 'AbleToScale'), LATE_MS)).message.replace(
-        /^.*current scale: /,
-        '',
-      );
+      (await world.until(name, () => condition(name, 'AbleToScale'))).message.replace(/^.*current scale: /, '');
     expect(await why('gone')).toBe('deployments.apps "gone" not found');
     expect((await world.get(AUTOSCALERS, 'default', 'gone'))?.status.desiredReplicas).toBe(0);
     expect(await why('daemons')).toBe('the server could not find the requested resource');

@@ -115,5 +115,4 @@ test.skipIf(lacking)(
     expect(printed).toContain(lease.spec.holderIdentity);
     expect(printed.match(/^leads /gm)).toHaveLength(1);
   },
-  60_000,
 );

@@ -194,5 +194,5 @@ describeKubectl('kubectl: other commands', (k) => {
     expect(await k().run('delete secret -n many -l batch=0')).toContain('secret "s0" deleted');
     expect(JSON.parse(await k().run("delete --raw '/api/v1/namespaces/many/secrets'")).items).toHaveLength(750);
     await k().run('delete ns many');
-  }, 120_000);
+  });
 });

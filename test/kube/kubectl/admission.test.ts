@@ -12,13 +12,10 @@ describeKubectl('kubectl: admission', (k) => {
   /** What is made counts for others when the server has heard of it: asked until then what would become of a pod. */
   const soon = (pod: string, said: string) =>
     expect
-      .poll(
-        async () => {
-          const { stdout, stderr } = await k().outcome(`run ${pod} --dry-run=server -o yaml`);
-          return stdout + stderr;
-        },
-        { timeout: 10_000 },
-      )
+      .poll(async () => {
+        const { stdout, stderr } = await k().outcome(`run ${pod} --dry-run=server -o yaml`);
+        return stdout + stderr;
+      })
       .toContain(said);
 
   const webhook = (kind: 'Mutating' | 'Validating', name: string, more = '') => `

@@ -21,7 +21,7 @@ describeKubectl(
       // Events are told a little later than statuses.
       const told = (): Promise<string> => k().run('describe pod p');
       const reasons = ['Scheduled', 'Pulled', 'Created', 'Started'];
-      await expect.poll(told, { timeout: 10_000 }).toSatisfy((text) => reasons.every((one) => text.includes(one)));
+      await expect.poll(told).toSatisfy((text) => reasons.every((one) => text.includes(one)));
       expect(await k().run('delete pod p')).toContain('deleted');
       expect((await k().refused('get pod p')).stderr).toContain('NotFound');
     });

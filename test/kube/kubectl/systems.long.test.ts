@@ -14,7 +14,7 @@ describe('kubectl: slow cluster scenarios', needs('kubectl'), () => {
   beforeAll(async () => {
     systems = await SimulatedCluster.start();
     k = systems.k;
-  }, 120_000);
+  });
   afterAll(() => systems?.stop());
 
   test(

@@ -12,7 +12,7 @@ describe('kubectl: cluster scenarios', needs('kubectl'), () => {
   beforeAll(async () => {
     systems = await SimulatedCluster.start();
     k = systems.k;
-  }, 120_000);
+  });
   afterAll(() => systems?.stop());
 
   test('etcd holds the objects that kubectl creates, readable by any client', async () => {

@@ -95,7 +95,7 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
     await reflector.stop();
     await api.call(`DELETE ${secrets}`);
     console.log(`${kind}: ${count} creates; sent away with 429 and come again: ${refusals}`);
-  }, 120_000);
+  });
 
   test('of 50 concurrent creates of one name exactly one succeeds', async () => {
     const secrets = await space();
@@ -178,7 +178,7 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
     const writer = clientOf(other);
     const reflectors = Array.from({ length: watchers }, () => new Reflector(api, secrets));
     for (const reflector of reflectors) reflector.start();
-    await until(() => reflectors.every(({ lists }) => lists > 0), 'the first lists', 60_000);
+    await until(() => reflectors.every(({ lists }) => lists > 0), 'the first lists');
 
     /** Every version of a change that was acknowledged. */
     const changes: number[] = [];
@@ -212,7 +212,7 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
     // Down, and what happened meanwhile is forgotten before it is back: a list is the only way.
     await server.kube.stop();
     const writtenAtStop = changes.length;
-    await until(() => changes.length > writtenAtStop + 2 * writers.length, 'writes while the server is away', 60_000);
+    await until(() => changes.length > writtenAtStop + 2 * writers.length, 'writes while the server is away');
     await compact();
     await server.open();
     await sleep(600);
@@ -221,7 +221,7 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
     await Promise.all(writers);
 
     const last = Number((await writer.call(`POST ${secrets}`, { body: secret('last') })).json.metadata.resourceVersion);
-    await until(() => reflectors.every(({ version }) => version >= last), 'all to have seen the last', 60_000);
+    await until(() => reflectors.every(({ version }) => version >= last), 'all to have seen the last');
     const { json } = await api.call(`GET ${secrets}`);
     const final = new Map(json.items.map(({ metadata }: any) => [metadata.name, metadata.resourceVersion]));
     const known = [...changes, last].sort((a, b) => a - b);

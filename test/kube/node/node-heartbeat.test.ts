@@ -1,9 +1,10 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ApiClient, Gvr } from '../../../src/kube/kit/index.js';
 import { LEASES, REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import { NodeHeartbeat } from '../../../src/kube/node/node-heartbeat.js';
+import { untilPasses } from '../../support/time/until.js';
 import { HandWorld } from '../support/hand-world.js';
 
 const FACTS = {
@@ -35,7 +36,7 @@ test("a pod CIDR assigned while the node's status is in flight is reported at on
   const hears = { onRange, onHeld: () => {}, onLost: () => {} };
   const heartbeat = new NodeHeartbeat({ client, clock: REAL_CLOCK, log: nullLogger, facts: FACTS, ...hears });
   heartbeat.start();
-  await vi.waitFor(() => expect(told).toEqual(['True', 'False']), 5000);
+  await untilPasses(() => expect(told).toEqual(['True', 'False']));
   expect(ranges).toEqual(['10.0.0.0/24']);
   await heartbeat.stop();
 });

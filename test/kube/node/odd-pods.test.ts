@@ -10,12 +10,13 @@ import { PodWorker } from '../../../src/kube/node/pod-worker.js';
 import { expand, expandAll } from '../../../src/kube/node/process/environment.js';
 import { stepsOf } from '../../../src/kube/node/sim/sim-command.js';
 import { SimRuntime } from '../../../src/kube/node/sim/sim-runtime.js';
+import { untilPasses } from '../../support/time/until.js';
 
 test('an exception in a timer of a controller or node is logged', async () => {
   const lines: LogLine[] = [];
   const { clock } = controllerContext({ client: {} as ApiClient, log: memoryLogger(lines) });
   clock.setTimeout(() => JSON.parse('{'), 0);
-  await vi.waitFor(() => expect(JSON.stringify(lines)).toContain('a timer failed'));
+  await untilPasses(() => expect(JSON.stringify(lines)).toContain('a timer failed'));
 });
 
 test('the containers of a large pod share syncs, since each looks at all of them', async () => {

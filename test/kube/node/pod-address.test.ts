@@ -1,9 +1,10 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import { PodIps, SimRuntime } from '../../../src/kube/node/index.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
 import { PodWorker } from '../../../src/kube/node/pod-worker.js';
+import { untilPasses } from '../../support/time/until.js';
 import { podOf } from './pod-of.js';
 
 test('a finished pod keeps its address until its final status is sent', async () => {
@@ -27,9 +28,9 @@ test('a finished pod keeps its address until its final status is sent', async ()
     remove: async () => {},
   });
   worker.sync();
-  await vi.waitFor(() => expect(phases).toContain('Succeeded'), { timeout: 10_000 });
+  await untilPasses(() => expect(phases).toContain('Succeeded'));
   expect(() => ips.take('b')).toThrow(/no IP addresses/);
   tell();
-  await vi.waitFor(() => expect(ips.take('b')).toBe('10.0.0.2'));
+  await untilPasses(() => expect(ips.take('b')).toBe('10.0.0.2'));
   worker.stop();
 });

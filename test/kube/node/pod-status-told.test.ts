@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Pod } from '../../../src/kube/api/api-types.js';
 import type { JsonObject } from '../../../src/kube/api/object.js';
 import type { ApiClient } from '../../../src/kube/kit/index.js';
@@ -8,6 +8,7 @@ import { PodIps } from '../../../src/kube/node/index.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
 import { PodWorker } from '../../../src/kube/node/pod-worker.js';
 import { StatusWriter } from '../../../src/kube/node/status-writer.js';
+import { until } from '../../support/time/until.js';
 import { podOf } from './pod-of.js';
 
 const settled = async (): Promise<void> => {
@@ -127,7 +128,7 @@ test('an adopted container stays ready until its probe fails', async () => {
   const ready = () => (told.at(-1)!.conditions as JsonObject[]).find(({ type }) => type === 'Ready');
   worker.sync();
   expect(ready()).toMatchObject({ status: 'True', lastTransitionTime: since });
-  await vi.waitUntil(() => {
+  await until(() => {
     fail();
     return ready()?.status === 'False';
   });

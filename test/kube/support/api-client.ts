@@ -5,6 +5,7 @@ import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
+import { PATIENCE_MS } from '../../support/time/until.js';
 import type { Plane } from './plane.js';
 
 export interface Answer {
@@ -134,8 +135,7 @@ export class WatchLines {
     });
   }
 
-  /** @throws after 10 s, or as told */
-  async until(condition: (lines: WatchLines) => boolean, ms = 10_000): Promise<void> {
+  async until(condition: (lines: WatchLines) => boolean, ms = PATIENCE_MS): Promise<void> {
     const late = Date.now() + ms;
     while (!condition(this)) {
       if (Date.now() > late) throw new Error(`waited in vain, has ${JSON.stringify(this.events).slice(0, 2000)}`);

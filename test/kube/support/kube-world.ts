@@ -11,6 +11,7 @@ import type {
   StartController,
 } from '../../../src/kube/kit/api.js';
 import { controllerContext, fromKubeconfig, HttpApiClient, isNotFound } from '../../../src/kube/kit/index.js';
+import { PATIENCE_MS } from '../../support/time/until.js';
 import { Kubectl } from './kubectl.js';
 import type { PlaneStore } from './plane.js';
 import { Plane } from './plane.js';
@@ -126,12 +127,12 @@ export class KubeWorld {
 
   /**
    * Asks again until the answer is neither undefined nor false; what it throws counts as not yet.
-   * @throws after `ms` (10 s), with what the controllers logged
+   * @throws after `ms`, with what the controllers logged
    */
   async until<T>(
     what: string,
     ask: () => Promise<T | undefined | false> | T | undefined | false,
-    ms = 30_000,
+    ms = PATIENCE_MS,
   ): Promise<T> {
     const late = Date.now() + ms;
     let last: unknown = 'no answer';

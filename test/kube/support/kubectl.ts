@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { KubeOptions } from '../../../src/kube/app/index.js';
 import { findProgram } from '../../support/programs/binaries.js';
+import { until } from '../../support/time/until.js';
 import { needs } from '../../support/vitest/tiers.js';
 import type { PlaneStore } from './plane.js';
 import { Plane, planeStores } from './plane.js';
@@ -105,43 +106,31 @@ export class Background {
   code: number | null = null;
   readonly ended: Promise<void>;
   readonly #child: ReturnType<typeof spawn>;
-  #waiting: (() => void)[] = [];
 
   constructor(child: ReturnType<typeof spawn>) {
     this.#child = child;
-    const wake = (): void => this.#waiting.splice(0).forEach((one) => void one());
     child.stdout!.on('data', (chunk) => {
       this.stdout += chunk;
-      wake();
     });
     child.stderr!.on('data', (chunk) => {
       this.stderr += chunk;
-      wake();
     });
     this.ended = new Promise((resolve) => {
       child.on('close', (code) => {
         this.code = code;
-        wake();
         resolve();
       });
     });
   }
 
-  /** Until the output looks so. @throws after 15 s, or when it ends before */
+  /** Waits for this output. @throws if kubectl ends before */
   async until(condition: (stdout: string) => boolean): Promise<void> {
-    const late = Date.now() + 15_000;
-    while (!condition(this.stdout)) {
-      if (this.code !== null || Date.now() > late) {
-        throw new Error(`status ${this.code}, waited in vain:\n${this.stdout}${this.stderr}`);
-      }
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, 500);
-        this.#waiting.push(() => {
-          clearTimeout(timer);
-          resolve();
-        });
-      });
-    }
+    const said = () => `status ${this.code}:\n${this.stdout}${this.stderr}`;
+    await until(
+      () => condition(this.stdout) || this.code !== null,
+      () => `other output of kubectl; ${said()}`,
+    );
+    if (!condition(this.stdout)) throw new Error(`kubectl ended early with ${said()}`);
   }
 
   async stop(): Promise<void> {

@@ -8,6 +8,7 @@ import { startKube } from '../../../src/kube/app/index.js';
 import { fromKubeconfig, HttpApiClient, orNull, SERVICE_ACCOUNTS } from '../../../src/kube/kit/index.js';
 import { startTestMember } from '../../store/rpc/support/member.js';
 import { Cluster } from '../../support/servers/cluster.js';
+import { until } from '../../support/time/until.js';
 
 /** What a control plane of tests keeps its state in. */
 export type PlaneStore = 'embedded' | 'cluster' | 'etcd';
@@ -46,10 +47,11 @@ export async function startFitKube(options: KubeOptions): Promise<RunningKube> {
   if (controllers.length === 0) return kube;
   const client = new HttpApiClient(fromKubeconfig(kube.kubeconfig));
   try {
-    for (const late = Date.now() + 20_000; Date.now() < late; await new Promise((resolve) => setTimeout(resolve, 10))) {
-      if ((await orNull(client.resource(SERVICE_ACCOUNTS).get('default', 'default'))) !== null) return kube;
-    }
-    throw new Error('waited in vain for the default service account');
+    await until(
+      () => orNull(client.resource(SERVICE_ACCOUNTS).get('default', 'default')),
+      'the default service account',
+    );
+    return kube;
   } catch (err) {
     await kube.stop();
     throw err;

@@ -154,7 +154,7 @@ describe('the model of permissions', () => {
   });
 });
 
-describe('a simulator run with auth enabled', { timeout: 60_000 }, () => {
+describe('a simulator run with auth enabled', () => {
   afterEach(() => void vi.restoreAllMocks());
 
   const options = drawOptions(3, { others: { auth: 2 }, faultKinds: [], members: 3 });

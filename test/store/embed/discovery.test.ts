@@ -98,7 +98,7 @@ describe('members with --discovery-srv', () => {
     await joined.stop();
     writeFileSync(path('m2/member/log.damaged'), 'a test');
     const repaired = await member(2, joining);
-    await expect.poll(() => ctl(repaired, 'get', 'k', '--consistency=s'), { timeout: 30_000 }).toBe('k\nv\n');
+    await expect.poll(() => ctl(repaired, 'get', 'k', '--consistency=s')).toBe('k\nv\n');
   });
 
   test('are refused without records, or if none of them is theirs', async () => {
@@ -134,7 +134,7 @@ describe('members with --discovery-srv', () => {
       const lines: LogLine[] = [];
       await startTwo(HOSTS, false, lines);
       const logged = () => JSON.stringify(lines, (_, value) => (typeof value === 'bigint' ? '' : value));
-      await expect.poll(logged, { timeout: 30_000 }).toContain('not keel.test');
+      await expect.poll(logged).toContain('not keel.test');
     });
   });
 });

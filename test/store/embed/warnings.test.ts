@@ -50,7 +50,7 @@ test('a member without a quorum tells its term and last index without a login, a
   await ctl(first, 'user', 'add', 'root:secret');
   await ctl(first, 'auth', 'enable');
   await second.stop();
-  await expect.poll(() => first.member.hasLeader, { timeout: 30_000 }).toBe(false);
+  await expect.poll(() => first.member.hasLeader).toBe(false);
   const { raft } = first.member.inside;
   const position = { term: raft.term, last_index: raft.lastIndex, last_term: raft.termAt(raft.lastIndex) };
   expect(position.last_index).toBeGreaterThan(5);

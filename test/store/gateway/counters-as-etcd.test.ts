@@ -52,7 +52,7 @@ async function movesOf(kind: StoreKind): Promise<Record<string, Record<string, n
   };
   try {
     // A new cluster logs its version by itself.
-    await expect.poll(() => get('/version'), { timeout: 30_000 }).toContain('"etcdcluster":"3.7');
+    await expect.poll(() => get('/version')).toContain('"etcdcluster":"3.7');
     await caller.ask(KV.Put, put('start'));
     const moves: Record<string, Record<string, number>> = {};
     let before = await scrape();

@@ -173,8 +173,6 @@ test.each([10, 10_000])('the disk is timed for a value of %i bytes', async (byte
   const before = await scrape();
   await call('KV/Put', { key: 'synced', value: 'x'.repeat(bytes) });
   for (const name of names) {
-    await expect
-      .poll(async () => (await scrape()).value(name), { timeout: 30_000 })
-      .toBeGreaterThan(before.value(name));
+    await expect.poll(async () => (await scrape()).value(name)).toBeGreaterThan(before.value(name));
   }
 });

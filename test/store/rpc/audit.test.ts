@@ -48,7 +48,7 @@ const linesNow = (file = path): Line[] =>
     .split('\n')
     .slice(0, -1)
     .map((line) => JSON.parse(line));
-const POLL = { timeout: 30_000, interval: 2 };
+const POLL = { interval: 2 };
 let marks = 0;
 
 /** Lines of calls that are written during `work`. They lie between those of two reads. */
@@ -151,9 +151,7 @@ test('a lease that expires gets a line with the number of its keys', async () =>
   do await caller.ask(Lease.LeaseGrant, { id: ++id, ttl: 1 });
   while (!(await caller.ask(KV.Put, put('brief', { lease: id }))).ok);
   await expect
-    .poll(() => linesNow().find((line) => line.rpc === 'Lease.Ended' && line.id === id.toString(16)), {
-      timeout: 30_000,
-    })
+    .poll(() => linesNow().find((line) => line.rpc === 'Lease.Ended' && line.id === id.toString(16)))
     .toMatchObject({ code: 0, result: { deleted: 1 } });
 });
 

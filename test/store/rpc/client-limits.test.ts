@@ -40,7 +40,6 @@ import { needs } from '../../support/vitest/tiers.js';
 import { perm, put, range } from '../auth/support/story.js';
 import { compare, opDel } from '../mvcc/support/requests.js';
 
-const POLL = { timeout: 30_000 };
 const TOO_MANY = '2 etcdserver: too many requests';
 const REFUSED = { ok: false, text: TOO_MANY };
 const ROOT = '--user=root:root';
@@ -91,7 +90,7 @@ test('a limit holds at all members without the log, and a member that is down or
     );
   const all = await Promise.all([startOne(0), startOne(1), startOne(2)]);
   const first = urlOf(all[0]);
-  await expect.poll(async () => (await ctl(first, 'limit', 'list')).out.match(/no limits/g), POLL).toHaveLength(3);
+  await expect.poll(async () => (await ctl(first, 'limit', 'list')).out.match(/no limits/g)).toHaveLength(3);
   expect((await ctl(first, 'limit', 'set', 'address:127.0.0.1=0', '--for=10m')).code).toBe(0);
   for (const member of all) expect(await connect(urlOf(member)).ask(KV.Put, put('a'))).toEqual(REFUSED);
   await all[2].stop();
@@ -102,7 +101,7 @@ test('a limit holds at all members without the log, and a member that is down or
     ),
   });
   await startOne(2);
-  await expect.poll(async () => (await ctl(first, 'limit', 'list')).err, POLL).toBe('');
+  await expect.poll(async () => (await ctl(first, 'limit', 'list')).err).toBe('');
   const limits = [
     { client: 'user:ann', calls_per_second: 5, refused: 0 },
     { client: 'address:127.0.0.1', calls_per_second: 0, refused: 1 },
@@ -167,7 +166,7 @@ test('a limit of 0 ends the streams of a user, also of a deleted one, and leaves
     stream.send(watchOf('a'));
     await stream.next();
   }
-  await expect.poll(() => member.member.watch.watcherCount, POLL).toBe(4);
+  await expect.poll(() => member.member.watch.watcherCount).toBe(4);
   await caller.ask(Auth.UserDelete, { name: 'ann' }, 'root');
   expect((await ctl(url, ROOT, 'limit', 'set', 'user:ann=0')).code).toBe(0);
   expect(member.member.watch.watcherCount).toBe(1);
@@ -180,7 +179,7 @@ test('a limit of 0 ends the streams of a user, also of a deleted one, and leaves
       .split('\n')
       .filter((line) => line.includes('user:ann=0'))
       .map((line) => JSON.parse(line));
-  await expect.poll(lines, POLL).toHaveLength(4);
+  await expect.poll(lines).toHaveLength(4);
   expect(lines()).toEqual(
     expect.arrayContaining([
       expect.objectContaining({ user: 'root', rpc: 'Keel.Limit', set: ['user:ann=0'], seconds: 3600 }),
@@ -194,7 +193,7 @@ test('a limit of 0 ends the watches of a client that has stopped reading', async
   const frozen = new H2Client(new URL(urlOf(member)).host, { pace: 'frozen' });
   onTestFinished(() => frozen.close());
   frozen.stream(Watch.Watch.path).send(Watch.Watch.request.encode(watchOf('a')));
-  await expect.poll(() => member.member.watch.watcherCount, POLL).toBe(1);
+  await expect.poll(() => member.member.watch.watcherCount).toBe(1);
   const caller = connect(urlOf(member));
   await caller.ask(KV.Put, put('a', { value: Buffer.alloc(1_000_000) }));
   await caller.ask(Keel.Limit, { set: ['address:127.0.0.1=0'] });
@@ -303,9 +302,7 @@ test('the name in a certificate is the same user to limits, top and the audit lo
   expect(await ann.ask(KV.Put, put('a'))).toEqual(REFUSED);
   const { users } = JSON.parse((await ctl(clientUrls[1]!, ROOT, 'top', '-w=json', '--sort=errors')).out);
   expect(users[0]).toMatchObject({ name: 'ann', errors: 2 });
-  await expect
-    .poll(() => readFileSync(auditLogPath, 'utf8').match(/"user":"ann","rpc":"KV.Put"/g), POLL)
-    .toHaveLength(2);
+  await expect.poll(() => readFileSync(auditLogPath, 'utf8').match(/"user":"ann","rpc":"KV.Put"/g)).toHaveLength(2);
 });
 
 test.each([
@@ -335,7 +332,7 @@ test('limit names the members that run etcd or an earlier Keel', needs('etcd', '
     expect([code, err]).toEqual([4, expect.stringContaining('limit needs Keel 0.5.0 or later')]);
   }
   const set = () => ctl(cluster.endpoints.join(','), 'limit', 'set', 'user:ann=5');
-  await expect.poll(set, POLL).toMatchObject({
+  await expect.poll(set).toMatchObject({
     code: 1,
     out: expect.stringMatching(/m3 +5 .*user:ann\n$/),
     err: expect.stringMatching(/m1 .*: it runs etcd; m2 .*: it runs a Keel before 0\.5\.0\n$/),

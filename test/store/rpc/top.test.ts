@@ -24,7 +24,6 @@ import { perm, put, putOp, range, txn } from '../auth/support/story.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
 
-const POLL = { timeout: 30_000 };
 const NO_OPTIONS = { metadata: null, timeoutMs: 0 };
 
 type Row = { name: string; keys_read: number };
@@ -84,10 +83,10 @@ test('top adds up all members, and names a member that it cannot count', async (
     await caller.ask(KV.Range, range('/shop/orders/', '/shop/orders0'));
   }
   const sum = { name: '/shop/orders/', calls: 9, keys_read: 1 + 2 + 3, errors: 3, estimated: false };
-  await expect.poll(async () => (await figures(first)).prefixes, POLL).toMatchObject([sum]);
+  await expect.poll(async () => (await figures(first)).prefixes).toMatchObject([sum]);
   await last.keel.stop();
   await expect
-    .poll(async () => (await top(first)).out, POLL)
+    .poll(async () => (await top(first)).out)
     .toMatch(/^Last \d+ s of m0, m1\n.*\nm2 is not counted: it does not answer\n/);
   const { out } = await top(first, '--sort=keys', '--limit=1');
   expect(out).toMatch(
@@ -104,7 +103,7 @@ test('top shows open watches, the bytes of their events, and the backlog of a cl
   for (const key of ['/stuck/a', '/quiet/a', '/quiet/b']) stream.send(request.encode(watchOf(key)));
   stream.pause();
   const byWatches = async () => (await figures(member, '--sort=watches')).prefixes;
-  await expect.poll(byWatches, POLL).toMatchObject([{ name: '/quiet/', watches: 2 }, { watches: 1 }]);
+  await expect.poll(byWatches).toMatchObject([{ name: '/quiet/', watches: 2 }, { watches: 1 }]);
   const caller = connect(member);
   for (let i = 0; i < 5; i++) await caller.ask(KV.Put, put('/stuck/a', { value: Buffer.alloc(1_100_000) }));
   const { prefixes, clients } = await figures(member, '--sort=backlog');
@@ -159,7 +158,7 @@ describe('work that leads to a small response, or to none, ranks above a hundred
       const request = WatchCreateRequest.make({ key, rangeEnd, startRevision: 1, filters: [FilterType.NOPUT] });
       for (let i = 0; i < 10; i++) stream.send({ kind: WatchKind.CREATE, request });
       for (let i = 0; i < 10; i++) await stream.next();
-      await expect.poll(() => member.keel.member.watch.unsyncedCount, POLL).toBe(0);
+      await expect.poll(() => member.keel.member.watch.unsyncedCount).toBe(0);
     },
   };
 
@@ -230,7 +229,7 @@ test('top says that it needs Keel, and counts the Keels of a mixed cluster', nee
   await cluster.leader();
   expect(await top(cluster.member('m1'))).toMatchObject({ code: 4, err: expect.stringContaining('top needs Keel') });
   const both = { endpoint: cluster.endpoints.join(',') };
-  await expect.poll(async () => (await top(both)).out, POLL).toContain('m1 is not counted: it runs etcd');
+  await expect.poll(async () => (await top(both)).out).toContain('m1 is not counted: it runs etcd');
 });
 
 describe('beside ordinary traffic on 3,000 other prefixes, top names first', extended, () => {
@@ -270,7 +269,7 @@ describe('beside ordinary traffic on 3,000 other prefixes, top names first', ext
         };
         if (user !== culprit) return repeat(300, ordinary);
         // It begins when the tables are full.
-        await expect.poll(() => member.keel.member.revision, POLL).toBeGreaterThan(100);
+        await expect.poll(() => member.keel.member.revision).toBeGreaterThan(100);
         await misbehave(caller, user, prefix);
       }),
     );

@@ -1,5 +1,6 @@
 import * as grpc from '@grpc/grpc-js';
 import type { Kv, KvEvent, LogRevision, Op, Response } from '../../../src/sim/history/index.js';
+import { PATIENCE_MS } from '../time/until.js';
 import type { Decoded, Method } from './etcd-proto.js';
 import { decode, encode, methodOf } from './etcd-proto.js';
 import {
@@ -102,7 +103,7 @@ export interface Access {
   readonly user?: string;
 }
 
-const DEADLINE_MS = 20_000;
+const DEADLINE_MS = PATIENCE_MS;
 
 const bytes = (value: Buffer) => value;
 
@@ -263,7 +264,7 @@ export class RawClient {
     }
   }
 
-  async #signIn(until = Date.now() + 5000): Promise<Result<Caller>> {
+  async #signIn(until = Date.now() + DEADLINE_MS): Promise<Result<Caller>> {
     if (this.#user === undefined) return { ok: true, value: null };
     const [name = '', password = ''] = this.#user.split(':');
     this.#token ??= this.#authenticate(name, password, until - Date.now());
@@ -403,7 +404,7 @@ export class RawClient {
   }
 
   /** Every event from `start` to `end`, as a watch over all keys replays it. */
-  readLog(start: number, end: number, ms = 30_000): Promise<LogRevision[]> {
+  readLog(start: number, end: number, ms = DEADLINE_MS): Promise<LogRevision[]> {
     return new Promise((resolve, reject) => {
       const log: LogRevision[] = [];
       const fail = (text: string) => {

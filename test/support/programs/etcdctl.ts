@@ -2,6 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import type { Cluster } from '../servers/cluster.js';
 import { sleep } from '../servers/member-process.js';
+import { PATIENCE_MS } from '../time/until.js';
 import { etcdctlBinary } from './binaries.js';
 
 export interface CtlResult {
@@ -113,14 +114,14 @@ export class BackgroundCommand {
   }
 
   /** Waits for output, then ends the command. @returns all it wrote to standard output */
-  async until(enough: (stdout: string) => boolean, timeoutMs = 30_000): Promise<string> {
+  async until(enough: (stdout: string) => boolean, timeoutMs = PATIENCE_MS): Promise<string> {
     await this.seen(enough, timeoutMs);
     this.#child.kill('SIGKILL');
     await this.#closed;
     return this.stdout;
   }
 
-  async seen(enough: (stdout: string) => boolean, timeoutMs = 30_000): Promise<void> {
+  async seen(enough: (stdout: string) => boolean, timeoutMs = PATIENCE_MS): Promise<void> {
     const until = Date.now() + timeoutMs;
     while (!enough(this.stdout)) {
       if (Date.now() > until) {
@@ -132,7 +133,7 @@ export class BackgroundCommand {
   }
 
   /** Waits until the command ends by itself. */
-  async ended(timeoutMs = 30_000): Promise<string> {
+  async ended(timeoutMs = PATIENCE_MS): Promise<string> {
     const timer = setTimeout(() => this.#child.kill('SIGKILL'), timeoutMs);
     await this.#closed;
     clearTimeout(timer);

@@ -5,9 +5,9 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
-import { vi } from 'vitest';
 import { isIsolated } from '../network/isolated.js';
 import { findProgram } from '../programs/binaries.js';
+import { untilPasses } from '../time/until.js';
 
 /** The namespace is new, so all of SeaweedFS's default ports are free. */
 export const S3_PORT = 8333;
@@ -71,8 +71,8 @@ async function createBucket(endpoint: string): Promise<void> {
   const client = clientOf(endpoint);
   const patiently = { timeout: 100_000, interval: 200 };
   try {
-    await vi.waitFor(() => client.send(new CreateBucketCommand({ Bucket: BUCKET })), patiently);
-    await vi.waitFor(() => client.send(new PutObjectCommand({ Bucket: BUCKET, Key: 'ready', Body: 'x' })), patiently);
+    await untilPasses(() => client.send(new CreateBucketCommand({ Bucket: BUCKET })), patiently);
+    await untilPasses(() => client.send(new PutObjectCommand({ Bucket: BUCKET, Key: 'ready', Body: 'x' })), patiently);
   } finally {
     client.destroy();
   }

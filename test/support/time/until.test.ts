@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { until } from './until.js';
+import { until, untilPasses } from './until.js';
 
 test('until looks again until its condition holds', async () => {
   let looks = 0;
@@ -13,6 +13,7 @@ test('until returns the value that its condition gave', async () => {
 });
 
 test('until names what it waited for in vain', async () => {
+  // The time limit is the subject here.
   const isElected = () => false;
   await expect(until(isElected, 'a leader', 1)).rejects.toThrow('waited 1 ms in vain for: a leader');
   await expect(until(isElected, () => 'the log', 1)).rejects.toThrow('for: the log');
@@ -21,4 +22,16 @@ test('until names what it waited for in vain', async () => {
 
 test('until passes on an error of its condition', async () => {
   await expect(until(() => Promise.reject(new Error('refused')))).rejects.toThrow('refused');
+});
+
+test('untilPasses repeats a step that throws, and returns its result even if that is falsy', async () => {
+  let tries = 0;
+  const step = () => (++tries < 3 ? Promise.reject(new Error('not yet')) : 0);
+  expect(await untilPasses(step)).toBe(0);
+  expect(tries).toBe(3);
+});
+
+test('untilPasses throws the last error of a step that never passes', async () => {
+  // The time limit is the subject here.
+  await expect(untilPasses(() => Promise.reject(new Error('refused')), { timeout: 1 })).rejects.toThrow('refused');
 });

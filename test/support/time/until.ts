@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Long enough for a busy machine, and half of a test's timeout, so that the error below is the one that is shown. */
-const PATIENCE_MS = 60_000;
+export const PATIENCE_MS = 60_000;
 const PAUSE_MS = 20;
 
 /**
@@ -13,6 +13,7 @@ export async function until<T>(
   condition: () => T | undefined | false | Promise<T | undefined | false>,
   what: string | (() => string) = String(condition),
   patienceMs = PATIENCE_MS,
+  pauseMs = PAUSE_MS,
 ): Promise<T> {
   const deadline = performance.now() + patienceMs;
   for (;;) {
@@ -21,6 +22,27 @@ export async function until<T>(
     const value = await condition();
     if (value) return value;
     if (isLate) throw new Error(`waited ${patienceMs} ms in vain for: ${typeof what === 'string' ? what : what()}`);
-    await sleep(PAUSE_MS);
+    await sleep(pauseMs);
   }
+}
+
+/**
+ * Repeats a step until it throws no error, and returns its result. If the wait fails, it throws the step's last error.
+ * The options are those of `expect.poll`.
+ */
+export async function untilPasses<T>(
+  step: () => T | Promise<T>,
+  { timeout = PATIENCE_MS, interval = PAUSE_MS } = {},
+): Promise<T> {
+  let lastError: unknown;
+  const attempt = async () => {
+    try {
+      return { result: await step() };
+    } catch (error) {
+      lastError = error;
+      return undefined;
+    }
+  };
+  const passed = await until(attempt, undefined, timeout, interval).catch(() => Promise.reject(lastError));
+  return passed.result;
 }

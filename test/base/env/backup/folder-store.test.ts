@@ -16,16 +16,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { FolderStore } from '../../../../src/base/env/backup/folder-store.js';
 import { backupUrlError } from '../../../../src/base/store/backup-url.js';
 import type { ListPage, StoredObject } from '../../../../src/base/util/interfaces/object-store.js';
+import { untilPasses } from '../../../support/time/until.js';
 import { skipFor } from '../../../support/vitest/tiers.js';
 
 const POSIX = skipFor(
   process.platform === 'win32' ? 'Windows has neither modes nor named pipes in folders' : undefined,
 );
-const WAIT = { timeout: 60_000 };
 
 function open(limitMs?: number) {
   const base = mkdtempSync(join(tmpdir(), 'keel-folder-'));
@@ -99,7 +99,7 @@ test(
   POSIX,
   async () => {
     const { dir, put, read } = open(200);
-    await vi.waitFor(() => put('a', Buffer.alloc(1)), WAIT);
+    await untilPasses(() => put('a', Buffer.alloc(1)));
     const pipe = join(dir, 'pipe');
     execFileSync('mkfifo', [pipe]);
     // Opening a named pipe blocks until it has a writer. Node's pool has four threads.
@@ -107,7 +107,7 @@ test(
     const writer = await stat(dir).then(() => openSync(pipe, constants.O_RDWR));
     onTestFinished(() => closeSync(writer));
     expect(calls).toMatchObject(calls.map(() => ({ reason: { code: 'ETIMEDOUT' } })));
-    await vi.waitFor(() => put('b', Buffer.alloc(1)), WAIT);
+    await untilPasses(() => put('b', Buffer.alloc(1)));
   },
 );
 

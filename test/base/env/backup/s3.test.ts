@@ -20,6 +20,7 @@ import type { ListPage, ObjectStoreOptions, StoredObject } from '../../../../src
 import { describeIsolated } from '../../../support/network/isolated.js';
 import type { Seaweedfs } from '../../../support/servers/seaweedfs.js';
 import { ACCESS_KEY, BUCKET, S3_PORT, SECRET_KEY, startSeaweedfs } from '../../../support/servers/seaweedfs.js';
+import { untilPasses } from '../../../support/time/until.js';
 import { needs } from '../../../support/vitest/tiers.js';
 
 const MIB = 1024 * 1024;
@@ -370,7 +371,7 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     const store = open('replaced');
     await expect(store.list('')).rejects.toThrow('SignatureDoesNotMatch');
     writeFileSync(file, keys(SECRET_KEY));
-    await vi.waitFor(() => store.list(''), { timeout: 60_000, interval: 300 });
+    await untilPasses(() => store.list(''), { interval: 300 });
   });
 
   test('a request goes through HTTP_PROXY, with the bucket in the host name if the profile asks for that', async () => {

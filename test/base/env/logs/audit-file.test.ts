@@ -7,8 +7,6 @@ import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
 import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import { needsSystem } from '../../../support/vitest/systems.js';
 
-const LONG = { timeout: 30_000 };
-
 describe('the file of the audit log', needsSystem('posix'), () => {
   let dir = '';
   let path = '';
@@ -53,7 +51,7 @@ describe('the file of the audit log', needsSystem('posix'), () => {
     for (const [i, move] of moves.entries()) {
       move();
       file.write(`after ${i}`);
-      await expect.poll(read, LONG).toBe(`after ${i}\n`);
+      await expect.poll(read).toBe(`after ${i}\n`);
     }
     await file.close();
   });
@@ -62,12 +60,12 @@ describe('the file of the audit log', needsSystem('posix'), () => {
     const file = new AuditFile(path, null, memoryLogger(log));
     block();
     file.write('first');
-    await expect.poll(() => file.failedWrites, LONG).toBeGreaterThan(0);
+    await expect.poll(() => file.failedWrites).toBeGreaterThan(0);
     for (let i = 0; i < 20; i++) file.write('x'.repeat(1 << 20));
     expect(file.lostLines).toBe(3);
     fs.rmdirSync(path);
     // There is room for another line only when the lines that waited have been written.
-    await expect.poll(() => read().endsWith('{"lost":3}\n'), LONG).toBe(true);
+    await expect.poll(() => read().endsWith('{"lost":3}\n')).toBe(true);
     file.write('last');
     await file.close();
     const lines = read().split('\n');

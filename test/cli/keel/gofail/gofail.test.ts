@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { FAILPOINTS, failpoint } from '../../../../src/base/store/failpoints.js';
 import { Gofail } from '../../../../src/cli/keel/server/gofail/gofail.js';
+import { PATIENCE_MS } from '../../../support/time/until.js';
 
 const first = () => failpoint('afterCommit');
 /** Returns a function that lists the timeouts, in ms, with which this thread has blocked since. */
@@ -111,7 +112,7 @@ describe('a failpoint that is hit', () => {
     const gone = new Promise((resolve) => child.once('exit', resolve));
     const slept: number[] = [];
     const waits = spyOnWaits();
-    for (const late = Date.now() + 20_000; slept.length < 5 || (answer() === '' && Date.now() < late); ) {
+    for (const late = Date.now() + PATIENCE_MS; slept.length < 5 || (answer() === '' && Date.now() < late); ) {
       gofail.enable('afterCommit', '1*sleep(50)');
       const start = performance.now();
       first();

@@ -43,7 +43,7 @@ async function expectMembers(hosts: Record<string, number>): Promise<void> {
       .replace(/^\w+, started, /gm, '')
       .split('\n')
       .sort();
-  await expect.poll(listed, { timeout: 60_000, interval: 500 }).toEqual(wanted);
+  await expect.poll(listed, { interval: 500 }).toEqual(wanted);
   await etcdctl(`put key/${written++} value`);
   for (const n of Object.values(hosts)) {
     const endpoint = `ETCDCTL_ENDPOINTS=https://${host(n)}:2379`;

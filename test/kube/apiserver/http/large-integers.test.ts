@@ -122,9 +122,7 @@ test('controllers copy large integers from a Deployment to its pods', async () =
   const labels = { app: 'web' };
   const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: podSpec(BIG) } };
   await send('POST /apis/apps/v1/namespaces/default/deployments', { metadata: { name: 'web' }, spec });
-  await expect
-    .poll(() => read(`${PODS}?labelSelector=app`), { timeout: 30_000 })
-    .toContain(`"tolerationSeconds":${BIG}`);
+  await expect.poll(() => read(`${PODS}?labelSelector=app`)).toContain(`"tolerationSeconds":${BIG}`);
 });
 
 test('a webhook receives and patches large integers exactly', async () => {
@@ -142,7 +140,7 @@ test('a webhook receives and patches large integers exactly', async () => {
       webhooks,
     });
     const create = async () => (await send(`POST ${COUNTERS}?dryRun=All`, counter('hooked', { count: BIG }))).text;
-    await expect.poll(create, { timeout: 30_000 }).toContain(`"set":[${MAX - 1n}]`);
+    await expect.poll(create).toContain(`"set":[${MAX - 1n}]`);
     expect(hook.bodies.at(-1)).toContain(`"count":${BIG}`);
   } finally {
     await hook.stop();

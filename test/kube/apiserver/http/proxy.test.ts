@@ -241,7 +241,7 @@ describe('allowed targets of a Service', () => {
       const condition = async () =>
         (await api.call(`GET /apis/apiregistration.k8s.io/v1/apiservices/v1.${name}.example.com`)).json.status
           ?.conditions?.[0]?.message;
-      await expect.poll(condition, { timeout: 5000 }).toContain('is this machine itself: address not allowed');
+      await expect.poll(condition).toContain('is this machine itself: address not allowed');
     }
     expect(calls).toBe(0);
   });

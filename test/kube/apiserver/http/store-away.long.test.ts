@@ -35,7 +35,7 @@ test('losing two of three members gives retryable errors and no partial writes, 
 
     for (const member of cluster!.members.slice(0, 2)) member.process.start();
     await cluster!.allReady();
-    await expect.poll(async () => (await api.call('GET /readyz')).text, { timeout: 20_000 }).toBe('ok');
+    await expect.poll(async () => (await api.call('GET /readyz')).text).toBe('ok');
     expect((await api.call(`POST ${MAPS}`, { body: map('after') })).status).toBe(201);
     await watch.until(({ events }) => events.some((one) => one.object.metadata.name === 'after'));
     // Whether the write in between came about or not, it is whole or it is not there, and the watch agrees with the list.
@@ -50,4 +50,4 @@ test('losing two of three members gives retryable errors and no partial writes, 
     api.close();
     await plane.stop();
   }
-}, 120_000);
+});

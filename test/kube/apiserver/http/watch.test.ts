@@ -173,7 +173,7 @@ test('a slowly read watch eventually delivers every event', async () => {
     text += chunk;
   });
   response.resume();
-  await expect.poll(() => text.split('\n').length - 1, { timeout: 10_000 }).toBe(40);
+  await expect.poll(() => text.split('\n').length - 1).toBe(40);
   const names = text
     .trimEnd()
     .split('\n')

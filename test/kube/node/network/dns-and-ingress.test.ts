@@ -7,14 +7,14 @@ import { request as httpsRequest } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { connect } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
 import { takeAddresses } from '../../../support/network/fixed-addresses.js';
+import { untilPasses } from '../../../support/time/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 
 const NETWORKING = '/apis/networking.k8s.io/v1';
-const PATIENCE = { timeout: 20_000, interval: 20 };
 
 let plane: Plane;
 let api: ApiClient;
@@ -162,28 +162,28 @@ function ask(
 
 /** Changes take a moment from the API to the doors. */
 async function answersWith(host: string, status: number): Promise<Seen> {
-  return await vi.waitFor(async () => {
+  return await untilPasses(async () => {
     const seen = await ask(host);
     expect(seen.status).toBe(status);
     return seen;
-  }, PATIENCE);
+  });
 }
 
 describe('cluster DNS', () => {
   test('the Service kube-dns has the server as its endpoint', async () => {
-    const found = await vi.waitFor(async () => {
+    const found = await untilPasses(async () => {
       const answer = await api.call('GET /api/v1/namespaces/kube-system/services/kube-dns');
       expect(answer.status).toBe(200);
       return answer.json;
-    }, PATIENCE);
+    });
     expect(found.spec.clusterIP).toBe('127.96.0.10');
     expect(found.metadata.labels).toMatchObject({ 'k8s-app': 'kube-dns', 'kubernetes.io/cluster-service': 'true' });
     const list = '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices/kube-dns';
-    const { ports, endpoints } = await vi.waitFor(async () => {
+    const { ports, endpoints } = await untilPasses(async () => {
       const answer = await api.call(`GET ${list}`);
       expect(answer.status).toBe(200);
       return answer.json;
-    }, PATIENCE);
+    });
     const port = (name: string) => ports.find((one: { name: string }) => one.name === name).port;
     expect(`${endpoints[0].addresses[0]}:${port('dns')}`).toBe(plane.kube.dns);
 
@@ -194,7 +194,7 @@ describe('cluster DNS', () => {
     await service('db', [], { clusterIP: 'None' });
     await slice('db', { ip: '127.9.9.9', port: 5432 });
     const name = 'db-0.db.default.svc.cluster.local';
-    await vi.waitFor(async () => expect(await resolver.resolve4(name)).toEqual(['127.9.9.9']), PATIENCE);
+    await untilPasses(async () => expect(await resolver.resolve4(name)).toEqual(['127.9.9.9']));
     expect(await resolver.reverse('127.9.9.9')).toEqual([name]);
 
     const metrics = await fetch(`http://${endpoints[0].addresses[0]}:${port('metrics')}/metrics`);
@@ -212,15 +212,15 @@ describe('Ingresses', () => {
     await answersWith('web.test', 503);
     for (const one of backends) await slice('web', one);
     await answersWith('web.test', 200);
-    await vi.waitFor(async () => {
+    await untilPasses(async () => {
       const names = [await ask('web.test'), await ask('web.test')].map((seen) => seen.json.name);
       expect(names.sort()).toEqual(['a', 'b']);
-    }, PATIENCE);
-    await vi.waitFor(async () => {
+    });
+    await untilPasses(async () => {
       const { status } = (await api.call(`GET ${NETWORKING}/namespaces/default/ingresses/web`)).json;
       const ports = [httpUrl, httpsUrl].map((url) => ({ port: Number(url.port), protocol: 'TCP' }));
       expect(status).toEqual({ loadBalancer: { ingress: [{ ip: '127.0.0.1', ports }] } });
-    }, PATIENCE);
+    });
   });
 
   test('an Ingress exposes no other port of the machine', async () => {
@@ -243,7 +243,7 @@ describe('Ingresses', () => {
       ),
     });
     for (const name of names) {
-      await vi.waitFor(async () => expect((await ask(`${name}.inward`, '/')).status).toBeGreaterThan(500), PATIENCE);
+      await untilPasses(async () => expect((await ask(`${name}.inward`, '/')).status).toBeGreaterThan(500));
     }
     expect(calls).toBe(0);
   });
@@ -301,7 +301,7 @@ describe('Ingresses', () => {
     });
     await service('stream', [stream]);
     await ingress('stream', { rules: [rule('stream.test', 'stream')] });
-    await vi.waitFor(async () => await expect(ask('stream.test', '/cut')).rejects.toThrow(), PATIENCE);
+    await untilPasses(async () => await expect(ask('stream.test', '/cut')).rejects.toThrow());
     const where = { host: httpUrl.hostname, port: httpUrl.port, headers: { host: 'stream.test' }, method: 'POST' };
     const outgoing = httpRequest(where);
     outgoing.flushHeaders();
@@ -315,7 +315,7 @@ describe('Ingresses', () => {
     outgoing.on('error', () => {});
     response.on('error', () => {});
     outgoing.destroy();
-    await vi.waitFor(() => expect(closed).toBe(true), PATIENCE);
+    await untilPasses(() => expect(closed).toBe(true));
   });
 
   test('upgrades to other protocols are forwarded', async () => {
@@ -323,9 +323,9 @@ describe('Ingresses', () => {
     const heard: string[] = [];
     socket.on('data', (chunk) => heard.push(String(chunk)));
     socket.write('GET /chat HTTP/1.1\r\nHost: web.test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n');
-    await vi.waitFor(() => expect(heard.join('')).toMatch(/^HTTP\/1.1 101 .*\r\n\r\n$/s), PATIENCE);
+    await untilPasses(() => expect(heard.join('')).toMatch(/^HTTP\/1.1 101 .*\r\n\r\n$/s));
     socket.write('ping');
-    await vi.waitFor(() => expect(heard.join('')).toMatch(/\r\n\r\nping$/), PATIENCE);
+    await untilPasses(() => expect(heard.join('')).toMatch(/\r\n\r\nping$/));
     socket.destroy();
     // Where there is no such host the answer is a plain one.
     const lost = connect(Number(httpUrl.port), httpUrl.hostname);
@@ -368,21 +368,21 @@ describe('Ingresses', () => {
     };
     expect(await subject('web.test')).toBe('keel-ingress true 200');
     await ingress('tls', { tls: [{ hosts: ['tls.test'], secretName: 'tls' }], rules: [rule('tls.test', 'web')] });
-    await vi.waitFor(async () => expect(await subject('tls.test')).toBe('keel-ingress true 200'), PATIENCE);
+    await untilPasses(async () => expect(await subject('tls.test')).toBe('keel-ingress true 200'));
     await create('/api/v1/namespaces/default/secrets', {
       metadata: { name: 'tls' },
       type: 'kubernetes.io/tls',
       data: data('first'),
     });
-    await vi.waitFor(async () => expect(await subject('tls.test')).toBe('first false 200'), PATIENCE);
+    await untilPasses(async () => expect(await subject('tls.test')).toBe('first false 200'));
     const patch = async (body: object) => {
       const headers = { 'content-type': 'application/merge-patch+json' };
       expect((await api.call('PATCH /api/v1/namespaces/default/secrets/tls', { headers, body })).status).toBe(200);
     };
     await patch({ data: data('second') });
-    await vi.waitFor(async () => expect(await subject('tls.test')).toBe('second false 200'), PATIENCE);
+    await untilPasses(async () => expect(await subject('tls.test')).toBe('second false 200'));
     await patch({ data: data('third', 'stranger') });
-    await vi.waitFor(async () => expect(await subject('tls.test')).toBe('keel-ingress true 200'), PATIENCE);
+    await untilPasses(async () => expect(await subject('tls.test')).toBe('keel-ingress true 200'));
   });
 
   test('rules without a backend are reported as events', async () => {
@@ -393,7 +393,7 @@ describe('Ingresses', () => {
       rules: [rule('bad.test', 'missing'), rule('bad2.test', 'web', { number: 81 }), rule('web.test', 'web')],
     });
     await answersWith('bad.test', 503);
-    await vi.waitFor(async () => {
+    await untilPasses(async () => {
       const { items } = (await api.call('GET /api/v1/namespaces/default/events')).json;
       const told = items
         .filter((one: any) => one.involvedObject.name === 'wrong')
@@ -405,7 +405,7 @@ describe('Ingresses', () => {
         'SecretNotUsable: Secret "default/missing" not found',
         'ServiceNotFound: Service "default/missing" not found',
       ]);
-    }, PATIENCE);
+    });
   });
 
   test('Ingresses of other classes are ignored; the old annotation works', async () => {

@@ -20,8 +20,7 @@ test.each(['HTTP/1.1 099 x', 'HTTP/1.1 200 a\x01b'])(
     const door = createServer((request, response) => void proxy.handle({ request, response, secure: false }));
     door.listen(0, HOST);
     await once(door, 'listening');
-    const asked = get({ host: HOST, port: (door.address() as AddressInfo).port, timeout: 2000, agent: false });
-    asked.on('timeout', () => asked.destroy());
+    const asked = get({ host: HOST, port: (door.address() as AddressInfo).port, agent: false });
     try {
       const [answer] = (await once(asked, 'response')) as [IncomingMessage];
       expect(answer.statusCode).toBe(502);

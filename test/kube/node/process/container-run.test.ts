@@ -1,10 +1,11 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ContainerRun } from '../../../../src/kube/node/process/container-run.js';
 import { isAlive, pidsWithEnv } from '../../../../src/kube/node/process/processes.js';
 import { execIn, outcomeOf } from '../../../../src/kube/node/process/session.js';
+import { untilPasses } from '../../../support/time/until.js';
 import { withFewDescriptors } from '../../support/few-descriptors.js';
 
 /** Valid as keys of ConfigMaps, but not as variables of a shell. */
@@ -45,7 +46,7 @@ describe.runIf(process.platform === 'linux')('one run of a container', () => {
   test('passes all variables to the program and to commands, whatever their names', async () => {
     const write = "require('fs').writeFileSync('seen', JSON.stringify(process.env)); setInterval(() => {}, 9999)";
     const run = await start('node', '-e', write);
-    const seen = await vi.waitFor(() => JSON.parse(readFileSync(join(dir, 'seen'), 'utf8')), 10_000);
+    const seen = await untilPasses(() => JSON.parse(readFileSync(join(dir, 'seen'), 'utf8')));
     expect(seen).toMatchObject(FOREIGN);
     const command = ['node', '-p', 'JSON.stringify(process.env)'];
     const session = execIn(run, null, { container: 'c', command, stdin: false, tty: false });
@@ -58,7 +59,7 @@ describe.runIf(process.platform === 'linux')('one run of a container', () => {
     // As on a full disk: its program runs by then.
     mkdirSync(join(dir, 'run.json'));
     await expect(start('sleep', '60')).rejects.toThrow('failed to start the container: EISDIR');
-    await expect.poll(() => pidsWithEnv(mark()), { timeout: 10_000 }).toEqual([]);
+    await expect.poll(() => pidsWithEnv(mark())).toEqual([]);
   });
 
   test('can be stopped after its folder was deleted', async () => {

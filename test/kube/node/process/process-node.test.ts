@@ -2,10 +2,11 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CONFIG_MAPS, EVENTS } from '../../../../src/kube/kit/index.js';
 import { findNamespaces } from '../../../../src/kube/node/process/machine.js';
 import { freePorts } from '../../../support/network/ports.js';
+import { untilPasses } from '../../../support/time/until.js';
 import { ProcessWorld } from './process-world.js';
 
 const sh = (script: string, more: object = {}) => ({ command: ['sh', '-c', script], ...more });
@@ -69,7 +70,7 @@ for (const { mode, namespaces, missing } of modes)
       await world.pod('alone', sh(`exec env -u NODE_OPTIONS node -e "${server}"`));
       const { metadata } = await world.ready('alone');
       const dial = (port: number) => world.kubelet.runtime.dial(metadata.uid, port);
-      const socket = await vi.waitFor(() => dial(own), 10_000);
+      const socket = await untilPasses(() => dial(own));
       socket.write('GET / HTTP/1.0\r\n\r\n');
       expect(await text(socket)).toMatch(/mine$/);
       for (const port of [everywhere, local]) await expect(dial(port)).rejects.toThrow('connection refused');
@@ -209,7 +210,7 @@ for (const { mode, namespaces, missing } of modes)
       await world.delete('unwanted', 0);
       expect([1, 2].map((i) => isRunning(`10${at}${i}`))).toEqual([true, true]);
       world.world.startControllers([world.node]);
-      await expect.poll(() => isRunning(`10${at}2`), { timeout: 10_000 }).toBe(false);
+      await expect.poll(() => isRunning(`10${at}2`)).toBe(false);
       expect(isRunning(`10${at}1`)).toBe(true);
       expect((await world.ready('kept')).status.containerStatuses).toEqual(kept.status.containerStatuses);
     });
@@ -279,10 +280,10 @@ for (const { mode, namespaces, missing } of modes)
       let said = '';
       session.stdout.on('data', (chunk) => (said += chunk));
       session.resize(90, 30);
-      await expect.poll(() => said, { timeout: 10_000 }).toContain('30 90');
+      await expect.poll(() => said).toContain('30 90');
       // Of many at once the last counts.
       for (let rows = 31; rows <= 40; rows++) session.resize(120, rows);
-      await expect.poll(() => said, { timeout: 10_000 }).toMatch(/(40 120\r\n){5}$/);
+      await expect.poll(() => said).toMatch(/(40 120\r\n){5}$/);
       session.close();
       expect(await session.exited).toBeGreaterThan(128);
     });

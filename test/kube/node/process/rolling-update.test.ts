@@ -85,7 +85,7 @@ takeAddresses('127.102.0.0');
 describeKubectl(
   'a rolling update of real servers',
   (kubectl) => {
-    test('a rolling update loses no request', { timeout: 120_000 }, async () => {
+    test('a rolling update loses no request', async () => {
       const k = kubectl();
       const pods = async (): Promise<string[]> =>
         (await k.json('get pods -l app=web')).items.map((pod: any) => pod.metadata.name);

@@ -7,6 +7,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { fromKubeconfig, HttpApiClient, PODS } from '../../../../src/kube/kit/index.js';
 import { isAlive } from '../../../../src/kube/node/process/processes.js';
 import { KEEL_PROGRAM, missing } from '../../../support/programs/binaries.js';
+import { PATIENCE_MS } from '../../../support/time/until.js';
 
 const isLinux = process.platform === 'linux';
 const reason = isLinux ? missing('keel') : 'no Linux';
@@ -50,7 +51,11 @@ describe.skipIf(reason !== undefined)(`keel kube --node=process${reason === unde
     child = null;
   };
   const running = async (client: HttpApiClient): Promise<any> => {
-    for (const late = Date.now() + 20_000; Date.now() < late; await new Promise((resolve) => setTimeout(resolve, 50))) {
+    for (
+      const late = Date.now() + PATIENCE_MS;
+      Date.now() < late;
+      await new Promise((resolve) => setTimeout(resolve, 50))
+    ) {
       const pod: any = await client.resource(PODS).get('default', 'p');
       if (pod.status?.containerStatuses?.[0].state.running !== undefined) return pod;
     }

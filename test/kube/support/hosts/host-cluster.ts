@@ -2,8 +2,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../../../support/programs/binaries.js';
+import { untilPasses } from '../../../support/time/until.js';
 import { installContainers, PAUSE_IMAGE } from './container-host.js';
 import { Host, hostsProblem } from './host.js';
 import { buildImage, withBusybox } from './images.js';
@@ -74,12 +75,12 @@ export class HostCluster {
   async startKeel(...flags: string[]): Promise<void> {
     const own = `--data-dir ${this.dir}/kube --bind-address 0.0.0.0 --kubernetes-bin ${dirname(program('kube-scheduler'))}`;
     this.control.start('keel', [KEEL, own, ...flags].join(' '));
-    await vi.waitFor(() => this.kubectl('get --raw /readyz'), PATIENT);
+    await untilPasses(() => this.kubectl('get --raw /readyz'), PATIENT);
   }
 
   joinCommand(): Promise<string> {
     // On a busy machine the controllers start later than the command waits.
-    return vi.waitFor(() => this.control.sh(`${KEEL} join-command`), PATIENT);
+    return untilPasses(() => this.control.sh(`${KEEL} join-command`), PATIENT);
   }
 
   /** Installs kube-proxy and CoreDNS, and makes the nodes ready for `kubeadm join`. @param more archives of further images */

@@ -1,9 +1,9 @@
 /** Gives the cases to the nodes of a cluster, and reads what becomes of them. */
 import { readFileSync } from 'node:fs';
-import { vi } from 'vitest';
 import { parse } from 'yaml';
 import type { ApiClient } from '../../../../src/kube/kit/api.js';
 import { CONFIG_MAPS, EVENTS, NODES, PODS, SECRETS } from '../../../../src/kube/kit/index.js';
+import { until } from '../../../support/time/until.js';
 import { PATIENT } from '../hosts/host-cluster.js';
 import type { Case, Change } from './cases.js';
 import { DATA, podOf } from './cases.js';
@@ -60,7 +60,8 @@ export class Play {
     while (waiting.length > 0) {
       const batch = waiting.splice(0, batchSize);
       await Promise.all(batch.map((one) => this.#create(one, this.#nodeOf(one))));
-      if (waiting.length > 0) await vi.waitUntil(() => this.#haveEvents(batch), PATIENT);
+      if (waiting.length > 0)
+        await until(() => this.#haveEvents(batch), 'the events', PATIENT.timeout, PATIENT.interval);
     }
   }
 

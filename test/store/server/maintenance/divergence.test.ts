@@ -198,7 +198,7 @@ describe('a diverged member', () => {
   });
 });
 
-test('members that restart, lag and receive snapshots do not count as diverged', { timeout: 60_000 }, () => {
+test('members that restart, lag and receive snapshots do not count as diverged', () => {
   for (let seed = 20; seed < 23; seed++) {
     const harness = new DiskHarness({ seed, tuning: { ...QUICK, stateHashEvery: 1 } });
     harness.start();

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend } from '../../../../src/store/storage/backend/index.js';
+import { untilPasses } from '../../../support/time/until.js';
 import { done, realEnv, tempDir } from '../support/real-env.js';
 
 const keyOf = (row: number): Buffer => Buffer.from(String(row).padStart(6, '0'));
@@ -67,6 +68,6 @@ describe.each([
     await defragment();
     expect(await done((cb) => view.getMany(Bucket.key, [keyOf(150)], cb))).toEqual([values[150]]);
     view.close();
-    await vi.waitFor(() => expect(holders()).toEqual([]), { timeout: 20_000 });
+    await untilPasses(() => expect(holders()).toEqual([]));
   });
 });

@@ -52,7 +52,7 @@ const saved = (
 const closed = (wal: Wal) => new Promise<void>((done, fail) => wal.close((err) => (err === null ? done() : fail(err))));
 
 describe('a real etcd and Keel', needs('etcd'), () => {
-  test("continue each other's write-ahead log", { timeout: 90_000 }, async () => {
+  test("continue each other's write-ahead log", async () => {
     const first = join(dir, 'first');
     await withEtcd(first, 'kill', async (client) => {
       for (let i = 0; i < 30; i++) await put(client, `etcd/${String(i).padStart(2, '0')}`, 'x'.repeat(i));

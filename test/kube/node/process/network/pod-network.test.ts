@@ -125,7 +125,7 @@ END`,
     );
     before = await traces();
     await start();
-  }, 60_000);
+  });
   afterAll(async () => {
     if (keel.exitCode === null && keel.signalCode === null) await stop('SIGTERM');
     // A test that failed leaves nothing behind either.
@@ -195,22 +195,22 @@ END`,
 
     await stop('SIGTERM');
     // The kernel removes a namespace's interfaces a moment after its last process.
-    await expect.poll(traces, { timeout: 10_000 }).toBe(before);
+    await expect.poll(traces).toBe(before);
 
     // Pods of a process that shared the machine's network move to their own.
     await start('--pod-network=machine');
     await kubectl('rollout', 'status', 'deployment/web', '--timeout=100s');
     await stop('SIGKILL');
     await start();
-    await expect.poll(check, { timeout: 60_000 }).toBe(undefined);
+    await expect.poll(check).toBe(undefined);
 
     // A start without the node removes what a killed one has left, and its pods are connected again later.
     await stop('SIGKILL');
     await startWith();
-    await expect.poll(traces, { timeout: 10_000 }).toBe(before);
+    await expect.poll(traces).toBe(before);
     await stop('SIGTERM');
     await start();
-    await expect.poll(check, { timeout: 60_000 }).toBe(undefined);
+    await expect.poll(check).toBe(undefined);
     await kubectl('delete', 'deployment/web');
   }, 400_000);
 
@@ -222,7 +222,7 @@ END`,
       return (await promisify(execFile)('nsenter', words)).stdout.trim();
     };
     const [open, closed] = ['ECONNREFUSED', 'TimeoutError'];
-    const becomes = (state: string) => expect.poll(across, { timeout: 30_000 }).toBe(state);
+    const becomes = (state: string) => expect.poll(across).toBe(state);
     await becomes(closed);
     await set(1, 'all');
     await becomes(open);
@@ -234,13 +234,13 @@ END`,
     await becomes(open);
     await set(0, 'eth0', 'eth1');
     expect(await traces()).toBe(before);
-  }, 120_000);
+  });
 
   test('leave nothing behind after Ctrl-C during the start', async () => {
     const started = start().catch(() => {});
-    await expect.poll(() => run('ip', 'link'), { timeout: 60_000, interval: 5 }).toContain('keel244-0');
+    await expect.poll(() => run('ip', 'link'), { interval: 5 }).toContain('keel244-0');
     await stop('SIGINT');
     await started;
     expect(await traces()).toBe(before);
-  }, 120_000);
+  });
 });
