@@ -296,14 +296,6 @@ export function rangePart(revision: number, kvs: readonly Buffer[], more: boolea
   return { kind: OpKind.RANGE, revision, kvs, more, count };
 }
 
-export function putPart(revision: number, prevKv: Buffer | null): ResponsePart {
-  return { kind: OpKind.PUT, revision, prevKv };
-}
-
-export function deleteRangePart(revision: number, deleted: number, prevKvs: readonly Buffer[]): ResponsePart {
-  return { kind: OpKind.DELETE_RANGE, revision, deleted, prevKvs };
-}
-
 export function txnPart(succeeded: boolean, parts: readonly ResponsePart[]): ResponsePart {
   return { kind: OpKind.TXN, succeeded, parts };
 }

@@ -82,12 +82,12 @@ describe('a TxnResponse from marshalled parts', () => {
       }),
       fc.tuple(revision, fc.option(kv)).map(([r, prev]): Pair => {
         const response = { header: h(r), prevKv: prev };
-        return [wire.putPart(r, prev && wire.encodeKeyValue(prev)), { kind: wire.OpKind.PUT, response }];
+        return [putPart(r, prev && wire.encodeKeyValue(prev)), { kind: wire.OpKind.PUT, response }];
       }),
       fc.tuple(revision, int, kvs).map(([r, deleted, prevKvs]): Pair => {
         const response = { header: h(r), deleted, prevKvs };
         return [
-          wire.deleteRangePart(r, deleted, prevKvs.map(wire.encodeKeyValue)),
+          deleteRangePart(r, deleted, prevKvs.map(wire.encodeKeyValue)),
           { kind: wire.OpKind.DELETE_RANGE, response },
         ];
       }),
@@ -124,8 +124,8 @@ describe('a TxnResponse from marshalled parts', () => {
       wire.makeResponseHeader(11420056713333806591n, 7445599390133392379n, 4, 2),
       true,
       [
-        wire.putPart(4, kv(2, 1, '1')),
-        wire.txnPart(false, [range, wire.deleteRangePart(4, 0, [])]),
+        putPart(4, kv(2, 1, '1')),
+        wire.txnPart(false, [range, deleteRangePart(4, 0, [])]),
         range,
         wire.txnPart(true, []),
       ],
@@ -146,3 +146,11 @@ test('stripping the value of a row gives the row encoded without a value', () =>
     }),
   );
 });
+
+function putPart(revision: number, prevKv: Buffer | null): wire.ResponsePart {
+  return { kind: wire.OpKind.PUT, revision, prevKv };
+}
+
+function deleteRangePart(revision: number, deleted: number, prevKvs: readonly Buffer[]): wire.ResponsePart {
+  return { kind: wire.OpKind.DELETE_RANGE, revision, deleted, prevKvs };
+}

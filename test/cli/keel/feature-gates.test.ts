@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { parseFlags } from '../../../src/cli/keel/flags/flag-set.js';
+import { parseLine } from '../../../src/cli/keel/flags/flag-set.js';
 import { serverConfig } from '../../../src/cli/keel/server/server-config.js';
 import { serverFlags } from '../../../src/cli/keel/server/server-flags.js';
 
-const config = (...args: string[]) => serverConfig(parseFlags(serverFlags, args, {}, ['ETCD'])).member;
+const config = (...args: string[]) => serverConfig(parseLine(serverFlags, args)).member;
 
 describe('flags of corruption checks, lease checkpoints and compaction', () => {
   test("have etcd's defaults", () => {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { parseFlags } from '../../../src/cli/keel/flags/flag-set.js';
+import { parseLine, withVariables } from '../../../src/cli/keel/flags/flag-set.js';
 import { serverConfig } from '../../../src/cli/keel/server/server-config.js';
 import { serverFlags, serverUsage } from '../../../src/cli/keel/server/server-flags.js';
 import { filesUnder } from '../../house/house.js';
 
 function parse(args: string[], env: Record<string, string> = {}) {
-  return parseFlags(serverFlags, args, env, ['ETCD', 'KEEL']);
+  return withVariables(serverFlags, parseLine(serverFlags, args), env, ['ETCD', 'KEEL']);
 }
 
 describe('flags are read as Go reads them', () => {
@@ -242,7 +242,7 @@ describe('the configuration of a member', () => {
 
 test('the warning about an unknown variable shows no password', () => {
   const env = { ETCD_ROOT_PASSWORD: 'hunter2', ETCD_ROOT_USER: 'root:hunter2', ETCD_URL: 'http://root:hunter2@host' };
-  const { notes } = parseFlags([], [], env, ['ETCD']);
+  const { notes } = withVariables([], parseLine([], []), env, ['ETCD']);
   expect(notes).toHaveLength(3);
   expect(JSON.stringify(notes)).not.toContain('hunter2');
 });
@@ -255,6 +255,6 @@ test.each<[string[], Record<string, string>, boolean, number]>([
   [['--auto-compaction-retention=0'], {}, false, 0],
   [['--auto-compaction-mode=revision'], {}, false, 0],
 ])('beside %j and %j, --adaptive-compaction is %s, and %i hours are kept', (args, env, compactNearQuota, hours) => {
-  const { member } = serverConfig(parseFlags(serverFlags, ['--adaptive-compaction', ...args], env, ['ETCD', 'KEEL']));
+  const { member } = serverConfig(parse(['--adaptive-compaction', ...args], env));
   expect(member).toMatchObject({ compactNearQuota, autoCompactionRetention: hours * 3_600_000 });
 });

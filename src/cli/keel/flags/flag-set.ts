@@ -48,21 +48,7 @@ const SHADOWED =
   'conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))';
 
 /**
- * Parses flags as Go's flag package does: `-f v`, `--f v`, `--f=v`; a boolean takes a value only after `=`. Flags that
- * are not on the command line may come from variables `<PREFIX>_<FLAG>`, upper case with `_` for `-`; the last prefix
- * wins.
- */
-export function parseFlags(
-  flags: readonly Flag[],
-  args: readonly string[],
-  env: Readonly<Record<string, string | undefined>>,
-  prefixes: readonly string[],
-): Parsed {
-  return withVariables(flags, parseLine(flags, args), env, prefixes);
-}
-
-/**
- * Parses the command line alone.
+ * Parses flags as Go's flag package does: `-f v`, `--f v`, `--f=v`; a boolean takes a value only after `=`.
  * @throws UsageError, FlagValueError
  */
 export function parseLine(flags: readonly Flag[], args: readonly string[]): Parsed {
@@ -150,7 +136,8 @@ export function defaults(flags: readonly Flag[]): Map<string, FlagValue> {
 }
 
 /**
- * Adds values from environment variables for flags that are not on the command line.
+ * Adds values from environment variables for flags that are not on the command line. A variable is named
+ * `<PREFIX>_<FLAG>`, in upper case with `_` for `-`; the last prefix wins.
  * @throws ShadowedError, FlagValueError
  */
 export function withVariables(
