@@ -28,7 +28,7 @@ import { RawClient } from '../support/clients/raw-client.js';
 import { Cluster } from '../support/servers/cluster.js';
 import type { CertFiles } from '../support/tls/certificates.js';
 import { Authority } from '../support/tls/certificates.js';
-import { Honest } from './support/honest.js';
+import { Honest, STANDSTILL_ROUNDS } from './support/honest.js';
 import type { ResourceUsage } from './support/inspect.js';
 import { inspectable, logged, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';
 import { pause } from './support/raw-h2.js';
@@ -98,6 +98,7 @@ beforeAll(async () => {
   for (const one of [caller, byEtcdsRule]) await makeUsers(one);
   // The client authenticates by certificate, which no auth change invalidates.
   honest = await Honest.start(victim.first.endpoint, credentialsOf(certs.honest));
+  await honest.addBystander();
   await pause(300);
   before = await resourceUsage(victim);
   honest.latencies();
@@ -181,7 +182,7 @@ describe('client certificates under attack', () => {
     const seen = honest.latencies();
     const after = await recovered(victim, before);
     report('bad certificates', { written: 0, goaway: '', seen, before, after });
-    expect(seen.worstMs).toBeLessThan(5000);
+    expect(seen.worstRounds).toBeLessThan(STANDSTILL_ROUNDS);
   });
 });
 

@@ -20,17 +20,14 @@ import {
 } from '../base/h2/support/wire.js';
 import { encode } from '../support/clients/etcd-proto.js';
 import { Cluster } from '../support/servers/cluster.js';
-import { Honest } from './support/honest.js';
+import { PATIENCE_MS } from '../support/time/until.js';
+import { Honest, STANDSTILL_ROUNDS } from './support/honest.js';
 import type { ResourceUsage } from './support/inspect.js';
 import { inspectable, logged, metrics, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';
 import { pause, RawH2, times } from './support/raw-h2.js';
 import { report } from './support/report.js';
 
 // Floods over HTTP/2. A well-behaved client works throughout, and afterwards the member holds no more than before.
-
-/** The flooder shares the cores with the member, so this bound only detects a standstill. */
-const WORST_MS = 5000;
-const MEDIAN_MS = 1000;
 
 let victim: Cluster;
 let honest: Honest;
@@ -39,6 +36,7 @@ let before: ResourceUsage;
 beforeAll(async () => {
   victim = await Cluster.start(inspectable());
   honest = await Honest.start(victim.first.endpoint);
+  await honest.addBystander();
   await pause(1000);
   before = await resourceUsage(victim);
   honest.latencies();
@@ -210,7 +208,7 @@ test.each(floods)('a member survives a flood: $name', async ({ name, bytes, code
     else if (code === null) attacker.onlyCount();
   }
   // A flood that should be cut off continues until it is.
-  const ms = code === null ? 1000 : 20_000;
+  const ms = code === null ? 1000 : PATIENCE_MS;
   const written = await Promise.all(attackers.map((attacker) => attacker.flood(bytes, ms)));
   if (code !== null) {
     await Promise.all(attackers.map((attacker) => attacker.until(() => attacker.closed)));
@@ -227,8 +225,8 @@ test.each(floods)('a member survives a flood: $name', async ({ name, bytes, code
     before,
     after,
   });
-  expect(seen.worstMs).toBeLessThan(WORST_MS);
-  expect(seen.medianMs).toBeLessThan(MEDIAN_MS);
+  expect(seen.worstRounds).toBeLessThan(STANDSTILL_ROUNDS);
+  expect(seen.medianRounds).toBeLessThan(STANDSTILL_ROUNDS / 5);
 });
 
 test('a client that is cut off is logged with address, reason and remedy, and counted in a metric', async () => {
@@ -236,7 +234,7 @@ test('a client that is cut off is logged with address, reason and remedy, and co
   const earlier = await count();
   const attacker = await RawH2.open(victim.first.clientPort);
   const address = `127.0.0.1:${attacker.socket.localPort}`;
-  await attacker.flood(() => times(100, settings()), 20_000);
+  await attacker.flood(() => times(100, settings()), PATIENCE_MS);
   await attacker.until(() => attacker.closed);
   expect(await count()).toBe(earlier + 1);
   const line = logged(victim, 'closed a client connection').find((one) => one['remote-addr'] === address);
@@ -260,5 +258,5 @@ test('a member survives a flood of silent and half-open connections', async () =
   for (const socket of sockets) socket.destroy();
   const after = await recovered(victim, before);
   report('connections', { written: 0, goaway: '', seen, before, after });
-  expect(seen.worstMs).toBeLessThan(WORST_MS);
+  expect(seen.worstRounds).toBeLessThan(STANDSTILL_ROUNDS);
 });

@@ -7,7 +7,7 @@ import { headers, PREFACE, request, settings, settingsAck } from '../base/h2/sup
 import { perm, READ } from '../store/auth/support/story.js';
 import { RawClient } from '../support/clients/raw-client.js';
 import { Cluster } from '../support/servers/cluster.js';
-import { Honest } from './support/honest.js';
+import { Honest, STANDSTILL_ROUNDS } from './support/honest.js';
 import type { ResourceUsage } from './support/inspect.js';
 import { inspectable, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';
 import { pause, RawH2 } from './support/raw-h2.js';
@@ -40,6 +40,7 @@ beforeAll(async () => {
   await caller.login('alice', 'a');
   for (const key of ['a', 'secret']) await ok(caller.ask(KV.Put, { key, value: Buffer.from('hidden') }, 'root'));
   honest = await Honest.start(victim.first.endpoint, undefined, caller.tokenOf('root'));
+  await honest.addBystander();
   await pause(300);
   before = await resourceUsage(victim);
   honest.latencies();
@@ -48,7 +49,7 @@ afterAll(async () => {
   const seen = honest.latencies();
   const after = await recovered(victim, before);
   report('the gateway', { written: 0, goaway: '', seen, before, after });
-  expect(seen.worstMs).toBeLessThan(5000);
+  expect(seen.worstRounds).toBeLessThan(STANDSTILL_ROUNDS);
   await honest.stop();
   caller.close();
   await mustStopCleanly(victim);

@@ -15,7 +15,7 @@ import {
 } from '../base/h2/support/wire.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { Authority } from '../support/tls/certificates.js';
-import { Honest } from './support/honest.js';
+import { Honest, STANDSTILL_ROUNDS } from './support/honest.js';
 import type { ResourceUsage } from './support/inspect.js';
 import { inspectable, mustStopCleanly, recovered, resourceUsage } from './support/inspect.js';
 import { pause } from './support/raw-h2.js';
@@ -128,6 +128,7 @@ export function slowSuite(isLong: boolean): void {
       Cluster.start(inspectable({ tls: 'clients', flags: [`--cert-file=${cert}`, `--key-file=${key}`] })),
     ]);
     honest = await Honest.start(victim.first.endpoint);
+    await honest.addBystander();
     await pause(500);
     before = await resourceUsage(victim);
     honest.latencies();
@@ -143,6 +144,7 @@ export function slowSuite(isLong: boolean): void {
     const seen = honest.latencies();
     for (const { name, within, told } of chosen) {
       for (const end of ends.filter((one) => one.name === name)) {
+        // The time limit is the subject here: the member's limit for this kind of client.
         expect(end.seconds, name).toBeLessThan(within);
         if (told !== undefined) expect(end.told, name).toMatch(told);
         expect(end.told, name).not.toContain('200 OK');
@@ -150,7 +152,7 @@ export function slowSuite(isLong: boolean): void {
     }
     const after = await recovered(victim, before);
     report('slow clients', { written: 0, goaway: '', seen, before, after });
-    expect(seen.worstMs).toBeLessThan(5000);
+    expect(seen.worstRounds).toBeLessThan(STANDSTILL_ROUNDS);
   });
 
   test('an endless HTTP/2 message blocks no connection, and is freed when its own closes', async () => {
@@ -172,6 +174,6 @@ export function slowSuite(isLong: boolean): void {
     for (const socket of sockets) socket.destroy();
     const after = await recovered(victim, before);
     report('messages that never end', { written: 20 * 100 * 16_000, goaway: '', seen, before, after });
-    expect(seen.worstMs).toBeLessThan(5000);
+    expect(seen.worstRounds).toBeLessThan(STANDSTILL_ROUNDS);
   });
 }

@@ -198,6 +198,7 @@ describeStores('client, three members', (kind) => {
       await new Mutex(dying, 'lock').lock();
       dying.orphan();
       const next = new Mutex(waiting, 'lock');
+      // The time limit is the subject here: the lock is free once the TTL is over.
       expect(await awakeMs(next.lock())).toBeLessThan(8000);
       expect((await waiting.client.get('lock/', { prefix: true })).kvs.map(({ key }) => key)).toEqual([next.key]);
       await Promise.all(sessions.map((s) => s.close()));

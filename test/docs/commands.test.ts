@@ -26,5 +26,5 @@ test.each(['README.md', 'docs/tutorial.md'])(
 describe.skipIf(lacking)("the manual's commands", () => {
   const runnable = pages().filter((page) => stepsOf(page).length > 0 && !LONG_PAGES.has(page));
   test('the manual has tested commands on several pages', () => expect(runnable.length).toBeGreaterThan(1));
-  test.each(runnable)('%s', async (page) => run(stepsOf(page)), 100_000);
+  test.each(runnable)('%s', async (page) => run(stepsOf(page)));
 });

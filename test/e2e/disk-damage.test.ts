@@ -102,7 +102,7 @@ async function startVictim(): Promise<string> {
   for (let i = 0; i < 4; i++) {
     process.start();
     try {
-      await process.ready(20_000);
+      await process.ready();
       await wholeState();
       return log + process.log();
     } catch (err) {

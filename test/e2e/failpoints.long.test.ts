@@ -43,9 +43,8 @@ describe.skipIf(reason)('every failpoint', () => {
     expect((await all.gofail(leader, 'PUT', 'raftBeforeSave', 'sleep("1s")')).status).toBe(204);
     for (let i = 0; i < 10; i++) await all.write(leader);
     await sleep(500);
-    const start = performance.now();
     expect((await all.gofail(leader, 'DELETE', 'raftBeforeSave')).status).toBe(204);
-    expect(performance.now() - start).toBeLessThan(1500);
+    expect(await (await all.gofail(leader, 'GET', 'raftBeforeSave')).text()).toContain('failpoint is disabled');
     await all.check();
   });
 

@@ -66,7 +66,7 @@ describe.each(ETCD_RELEASES)('the import of %s', (release) => {
       await lagging.stop();
       await putKeys(cluster, 'k', 300);
       lagging.start();
-      await lagging.ready(60_000);
+      await lagging.ready();
       expect(lagging.log()).toContain('applied snapshot');
       const expected = [await hashesAtRest(cluster), await ctl(cluster, 'member', 'list')];
       await Promise.all(cluster.members.map(({ process }) => process.kill9()));

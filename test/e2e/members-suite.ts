@@ -102,7 +102,8 @@ export function membersTest({ rounds, snapshotCount, timeoutMs }: MembersTestOpt
           expect(load.failedReads).toEqual([]);
           expect(load.stale).toEqual([]);
           expect(load.puts).toBeGreaterThan(100);
-          // An election (500 to 1000 ms, twice that where votes are split) and the client's way to another member.
+          // The time limit is the subject here: a read waits for one election (500 to 1000 ms, twice that where votes
+          // are split), and for the client's move to another member.
           expect(load.slowestReadMs).toBeLessThan(5000);
           const revision = await cluster.converged();
           const hashes = await Promise.all(cluster.names.map((name) => cluster.client(name).hashKv(revision)));

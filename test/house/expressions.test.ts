@@ -5,8 +5,8 @@ import { expect, test } from 'vitest';
 import { sourceFiles, walk } from './house.js';
 
 const RUN = 30_000;
-/** Time limit for all texts. Linear expressions take a few milliseconds, quadratic ones a second or more. */
-const PATIENCE_MS = 700;
+/** CPU time for all texts. Linear expressions take a few milliseconds, quadratic ones a second or more. */
+const CPU_MS_MAX = 700;
 const CHARACTERS = [...' /-0aA*.,=\\"_:\t\n@([{%<&#~+|;'];
 const PAIRS = ['a.', '1s', 'a-', 'a,', 'a/', 'a=', 'a ', '1 ', '1.', '\\a', '--', '\n-', 'a:', '\r\n', 'a\n', ', '];
 
@@ -43,11 +43,22 @@ const TRY_ALL = new vm.Script('for (const text of texts) tried.test(text)');
 
 function isSlow({ source, flags }: Expression): boolean {
   context.tried = new RegExp(source, flags);
+  // Only wall time can interrupt an expression, so a run that got too little of the CPU is repeated with more time.
+  for (let timeout = 2 * CPU_MS_MAX; ; timeout *= 2) {
+    const before = process.cpuUsage();
+    const hasEnded = endsWithin(timeout);
+    if (process.cpuUsage(before).user / 1000 > CPU_MS_MAX) return true;
+    if (hasEnded) return false;
+  }
+}
+
+function endsWithin(timeout: number): boolean {
   try {
-    TRY_ALL.runInContext(context, { timeout: PATIENCE_MS });
-    return false;
-  } catch {
+    TRY_ALL.runInContext(context, { timeout });
     return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return false;
+    throw error;
   }
 }
 
@@ -55,4 +66,4 @@ test('no regular expression in src takes more than linear time on hostile input'
   const all = expressions();
   expect(all.length).toBeGreaterThan(200);
   expect(all.filter(isSlow).map(({ where, source }) => `${where}: /${source}/`)).toEqual([]);
-}, 120_000);
+});

@@ -62,7 +62,7 @@ describe(`a folder of ${kind} on which an etcd was started by mistake`, needs('e
       // Keel 0.3.0 wrote no marker.
       rmSync(join(dataDir, 'member/snap'), { recursive: true });
       stranger.start();
-      await stranger.ready(20_000);
+      await stranger.ready();
       await must(cluster, 'm1', put('meanwhile'));
       await stranger.stop();
       process.start();

@@ -77,7 +77,7 @@ describe('a cluster of Keel and etcd', needs('etcd', 'etcdctl'), () => {
     await cluster.member('m1').process.stop();
     await putKeys(cluster, 'c', 200);
     cluster.member('m1').process.start();
-    await cluster.member('m1').process.ready(60_000);
+    await cluster.member('m1').process.ready();
     await ctl(cluster, 'put', 'd', 'after');
     expect(await hashesAtRest(cluster)).toHaveLength(1);
     expect(cluster.member('m1').process.log()).toContain('applied snapshot');
@@ -85,7 +85,7 @@ describe('a cluster of Keel and etcd', needs('etcd', 'etcdctl'), () => {
     await removeMember(cluster, 'm2');
     await cluster.member('m1').process.stop();
     cluster.member('m1').process.start();
-    await cluster.member('m1').process.ready(60_000);
+    await cluster.member('m1').process.ready();
     await addMember(cluster, 'm3', 'etcd');
     expect(await hashesAtRest(cluster)).toHaveLength(1);
   });
@@ -119,7 +119,7 @@ describe('a cluster of Keel and etcd', needs('etcd', 'etcdctl'), () => {
       await makeLeader(cluster, joined.name);
       await putKeys(cluster, away, 20);
       process.start();
-      await process.ready(30_000);
+      await process.ready();
       expect(await hashesAtRest(cluster)).toHaveLength(1);
     }
   });

@@ -2,14 +2,21 @@ import type { Decoded } from '../../support/clients/etcd-proto.js';
 import { decode, encode, methodOf } from '../../support/clients/etcd-proto.js';
 import type { Access, ByteStream, Caller } from '../../support/clients/raw-client.js';
 import { RawClient } from '../../support/clients/raw-client.js';
+import { Cluster } from '../../support/servers/cluster.js';
+import { PATIENCE_MS } from '../../support/time/until.js';
 
 const PAUSE_MS = 20;
+/** A call has stood still if the bystander finishes this many rounds meanwhile. They take some 4 s on a quiet machine. */
+export const STANDSTILL_ROUNDS = 150;
 
 export interface Latencies {
   readonly calls: number;
   readonly medianMs: number;
   readonly p99Ms: number;
   readonly worstMs: number;
+  /** The rounds that the bystander finished during a call. Without a bystander they are NaN, which fails any bound. */
+  readonly medianRounds: number;
+  readonly worstRounds: number;
 }
 
 /**
@@ -20,6 +27,7 @@ export class Honest {
   readonly #client: RawClient;
   readonly #caller: Caller;
   readonly #times: number[] = [];
+  readonly #rounds: number[] = [];
   readonly #heard = new Map<string, () => void>();
   readonly #watch: ByteStream;
   readonly #keeper: ByteStream;
@@ -29,6 +37,7 @@ export class Honest {
   #running: Promise<void> | null = null;
   #stop = false;
   #failed: Error | null = null;
+  #bystander: { cluster: Cluster; client: Honest } | null = null;
 
   private constructor(endpoint: string, access: Access, token: string) {
     this.#client = new RawClient(endpoint, access);
@@ -43,6 +52,16 @@ export class Honest {
     const honest = new Honest(endpoint, access, token);
     await honest.#open();
     return honest;
+  }
+
+  /** Starts the same traffic on a member that nobody attacks. A busy machine slows both clients, an attack only this one. */
+  async addBystander(): Promise<void> {
+    const cluster = await Cluster.start({ size: 1 });
+    this.#bystander = { cluster, client: await Honest.start(cluster.first.endpoint) };
+  }
+
+  get #bystanderRounds(): number {
+    return this.#bystander === null ? Number.NaN : this.#bystander.client.#count;
   }
 
   async #open(): Promise<void> {
@@ -65,7 +84,7 @@ export class Honest {
 
   async #call(method: string, value: object): Promise<Decoded> {
     const rpc = methodOf(method);
-    const { code, message, messages } = await this.#client.send(rpc, encode(rpc.request, value), this.#caller, 15_000);
+    const { code, message, messages } = await this.#client.send(rpc, encode(rpc.request, value), this.#caller);
     // The rules changed between the question who he is and the write: he asks again, as clients do.
     if (message.includes('revision of auth store is old')) return this.#call(method, value);
     if (code !== 0) throw new Error(`${method}: ${code} ${message}`);
@@ -100,7 +119,9 @@ export class Honest {
 
   async #timed<T>(action: () => Promise<T>): Promise<T> {
     const start = performance.now();
+    const rounds = this.#bystanderRounds;
     const result = await action();
+    if (!Number.isNaN(rounds)) this.#rounds.push(this.#bystanderRounds - rounds);
     this.#times.push(performance.now() - start);
     return result;
   }
@@ -109,11 +130,15 @@ export class Honest {
   latencies(): Latencies {
     if (this.#failed !== null) throw this.#failed;
     const times = this.#times.splice(0).sort((a, b) => a - b);
+    const rounds = this.#rounds.splice(0).sort((a, b) => a - b);
+    const none = this.#bystander === null ? Number.NaN : 0;
     return {
       calls: times.length,
       medianMs: Math.round(times[times.length >> 1] ?? 0),
       p99Ms: Math.round(times[Math.floor(times.length * 0.99)] ?? 0),
       worstMs: Math.round(times.at(-1) ?? 0),
+      medianRounds: rounds[rounds.length >> 1] ?? none,
+      worstRounds: rounds.at(-1) ?? none,
     };
   }
 
@@ -123,13 +148,14 @@ export class Honest {
     this.#watch.close();
     this.#keeper.close();
     this.#client.close();
+    await this.#bystander?.client.stop().finally(() => this.#bystander?.cluster.dispose());
     return this.latencies();
   }
 }
 
 function within<T>(promise: Promise<T>, what: string): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`${what} is silent`)), 15_000);
+    const timer = setTimeout(() => reject(new Error(`${what} is silent`)), PATIENCE_MS);
     promise.then((value) => {
       clearTimeout(timer);
       resolve(value);

@@ -11,6 +11,7 @@ import { KeelClient } from '../../../src/client/index.js';
 import { startTestMember } from '../../../src/testing/index.js';
 import { findProgram, KEEL_PROGRAM } from '../../support/programs/binaries.js';
 import { withCluster } from '../../support/servers/cluster.js';
+import { awakeMs } from '../../support/time/awake.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
 
@@ -183,10 +184,8 @@ describe('keel bench', () => {
     await expect.poll(said, { timeout: 90_000 }).toContain('puts/s');
     await member.pause();
     child.kill('SIGINT');
-    const signalled = performance.now();
-    await once(child, 'close');
-    // It used to wait 30 s for the answers.
-    expect(performance.now() - signalled).toBeLessThan(20_000);
+    // The time limit is the subject here: the program must not use the 30 s that it otherwise waits for an answer.
+    expect(await awakeMs(once(child, 'close'))).toBeLessThan(20_000);
     expect(said()).toContain('run keelctl del --prefix keel-bench/');
   });
 

@@ -55,7 +55,7 @@ async function settingsOfEtcd(dir: string, file: string): Promise<Record<string,
   });
   etcd.start();
   try {
-    await etcd.ready(60_000);
+    await etcd.ready();
     const lines = etcd.log().split('\n');
     return JSON.parse(lines.find((one) => one.includes('"starting an etcd server"')) as string);
   } finally {

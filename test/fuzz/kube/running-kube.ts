@@ -11,6 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { jsonText } from '../../../src/kube/api/encoding/whole-json.js';
 import type { Loose } from '../../../src/kube/api/object.js';
 import { KEEL_PROGRAM } from '../../support/programs/binaries.js';
+import { PATIENCE_MS } from '../../support/time/until.js';
 
 /** The namespace of the process is ours alone, so the ports are free. */
 export const ADDRESSES = {
@@ -87,7 +88,7 @@ export class RunningKube {
 
   /** Repeats a request until it succeeds. */
   async until(method: string, path: string, body?: Loose): Promise<string> {
-    for (const late = performance.now() + ANSWER_MS; ; await sleep(50)) {
+    for (const late = performance.now() + PATIENCE_MS; ; await sleep(50)) {
       const { ok, text } = await this.call(method, path, body);
       if (ok) return text;
       assert(performance.now() < late, `${method} ${path} keeps failing: ${text}`);

@@ -208,12 +208,13 @@ describe('pods on simulated nodes', () => {
     await until('stopped', ready);
     const pods = world.client.resource(PODS);
     await pods.delete('default', 'stubborn');
-    const ended = await until(
-      'stubborn',
-      (p) => p.status.containerStatuses[0].state.terminated !== undefined,
-      3000,
-    ).catch(() => undefined);
-    if (ended !== undefined) expect(ended.status.containerStatuses[0].state.terminated.exitCode).toBe(137);
+    // The pod may be gone before a look finds its container terminated.
+    const { ended } = await world.until('stubborn to end', async () => {
+      const found: any = await world.get(PODS, 'default', 'stubborn');
+      const ended = found?.status.containerStatuses[0].state.terminated;
+      return (found === undefined || ended !== undefined) && { ended };
+    });
+    if (ended !== undefined) expect(ended.exitCode).toBe(137);
     await world.until('stubborn to go', async () => (await world.get(PODS, 'default', 'stubborn')) === undefined);
     await pods.delete('default', 'stopped');
     await pods.delete('default', 'stopped', { gracePeriodSeconds: 1 });

@@ -2,6 +2,7 @@ import type { WatchRecord } from '../../../src/sim/history/index.js';
 import type { RawClient } from '../clients/raw-client.js';
 import type { Cluster } from '../servers/cluster.js';
 import { sleep } from '../servers/member-process.js';
+import { PATIENCE_MS } from '../time/until.js';
 
 /**
  * A watcher per member over all keys from the beginning; cut, it resumes after the last revision it has seen, at another
@@ -73,7 +74,7 @@ export class Watchers {
   }
 
   /** Waits until each has seen everything up to `revision`, then ends them. */
-  async finish(revision: number, timeoutMs = 15_000): Promise<void> {
+  async finish(revision: number, timeoutMs = PATIENCE_MS): Promise<void> {
     const until = Date.now() + timeoutMs;
     while (Date.now() < until && [...this.#seen.values()].some((seen) => seen < revision)) await sleep(50);
     this.close();

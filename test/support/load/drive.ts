@@ -2,6 +2,7 @@ import type { Call } from '../../../src/tools/bench/connection.js';
 import { LoadConnection } from '../../../src/tools/bench/connection.js';
 import { Histogram } from '../../../src/tools/bench/histogram.js';
 import { arrivals } from '../../../src/tools/bench/method/slices.js';
+import { PATIENCE_MS } from '../time/until.js';
 
 export interface Request {
   path: string;
@@ -123,7 +124,7 @@ export async function withConnections<T>(
 }
 
 /** Waits until nothing is in flight, so that the next round finds a server at rest. */
-async function drained(all: readonly LoadConnection[], fail: Promise<never>, timeoutMs = 10_000): Promise<void> {
+async function drained(all: readonly LoadConnection[], fail: Promise<never>, timeoutMs = PATIENCE_MS): Promise<void> {
   const until = performance.now() + timeoutMs;
   while (all.some((connection) => connection.inFlight > 0)) {
     if (performance.now() > until) throw new Error(`answers are missing after ${timeoutMs} ms`);

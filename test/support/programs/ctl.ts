@@ -4,6 +4,7 @@ import type { Context } from '../../../src/cli/common/context.js';
 import { runCommandLine } from '../../../src/cli/keelctl/main.js';
 import { ROOT } from '../../../src/cli/keelctl/tree.js';
 import type { Io } from '../../../src/tools/terminal/io.js';
+import { PATIENCE_MS } from '../time/until.js';
 import { etcdctlBinary, REPO_ROOT } from './binaries.js';
 import type { CtlResult, CtlRun } from './run-program.js';
 import { matches, runProgram } from './run-program.js';
@@ -81,7 +82,7 @@ export function runEtcdctl(run: CtlRun): Promise<CtlResult> {
 export const keelctlProgram = join(REPO_ROOT, 'dist', 'cli', 'keelctl.js');
 
 /** keelctl as users start it; needs a build. */
-export function runKeelctlProgram(run: CtlRun, untilMs = 40_000): Promise<CtlResult> {
+export function runKeelctlProgram(run: CtlRun, untilMs = PATIENCE_MS): Promise<CtlResult> {
   return runProgram(process.execPath, { ...run, args: [keelctlProgram, ...run.args] }, untilMs);
 }
 

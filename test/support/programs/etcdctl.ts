@@ -29,7 +29,7 @@ export class Etcdctl {
   }
 
   /** Runs a command to its end. */
-  async run(args: string[], stdin = '', timeoutMs = 40_000): Promise<CtlResult> {
+  async run(args: string[], stdin = '', timeoutMs = PATIENCE_MS): Promise<CtlResult> {
     const child = this.#spawn(args, stdin);
     child.stdin?.end();
     const result: CtlResult = { code: null, stdout: '', stderr: '' };

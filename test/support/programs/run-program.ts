@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { PATIENCE_MS } from '../time/until.js';
 import { COMPILE_CACHE } from './compile-cache.js';
 
 export interface CtlRun {
@@ -23,7 +24,7 @@ export interface CtlResult {
 }
 
 /** @param untilMs then it is killed (SIGTERM), and the code is 124 */
-export function runProgram(program: string, run: CtlRun, untilMs = 40_000): Promise<CtlResult> {
+export function runProgram(program: string, run: CtlRun, untilMs = PATIENCE_MS): Promise<CtlResult> {
   return new Promise((resolve, reject) => {
     const env = { PATH: process.env.PATH, HOME: process.env.HOME, ...COMPILE_CACHE, ...run.env };
     const child = spawn(program, run.args, { env, stdio: ['pipe', 'pipe', 'pipe'] });

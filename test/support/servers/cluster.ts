@@ -5,6 +5,7 @@ import { PeerNet } from '../../../src/testing/peer-net.js';
 import type { Status } from '../clients/raw-client.js';
 import { RawClient } from '../clients/raw-client.js';
 import type { StoreKind } from '../programs/binaries.js';
+import { PATIENCE_MS } from '../time/until.js';
 import type { Location, Member, Pki } from './cluster/layout.js';
 import { Layout } from './cluster/layout.js';
 import type { ClusterOptions, Kind, Launch } from './cluster/options.js';
@@ -201,7 +202,7 @@ export class Cluster {
   }
 
   /** The member that takes itself for the leader at the highest term; waits for one. */
-  async leader(timeoutMs = 30_000): Promise<string> {
+  async leader(timeoutMs = PATIENCE_MS): Promise<string> {
     const until = Date.now() + timeoutMs;
     while (Date.now() < until) {
       let best: { name: string; term: number } | undefined;
@@ -217,7 +218,7 @@ export class Cluster {
   }
 
   /** Waits until all members run, agree on the leader and stand at one revision. @returns that revision */
-  async converged(timeoutMs = 40_000): Promise<number> {
+  async converged(timeoutMs = PATIENCE_MS): Promise<number> {
     const until = Date.now() + timeoutMs;
     let seen = '';
     while (Date.now() < until) {

@@ -4,6 +4,7 @@ import { closeSync, openSync, readFileSync, statSync } from 'node:fs';
 import type { StoreKind } from '../programs/binaries.js';
 import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../programs/binaries.js';
 import { COMPILE_CACHE } from '../programs/compile-cache.js';
+import { PATIENCE_MS } from '../time/until.js';
 
 const READY = 'ready to serve client requests';
 const POLL_MS = 20;
@@ -97,7 +98,7 @@ export class MemberProcess {
   }
 
   /** Waits for the log line that says so; rejects with the log's end if the process exits or time runs out. */
-  async ready(timeoutMs: number): Promise<void> {
+  async ready(timeoutMs = PATIENCE_MS): Promise<void> {
     const until = Date.now() + timeoutMs;
     let how: string | undefined;
     const exited = this.#exited.then((text) => {
@@ -129,7 +130,7 @@ export class MemberProcess {
   }
 
   /** SIGTERM and a wait; SIGKILL when that takes longer than `timeoutMs`. @returns how the process ended */
-  async stop(timeoutMs = 10_000): Promise<string> {
+  async stop(timeoutMs = PATIENCE_MS): Promise<string> {
     const child = this.#child;
     if (!child) return 'not running';
     if (this.#paused) this.resume();

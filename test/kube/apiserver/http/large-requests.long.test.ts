@@ -38,7 +38,7 @@ beforeAll(async () => {
     logFile: join(dir, 'log'),
   });
   server.start();
-  await server.ready(60_000);
+  await server.ready();
   const plane = { dir, kube: { url: `https://127.0.0.1:${port}` } } as unknown as Plane;
   api = new ApiClient(plane);
   probe = new ApiClient(plane);

@@ -100,6 +100,7 @@ describe.skipIf(missing('keel'))('the only member of the store is killed', () =>
   });
 
   test("no request waits longer than the store's timeout", () => {
+    // The time limit is the subject here: the API server's limit for a call to the store.
     expect(slowest).toBeGreaterThan(1000);
     expect(slowest).toBeLessThan(15_000);
   });

@@ -1,5 +1,6 @@
 // @module-tag extended
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { withoutTimeouts } from '../../../support/time/without-timeouts.js';
 import type { WatchLines } from '../../support/api-client.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
@@ -187,13 +188,8 @@ test('stopping the server ends watches cleanly', async () => {
   const client = new ApiClient(other);
   const lines = await client.watch('/api/v1/namespaces?watch=true');
   await lines.count(1);
-  // Tenths of a second, but those for which the machine stood still.
-  let ticks = 0;
-  const clock = setInterval(() => ticks++, 100);
-  await other.stop();
-  clearInterval(clock);
+  await withoutTimeouts(4000, () => other.stop());
   await lines.until(({ ended }) => ended !== null);
   expect(lines.ended).toBe('clean');
-  expect(ticks).toBeLessThan(40);
   client.close();
 });

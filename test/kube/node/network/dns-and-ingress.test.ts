@@ -10,7 +10,7 @@ import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
 import { takeAddresses } from '../../../support/network/fixed-addresses.js';
-import { untilPasses } from '../../../support/time/until.js';
+import { PATIENCE_MS, untilPasses } from '../../../support/time/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 
@@ -187,7 +187,7 @@ describe('cluster DNS', () => {
     const port = (name: string) => ports.find((one: { name: string }) => one.name === name).port;
     expect(`${endpoints[0].addresses[0]}:${port('dns')}`).toBe(plane.kube.dns);
 
-    const resolver = new Resolver({ timeout: 5000 });
+    const resolver = new Resolver({ timeout: PATIENCE_MS });
     resolver.setServers([plane.kube.dns as string]);
     expect(await resolver.resolve4('kubernetes.default.svc.cluster.local')).toEqual(['127.96.0.1']);
     expect(await resolver.reverse('127.96.0.1')).toEqual(['kubernetes.default.svc.cluster.local']);

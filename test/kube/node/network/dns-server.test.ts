@@ -11,6 +11,7 @@ import { DnsServer } from '../../../../src/kube/node/network/dns/dns-server.js';
 import { Forwarder } from '../../../../src/kube/node/network/dns/forwarder.js';
 import { FrameReader, frame } from '../../../../src/kube/node/network/dns/frames.js';
 import { Responder } from '../../../../src/kube/node/network/dns/responder.js';
+import { PATIENCE_MS } from '../../../support/time/until.js';
 import { view } from './small-zone.js';
 
 const ANY_PORT = [{ address: '127.0.0.1', port: 0 }];
@@ -42,7 +43,7 @@ beforeAll(async () => {
     (error) => errors.push(error),
   );
   place = await server.listen(ANY_PORT);
-  resolver = new Resolver({ timeout: 5000, tries: 2 });
+  resolver = new Resolver({ timeout: PATIENCE_MS, tries: 2 });
   resolver.setServers([`${place.address}:${place.port}`]);
 });
 

@@ -24,7 +24,7 @@ type Role = 'leader' | 'follower' | 'third';
 
 async function rolesAfterRest({ cluster, rng }: Scene): Promise<Record<Role, string>> {
   await sleep(400);
-  const leader = await cluster.leader(20_000);
+  const leader = await cluster.leader();
   const [follower, third] = rng.shuffle(cluster.names.filter((name) => name !== leader)) as [string, string];
   return { leader, follower, third };
 }
