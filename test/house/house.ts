@@ -23,9 +23,10 @@ export interface Import {
   typeOnly: boolean;
 }
 
-interface Node {
+export interface Node {
   type: string;
   start: number;
+  end: number;
   [key: string]: unknown;
 }
 
