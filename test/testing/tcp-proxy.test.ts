@@ -90,6 +90,7 @@ describe('TcpProxy', () => {
     await until(() => client.heard === 'a1');
     proxy.spoil('a', { held: [way] });
     client.say('a2');
+    if (arrives) await until(() => received === 'a1a2');
     await sleep(100);
     expect(client.heard).toBe('a1');
     expect(received).toBe(arrives ? 'a1a2' : 'a1');
