@@ -18,7 +18,7 @@ describe('check(), the wrapper of fast-check,', () => {
     const message = messageOf(() => check(failing, { seed: 42 }));
     expect(message).toMatch(/\{ seed: 42, path: "[\d:]+" \}/);
     expect(message).toMatch(
-      /reproduce: KEEL_FC_SEED=42 KEEL_FC_PATH=[\d:]+ npx vitest run test\/support\/fc\.test\.ts/,
+      /reproduce: KEEL_FC_SEED=42 KEEL_FC_PATH=[\d:]+ npx vitest run test\/support\/vitest\/fc\.test\.ts/,
     );
     expect(message).toContain('counterexample: [10]');
   });
