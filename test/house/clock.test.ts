@@ -42,6 +42,7 @@ test.each([
   "test('a', { timeout: 300_000 }, () => {});",
   "await until(isReady, 'ready', 90_000);",
   'world.until(isReady, 5000);',
+  'it.backend.setApplied(index, 1);',
   'timeout *= 2; run({ timeout });',
   'expect(world.now - began).toBeLessThan(500);',
   'expect(process.cpuUsage(started).user).toBeLessThan(1e6);',

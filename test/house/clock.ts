@@ -8,7 +8,8 @@ const TEST_TIMEOUT_MS = 120_000;
 /** A comment with these words exempts the lines below it, up to the next empty one. */
 const EXEMPTION = /(\/\/|\*).*time limit is the subject/i;
 
-const TEST_OR_HOOK = /^(test|it|describe|(before|after)(All|Each)|onTestFinished)\b/;
+const TEST_OR_HOOK =
+  /^(test|it|describe|(before|after)(All|Each)|onTestFinished)(?=$|\(|\.(each|for|concurrent|sequential)\b)/;
 const REAL_CLOCK = /(?<![.\w])(Date|performance)\.now\(\)/;
 /** What the helpers of the tests measure with a real clock. */
 const MEASURED = /\bawakeMs\(|\.(worst|median|p99|slowest\w*)Ms\b/;

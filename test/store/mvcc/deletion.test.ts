@@ -26,7 +26,7 @@ function finish<T extends DeleteRangeResult | TxnResult = DeleteRangeResult>(
   for (let slices = 1; ; slices++) {
     const result = it.store.goOn<T>();
     if (result === null) continue;
-    it.backend.setApplied(++it.applied);
+    it.backend.setApplied(++it.applied, 1);
     return { result: it.answer(result), slices };
   }
 }

@@ -29,7 +29,7 @@ function applied(it: TestStore, req: Parameters<TestStore['store']['beginTxn']>[
   let turns = 1;
   let result = it.store.beginTxn(req);
   for (; result === null; turns++) result = it.store.goOn<TxnResult>();
-  it.backend.setApplied(++it.applied);
+  it.backend.setApplied(++it.applied, 1);
   return [plainTxn(it.answer(result)), turns];
 }
 
