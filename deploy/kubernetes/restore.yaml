@@ -1,5 +1,5 @@
 # A pod with one member's volume, in which you move or restore data while the members are stopped. The commands in
-# docs/store/runbook.md and docs/deploy/manifests.md replace the name of the claim.
+# deploy/runbook/helm.sh and deploy/kubernetes/README.md replace the name of the claim.
 apiVersion: v1
 kind: Pod
 metadata:

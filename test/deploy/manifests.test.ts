@@ -209,7 +209,7 @@ describe('the unit of systemd', needsSystem('posix'), () => {
   );
 
   test("has its settings for readiness and restarts also in the manual's drop-in for etcd's unit", () => {
-    const [dropIn] = new Section('deploy/systemd.md', 'Keeping the unit of an etcd').blocks;
+    const [dropIn] = new Section('store/deployment.md', 'Keeping the unit of an etcd').blocks;
     const settings = (text = '') => text.match(/^(NotifyAccess|Restart|TimeoutStartSec)=.*/gm)?.sort();
     expect(settings(dropIn)).toEqual(settings(unit));
     expect(settings(dropIn)).toContain('Restart=on-failure');

@@ -1,5 +1,6 @@
 /**
- * The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/manifests.md and kubeadm.md.
+ * The image of deploy/Dockerfile on three test hosts with real kubelets,
+ * by the steps of deploy/kubernetes/README.md and docs/deploy/kubeadm.md.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -196,7 +197,7 @@ describe('the image on real kubelets', { ...skipFor(kubeletsProblem()), timeout:
 
     /** Runs the manual's functions for a StatefulSet, and then the last commands of one section. */
     async function followManual(heading: string, { keepsFlag = false } = {}): Promise<void> {
-      const page = readFileSync(join(REPO_ROOT, 'docs/deploy/manifests.md'), 'utf8');
+      const page = readFileSync(join(REPO_ROOT, 'deploy/kubernetes/README.md'), 'utf8');
       const blocksIn = (text: string) => [...text.matchAll(/```text\n(.*?)```/gs)].map(([, block]) => block!);
       const functions = blocksIn(page).find((block) => block.startsWith('stop_all()'));
       const section = page.split('\n## ').find((text) => text.startsWith(heading))!;

@@ -21,8 +21,8 @@ test.skipIf(reportIfMissing('the rolling restart', kind))(`${kind}: a rolling re
   restartTwice(process.env.KEEL_TEST_UPGRADE_FROM),
 );
 
-test('a rolling upgrade from 0.6.0 and back loses no write', { ...OPTIONS, ...needs('keel-0.6.0') }, () =>
-  restartTwice(findProgram('keel-0.6.0')),
+test('a rolling upgrade from 0.7.0 and back loses no write', { ...OPTIONS, ...needs('keel-0.7.0') }, () =>
+  restartTwice(findProgram('keel-0.7.0')),
 );
 
 /** @param old the program of an earlier build: the first restart upgrades its members, the second returns to it */

@@ -1,4 +1,4 @@
-/** `npm run suite -- conformance`: Kubernetes' own conformance tests on `keel kube`, see docs/internals/process-suites.md. */
+/** `npm run suite -- conformance`: Kubernetes' own conformance tests on `keel kube`, see test/suites/README.md. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** `npm run suite -- etcd`: etcd's own end-to-end and robustness tests on `keel server`, see docs/internals/process-suites.md. */
+/** `npm run suite -- etcd`: etcd's own end-to-end and robustness tests on `keel server`, see test/suites/README.md. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** `npm run test:faults`: property-based fault tests of simulated clusters and of the client's helpers, see docs/internals/simulator.md. */
+/** `npm run test:faults`: property-based fault tests of simulated clusters and of the client's helpers, see src/sim/README.md. */
 import { randomInt } from 'node:crypto';
 import { FAULT_KINDS, faultOf } from '../../src/sim/faults/registry.js';
 import { CLIENT_MUTANTS } from '../../src/sim/mutants/client.js';
@@ -79,7 +79,7 @@ async function checkClusters(options: Options): Promise<Outcome> {
   });
   if (finding === null) return { passed: `${passed.seeds} runs of clusters (${totals(passed)})` };
   print(`\nThe smallest run that fails in this way:\n${describeFinding(finding)}`);
-  return { broken: `a run breaks the rule "${finding.failure.rule}" of docs/internals/simulator.md` };
+  return { broken: `a run breaks the rule "${finding.failure.rule}" of src/sim/README.md` };
 }
 
 async function checkHelpers(options: Options): Promise<Outcome> {
@@ -109,7 +109,7 @@ async function checkHelpers(options: Options): Promise<Outcome> {
   print(`\nThe smallest run that fails in this way:\n${describe(finding)}`);
   const { promise } = finding.violation;
   if (promise === UNEXPECTED) return { broken: "a run of the client's helpers ends with an unexpected error" };
-  return { broken: `a run breaks the promise ${promise} of docs/internals/client-promises.md` };
+  return { broken: `a run breaks the promise ${promise} of test/client/promises.md` };
 }
 
 async function main(): Promise<number> {

@@ -1,4 +1,4 @@
-/** `npm run suite -- kill`: cycles of kill -9 with real processes, see docs/internals/process-suites.md. */
+/** `npm run suite -- kill`: cycles of kill -9 with real processes, see test/suites/README.md. */
 
 import { summaryOf } from '../support/chaos/report.js';
 import { runScenario } from '../support/chaos/run.js';

@@ -1,4 +1,4 @@
-/** `npm run suite -- kube-chaos`: a control plane of several processes that fail by chance, see docs/internals/process-suites.md. */
+/** `npm run suite -- kube-chaos`: a control plane of several processes that fail by chance, see test/suites/README.md. */
 
 import type { KubeChaosReport } from '../kube/support/chaos/kube-chaos.js';
 import { runKubeChaos } from '../kube/support/chaos/kube-chaos.js';

@@ -1,4 +1,4 @@
-# Three members without TLS, in any namespace. See docs/deploy/manifests.md.
+# Three members without TLS, in any namespace. See deploy/kubernetes/README.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-/** The rules that a failing run can name. docs/internals/simulator.md explains each, and a test keeps it so. */
+/** The rules that a failing run can name. src/sim/README.md explains each, and a test keeps it so. */
 export const RULES = [
   'I1 one leader a term',
   'I2 log matching',

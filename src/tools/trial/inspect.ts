@@ -20,7 +20,7 @@ const MiB = 1 << 20;
 export const DISK_RESERVE_BYTES = 256 * MiB;
 /** The WAL has up to six segments. */
 const LOG_BYTES = 6 * 64_000_000;
-/** What the index takes for a key of 100 bytes with three older revisions (docs/internals/memory.md). */
+/** What the index takes for a key of 100 bytes with three older revisions (docs/store/operations.md). */
 const INDEX_BYTES_PER_KEY = 300;
 
 export interface Facts {

@@ -1,5 +1,5 @@
 // @module-tag extended
-/** Each trick does in a new process what docs/internals/tricks.md says, and not when it is turned off. */
+/** Each trick does in a new process what src/base/README.md says, and not when it is turned off. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -52,7 +52,7 @@ const anyStart = fc
     return { members: size.members, budgetMiB: budgetFor(store, budgetMiB), store };
   });
 
-/** Doubles a budget until the keys and leases fit into their room, by the figures of docs/internals/memory.md. */
+/** Doubles a budget until the keys and leases fit into their room, by the figures of docs/store/operations.md. */
 function budgetFor(store: Store, budgetMiB: number): number {
   const { keys, keyBytes, leases, leasedKeys } = store;
   const bytes = keys * (100 + keyBytes) + leases * 1000 + leasedKeys * (150 + keyBytes);

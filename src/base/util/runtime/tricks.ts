@@ -1,4 +1,4 @@
-/** Tricks that can be turned off. docs/internals/tricks.md explains each. */
+/** Tricks that can be turned off. src/base/README.md explains each. */
 export const TRICKS = [
   'heap-growth',
   'small-young',

@@ -1,4 +1,4 @@
-// A program with one clientv3 client: load NAME ENDPOINTS SECONDS RATE [CA-FILE], see docs/internals/process-suites.md.
+// A program with one clientv3 client: load NAME ENDPOINTS SECONDS RATE [CA-FILE], see test/suites/README.md.
 package main
 
 import (

@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
-/** A program with one jetcd client: Load NAME ENDPOINTS SECONDS RATE [CA-FILE], see docs/internals/process-suites.md. */
+/** A program with one jetcd client: Load NAME ENDPOINTS SECONDS RATE [CA-FILE], see test/suites/README.md. */
 public class Load {
   static final int TIMEOUT_S = 20;
 

@@ -1,4 +1,4 @@
-/** A program with one client of the npm package etcd3: load.mjs NAME ENDPOINTS SECONDS RATE [CA-FILE], see docs/internals/process-suites.md. */
+/** A program with one client of the npm package etcd3: load.mjs NAME ENDPOINTS SECONDS RATE [CA-FILE], see test/suites/README.md. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

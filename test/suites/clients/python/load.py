@@ -1,4 +1,4 @@
-"""A program with one grpcio channel: load.py NAME ENDPOINTS SECONDS RATE [CA-FILE], see docs/internals/process-suites.md."""
+"""A program with one grpcio channel: load.py NAME ENDPOINTS SECONDS RATE [CA-FILE], see test/suites/README.md."""
 import queue
 import sys
 import threading

@@ -20,7 +20,7 @@ function settings(n: number): string {
 }
 
 export async function etcdUnit(guest: Guest): Promise<void> {
-  const section = new Section('deploy/systemd.md', 'Keeping the unit of an etcd');
+  const section = new Section('store/deployment.md', 'Keeping the unit of an etcd');
   // A value of this size is stored in a value file.
   await guest.run(`
     systemd-run env ${settings(1)} etcd --data-dir=/var/lib/m1

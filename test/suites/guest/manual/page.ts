@@ -38,9 +38,15 @@ export class Section {
   }
 }
 
+/** Puts the text of the runbook's file of functions in place of the line that loads it, so that a test can adapt its paths and names. */
+function withFunctions(block: string): string {
+  return block.replace(/^\. \S*(deploy\/runbook\/\S+)$/m, (_, path) => readFileSync(join(REPO_ROOT, path), 'utf8'));
+}
+
 /** The commands of one procedure in the runbook, after its functions. Settings are written to `restore.yaml`, as it says. */
 export function runbookCommands(heading: string, label: 'Machines' | 'Helm'): string[] {
   return ['Before you begin', heading]
     .flatMap((title) => new Section('store/runbook.md', title).labelled(label))
+    .map(withFunctions)
     .map((block) => (/^restore(-from)?:/m.test(block) ? `cat >restore.yaml <<'END'\n${block}\nEND` : block));
 }

@@ -1,4 +1,4 @@
-//! A program with one etcd-client: load NAME ENDPOINTS SECONDS RATE [CA-FILE], see docs/internals/process-suites.md.
+//! A program with one etcd-client: load NAME ENDPOINTS SECONDS RATE [CA-FILE], see test/suites/README.md.
 use etcd_client::{
     Certificate, Client, Compare, CompareOp, ConnectOptions, LockOptions, PutOptions, TlsOptions,
     Txn, TxnOp, WatchOptions,
