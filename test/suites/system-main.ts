@@ -24,12 +24,15 @@ import { run as runPage } from '../support/docs/docs-shell.js';
 import { freePorts } from '../support/network/ports.js';
 import { KEEL_PROGRAM } from '../support/programs/binaries.js';
 import { until } from '../support/time/until.js';
+import { suiteArgs } from './suite-args.js';
 
 /** Imports an entry point of the package under test by its name, as a user's program does. */
 const load = <T>(name: string): Promise<T> => import(pathToFileURL(createRequire(KEEL_PROGRAM).resolve(name)).href);
 const { memberDefaults, startMember } = await load<typeof import('../../src/index.js')>('keel');
 const { KeelClient } = await load<typeof import('../../src/client/index.js')>('keel/client');
 const { fromKubeconfig, HttpApiClient, PODS } = await load<typeof import('../../src/kube/kit/index.js')>('keel/kube');
+
+const { tutorial } = suiteArgs('usage: npm run suite -- system [--tutorial]\n', { tutorial: { type: 'boolean' } });
 
 const PATIENCE_MS = 120_000;
 const NAMES = ['a', 'b', 'c'];
@@ -219,7 +222,7 @@ try {
   await step('the library cuts logs, writes checkpoints and catches up from a snapshot', library);
   await step('the S3 client signs a request and reads the response', s3);
   await step('keel kube runs a pod on simulated nodes', kube);
-  if (process.argv.includes('--tutorial')) await step('the tutorial works', () => runPage(stepsOf('docs/tutorial.md')));
+  if (tutorial) await step('the tutorial works', () => runPage(stepsOf('docs/tutorial.md')));
 } catch (err) {
   console.error(`${output}\nFAILED on Node ${process.version}; files and logs are in ${dir}\n`, err);
   process.exitCode = 1;

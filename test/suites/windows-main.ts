@@ -4,10 +4,12 @@ import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, 
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 import { onPath } from '../support/programs/binaries.js';
+import { suiteArgs } from './suite-args.js';
 
-const { values } = parseArgs({ options: { node: { type: 'string', default: '20.20.1' } } });
+const USAGE = 'usage: npm run suite -- windows [--node VERSION]\n';
+
+const values = suiteArgs(USAGE, { node: { type: 'string', default: '20.20.1' } });
 const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'keel', 'windows');
 const env = { ...process.env, WINEPREFIX: join(cache, 'prefix'), WINEDEBUG: '-all' };
 
