@@ -1,13 +1,16 @@
+// @module-tag extended
+
 /** Takes real processes through every change of --members-file, with TLS and a password, and prints the longest pause of each. */
 
 import { execFile, spawn } from 'node:child_process';
-import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { buildGoProgram } from '../support/clients/go-client.js';
 import { freePorts } from '../support/network/ports.js';
-import { KEEL_PROGRAM, REPO_ROOT } from '../support/programs/binaries.js';
+import { KEEL_PROGRAM } from '../support/programs/binaries.js';
 import { ctlAt } from '../support/servers/cluster/etcdctl.js';
 import { peerTlsFlags } from '../support/servers/cluster/layout.js';
 import { DEFAULT_TIMING } from '../support/servers/cluster/options.js';
@@ -94,11 +97,9 @@ class Machines {
 
 /** Starts Go's client. @returns its acknowledged writes, as they come */
 async function startWriter(machines: Machines): Promise<{ key: string; at: number }[]> {
-  const cwd = machines.path('writer');
-  cpSync(join(REPO_ROOT, 'test/testdata/go-writer'), cwd, { recursive: true });
-  await run('go', ['build', '-mod=mod', '-buildvcs=false', '-o', 'writer'], { cwd });
+  const program = await buildGoProgram('go-writer', machines.path('writer'));
   const args = [machines.clientUrls.join(), machines.cluster.caFile!, 'root', PASSWORD];
-  const writer = spawn(join(cwd, 'writer'), args, { stdio: ['ignore', 'pipe', 'ignore'] });
+  const writer = spawn(program, args, { stdio: ['ignore', 'pipe', 'ignore'] });
   onTestFinished(() => void writer.kill('SIGKILL'));
   const writes: { key: string; at: number }[] = [];
   createInterface(writer.stdout).on('line', (line) => {

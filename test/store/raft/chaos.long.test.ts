@@ -1,9 +1,13 @@
+// @module-tag extended
+
 import { it } from 'vitest';
 import { Rng } from '../../../src/base/util/rng.js';
+import { TESTS_ALL } from '../../support/vitest/slow.js';
 import { FAULTS, longRun } from './support/chaos.js';
 
 /** KEEL_RAFT_SEEDS=FROM-TO; a failure names its seed, and that seed alone reproduces it. */
-const [from, to] = (process.env.KEEL_RAFT_SEEDS ?? '1-1500').split('-').map(Number) as [number, number];
+const seeds = process.env.KEEL_RAFT_SEEDS ?? (TESTS_ALL ? '1-1500' : '1-300');
+const [from, to] = seeds.split('-').map(Number) as [number, number];
 
 it(`raft keeps every invariant under random faults, seeds ${from} to ${to}`, { timeout: 600_000 }, () => {
   for (let seed = from; seed <= to; seed++) {

@@ -5,6 +5,7 @@ import { BaseSequencer } from 'vitest/node';
 const SLOWEST = [
   'kube/differential',
   'client/helpers-under-faults',
+  'e2e/members-file.long',
   'docs/commands.long',
   'sim/whole',
   'kube/node/process/network/pod-network',

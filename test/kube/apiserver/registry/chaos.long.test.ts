@@ -1,16 +1,29 @@
+// @module-tag extended
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { KeelClient } from '../../../../src/client/index.js';
 import { ApiError } from '../../../../src/kube/api/api-error.js';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { openRegistry } from '../../../../src/kube/apiserver/registry/index.js';
 import { Cluster } from '../../../support/servers/cluster.js';
 import { describeStores } from '../../../support/servers/stores.js';
+import { until } from '../../../support/time/until.js';
+import { TESTS_ALL } from '../../../support/vitest/slow.js';
 import { MAPS, map, RecordedWatch } from '../../support/store.js';
 
-const SECONDS = Number(process.env.KEEL_KUBE_CHAOS_SECONDS ?? 20);
+const KILLS = TESTS_ALL ? 9 : 3;
+/** On a busy machine, short intervals would end watches by compaction and fail the calls that follow the last kill. */
+const { electionMs, requestTimeoutMs, compactionIntervalMs } = TESTS_ALL
+  ? { electionMs: 500, requestTimeoutMs: 3000, compactionIntervalMs: 2000 }
+  : { electionMs: 2000, requestTimeoutMs: 60_000, compactionIntervalMs: 300_000 };
 
-describeStores('objects over a cluster whose members are killed', (kind) => {
+/** CI leaves out the runs on etcd, which only show that the test itself is right. */
+const describeKinds: typeof describeStores = TESTS_ALL
+  ? describeStores
+  : (name, body) => void describe(name, () => body('keel'));
+
+describeKinds('objects over a cluster whose members are killed', (kind) => {
   let cluster: Cluster;
   let client: KeelClient;
 
@@ -20,9 +33,9 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
   });
 
   it('no acknowledged write and no watch event is lost', async () => {
-    cluster = await Cluster.start({ kind, size: 3, electionMs: 500 });
-    client = new KeelClient({ endpoints: cluster.endpoints, requestTimeoutMs: 3000 });
-    const registry = openRegistry(client, { compactionIntervalMs: 2000, bookmarkIntervalMs: 500 });
+    cluster = await Cluster.start({ kind, size: 3, electionMs });
+    client = new KeelClient({ endpoints: cluster.endpoints, requestTimeoutMs });
+    const registry = openRegistry(client, { compactionIntervalMs, bookmarkIntervalMs: 500 });
     const store = registry.store(MAPS);
     const counters = ['a', 'b', 'c', 'd'];
     for (const name of counters) await store.create('d', name, map(name, { n: '0' }));
@@ -30,13 +43,13 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
     for (let i = 0; i < 20; i++)
       watches.push(await RecordedWatch.start(store, { sendInitialEvents: true, bookmarks: true }));
 
-    const until = Date.now() + SECONDS * 1000;
+    let isOver = false;
     const told = new Map(counters.map((name) => [name, 0]));
     const open = new Map(counters.map((name) => [name, 0]));
     let made = 0;
     const add = (o: KubeObject | null) => ({ object: { ...o!, data: { n: String(Number(o!.data.n) + 1) } } });
     const increment = async (name: string) => {
-      while (Date.now() < until) {
+      while (!isOver) {
         try {
           await store.update('d', name, add);
           told.set(name, told.get(name)! + 1);
@@ -47,7 +60,7 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
       }
     };
     const come = async (worker: number) => {
-      for (let i = 0; Date.now() < until; i++) {
+      for (let i = 0; !isOver; i++) {
         const name = `w${worker}-${i}`;
         try {
           await store.create('d', name, map(name));
@@ -60,7 +73,7 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
       }
     };
     const kill = async () => {
-      for (let i = 0; Date.now() < until - 4000; i++) {
+      for (let i = 0; i < KILLS; i++) {
         await sleep(1500);
         const member = cluster.members[i % 3]!;
         await member.process.kill9();
@@ -68,12 +81,14 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
         member.process.start();
         await cluster.allReady();
       }
+      const goal = made + 10;
+      await until(() => made > goal, 'objects are created after the last kill');
     };
     await Promise.all([
       ...counters.flatMap((n) => [increment(n), increment(n), increment(n)]),
       come(1),
       come(2),
-      kill(),
+      kill().finally(() => (isOver = true)),
     ]);
 
     const final = await store.list({ namespace: 'd' });
@@ -82,7 +97,6 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
       expect(n, name).toBeGreaterThanOrEqual(told.get(name)!);
       expect(n, name).toBeLessThanOrEqual(told.get(name)! + open.get(name)!);
     }
-    expect(made).toBeGreaterThan(10);
     const last = await store.create('d', 'last', map('last'));
     for (const seen of watches) {
       // Bookmarks go on, so the event need not be the newest one.
