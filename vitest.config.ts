@@ -1,10 +1,9 @@
-import { readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { PATIENCE_MS } from './test/support/time/until.js';
-import { hasModuleTag, mayHaveExtendedTests } from './test/support/vitest/file-tiers.js';
+import { leftOutFiles } from './test/support/vitest/file-tiers.js';
 import { SlowFirst } from './test/support/vitest/slow-first.js';
 
 // scripts/test.mjs sets these variables; test/README.md describes the tiers.
@@ -33,19 +32,6 @@ const shipped = {
 
 const isShipped = process.env.KEEL_TEST_SHIPPED === '1';
 
-/** Whether a run other than test:all need not load this file. */
-function isLeftOut(path: string): boolean {
-  const isLong = path.endsWith('.long.test.ts');
-  if (tier === 'extended') return isLong ? !hasModuleTag(path) : !mayHaveExtendedTests(path);
-  return isLong || (tier === 'quick' && hasModuleTag(path));
-}
-
-function leftOutFiles(): string[] {
-  return readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
-    .map((file) => `test/${file.replaceAll(sep, '/')}`)
-    .filter((file) => file.endsWith('.test.ts') && isLeftOut(join(root, file)));
-}
-
 /**
  * The slow tests wait for timers and other programs half of the time, so they get more processes than there are cores.
  * test:all gets fewer than the extended tests, because some of its long tests measure time.
@@ -61,7 +47,7 @@ export default defineConfig({
   plugins: isShipped ? [shipped] : [],
   test: {
     include: ['test/**/*.test.ts'],
-    exclude: all ? [] : leftOutFiles(),
+    exclude: all ? [] : leftOutFiles(tier),
     tags: [{ name: 'extended', description: 'Slow, or uses an outside program: not in `npm test`.' }],
     setupFiles: ['test/support/vitest/setup.ts'],
     environment: 'node',

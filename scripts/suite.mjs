@@ -1,20 +1,15 @@
 /** `npm run suite` lists the suites. `npm run suite -- NAME ARGS` builds what is missing, and runs test/suites/NAME-main.ts. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ensureInstalled, ensureSuitesBuilt, root } from './ensure.mjs';
+import { suiteFile, suiteNames } from './suite-files.mjs';
 
-const FOLDER = join(root, 'test', 'suites');
-const SUFFIX = '-main.ts';
-
-const names = readdirSync(FOLDER)
-  .filter((file) => file.endsWith(SUFFIX))
-  .map((file) => file.slice(0, -SUFFIX.length))
-  .sort();
+const names = suiteNames();
 
 /** Returns the first line of the comment that opens a suite's file, without the command in front and a link behind. */
 function summaryOf(name) {
-  const source = readFileSync(join(FOLDER, name + SUFFIX), 'utf8');
+  const source = readFileSync(suiteFile(name), 'utf8');
   const line = /^\/\*\*[\s*]*(.*?)(?: \*\/)?$/m.exec(source)?.[1] ?? '';
   return line.replace(/^`npm run .*?`: /, '').replace(/, see \S+$/, '.');
 }
@@ -28,6 +23,9 @@ function list() {
 async function run(name, args) {
   await ensureInstalled();
   await ensureSuitesBuilt();
+  // .ci/run ends by naming the suites that are not in this file.
+  const started = process.env.KEEL_SUITES_STARTED;
+  if (started && !args.includes('--help')) appendFileSync(started, `${name}\n`);
   const main = join(root, 'dist-suites', 'test', 'suites', `${name}-main.js`);
   process.argv = [process.argv[0], main, ...args];
   await import(pathToFileURL(main).href);

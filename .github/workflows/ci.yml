@@ -1,4 +1,4 @@
-# This workflow has been checked with actionlint, but has never run.
+# This workflow has been checked with actionlint, but none of its jobs has ever run, and that includes the nightly ones.
 name: CI
 
 on:
