@@ -1,3 +1,5 @@
+// @module-tag extended
+
 import { existsSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -20,6 +22,7 @@ import { DEFAULT_TIMING, ETCD_RELEASES } from '../support/servers/cluster/option
 import { Cluster } from '../support/servers/cluster.js';
 import { ApiServer } from '../support/servers/kube-apiserver.js';
 import { sleep } from '../support/servers/member-process.js';
+import { TESTS_ALL } from '../support/vitest/slow.js';
 import { skipFor } from '../support/vitest/tiers.js';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -35,7 +38,9 @@ describe.each(ETCD_RELEASES)('the import of %s', (release) => {
   beforeAll(() => void vi.stubEnv('KEEL_TEST_ETCD_BIN', findProgram(release)));
   afterAll(() => void vi.unstubAllEnvs());
 
-  test('turns three members with TLS and users into Keel under load', options, () => importUnderLoad(300));
+  // In CI, import.test.ts does this with fewer writes.
+  if (TESTS_ALL)
+    test('turns three members with TLS and users into Keel under load', options, () => importUnderLoad(300));
 
   test.each([false, true])(
     'takes what etcdutl snapshot restore has made (--wal-dir: %s)',
@@ -67,7 +72,7 @@ describe.each(ETCD_RELEASES)('the import of %s', (release) => {
       await putKeys(cluster, 'k', 300);
       lagging.start();
       await lagging.ready();
-      expect(lagging.log()).toContain('applied snapshot');
+      await expect.poll(() => lagging.log()).toContain('applied snapshot');
       const expected = [await hashesAtRest(cluster), await ctl(cluster, 'member', 'list')];
       await Promise.all(cluster.members.map(({ process }) => process.kill9()));
       await Promise.all(
@@ -156,6 +161,9 @@ describe('the import', { ...skipFor(missingProgram('etcd')), timeout: 900_000 },
     await lone.kill9('m1');
     await expectAsEtcd(lone, 0);
   });
+
+  // The rest is too slow for CI, where test/store/server/start/import/crash.test.ts interrupts the import.
+  if (!TESTS_ALL) return;
 
   test('ends with the same hash if its process is killed at any step', async () => {
     await using lone = await Cluster.create(singleMember('etcd', { hasWalDir: true }));

@@ -6,6 +6,7 @@ const SLOWEST = [
   'kube/differential',
   'client/helpers-under-faults',
   'e2e/members-file.long',
+  'e2e/import.long',
   'docs/commands.long',
   'sim/whole',
   'kube/node/process/network/pod-network',
