@@ -19,7 +19,7 @@ function isLeftOut(path: string, tier: string | undefined): boolean {
 }
 
 /** Whether all tests of the file are extended. Vitest takes the tag from a line comment and from a block comment. */
-function hasModuleTag(path: string): boolean {
+export function hasModuleTag(path: string): boolean {
   return /(\/\/|\*)\s*@module-tag\s+extended\b/.test(readFileSync(path, 'utf8'));
 }
 
