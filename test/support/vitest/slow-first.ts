@@ -6,6 +6,7 @@ const SLOWEST = [
   'kube/differential',
   'client/helpers-under-faults',
   'e2e/members-file.long',
+  'cli/keel/init/changes.long',
   'e2e/import.long',
   'docs/commands.long',
   'sim/whole',

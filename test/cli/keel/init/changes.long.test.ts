@@ -1,3 +1,5 @@
+// @module-tag extended
+
 /** Changes of the machines, by the commands that `keel init` prints. The tests of a group build on each other. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
