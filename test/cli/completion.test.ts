@@ -1,5 +1,6 @@
 // @module-tag extended
 /** The scripts of `keelctl completion` and `keel completion`, in the shells that this machine has. */
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findProgram, KEEL_PROGRAM, onPath } from '../support/programs/binaries.js';
 import { runKeelctl } from '../support/programs/ctl.js';
-import { extended, needs } from '../support/vitest/tiers.js';
+import { extended, needs, skipFor } from '../support/vitest/tiers.js';
 
 const program = join(dirname(KEEL_PROGRAM), 'keelctl.js');
 
@@ -32,7 +33,7 @@ describe('completion scripts', () => {
 
 const missing = !existsSync(program) ? `${program} is not built` : onPath('bash') === undefined ? 'no bash' : undefined;
 
-describe.skipIf(missing !== undefined)(`completion in bash${missing === undefined ? '' : `: ${missing}`}`, () => {
+describe('completion in bash', skipFor(missing), () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'completion-'));

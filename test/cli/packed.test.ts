@@ -1,9 +1,11 @@
 /** The programs start from few files: what a command alone needs is loaded when it is called. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAst } from 'vitest/node';
-import { KEEL_PROGRAM, keelBuilt } from '../support/programs/binaries.js';
+import { KEEL_PROGRAM, missing } from '../support/programs/binaries.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const cli = dirname(KEEL_PROGRAM);
 
@@ -23,7 +25,7 @@ function loadedAtStart(entry: string): { files: string[]; packages: string[] } {
   return { files, packages: [...packages] };
 }
 
-describe.skipIf(!keelBuilt())('packed programs', () => {
+describe('packed programs', skipFor(missing('keel')), () => {
   test.each(['keelctl', 'keelutl'])('load no packages and at most three files for %s', (name) => {
     const { files, packages } = loadedAtStart(join(cli, `${name}-main.js`));
     expect(packages).toEqual([]);

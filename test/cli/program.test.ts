@@ -1,5 +1,6 @@
 // @module-tag extended
 /** keelctl as users start it: the built program in a process of its own. */
+
 import { execFile, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,8 +12,9 @@ import { keelctlProgram, runKeelctl, runKeelctlProgram } from '../support/progra
 import { Cluster } from '../support/servers/cluster.js';
 import { describeStores } from '../support/servers/stores.js';
 import { needsSystem } from '../support/vitest/systems.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
-describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
+describe('the program keelctl', skipFor(!existsSync(keelctlProgram) && 'keelctl is not built'), () => {
   describeStores('keelctl on a store', (kind) => {
     let cluster: Cluster;
     let client: KeelClient;

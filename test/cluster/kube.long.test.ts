@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,10 +7,11 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../support/network/ports.js';
 import { KEEL_PROGRAM, missing } from '../support/programs/binaries.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const reason = missing('keel');
 
-describe.skipIf(reason !== undefined)(`keel cluster up --kube${reason === undefined ? '' : `: ${reason}`}`, () => {
+describe('keel cluster up --kube', skipFor(reason), () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-cluster-kube-'));
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 

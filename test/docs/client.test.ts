@@ -1,17 +1,18 @@
 // @module-tag extended
 /** The programs of the client's pages, compiled as a project that has installed the package compiles them, and run. */
+
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestMember } from '../../src/testing/index.js';
 import { compileIn, compilePage, runIn, runPage, textOf } from '../support/client-package/page.js';
-import { findProgram, REPO_ROOT, reportIfMissing } from '../support/programs/binaries.js';
+import { findProgram, missing, REPO_ROOT } from '../support/programs/binaries.js';
 import { withCluster } from '../support/servers/cluster.js';
 import { until } from '../support/time/until.js';
-import { needs } from '../support/vitest/tiers.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
-const lacking = reportIfMissing('the programs of docs/store/client.md', 'keel');
+const lacking = missing('keel');
 
 /** Makes a project that has Keel, and these packages of the folder `from`. */
 function projectWith(from: string, ...packages: string[]): string {
@@ -25,7 +26,7 @@ function projectWith(from: string, ...packages: string[]): string {
   return dir;
 }
 
-test.skipIf(lacking)('the programs of docs/store/client.md compile, run, and print what the page says', async () => {
+test('the programs of docs/store/client.md compile, run, and print what the page says', skipFor(lacking), async () => {
   const project = projectWith(join(REPO_ROOT, 'node_modules'), 'valibot');
   await compilePage(project, 'keel/client');
   await runPage(project, [process.execPath]);

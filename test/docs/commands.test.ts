@@ -3,12 +3,14 @@
  * Every command that a page tells its readers to give is given here, page by page, in the order of the page, in one shell
  * and an empty folder, with ports of our own for those of the page. Those that take long are in commands.long.test.ts.
  */
+
 import { describe, expect, test } from 'vitest';
 import { blocksOf, LONG_PAGES, pages, stepsOf } from '../support/docs/docs.js';
 import { run } from '../support/docs/docs-shell.js';
-import { reportIfMissing } from '../support/programs/binaries.js';
+import { missing } from '../support/programs/binaries.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
-const lacking = reportIfMissing('the commands of the pages', 'keel');
+const lacking = missing('keel');
 
 test.each(pages())('%s marks the kind of each code block', (page) => {
   for (const { line, language } of blocksOf(page)) expect(language, `${page}:${line}`).not.toBe('');
@@ -23,7 +25,7 @@ test.each(['README.md', 'docs/tutorial.md'])(
   },
 );
 
-describe.skipIf(lacking)("the manual's commands", () => {
+describe("the manual's commands", skipFor(lacking), () => {
   const runnable = pages().filter((page) => stepsOf(page).length > 0 && !LONG_PAGES.has(page));
   test('the manual has tested commands on several pages', () => expect(runnable.length).toBeGreaterThan(1));
   test.each(runnable)('%s', async (page) => run(stepsOf(page)));

@@ -1,15 +1,17 @@
 // @module-tag extended
+
 import { describe, expect, it } from 'vitest';
 import { Auth, KV } from '../../src/base/wire/index.js';
 import { perm, put, READ, range } from '../store/auth/support/story.js';
 import { RawClient } from '../support/clients/raw-client.js';
 import { missing } from '../support/programs/binaries.js';
 import { withCluster } from '../support/servers/cluster.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED users on three members: ${reason}`);
 
-describe.skipIf(reason)('auth on three members', () => {
+describe('auth on three members', skipFor(reason), () => {
   it('all members accept a token from any of them at once, and apply a change of permissions', async () => {
     await withCluster({ kind: 'keel', size: 3, flags: ['--bcrypt-cost', '4'] }, async (cluster) => {
       const callers = cluster.endpoints.map((endpoint) => new RawClient(endpoint));

@@ -12,15 +12,16 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { crc32c } from '../../src/base/util/bytes/crc32c.js';
 import { KeelClient } from '../../src/client/index.js';
 import { KEEL_FORMAT } from '../../src/store/storage/backend/keel-file.js';
-import { REPO_ROOT, reportIfMissing } from '../support/programs/binaries.js';
+import { missing, REPO_ROOT } from '../support/programs/binaries.js';
 import { DEFAULT_TIMING } from '../support/servers/cluster/options.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { packFolder, unpackFolder } from '../support/servers/data-folder.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const FOLDER = join(REPO_ROOT, 'test', 'testdata', 'data-folder');
 const ENDS = ['stopped', 'killed'] as const;
 const ROOT = { name: 'root', password: 'of the fixture' };
-const lacking = reportIfMissing('the data folders of earlier builds', 'keel');
+const lacking = missing('keel');
 const fixture = (version: number, end: string) => join(FOLDER, `v${version}-${end}.json`);
 /** Every format that a build has ever written. */
 const VERSIONS = Array.from({ length: KEEL_FORMAT }, (_, i) => i + 1);
@@ -46,7 +47,7 @@ afterEach(async () => {
 });
 
 if (process.env.KEEL_TEST_REWRITE === '1') {
-  test.skipIf(lacking).each(ENDS)('record the data folder fixture of a member that was %s', async (end) => {
+  test.each(ENDS)('record the data folder fixture of a member that was %s', skipFor(lacking), async (end) => {
     const path = fixture(KEEL_FORMAT, end);
     if (existsSync(path)) return;
     await start();
@@ -62,8 +63,9 @@ if (process.env.KEEL_TEST_REWRITE === '1') {
   });
 }
 
-test.skipIf(lacking).each(VERSIONS.flatMap((version) => ENDS.map((end) => [version, end] as const)))(
+test.each(VERSIONS.flatMap((version) => ENDS.map((end) => [version, end] as const)))(
   'a data folder of format %d, whose member was %s, opens with all its data',
+  skipFor(lacking),
   async (version, end) => {
     const { answers, files } = JSON.parse(readFileSync(fixture(version, end), 'utf8'));
     unpackFolder(JSON.stringify(files), cluster.first.dataDir);
@@ -81,7 +83,7 @@ test.skipIf(lacking).each(VERSIONS.flatMap((version) => ENDS.map((end) => [versi
   },
 );
 
-test.skipIf(lacking)('a data folder of a later format is refused with the remedy', async () => {
+test('a data folder of a later format is refused with the remedy', skipFor(lacking), async () => {
   const { files } = JSON.parse(readFileSync(fixture(1, 'stopped'), 'utf8'));
   const data = cluster.first.dataDir;
   unpackFolder(JSON.stringify(files), data);

@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import {
   closeSync,
   existsSync,
@@ -14,10 +15,11 @@ import {
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Rng } from '../../src/base/util/rng.js';
-import { keelBuilt } from '../support/programs/binaries.js';
+import { missing } from '../support/programs/binaries.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
 import { PATIENCE_MS } from '../support/time/until.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 /*
  * Real LevelDB files and real log segments of a member that is down are damaged; it is started again in its cluster. It
@@ -27,8 +29,6 @@ import { PATIENCE_MS } from '../support/time/until.js';
 const SEED = Number(process.env.KEEL_E2E_SEED ?? 1);
 const VICTIM = 'm3';
 const ASIDE = 'damaged data was set aside';
-const built = keelBuilt();
-if (!built) console.warn('SKIPPED disk damage with real files: dist/ is not built');
 
 let cluster: Cluster;
 let written = 0;
@@ -188,7 +188,7 @@ function zero(path: string): void {
   change(path, 0, statSync(path).size, (bytes) => bytes.fill(0));
 }
 
-describe.skipIf(!built)('a member whose files were damaged while it was down', () => {
+describe('a member whose files were damaged while it was down', skipFor(missing('keel')), () => {
   beforeAll(async () => {
     // Puts are sent once, and one that a leader had when it was replaced may fail. None dies here, so none is waited for.
     cluster = await Cluster.start({ kind: 'keel', snapshotCount: 500, electionMs: 5000 });

@@ -1,13 +1,15 @@
 // @module-tag extended
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missing } from '../support/programs/binaries.js';
 import { sleep } from '../support/servers/member-process.js';
+import { skipFor } from '../support/vitest/tiers.js';
 import { FailpointCluster, PLACES } from './failpoint-suite.js';
 
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED failpoints: ${reason}`);
 
-describe.skipIf(reason)('every failpoint', () => {
+describe('every failpoint', skipFor(reason), () => {
   let all: FailpointCluster;
   let passed = 0;
 

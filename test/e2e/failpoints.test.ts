@@ -1,13 +1,15 @@
 // @module-tag extended
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missing } from '../support/programs/binaries.js';
+import { skipFor } from '../support/vitest/tiers.js';
 import { FailpointCluster, PLACES } from './failpoint-suite.js';
 
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED failpoints: ${reason}`);
 
 // A handful of them; failpoints.long.test.ts has them all.
-describe.skipIf(reason)('members that panic at a failpoint', () => {
+describe('members that panic at a failpoint', skipFor(reason), () => {
   let all: FailpointCluster;
   let failed = true;
 

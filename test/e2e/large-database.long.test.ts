@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { withCluster } from '../support/servers/cluster.js';
+import { needsSystem } from '../support/vitest/systems.js';
 
 const KEYS = 40_000;
 const VALUE_BYTES = 25_000;
@@ -22,52 +23,51 @@ function valueFor(noise: Buffer, key: number): Buffer {
   return value;
 }
 
-it.skipIf(process.platform !== 'linux')(
-  'a database of a gigabyte takes no more memory than its index and the caches',
-  { timeout: 300_000 },
-  async () => {
-    const noise = randomBytes(KEYS + VALUE_BYTES);
-    await withCluster({ kind: 'keel', size: 1 }, async (cluster) => {
-      const [member] = cluster.members;
-      if (member === undefined) throw new Error('no member');
-      const client = new KeelClient({ endpoints: cluster.endpoints });
-      const highest = { bytes: 0 };
-      const look = (): void => {
-        highest.bytes = Math.max(highest.bytes, anonymousBytes(member.process.pid));
+it('a database of a gigabyte takes no more memory than its index and the caches', {
+  ...needsSystem('linux'),
+  timeout: 300_000,
+}, async () => {
+  const noise = randomBytes(KEYS + VALUE_BYTES);
+  await withCluster({ kind: 'keel', size: 1 }, async (cluster) => {
+    const [member] = cluster.members;
+    if (member === undefined) throw new Error('no member');
+    const client = new KeelClient({ endpoints: cluster.endpoints });
+    const highest = { bytes: 0 };
+    const look = (): void => {
+      highest.bytes = Math.max(highest.bytes, anonymousBytes(member.process.pid));
+    };
+    const all = async (count: number, one: (i: number) => Promise<void>): Promise<void> => {
+      let next = 0;
+      const work = async (): Promise<void> => {
+        while (next < count) {
+          const i = next++;
+          await one(i);
+          if (i % 1000 === 0) look();
+        }
       };
-      const all = async (count: number, one: (i: number) => Promise<void>): Promise<void> => {
-        let next = 0;
-        const work = async (): Promise<void> => {
-          while (next < count) {
-            const i = next++;
-            await one(i);
-            if (i % 1000 === 0) look();
-          }
-        };
-        await Promise.all(Array.from({ length: WRITERS }, work));
-      };
-      const wrong: number[] = [];
-      const readSome = (count: number): Promise<void> =>
-        all(count, async (i) => {
-          const key = Math.imul(i, 7919) % KEYS;
-          const value = (await client.get(`k${key}`)).kvs[0]?.value;
-          if (value === undefined || !valueFor(noise, key).equals(value)) wrong.push(key);
-        });
-      try {
-        await all(KEYS, async (i) => {
-          await client.put(`k${i}`, valueFor(noise, i));
-        });
-        await readSome(10_000);
-        await cluster.kill9(member.name);
-        await cluster.restart(member.name);
-        await readSome(10_000);
-        expect((await client.get('k', { prefix: true, countOnly: true })).count).toBe(KEYS);
-        expect(wrong).toEqual([]);
-        console.log(`a gigabyte in ${Math.round(highest.bytes / 2 ** 20)} MiB of memory`);
-        expect(highest.bytes).toBeLessThan(MEMORY_MAX);
-      } finally {
-        await client.close();
-      }
-    });
-  },
-);
+      await Promise.all(Array.from({ length: WRITERS }, work));
+    };
+    const wrong: number[] = [];
+    const readSome = (count: number): Promise<void> =>
+      all(count, async (i) => {
+        const key = Math.imul(i, 7919) % KEYS;
+        const value = (await client.get(`k${key}`)).kvs[0]?.value;
+        if (value === undefined || !valueFor(noise, key).equals(value)) wrong.push(key);
+      });
+    try {
+      await all(KEYS, async (i) => {
+        await client.put(`k${i}`, valueFor(noise, i));
+      });
+      await readSome(10_000);
+      await cluster.kill9(member.name);
+      await cluster.restart(member.name);
+      await readSome(10_000);
+      expect((await client.get('k', { prefix: true, countOnly: true })).count).toBe(KEYS);
+      expect(wrong).toEqual([]);
+      console.log(`a gigabyte in ${Math.round(highest.bytes / 2 ** 20)} MiB of memory`);
+      expect(highest.bytes).toBeLessThan(MEMORY_MAX);
+    } finally {
+      await client.close();
+    }
+  });
+});

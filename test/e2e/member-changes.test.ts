@@ -1,10 +1,12 @@
 // @module-tag extended
+
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { missing } from '../support/programs/binaries.js';
 import { Cluster, withCluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 /** Answers of the Cluster calls and of MoveLeader, and the effect of flags on membership. */
 const reason = missing('keel');
@@ -22,7 +24,7 @@ async function refused(call: Promise<unknown>): Promise<[number, string]> {
   throw new Error('it was not refused');
 }
 
-describe.skipIf(reason)('membership changes in a cluster of three', () => {
+describe('membership changes in a cluster of three', skipFor(reason), () => {
   let cluster: Cluster;
   let client: KeelClient;
   let voters: Map<string, bigint>;
@@ -136,7 +138,7 @@ describe.skipIf(reason)('membership changes in a cluster of three', () => {
   });
 });
 
-describe.skipIf(reason)('membership changes in a cluster of one', () => {
+describe('membership changes in a cluster of one', skipFor(reason), () => {
   it('a cluster grows by an auto-promoted learner, and shrinks to one member with --force-new-cluster', async () => {
     // A long election timeout keeps the leader in place for a while when it is alone.
     const electionMs = 5000;
@@ -182,7 +184,7 @@ describe.skipIf(reason)('membership changes in a cluster of one', () => {
   });
 });
 
-it.skipIf(reason)('the promotion of a voter that lags is refused because it is no learner', () =>
+it('the promotion of a voter that lags is refused because it is no learner', skipFor(reason), () =>
   withCluster({ kind: 'keel' }, async (cluster) => {
     const leader = await cluster.leader();
     const lagging = cluster.names.find((name) => name !== leader) as string;

@@ -6,6 +6,7 @@ import type { Cluster, Member } from '../support/servers/cluster.js';
 import { withCluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
 import { PATIENCE_MS } from '../support/time/until.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 /** Puts and linearizable reads without a pause, and what they saw. */
 class Load {
@@ -80,39 +81,35 @@ export function membersTest({ rounds, snapshotCount, timeoutMs }: MembersTestOpt
   const title = `${rounds} rounds of growing, promoting, removing, replacing and moving the leader under load`;
   const reason = missing(kind);
   if (reason) console.warn(`SKIPPED ${title}: ${reason}`);
-  it.skipIf(reason)(
-    title,
-    async () => {
-      await withCluster(
-        { kind, electionMs: 500, ...(snapshotCount === undefined ? {} : { snapshotCount }) },
-        async (cluster) => {
-          const client = new KeelClient({ endpoints: cluster.endpoints });
-          const load = new Load(client);
-          const turnover = new Turnover(cluster, client);
-          try {
-            load.start();
-            for (let i = 0; i < rounds; i++) await turnover.round();
-          } finally {
-            await load.stop();
-            await client.close();
-          }
-          console.log(
-            `${load.puts} puts, ${load.reads} reads, the slowest ${Math.round(load.slowestReadMs)} ms; ${turnover.journal.join('; ')}`,
-          );
-          expect(load.failedReads).toEqual([]);
-          expect(load.stale).toEqual([]);
-          expect(load.puts).toBeGreaterThan(100);
-          // The time limit is the subject here: a read waits for one election (500 to 1000 ms, twice that where votes
-          // are split), and for the client's move to another member.
-          expect(load.slowestReadMs).toBeLessThan(5000);
-          const revision = await cluster.converged();
-          const hashes = await Promise.all(cluster.names.map((name) => cluster.client(name).hashKv(revision)));
-          expect(new Set(hashes.map((hash) => (hash.ok ? hash.value.hash : hash.error.message))).size).toBe(1);
-        },
-      );
-    },
-    timeoutMs,
-  );
+  it(title, { ...skipFor(reason), timeout: timeoutMs }, async () => {
+    await withCluster(
+      { kind, electionMs: 500, ...(snapshotCount === undefined ? {} : { snapshotCount }) },
+      async (cluster) => {
+        const client = new KeelClient({ endpoints: cluster.endpoints });
+        const load = new Load(client);
+        const turnover = new Turnover(cluster, client);
+        try {
+          load.start();
+          for (let i = 0; i < rounds; i++) await turnover.round();
+        } finally {
+          await load.stop();
+          await client.close();
+        }
+        console.log(
+          `${load.puts} puts, ${load.reads} reads, the slowest ${Math.round(load.slowestReadMs)} ms; ${turnover.journal.join('; ')}`,
+        );
+        expect(load.failedReads).toEqual([]);
+        expect(load.stale).toEqual([]);
+        expect(load.puts).toBeGreaterThan(100);
+        // The time limit is the subject here: a read waits for one election (500 to 1000 ms, twice that where votes
+        // are split), and for the client's move to another member.
+        expect(load.slowestReadMs).toBeLessThan(5000);
+        const revision = await cluster.converged();
+        const hashes = await Promise.all(cluster.names.map((name) => cluster.client(name).hashKv(revision)));
+        expect(new Set(hashes.map((hash) => (hash.ok ? hash.value.hash : hash.error.message))).size).toBe(1);
+      },
+    );
+  });
 }
 
 class Turnover {

@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import { execFile } from 'node:child_process';
 import {
   existsSync,
@@ -14,10 +15,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { REPO_ROOT, reportIfMissing } from '../support/programs/binaries.js';
+import { missing, REPO_ROOT } from '../support/programs/binaries.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const run = promisify(execFile);
-const lacking = reportIfMissing('the package', 'keel');
+const lacking = missing('keel');
 const dir = mkdtempSync(join(tmpdir(), 'keel-package-'));
 const modules = join(dir, 'node_modules');
 const keel = join(modules, 'keel');
@@ -72,7 +74,7 @@ startTestMember().then(async ({ client, stop }) => {
 });
 `;
 
-describe.skipIf(lacking)('the package, installed in a project', () => {
+describe('the package, installed in a project', skipFor(lacking), () => {
   test.each([
     ['node16', 'node16'],
     ['esnext', 'bundler'],

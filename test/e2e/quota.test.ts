@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { kindUnderTest, missing } from '../support/programs/binaries.js';
 import { withCluster } from '../support/servers/cluster.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 /**
  * A database that is full, on three members: the alarm of the one that met its quota holds for all,
@@ -15,7 +16,7 @@ const QUOTA = 256 << 10;
 const VALUE = 'x'.repeat(16 << 10);
 const NO_SPACE = { grpcCode: 8, message: 'etcdserver: mvcc: database space exceeded' };
 
-it.skipIf(reason)('a NOSPACE alarm of one member stops writes on all, and disarming it resumes them', async () => {
+it('a NOSPACE alarm of one member stops writes on all, and disarming it resumes them', skipFor(reason), async () => {
   await withCluster({ kind, size: 3, flags: [`--quota-backend-bytes=${QUOTA}`] }, async (cluster) => {
     const clients = cluster.endpoints.map((endpoint) => new KeelClient({ endpoints: [endpoint] }));
     const [first, second, third] = clients as [KeelClient, KeelClient, KeelClient];

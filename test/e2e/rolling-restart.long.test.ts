@@ -4,20 +4,21 @@
  * lease. A stop lets the calls under way come to their end, hands leadership on and tells the clients to go elsewhere:
  * nothing that the client may try again comes out as an error, and nothing is lost.
  */
+
 import { expect, onTestFinished, test } from 'vitest';
 import { minorPlus, STORAGE_VERSION } from '../../src/base/release/versions.js';
 import { KeelClient, KeelError } from '../../src/client/index.js';
-import { findProgram, KEEL_PROGRAM, kindUnderTest, reportIfMissing } from '../support/programs/binaries.js';
+import { findProgram, KEEL_PROGRAM, kindUnderTest, missing } from '../support/programs/binaries.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { PATIENCE_MS } from '../support/time/until.js';
-import { needs } from '../support/vitest/tiers.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const kind = kindUnderTest();
 const WORKERS = 8;
 const PAUSE_MS = 500;
 const OPTIONS = { timeout: 240_000 };
 
-test.skipIf(reportIfMissing('the rolling restart', kind))(`${kind}: a rolling restart under load`, OPTIONS, () =>
+test(`${kind}: a rolling restart under load`, { ...OPTIONS, ...skipFor(missing(kind)) }, () =>
   restartTwice(process.env.KEEL_TEST_UPGRADE_FROM),
 );
 

@@ -1,15 +1,16 @@
 // @module-tag extended
+
 import { readFileSync } from 'node:fs';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { StoreKind } from '../support/programs/binaries.js';
-import { keelBuilt } from '../support/programs/binaries.js';
+import { missing } from '../support/programs/binaries.js';
 import type { CtlResult } from '../support/programs/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
 import { Cluster } from '../support/servers/cluster.js';
 import type { CertFiles } from '../support/tls/certificates.js';
 import { Authority } from '../support/tls/certificates.js';
-import { needs } from '../support/vitest/tiers.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 // Users and roles over mutual TLS, by name and password and by the name in the certificate, with the real etcdctl and
 // npm's etcd3: the same answers from Keel as from a real etcd.
@@ -188,14 +189,18 @@ test('etcdctl and etcd3 work over mutual TLS with users and roles', needs('etcd'
   expect(ours).toEqual(await tell('etcd', runEtcdctl));
 });
 
-test.skipIf(!keelBuilt())('keelctl and etcd3 work over mutual TLS with users and roles, as etcdctl does', async () => {
-  const ours = await tell('keel', runKeelctl);
-  // Errors that etcdctl raises itself have its own wording.
-  const plain = ours.filter(
-    (text) => !/^(nobody|root|alice|bob)/.test(text) || / 0 \||: 0|permission denied/.test(text),
-  );
-  expect(plain.length).toBeGreaterThan(50);
-  for (const want of ['alice  put app/1 by certificate: 0 | OK', 'bob  put app/2 without a password: 0 | OK']) {
-    expect(ours).toContain(want);
-  }
-});
+test(
+  'keelctl and etcd3 work over mutual TLS with users and roles, as etcdctl does',
+  skipFor(missing('keel')),
+  async () => {
+    const ours = await tell('keel', runKeelctl);
+    // Errors that etcdctl raises itself have its own wording.
+    const plain = ours.filter(
+      (text) => !/^(nobody|root|alice|bob)/.test(text) || / 0 \||: 0|permission denied/.test(text),
+    );
+    expect(plain.length).toBeGreaterThan(50);
+    for (const want of ['alice  put app/1 by certificate: 0 | OK', 'bob  put app/2 without a password: 0 | OK']) {
+      expect(ours).toContain(want);
+    }
+  },
+);

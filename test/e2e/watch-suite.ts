@@ -24,6 +24,7 @@ import { withCluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
 import { PATIENCE_MS } from '../support/time/until.js';
 import { defaultSeed } from '../support/vitest/slow.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const STREAMS = 20;
 const WATCHERS_PER_STREAM = 10;
@@ -348,65 +349,72 @@ export function watchTest(seconds: number): void {
   const reason = missing('keel');
   if (reason) console.warn(`SKIPPED 200 watchers: ${reason}`);
   const seed = Number(process.env.KEEL_FC_SEED ?? defaultSeed());
-  it.skipIf(reason)(`200 watchers for ${seconds} s (KEEL_FC_SEED=${seed})`, { timeout: seconds * 1000 + 90_000 }, () =>
-    withCluster(
-      {
-        kind: 'keel',
-        electionMs: 500,
-        snapshotCount: 100,
-        flags: ['--snapshot-catchup-entries', '50', '--watch-progress-notify-interval', '300ms'],
-      },
-      async (cluster) => {
-        const rng = new Rng(seed);
-        const all = new Watcher(
-          { ...anySpec(rng, 0), key: 'k', end: 'l', prevKv: true, noPut: false, noDelete: false },
-          2,
-        );
-        const streams = Array.from({ length: STREAMS }, (_, s) => {
-          const watchers = Array.from({ length: WATCHERS_PER_STREAM }, (_x, w) => new Watcher(anySpec(rng, w), 2));
-          return new Stream(cluster, watchers, s % 3 === 0, rng);
-        });
-        streams.push(new Stream(cluster, [all], false, rng));
-        const kept = seconds < 30 ? 40 : 300;
-        const writer = new Writer(cluster, rng, kept, all);
-        const running = [...streams.map((stream) => stream.run()), writer.run()];
-        const kills = await killAndRestartMember(cluster, Date.now() + seconds * 1000, Math.min(4000, seconds * 250));
-        writer.stopped = true;
-        await running.at(-1);
-        // Write once more, so that the watchers have an event to wait for.
-        const end = new Writer(cluster, rng, kept, all);
-        while (!(await end.write()));
-        const watchers = streams.flatMap((stream) => stream.watchers);
-        for (const until = Date.now() + PATIENCE_MS; watchers.some(({ next }) => next <= end.last); await sleep(50)) {
-          const late = watchers.filter(({ next }) => next <= end.last).length;
-          if (Date.now() > until) {
-            const where = streams.map((stream) => stream.toString(end.last)).filter((text) => text !== '');
-            throw new Error(`${late} watchers have not heard of revision ${end.last}: ${where.join('; ')}`);
+  it(
+    `200 watchers for ${seconds} s (KEEL_FC_SEED=${seed})`,
+    { ...skipFor(reason), timeout: seconds * 1000 + 90_000 },
+    () =>
+      withCluster(
+        {
+          kind: 'keel',
+          electionMs: 500,
+          snapshotCount: 100,
+          flags: ['--snapshot-catchup-entries', '50', '--watch-progress-notify-interval', '300ms'],
+        },
+        async (cluster) => {
+          const rng = new Rng(seed);
+          const all = new Watcher(
+            { ...anySpec(rng, 0), key: 'k', end: 'l', prevKv: true, noPut: false, noDelete: false },
+            2,
+          );
+          const streams = Array.from({ length: STREAMS }, (_, s) => {
+            const watchers = Array.from({ length: WATCHERS_PER_STREAM }, (_x, w) => new Watcher(anySpec(rng, w), 2));
+            return new Stream(cluster, watchers, s % 3 === 0, rng);
+          });
+          streams.push(new Stream(cluster, [all], false, rng));
+          const kept = seconds < 30 ? 40 : 300;
+          const writer = new Writer(cluster, rng, kept, all);
+          const running = [...streams.map((stream) => stream.run()), writer.run()];
+          const kills = await killAndRestartMember(cluster, Date.now() + seconds * 1000, Math.min(4000, seconds * 250));
+          writer.stopped = true;
+          await running.at(-1);
+          // Write once more, so that the watchers have an event to wait for.
+          const end = new Writer(cluster, rng, kept, all);
+          while (!(await end.write()));
+          const watchers = streams.flatMap((stream) => stream.watchers);
+          for (const until = Date.now() + PATIENCE_MS; watchers.some(({ next }) => next <= end.last); await sleep(50)) {
+            const late = watchers.filter(({ next }) => next <= end.last).length;
+            if (Date.now() > until) {
+              const where = streams.map((stream) => stream.toString(end.last)).filter((text) => text !== '');
+              throw new Error(`${late} watchers have not heard of revision ${end.last}: ${where.join('; ')}`);
+            }
           }
-        }
-        for (const stream of streams) stream.stopped = true;
-        await Promise.all(running);
+          for (const stream of streams) stream.stopped = true;
+          await Promise.all(running);
 
-        const faults = watchers.flatMap((watcher, n) => watcher.check(all.told).map((text) => `watcher ${n}: ${text}`));
-        for (const [revision, puts] of writer.acknowledged) {
-          const told = all.told.get(revision) ?? [];
-          const had = puts.every(([, key, value]) => told.some((event) => event.key === key && event.value === value));
-          if (!had) faults.push(`acknowledged at ${revision}, and not told`);
-        }
-        expect(faults.slice(0, 5)).toEqual([]);
-        expect(all.gaps).toEqual([]);
-        const installs = cluster.members.map((member) => member.process.log().split('applied snapshot').length - 1);
-        const gaps = watchers.reduce((sum, watcher) => sum + watcher.gaps.length, 0);
-        const progress = streams.reduce((sum, stream) => sum + stream.progressed, 0);
-        console.log(
-          `${all.told.size} revisions, ${writer.compactions} compactions, ${kills} kills, ${installs} snapshots installed, ${gaps} ended by a compaction, ${progress} times progress`,
-        );
-        expect(all.told.size).toBeGreaterThan(seconds * 5);
-        expect(writer.compactions).toBeGreaterThan(0);
-        expect(kills).toBeGreaterThan(0);
-        expect(progress).toBeGreaterThan(0);
-        if (seconds >= 30) expect(installs.some((count) => count > 0)).toBe(true);
-      },
-    ),
+          const faults = watchers.flatMap((watcher, n) =>
+            watcher.check(all.told).map((text) => `watcher ${n}: ${text}`),
+          );
+          for (const [revision, puts] of writer.acknowledged) {
+            const told = all.told.get(revision) ?? [];
+            const had = puts.every(([, key, value]) =>
+              told.some((event) => event.key === key && event.value === value),
+            );
+            if (!had) faults.push(`acknowledged at ${revision}, and not told`);
+          }
+          expect(faults.slice(0, 5)).toEqual([]);
+          expect(all.gaps).toEqual([]);
+          const installs = cluster.members.map((member) => member.process.log().split('applied snapshot').length - 1);
+          const gaps = watchers.reduce((sum, watcher) => sum + watcher.gaps.length, 0);
+          const progress = streams.reduce((sum, stream) => sum + stream.progressed, 0);
+          console.log(
+            `${all.told.size} revisions, ${writer.compactions} compactions, ${kills} kills, ${installs} snapshots installed, ${gaps} ended by a compaction, ${progress} times progress`,
+          );
+          expect(all.told.size).toBeGreaterThan(seconds * 5);
+          expect(writer.compactions).toBeGreaterThan(0);
+          expect(kills).toBeGreaterThan(0);
+          expect(progress).toBeGreaterThan(0);
+          if (seconds >= 30) expect(installs.some((count) => count > 0)).toBe(true);
+        },
+      ),
   );
 }

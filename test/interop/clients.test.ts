@@ -1,19 +1,22 @@
 // @module-tag extended
 /** The short run of `npm run suite -- clients`, with the clients that it has installed, and the npm package etcd3. */
+
 import { expect, test } from 'vitest';
 import { cacheFolder, isAtHand, PROGRAMS } from '../suites/clients/programs.js';
 import { failuresOf, runClients } from '../suites/clients/run.js';
 import { table } from '../suites/clients/table.js';
 import { parseCall, Tally } from '../suites/clients/tally.js';
-import { reportIfMissing } from '../support/programs/binaries.js';
+import { missing } from '../support/programs/binaries.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 const cache = cacheFolder();
 const atHand = PROGRAMS.filter((program) => isAtHand(program, cache));
 const others = PROGRAMS.filter((program) => !atHand.includes(program)).map(({ name, library }) => `${name} ${library}`);
 if (others.length > 0) console.warn(`SKIPPED clients that npm run suite -- clients installs: ${others.join(', ')}`);
 
-test.skipIf(reportIfMissing('programs with real clients', 'keel'))(
+test(
   `no call fails at full speed over TCP and TLS with ${atHand.map(({ library }) => library).join(', ')}`,
+  skipFor(missing('keel')),
   async () => {
     const runs = await runClients(atHand, cache, 'keel', { full: 3, steady: 0, kill: 0 }, 1);
     expect(failuresOf(runs), table(runs)).toBe(0);

@@ -1,16 +1,18 @@
 // @module-tag extended
+
 import type { IKeyValue, Lease, Watcher } from 'etcd3';
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError } from 'etcd3';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { kindUnderTest, reportIfMissing } from '../support/programs/binaries.js';
+import { kindUnderTest, missing } from '../support/programs/binaries.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
 import { until } from '../support/time/until.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 // The npm package `etcd3` is an independent client: whatever works with a real etcd must work with Keel.
 const kind = kindUnderTest();
 
-describe.skipIf(reportIfMissing('the npm package etcd3', kind))(`npm package etcd3 against ${kind}`, () => {
+describe(`npm package etcd3 against ${kind}`, skipFor(missing(kind)), () => {
   let cluster: Cluster;
   let client: Etcd3;
 

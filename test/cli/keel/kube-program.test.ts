@@ -18,6 +18,7 @@ import { KEEL_PROGRAM, missing } from '../../support/programs/binaries.js';
 import { runKeelutl } from '../../support/programs/utl.js';
 import { PATIENCE_MS } from '../../support/time/until.js';
 import { needsSystem } from '../../support/vitest/systems.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 
 const reason = missing('keel');
 
@@ -90,7 +91,7 @@ function listeningPorts(pid: number): number[] {
   });
 }
 
-describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `: ${reason}`}`, () => {
+describe('keel kube', skipFor(reason), () => {
   let dir: string;
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), 'keel-kube-program-'));
@@ -246,7 +247,7 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
     await running.stop('SIGTERM');
   });
 
-  test.skipIf(process.platform !== 'linux')('opens no port for its embedded store', async () => {
+  test('opens no port for its embedded store', needsSystem('linux'), async () => {
     const running = keel(['kube', '--data-dir', dir, '--secure-port=0']);
     const [, port] = await running.until(/API at https:\/\/127\.0\.0\.1:(\d+)/);
     expect(listeningPorts(running.pid)).toEqual([Number(port)]);

@@ -1,15 +1,16 @@
 // @module-tag extended
 /** `keel server` as it is started: what it refuses and how, its log, and what it tells systemd. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../../support/network/ports.js';
-import { etcdBinary, KEEL_PROGRAM, keelBuilt } from '../../support/programs/binaries.js';
+import { etcdBinary, KEEL_PROGRAM, missing } from '../../support/programs/binaries.js';
 import { PATIENCE_MS } from '../../support/time/until.js';
 import { needsSystem } from '../../support/vitest/systems.js';
-import { needs } from '../../support/vitest/tiers.js';
+import { needs, skipFor } from '../../support/vitest/tiers.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-server-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -31,7 +32,7 @@ function run(program: readonly string[], args: readonly string[], env: Env = {})
 
 const keel = [process.execPath, KEEL_PROGRAM, 'server'];
 
-describe.skipIf(!keelBuilt())('keel server', () => {
+describe('keel server', skipFor(missing('keel')), () => {
   writeFileSync(join(folder, 'bad.yaml'), 'max-wals: -1');
   const wrongUse: [string, string[]][] = [
     ['an unknown flag', ['--nope']],

@@ -1,8 +1,10 @@
 // @module-tag extended
+
 import { spawnSync } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import { KEEL_PROGRAM, missing } from '../../support/programs/binaries.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 
 const MODULE = new URL('../kube/app/controller-thread.js', pathToFileURL(KEEL_PROGRAM));
 
@@ -20,7 +22,7 @@ function run(program: string, afterStart = '') {
   return spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8', timeout: 60_000 });
 }
 
-test.skipIf(missing('keel'))('an uncaught error in the controller thread ends the process', () => {
+test('an uncaught error in the controller thread ends the process', skipFor(missing('keel')), () => {
   const { status, stderr } = run("setTimeout(() => { throw new TypeError('a controller failed'); }, 20);");
   expect(stderr).toMatch(/TypeError.*: a controller failed/);
   expect(status).toBe(1);
@@ -29,7 +31,7 @@ test.skipIf(missing('keel'))('an uncaught error in the controller thread ends th
   expect(left.status).toBe(1);
 });
 
-test.skipIf(missing('keel'))('the error of the controller thread is shown although the main thread was busy', () => {
+test('the error of the controller thread is shown although the main thread was busy', skipFor(missing('keel')), () => {
   // The main thread is blocked until the other has ended, so that it learns of the error and of the end at once.
   const { status, stderr } = run(
     "throw new TypeError('a controller failed');",
@@ -39,7 +41,7 @@ test.skipIf(missing('keel'))('the error of the controller thread is shown althou
   expect(status).toBe(1);
 });
 
-test.skipIf(missing('keel'))('the controller thread stops on request without an error', () => {
+test('the controller thread stops on request without an error', skipFor(missing('keel')), () => {
   const program = `
     import { parentPort } from 'node:worker_threads';
     parentPort.once('message', () => process.exit());

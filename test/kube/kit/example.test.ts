@@ -1,5 +1,6 @@
 // @module-tag extended
 /** The program of docs/kubernetes/controllers.md, as it stands there, against a control plane. */
+
 import type { ChildProcess } from 'node:child_process';
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -18,10 +19,11 @@ import {
 import { blocksOf } from '../../support/docs/docs.js';
 import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { until } from '../../support/time/until.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 import { Plane } from '../support/plane.js';
 
 const KIT = join(REPO_ROOT, 'dist', 'kube', 'kit', 'index.js');
-const lacking = !existsSync(KIT);
+const lacking = !existsSync(KIT) && `${KIT} is not built`;
 if (lacking) console.warn(`SKIPPED the controller of docs/kubernetes/controllers.md: ${KIT} is not built`);
 
 let plane: Plane;
@@ -40,7 +42,7 @@ afterAll(async () => {
   await plane?.stop();
 });
 
-test.skipIf(lacking)('the examples of the page compile as TypeScript under strict', () => {
+test('the examples of the page compile as TypeScript under strict', skipFor(lacking), () => {
   const blocks = blocksOf('docs/kubernetes/controllers.md').filter(({ language }) => ['js', 'ts'].includes(language));
   // The later examples continue the first.
   const page = blocks.map(({ text }) => text).join('\n');
@@ -53,8 +55,9 @@ test.skipIf(lacking)('the examples of the page compile as TypeScript under stric
   expect({ blocks: blocks.length, errors: String(stdout), status }).toEqual({ blocks: 2, errors: '', status: 0 });
 });
 
-test.skipIf(lacking)(
+test(
   'the example controller of the docs creates and restores ConfigMaps under leader election',
+  skipFor(lacking),
   async () => {
     const [block] = blocksOf('docs/kubernetes/controllers.md').filter((b) => b.language === 'js');
     const file = join(plane.dir, 'greeter.mjs');

@@ -7,6 +7,8 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import type { KubeOptions } from '../../../src/kube/app/index.js';
 import { onPath } from '../../support/programs/binaries.js';
 import { until } from '../../support/time/until.js';
+import { needsSystem } from '../../support/vitest/systems.js';
+import { skipFor } from '../../support/vitest/tiers.js';
 import type { Background, Kubectl } from '../support/kubectl.js';
 import { describeKubectl, kubectlBinary } from '../support/kubectl.js';
 
@@ -123,7 +125,7 @@ const suites = (kubectl: () => Kubectl): void => {
     await kubectl().run(`exec p -- sh -c 'kill ${left.trim()}'`);
   });
 
-  test.runIf(onPath('script'))('exec -it: a terminal on both sides', async () => {
+  test('exec -it: a terminal on both sides', skipFor(!onPath('script') && 'no script on PATH'), async () => {
     const { home } = kubectl();
     const inside = `tty; until test "$(stty size)" = "31 91"; do sleep 0.1; done; echo sized; cat`;
     writeFileSync(join(home, 'type'), `stty cols 91 rows 31; ${kubectlBinary} exec -it p -- sh -c '${inside}'`);
@@ -197,7 +199,7 @@ const OPTIONS: Partial<KubeOptions> = {
 };
 
 // Elsewhere pods that are processes want addresses that somebody must add to the machine.
-describe.skipIf(process.platform !== 'linux')('kubectl and processes in pods', () => {
+describe('kubectl and processes in pods', needsSystem('linux'), () => {
   describeKubectl('exec, attach, cp, port-forward', suites, OPTIONS);
 });
 

@@ -153,10 +153,3 @@ export function missing(kind: StoreKind): string | undefined {
   if (kind === 'keel') return keelBuilt() ? undefined : `${KEEL_PROGRAM} is not built`;
   return missingProgram('etcd');
 }
-
-/** Prints what was skipped and why, once per file. */
-export function reportIfMissing(what: string, kind: StoreKind): boolean {
-  const reason = missing(kind);
-  if (reason) console.warn(`SKIPPED ${what}: ${reason}`);
-  return reason !== undefined;
-}

@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -12,6 +13,7 @@ import { threadProgram } from '../../../../src/base/env/thread-program.js';
 import { fileNames } from '../../../../src/base/util/files/file-names.js';
 import type { DiskFile } from '../../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
 
 const isWindows = process.platform === 'win32';
 const TOO_LONG = isWindows ? 'ENOENT' : 'ENAMETOOLONG';
@@ -65,7 +67,7 @@ describe('synchronous calls of the disk', () => {
     expect(disk.free(join(dir, 'not', 'there'))).toBeGreaterThan(0);
   });
 
-  test.skipIf(process.platform !== 'linux')('refuse a folder that cannot be created', () => {
+  test('refuse a folder that cannot be created', needsSystem('linux'), () => {
     expect(() => makeDisk().mkdirp('/proc/none/member')).toThrow(
       "ENOENT: no such file or directory, mkdir '/proc/none'",
     );

@@ -1,10 +1,12 @@
 /** The largest requests that the API server takes, each beside a client with small ones: nobody waits long for another. */
+
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../../../support/network/ports.js';
 import { MemberProcess } from '../../../support/servers/member-process.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
 import type { Answer } from '../../support/api-client.js';
 import { ApiClient } from '../../support/api-client.js';
 import type { Plane } from '../../support/plane.js';
@@ -197,7 +199,7 @@ const REQUESTS: readonly [what: string, line: string, body: unknown, headers: ob
   ['the deletion of all ConfigMaps', `DELETE ${SPACE}/configmaps`, undefined, {}, [200]],
 ];
 
-describe.skipIf(process.platform !== 'linux')('other requests are not delayed by', () => {
+describe('other requests are not delayed by', needsSystem('linux'), () => {
   test.each(REQUESTS)('%s', async (what, line, body, headers, statuses) => {
     const sent = typeof body === 'string' || body === undefined ? body : JSON.stringify(body);
     // A compiler that has not seen the code yet, or a collection of garbage, is not the request's: the best of a few counts.

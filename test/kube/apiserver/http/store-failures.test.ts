@@ -1,9 +1,10 @@
 // @module-tag extended
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { missing } from '../../../support/programs/binaries.js';
 import { Cluster } from '../../../support/servers/cluster.js';
 import { until } from '../../../support/time/until.js';
-import { needs } from '../../../support/vitest/tiers.js';
+import { needs, skipFor } from '../../../support/vitest/tiers.js';
 import type { Answer, WatchLines } from '../../support/api-client.js';
 import { ApiClient } from '../../support/api-client.js';
 import type { Outcome } from '../../support/kubectl.js';
@@ -20,7 +21,7 @@ const secret = (name: string, data = '') => ({
 });
 const MERGE = { 'content-type': 'application/merge-patch+json' };
 
-describe.skipIf(missing('keel'))('the only member of the store is killed', () => {
+describe('the only member of the store is killed', skipFor(missing('keel')), () => {
   let cluster: Cluster;
   let server: Server;
   let api: ApiClient;

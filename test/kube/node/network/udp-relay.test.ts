@@ -6,6 +6,7 @@ import { REAL_CLOCK } from '../../../../src/kube/kit/index.js';
 import { DnsServer } from '../../../../src/kube/node/network/dns/dns-server.js';
 import { UdpRelay } from '../../../../src/kube/node/network/proxy/udp-relay.js';
 import type { Backend } from '../../../../src/kube/node/network/service-table.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
 
 const HOST = '127.0.0.1';
 const TRIES = 50;
@@ -25,10 +26,10 @@ const dns = new DnsServer(
   () => {},
 );
 
-test.runIf(process.platform === 'linux').each<[string, (port: number) => Promise<unknown>]>([
+test.each<[string, (port: number) => Promise<unknown>]>([
   ['a Service', (port) => relay(port)],
   ['the DNS server', (port) => dns.listen([{ address: HOST, port }])],
-])('a UDP port in use can be retried by %s indefinitely', async (_, listen) => {
+])('a UDP port in use can be retried by %s indefinitely', needsSystem('linux'), async (_, listen) => {
   const open = (): number => readdirSync('/proc/self/fd').length;
   const before = open();
   for (let i = 0; i < TRIES; i++) await expect(listen(other.address().port)).rejects.toThrow('EADDRINUSE');

@@ -1,5 +1,6 @@
 // @module-tag extended
 /** A pod that runs as another user gets nothing done with the rights of the node. */
+
 import {
   chmodSync,
   existsSync,
@@ -22,6 +23,7 @@ import { planView } from '../../../../src/kube/node/process/view.js';
 import { viewScript } from '../../../../src/kube/node/process/view-script.js';
 import { giveToGroup } from '../../../../src/kube/node/process/volumes/ownership.js';
 import { onPath } from '../../../support/programs/binaries.js';
+import { skipFor } from '../../../support/vitest/tiers.js';
 import { ProcessWorld } from './process-world.js';
 
 const namespaces = findNamespaces();
@@ -29,7 +31,7 @@ const NOBODY = 65534;
 const TOOLS = ['setpriv', 'unshare', 'nsenter', 'mount', 'mkdir', 'mv', 'hostname', 'script', 'sed', 'stty'];
 const securityContext = { runAsUser: NOBODY, allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
 
-describe.runIf(namespaces?.shared)('a pod of an unprivileged user', () => {
+describe('a pod of an unprivileged user', skipFor(!namespaces?.shared && 'it needs root, to make namespaces'), () => {
   let world: ProcessWorld;
   /** Folder of the machine that only root can enter. */
   let closed: string;

@@ -6,12 +6,13 @@ import { ContainerRun } from '../../../../src/kube/node/process/container-run.js
 import { isAlive, pidsWithEnv } from '../../../../src/kube/node/process/processes.js';
 import { execIn, outcomeOf } from '../../../../src/kube/node/process/session.js';
 import { untilPasses } from '../../../support/time/until.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
 import { withFewDescriptors } from '../../support/few-descriptors.js';
 
 /** Valid as keys of ConfigMaps, but not as variables of a shell. */
 const FOREIGN = { 'data-1': "it's", 'data.2': 'two\nlines', '-3': '' };
 
-describe.runIf(process.platform === 'linux')('one run of a container', () => {
+describe('one run of a container', needsSystem('linux'), () => {
   let dir: string;
   const mark = (): string => `KEEL_TEST_RUN=${dir}`;
   beforeEach(() => {

@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -7,6 +8,8 @@ import { CONFIG_MAPS, EVENTS } from '../../../../src/kube/kit/index.js';
 import { findNamespaces } from '../../../../src/kube/node/process/machine.js';
 import { freePorts } from '../../../support/network/ports.js';
 import { untilPasses } from '../../../support/time/until.js';
+import { needsSystem } from '../../../support/vitest/systems.js';
+import { skipFor } from '../../../support/vitest/tiers.js';
 import { ProcessWorld } from './process-world.js';
 
 const sh = (script: string, more: object = {}) => ({ command: ['sh', '-c', script], ...more });
@@ -25,19 +28,20 @@ function isRunning(word: string): boolean {
 
 const isLinux = process.platform === 'linux';
 const isRoot = process.getuid?.() === 0;
+const asRoot = skipFor(!isRoot && 'it needs root');
 const hasNamespaces = findNamespaces() !== null;
 const modes = [
   {
     mode: 'with a view of their own',
     namespaces: true,
-    missing: hasNamespaces ? '' : ': there are no namespaces here',
+    missing: hasNamespaces ? '' : 'there are no namespaces here',
   },
-  { mode: 'in folders', namespaces: false, missing: isLinux ? '' : ': no Linux' },
+  { mode: 'in folders', namespaces: false, missing: isLinux ? '' : 'it needs Linux' },
 ];
 const first = modes.find(({ missing }) => missing === '');
 
 for (const { mode, namespaces, missing } of modes)
-  describe.skipIf(missing !== '')(`containers ${mode}${missing}`, () => {
+  describe(`containers ${mode}`, skipFor(missing), () => {
     let world: ProcessWorld;
     beforeAll(async () => {
       world = await ProcessWorld.start({ namespaces });
@@ -62,7 +66,7 @@ for (const { mode, namespaces, missing } of modes)
       }
     });
 
-    test.skipIf(!isLinux)("only ports on which a pod's own programs listen can be reached", async () => {
+    test("only ports on which a pod's own programs listen can be reached", needsSystem('linux'), async () => {
       const [own = 0, everywhere = 0, local = 0] = await freePorts(3);
       const strangers = [createServer().listen(everywhere, '0.0.0.0'), createServer().listen(local, '127.0.0.1')];
       // Without the module that would put it at the pod's address.
@@ -137,7 +141,7 @@ for (const { mode, namespaces, missing } of modes)
     });
 
     if (namespaces)
-      test.runIf(isRoot)('a pod has kernel settings of its own', async () => {
+      test('a pod has kernel settings of its own', asRoot, async () => {
         const sysctls = [{ name: 'kernel.shm_rmid_forced', value: '1' }];
         await world.pod('set', sh('cat /proc/sys/kernel/shm_rmid_forced'), { ...once, securityContext: { sysctls } });
         await world.ended('set');
@@ -146,7 +150,7 @@ for (const { mode, namespaces, missing } of modes)
       });
 
     if (namespaces)
-      test.runIf(isRoot)('an emptyDir in memory is shared by the containers of a pod', async () => {
+      test('an emptyDir in memory is shared by the containers of a pod', asRoot, async () => {
         const volumes = [{ name: 'm', emptyDir: { medium: 'Memory', sizeLimit: '1Mi' } }];
         const volumeMounts = [{ name: 'm', mountPath: '/cache' }];
         const first = { name: 'first', image: 'busybox', ...sh('echo kept >/cache/file', { volumeMounts }) };
@@ -157,7 +161,7 @@ for (const { mode, namespaces, missing } of modes)
       });
 
     if (namespaces)
-      test.runIf(isRoot)('root in a container has the rights that its security context leaves', async () => {
+      test('root in a container has the rights that its security context leaves', asRoot, async () => {
         const script = 'grep -E "^(CapBnd|NoNewPrivs|Groups)" /proc/self/status';
         const rights = async (name: string, securityContext: object): Promise<string> => {
           await world.pod(name, sh(script, { securityContext }), { ...once, securityContext: { fsGroup: 4321 } });
@@ -165,7 +169,11 @@ for (const { mode, namespaces, missing } of modes)
           return (await world.lines(name)).join(' ').replace(/\s+/g, ' ');
         };
         expect(await rights('usual', {})).toBe('Groups: 4321 CapBnd: 00000000a80425fb NoNewPrivs: 0');
-        const few = { capabilities: { drop: ['ALL'], add: ['CHOWN'] }, allowPrivilegeEscalation: false, runAsUser: 7 };
+        const few = {
+          capabilities: { drop: ['ALL'], add: ['CHOWN'] },
+          allowPrivilegeEscalation: false,
+          runAsUser: 7,
+        };
         expect(await rights('few', few)).toBe('Groups: 4321 CapBnd: 0000000000000001 NoNewPrivs: 1');
         expect(await rights('privileged', { privileged: true })).toMatch(/CapBnd: 0*1ff/);
       });

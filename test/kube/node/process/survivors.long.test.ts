@@ -8,11 +8,12 @@ import { fromKubeconfig, HttpApiClient, PODS } from '../../../../src/kube/kit/in
 import { isAlive } from '../../../../src/kube/node/process/processes.js';
 import { KEEL_PROGRAM, missing } from '../../../support/programs/binaries.js';
 import { PATIENCE_MS } from '../../../support/time/until.js';
+import { skipFor } from '../../../support/vitest/tiers.js';
 
 const isLinux = process.platform === 'linux';
 const reason = isLinux ? missing('keel') : 'no Linux';
 
-describe.skipIf(reason !== undefined)(`keel kube --node=process${reason === undefined ? '' : `: ${reason}`}`, () => {
+describe('keel kube --node=process', skipFor(reason), () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-survivors-'));
   let child: ChildProcess | null = null;
   afterAll(() => {

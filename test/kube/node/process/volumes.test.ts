@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import {
   chmodSync,
   existsSync,
@@ -31,6 +32,7 @@ import { reachedAt } from '../../../../src/kube/node/low-ports.js';
 import { environmentOf } from '../../../../src/kube/node/process/environment.js';
 import { offerFolders } from '../../../../src/kube/node/process/volumes/claimed-folders.js';
 import { PodVolumes } from '../../../../src/kube/node/process/volumes/pod-volumes.js';
+import { skipFor } from '../../../support/vitest/tiers.js';
 import { KubeWorld } from '../../support/kube-world.js';
 
 const namespace = 'default';
@@ -197,28 +199,36 @@ describe('volumes and environment of process containers', () => {
     expect(existsSync(first.paths.get('e')!)).toBe(false);
   });
 
-  test.runIf(isRoot)('fsGroup owns files created in an emptyDir, and can read all others', async () => {
-    const volumes = [
-      { name: 'e', emptyDir: {} },
-      { name: 's', secret: { secretName: 'login', defaultMode: 0o400 } },
-    ];
-    const pod = await podWith(volumes, { securityContext: { fsGroup: 4321, runAsUser: 4322 } });
-    const opened = await open(pod);
-    const at = statSync(opened.paths.get('e')!);
-    expect([at.gid, at.mode & 0o2770]).toEqual([4321, 0o2770]);
-    const secret = statSync(join(opened.paths.get('s')!, 'user'));
-    expect([secret.uid, secret.gid, secret.mode & 0o777]).toEqual([4322, 4321, 0o440]);
-    await opened.volumes.close();
-  });
+  test(
+    'fsGroup owns files created in an emptyDir, and can read all others',
+    skipFor(!isRoot && 'it needs root'),
+    async () => {
+      const volumes = [
+        { name: 'e', emptyDir: {} },
+        { name: 's', secret: { secretName: 'login', defaultMode: 0o400 } },
+      ];
+      const pod = await podWith(volumes, { securityContext: { fsGroup: 4321, runAsUser: 4322 } });
+      const opened = await open(pod);
+      const at = statSync(opened.paths.get('e')!);
+      expect([at.gid, at.mode & 0o2770]).toEqual([4321, 0o2770]);
+      const secret = statSync(join(opened.paths.get('s')!, 'user'));
+      expect([secret.uid, secret.gid, secret.mode & 0o777]).toEqual([4322, 4321, 0o440]);
+      await opened.volumes.close();
+    },
+  );
 
-  test.runIf(isRoot)('without views only the user of the containers can read Secrets', async () => {
-    const pod = await podWith([{ name: 's', secret: { secretName: 'login' } }], {
-      securityContext: { runAsUser: 4322 },
-    });
-    const { volumes, paths } = await open(pod, false);
-    expect([mode(paths.get('s')!, 'user'), mode(paths.get('s')!, '..')]).toEqual([0o600, 0o711]);
-    await volumes.close();
-  });
+  test(
+    'without views only the user of the containers can read Secrets',
+    skipFor(!isRoot && 'it needs root'),
+    async () => {
+      const pod = await podWith([{ name: 's', secret: { secretName: 'login' } }], {
+        securityContext: { runAsUser: 4322 },
+      });
+      const { volumes, paths } = await open(pod, false);
+      expect([mode(paths.get('s')!, 'user'), mode(paths.get('s')!, '..')]).toEqual([0o600, 0o711]);
+      await volumes.close();
+    },
+  );
 
   test('a claim is the folder of its volume, and survives the pod', async () => {
     const path = join(dir, 'pv');

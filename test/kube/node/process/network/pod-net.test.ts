@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import { spawn } from 'node:child_process';
 import type { RemoteInfo, Socket } from 'node:dgram';
 import { createSocket } from 'node:dgram';
@@ -10,6 +11,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { withPodNet } from '../../../../../src/kube/node/process/network/pod-net.js';
 import { takeAddresses } from '../../../../support/network/fixed-addresses.js';
+import { needsSystem } from '../../../../support/vitest/systems.js';
 import { podOf } from '../../pod-of.js';
 
 const pod = (name: string, spec: object = {}) => ({ ...podOf([], spec), metadata: { name, namespace: 'shop' } });
@@ -45,7 +47,7 @@ describe('variables of a Node program in a pod', () => {
 });
 
 // Other systems have one address of 127.0.0.0/8 unless they are given more.
-describe.runIf(process.platform === 'linux')('Node programs of pods', () => {
+describe('Node programs of pods', needsSystem('linux'), () => {
   let dir: string;
   let dns: Socket;
   let machine: Server;
