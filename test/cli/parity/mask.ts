@@ -25,7 +25,7 @@ export function mask(r: CtlResult, cluster: Cluster, captured: Record<string, st
     let to = utf8(from)
       .split('\n')
       .filter(
-        (line) => !/"(etcd-client|client)","caller"|"caller":"(snapshot|cli\/ctl\/commands\/maintenance)/.test(line),
+        (line) => !/"(etcd-client|client)","caller"|"caller":"(snapshot|cli\/keelctl\/cluster\/maintenance)/.test(line),
       )
       .join('\n');
     to = to.replaceAll('etcdctl', 'keelctl');
