@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { ReceivedSpan } from '../support/otlp-receiver.js';
-import { useOtlpReceiver, warnedPhases } from '../support/otlp-receiver.js';
 import { onPath } from '../support/programs/binaries.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { ApiServer } from '../support/servers/kube-apiserver.js';
+import type { ReceivedSpan } from '../support/servers/otlp-receiver.js';
+import { useOtlpReceiver, warnedPhases } from '../support/servers/otlp-receiver.js';
 import { until } from '../support/time/until.js';
 import { needs, skipFor } from '../support/vitest/tiers.js';
 

@@ -3,10 +3,10 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { encode, methodOf } from '../support/clients/etcd-proto.js';
 import { H2Client } from '../support/clients/h2-client.js';
 import { freePorts } from '../support/network/ports.js';
-import type { ReceivedSpan } from '../support/otlp-receiver.js';
-import { useOtlpReceiver, warnedPhases } from '../support/otlp-receiver.js';
 import type { ClusterOptions } from '../support/servers/cluster/options.js';
 import { Cluster } from '../support/servers/cluster.js';
+import type { ReceivedSpan } from '../support/servers/otlp-receiver.js';
+import { useOtlpReceiver, warnedPhases } from '../support/servers/otlp-receiver.js';
 import { until } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 

@@ -1,4 +1,4 @@
-// A collector of traces on OpenTelemetry's own Go module (test/support/otlp-receiver.ts). It prints its address, and then
+// A collector of traces on OpenTelemetry's own Go module (test/support/servers/otlp-receiver.ts). It prints its address, and then
 // one line of JSON for each span that it receives.
 package main
 

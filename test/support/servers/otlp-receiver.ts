@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll } from 'vitest';
-import { buildGoProgram } from './clients/go-client.js';
+import { buildGoProgram } from '../clients/go-client.js';
 
 export interface ReceivedSpan {
   readonly resource: Record<string, unknown>;
