@@ -43,7 +43,7 @@ export class Trust {
    * @returns its certificate, followed by the issuers that it sent and those of the verified chain
    * @throws Error with Go's text
    */
-  verifyPeer(socket: TLSSocket, role: Role, presented = presentedBy(socket)): Certificate[] {
+  verifyPeer(socket: TLSSocket, role: Role, presented: readonly Buffer[] = presentedBy(socket)): Certificate[] {
     if (presented.length === 0) throw new Error(`tls: ${role.usage} didn't provide a certificate`);
     const verified = (all: readonly Buffer[]): Certificate[] => {
       try {
