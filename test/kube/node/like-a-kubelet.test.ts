@@ -26,6 +26,8 @@ const CASES = readCases({ WEB_PORT, HOST_PORT, CLOSED_PORT });
 const RECORD = readRecord();
 const DIFFERENCES: Difference[] = parse(readFileSync(new URL('differences.yaml', DATA), 'utf8'));
 const PATIENT = { timeout: 240_000, interval: 1000 };
+/** The nodes run in the API server's process. On a busy machine, the start of all pods at once would delay its responses for too long. */
+const BATCH_PODS = 15;
 const LONG = { timeout: 600_000 };
 
 /** Writes the file of `--images`, with the images that the real node had or could pull. */
@@ -65,7 +67,7 @@ async function compare(kind: Kind, cases: readonly Case[], options: Partial<Kube
 
   await play.begin();
   await expect.poll(() => differing(RECORD.before), PATIENT).toEqual([]);
-  await play.goOn();
+  await play.goOn(BATCH_PODS);
   await expect.poll(() => differing({ ...RECORD.after, ...knownOutcomes(kind) }), PATIENT).toEqual([]);
 }
 
