@@ -61,7 +61,7 @@ export class Kubelet {
   /** Pods whose resize waits for room, by uid, with the resources that they ask for. */
   readonly #deferred = new Map<string, Pod>();
   /** The latest versions of new pods that did not fit on the cached Node, by uid, while the Node is read again. */
-  readonly #doubtful = new Map<string, Pod>();
+  readonly #pendingAdmission = new Map<string, Pod>();
   readonly #handlers: (() => void)[] = [];
   readonly #spareIps: PodIps | undefined;
   #ips: PodIps | null = null;
@@ -162,7 +162,7 @@ export class Kubelet {
     for (const worker of this.#workers.values()) worker.gone();
     this.#workers.clear();
     this.#deferred.clear();
-    this.#doubtful.clear();
+    this.#pendingAdmission.clear();
     this.#ips = null;
   }
 
@@ -171,7 +171,7 @@ export class Kubelet {
     this.#stopped = true;
     for (const remove of this.#handlers.splice(0)) remove();
     this.#status.stop();
-    this.#doubtful.clear();
+    this.#pendingAdmission.clear();
     for (const worker of this.#workers.values()) {
       worker.stop();
       this.#spareIps?.release(worker.uid);
@@ -207,14 +207,14 @@ export class Kubelet {
       this.#update(known, pod);
       return this.#retryResizes();
     }
-    if (this.#doubtful.has(uid)) return void this.#doubtful.set(uid, pod);
+    if (this.#pendingAdmission.has(uid)) return void this.#pendingAdmission.set(uid, pod);
     // A pod that has a start time was admitted before, perhaps by an earlier release.
     const { startTime, phase } = pod.status;
     if (startTime !== undefined || isFinal(phase) || pod.metadata.deletionTimestamp) return this.#add(pod, null);
     const findings = admissionFindings(pod, this.#unsafeSysctls);
     const refusal = firstRefusal(pod, findings, { runtime: this.runtime, events: this.#events });
     if (refusal !== null || this.#judge(pod) === null) return this.#add(pod, refusal);
-    this.#doubtful.set(uid, pod);
+    this.#pendingAdmission.set(uid, pod);
     this.#judgeAgain(uid).catch((err: Error) => {
       this.#context.log.error('admitting a pod failed', { pod: uid, error: err.stack });
     });
@@ -224,8 +224,8 @@ export class Kubelet {
   async #judgeAgain(uid: string): Promise<void> {
     const nodes = this.#context.client.resource(NODES);
     const node = await nodes.get('', this.name).catch(() => undefined);
-    const pod = this.#doubtful.get(uid);
-    this.#doubtful.delete(uid);
+    const pod = this.#pendingAdmission.get(uid);
+    this.#pendingAdmission.delete(uid);
     if (pod !== undefined) this.#add(pod, this.#judge(pod, node));
   }
 
@@ -283,7 +283,7 @@ export class Kubelet {
 
   #onGone(pod: Pod): void {
     const uid = pod.metadata.uid ?? '';
-    this.#doubtful.delete(uid);
+    this.#pendingAdmission.delete(uid);
     const worker = this.#workers.get(uid);
     if (worker === undefined) return;
     this.#workers.delete(uid);
