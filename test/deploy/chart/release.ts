@@ -115,7 +115,7 @@ export class Release {
       .replaceAll('-n store', `-n ${this.#namespace}`)
       .replaceAll('deploy/', `${REPO_ROOT}/deploy/`)
       .replace('helm -n', `${findProgram('helm')} -n`)
-      .replace('values.yaml', jsonFile(this.#cluster, this.values));
+      .replace('-f values.yaml', `-f ${jsonFile(this.#cluster, this.values)}`);
     let output = '';
     for (const step of steps) output += await this.sh(`cat >step <<'STEP'\n${ours}\n${fillIn(step)}\nSTEP\nbash step`);
     return output;

@@ -1,5 +1,5 @@
 /** Disks on which the slow first steps of the manual have been taken. Each is kept until what it was made from changes. */
-import { rmSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Guest } from '../guest.js';
 import { cached, copySparse, runProgram } from '../host.js';
@@ -24,7 +24,7 @@ export async function withPackage(): Promise<string> {
   const commands = new Section('store/deployment.md', 'Installing').blocks;
   const npm = await offlineNpm();
   return diskAfter('package', await systemDisk(), [...buildInputs(), ...commands], async (guest) => {
-    await pack(guest.share);
+    renameSync(await pack(guest.share), join(guest.share, 'keel-VERSION.tgz'));
     await runProgram('cp', ['-r', npm, join(guest.share, 'npm')]);
     const offline = 'export npm_config_userconfig=/share/npm/usr/local/etc/npmrc npm_config_cache=/share/npm/npm-cache';
     await guest.run(['cd /share', offline, ...commands].join('\n'));
