@@ -26,7 +26,7 @@ else env.KEEL_TEST_TIER = tier;
 if (!process.stdout.isTTY && env.FORCE_COLOR === undefined) env.NO_COLOR = '1';
 
 if (args.length === 0) {
-  const duration = { quick: '2 to 6 minutes', extended: '20 to 40 minutes' }[tier] ?? 'an hour';
+  const duration = { quick: '2 to 6 minutes', extended: '20 to 40 minutes' }[tier] ?? 'one to two hours';
   say(`the tests take ${duration} on two free cores`);
 }
 await ensureInstalled();

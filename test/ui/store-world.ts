@@ -1,6 +1,7 @@
 import type { Page } from 'playwright-core';
 import { Browser } from '../support/clients/browser.js';
 import { runKeelctl } from '../support/programs/ctl.js';
+import { LONG_TIMEOUTS } from '../support/servers/cluster/etcdctl.js';
 import { Cluster } from '../support/servers/cluster.js';
 
 /** A cluster of three, and a browser that looks at it. */
@@ -20,7 +21,8 @@ export class StoreWorld {
   }
 
   async ctl(...args: string[]): Promise<string> {
-    const { code, out, err } = await runKeelctl({ args: ['--endpoints', this.cluster.endpoints.join(','), ...args] });
+    const flags = ['--endpoints', this.cluster.endpoints.join(','), ...LONG_TIMEOUTS];
+    const { code, out, err } = await runKeelctl({ args: [...flags, ...args] });
     if (code !== 0) throw new Error(err);
     return out;
   }
