@@ -108,6 +108,8 @@ async function addMember(system: System): Promise<Metrics> {
   const { cluster } = system;
   const member = await cluster.newcomer(`new-${++newcomers}`);
   const added = await system.call('Cluster/MemberAdd', 'MemberAdd', { peerURLs: [member.peerUrl] });
+  // The other members log errors only, but a newcomer's log has to say when it is ready.
+  member.process.spec.flags.push('--log-level=info');
   // In a cluster without writes, etcd 3.7 has the data but never gets ready: its own request is lost in the snapshot.
   if (cluster.kind === 'etcd') member.process.spec.ready = 'applied snapshot';
   const metrics = await system.cpuOf(async () => {
