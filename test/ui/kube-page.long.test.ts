@@ -51,7 +51,8 @@ test('the page opens a shell in a container', needs('chromium'), async () => {
     const page = await world.open('#/pods/default/box');
     await page.getByRole('button', { name: 'Shell' }).click(WAIT);
     const screen = page.locator('.terminal pre');
-    await screen.getByText(/[$#] *$/).waitFor(WAIT);
+    const prompt = screen.getByText(/[$#] *$/);
+    await prompt.waitFor(WAIT);
     const type = async (text: string): Promise<void> => {
       await page.keyboard.insertText(text);
       await page.keyboard.press('Enter');
@@ -66,6 +67,8 @@ test('the page opens a shell in a container', needs('chromium'), async () => {
     await type('é日');
     await expect.poll(() => screen.getByText('é日', { exact: true }).count()).toBe(2);
     await page.keyboard.press('Control+c');
+    // Until the prompt is back, `cat` may still read the next line.
+    await prompt.waitFor(WAIT);
     await type('exit 3');
     await page.getByText('The shell has ended: command terminated with non-zero exit code').waitFor(WAIT);
     expect(world.browser.errors).toEqual([]);
