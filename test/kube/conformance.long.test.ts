@@ -21,6 +21,7 @@ const CHOICE = [
   'Garbage collector should delete RS created by deployment',
   'ServiceAccounts should mount an API token',
   'Deployment should run the lifecycle',
+  'Pods should run through the lifecycle',
   'Secrets should be consumable from pods in env vars',
   'EndpointSliceMirroring',
 ];

@@ -23,6 +23,11 @@ export interface RestartBackoff {
 export const RESTART_BACKOFF: RestartBackoff = { firstMs: 10_000, maxMs: 300_000, resetMs: 600_000 };
 /** Retry interval for a container whose configuration is invalid. */
 const CONFIG_RETRY_MS = 10_000;
+/**
+ * Time until a container with a new image is stopped. A kubelet is slow enough for a client to find the pod still ready
+ * after its change, and Kubernetes' conformance tests rely on that.
+ */
+const REPLACE_MS = 1000;
 /** Time that a container has left to stop after its preStop hook, at least. */
 const AFTER_HOOK_MS = 2000;
 const SPEC_FIELDS: Readonly<Record<ContainerRole, string>> = {
@@ -39,6 +44,8 @@ const IMAGE_EVENTS: Readonly<Record<string, string>> = {
   InvalidImageName: 'InspectFailed',
   ErrImageNeverPull: 'ErrImageNeverPull',
 };
+
+type TimerKind = 'start' | 'pull' | 'hook' | 'proof' | 'replace';
 
 /** A container's pod, and what all pods of the node share. */
 export interface ContainerHost {
@@ -86,7 +93,7 @@ export class PodContainer {
   /** Earliest next start on the monotonic clock, ms. */
   #notBefore = 0;
   #isAbandoned = false;
-  readonly #timers = new Map<'start' | 'pull' | 'hook' | 'proof', unknown>();
+  readonly #timers = new Map<TimerKind, unknown>();
 
   /** @param reason why the container waits at first */
   constructor(spec: Container, role: ContainerRole, reason: string, host: ContainerHost) {
@@ -173,7 +180,7 @@ export class PodContainer {
    */
   ensure(): void {
     if (this.#endsBy !== null) return;
-    if (this.#running !== null && this.#image !== this.spec.image) this.#replace();
+    if (this.#needsReplacing && !this.#timers.has('replace')) this.#after('replace', REPLACE_MS, () => this.#replace());
     if (this.isActive || this.isDone) return;
     if (this.#triedImage !== this.spec.image) {
       this.#triedImage = this.spec.image;
@@ -233,8 +240,14 @@ export class PodContainer {
   }
 
   /** An init container finishes with the image that it began with. */
+  get #needsReplacing(): boolean {
+    if (this.role === 'init' || this.#isReplaced || this.#endsBy !== null) return false;
+    return this.#running !== null && this.#image !== this.spec.image;
+  }
+
   #replace(): void {
-    if (this.role === 'init' || this.#isReplaced) return;
+    this.#timers.delete('replace');
+    if (!this.#needsReplacing) return;
     this.#isReplaced = true;
     const message =
       this.role === 'sidecar'
@@ -491,7 +504,7 @@ export class PodContainer {
   }
 
   /** Sets the timer for a purpose, in place of the last one. */
-  #after(purpose: 'start' | 'pull' | 'hook' | 'proof', ms: number, act: () => void): void {
+  #after(purpose: TimerKind, ms: number, act: () => void): void {
     if (this.#isAbandoned) return;
     const { clock } = this.#host;
     clock.clearTimeout(this.#timers.get(purpose));

@@ -141,9 +141,26 @@ test.each(['Always', 'Never'])('a new image restarts its container under the pol
   await after(2);
   for (const restarts of [1, 2, 3]) {
     worker.update(withImage(`app:v${restarts}`));
-    expect(await after(2)).toBe(`ready ${restarts}`);
+    expect(await after(3)).toBe(`ready ${restarts}`);
     expect(status()).toMatchObject({ phase: 'Running', containerStatuses: [{ image: `app:v${restarts}` }] });
   }
+});
+
+test('a client that reads a pod just after it has changed the image still finds it ready', async () => {
+  const { worker, after } = await run(podWith({}));
+  await after(2);
+  worker.update(podWith({ image: 'app:2' }));
+  expect(await after(0.5)).toBe('ready 0');
+});
+
+test('updates that follow a new image do not put off the restart', async () => {
+  const { worker, after } = await run(podWith({}));
+  await after(2);
+  for (let i = 0; i < 6; i++) {
+    worker.update(podWith({ image: 'app:2' }));
+    await after(0.5);
+  }
+  expect(await after(0)).toBe('ready 1');
 });
 
 test('a corrected image starts without the back-off of the wrong one', async () => {
