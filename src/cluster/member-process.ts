@@ -1,13 +1,9 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { SERVES, SUPERVISED } from './member-channel.js';
 
 export type ProcessState = 'down' | 'starting' | 'up' | 'stopping';
-
-/** Environment variable of supervised members, which stop with their supervisor. */
-export const SUPERVISED = 'KEEL_SUPERVISED';
-/** Message from a member to its supervisor, once it serves clients. */
-export const SERVES = 'serves';
 
 /** Runs a member as a child process. `onLine` gets each line of its output. */
 export class MemberProcess {
@@ -33,6 +29,10 @@ export class MemberProcess {
 
   get state(): ProcessState {
     return this.#state;
+  }
+
+  get child(): ChildProcess | null {
+    return this.#child;
   }
 
   get pid(): number | undefined {

@@ -14,6 +14,20 @@ export interface TestClusterOptions extends TestMemberOptions {
   readonly size?: number;
 }
 
+export interface TestCutOptions {
+  /** Drops the traffic without an error, as a real partition does. By default the connections break at once. */
+  readonly silent?: boolean | undefined;
+  /** The first member cannot send, but it still receives. */
+  readonly oneWay?: boolean | undefined;
+}
+
+export interface TestSlowOptions {
+  /** The delay in whole milliseconds, from 1 to 60,000. A link has it in each direction. */
+  readonly byMs: number;
+  /** Delays each sync of the member's WAL instead of its links. */
+  readonly disk?: boolean | undefined;
+}
+
 /** A member in a process of its own. */
 export interface TestClusterMember extends MemberInfo {
   /** The id of its process. It is undefined after `kill()`, and `restart()` changes it. */
@@ -63,8 +77,12 @@ export interface TestCluster extends TestStore {
   /** Waits up to a minute for a leader that a quorum follows. */
   leader(): Promise<TestClusterMember>;
   /** Cuts the network between two members, or between one and all others. Clients still reach every member. */
-  cut(member: TestClusterMember, from?: TestClusterMember): Promise<void>;
-  /** Ends all cuts between members. Resolves when the running members serve again, if they are a quorum. */
+  cut(member: TestClusterMember, from?: TestClusterMember, options?: TestCutOptions): Promise<void>;
+  /** Cuts the network between one member and all others. */
+  cut(member: TestClusterMember, options: TestCutOptions): Promise<void>;
+  /** Delays a member's links to the other members, or its disk. */
+  slow(member: TestClusterMember, options: TestSlowOptions): Promise<void>;
+  /** Ends all cuts and delays, but no pause. Resolves when the running members serve again, if they are a quorum. */
   heal(): Promise<void>;
 }
 
@@ -75,6 +93,8 @@ const checkCluster = optionCheck<TestClusterOptions>(
   { flags: true, size: true },
   { aliases: { ...aliases, members: 'size', count: 'size', nodes: 'size' } },
 );
+const checkCut = optionCheck<TestCutOptions>('cut', { silent: true, oneWay: true });
+const checkSlow = optionCheck<TestSlowOptions>('slow', { byMs: true, disk: true }, { aliases: { by: 'byMs' } });
 
 const OWN_FLAGS = /^(name|data-dir|config-file|(listen|(initial-)?advertise)-(client|peer)-urls|initial-cluster)$/;
 
@@ -114,12 +134,23 @@ async function start(size: number, flags: Flags): Promise<TestCluster> {
       const name = await keeper.call('leader');
       return members.find((member) => member.name === name)!;
     },
-    async cut(member, from) {
-      const others = from === undefined ? members.filter((other) => other !== member) : [from];
-      if (member === from || ![member, ...others].every((given) => members.includes(given))) {
+    async cut(member, second?: TestClusterMember | TestCutOptions, third: TestCutOptions = {}) {
+      const [from, options] = isCutOptions(second) ? [undefined, second] : [second, third];
+      if (member === from || !members.includes(member) || (from !== undefined && !members.includes(from))) {
         throw new TypeError('cut takes one or two different members of this cluster: cut(await cluster.leader())');
       }
-      await Promise.all(others.map((other) => keeper.call('cut', member.name, other.name)));
+      checkCut(options);
+      const { oneWay = false, silent = false } = options;
+      await keeper.call('cut', member.name, from?.name ?? null, { oneWay, silent });
+    },
+    async slow(member, options) {
+      if (!members.includes(member) || typeof options !== 'object') {
+        throw new TypeError(
+          'slow takes a member of this cluster and a delay: slow(await cluster.leader(), { byMs: 100 })',
+        );
+      }
+      checkSlow(options);
+      await keeper.call('slow', member.name, { byMs: options.byMs, disk: options.disk ?? false });
     },
     heal: () => keeper.call('heal'),
     async clientLink() {
@@ -133,6 +164,11 @@ async function start(size: number, flags: Flags): Promise<TestCluster> {
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+/** A member, and the promise of one that lacks its `await`, are no options. */
+function isCutOptions(given: unknown): given is TestCutOptions {
+  return typeof given === 'object' && given !== null && !('endpoint' in given) && !('then' in given);
 }
 
 async function memberOf(keeper: Keeper, info: MemberInfo): Promise<TestClusterMember> {

@@ -11,8 +11,10 @@ export {
   type TestCluster,
   type TestClusterMember,
   type TestClusterOptions,
+  type TestCutOptions,
   type TestMember,
   type TestMemberOptions,
+  type TestSlowOptions,
 } from './cluster.js';
 export type { Flags } from './keeper-api.js';
 export { startTestKube, type TestKube, type TestKubeOptions } from './kube.js';

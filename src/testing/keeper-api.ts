@@ -23,7 +23,8 @@ export interface KeeperApi {
   /** @returns the link's number, and its URL for each member */
   openLink(): Promise<{ link: number; endpoints: string[] }>;
   setLink(link: number, isCut: boolean): Promise<void>;
-  cut(a: string, b: string): Promise<void>;
+  cut(name: string, peer: string | null, options: { oneWay: boolean; silent: boolean }): Promise<unknown>;
+  slow(name: string, options: { byMs: number; disk: boolean }): Promise<unknown>;
   heal(): Promise<void>;
 }
 

@@ -3,9 +3,9 @@ import { get } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { Faults } from '../cluster/faults.js';
 import type { Flags, MemberInfo } from './keeper-api.js';
 import { KeptProcess, poll } from './kept-process.js';
-import { PeerNet } from './peer-net.js';
 import { PortBlock } from './ports.js';
 
 /** Above the ports of `npm start`, below the node ports of Services. */
@@ -14,15 +14,16 @@ const PROBE_MS = 1000;
 
 interface Member extends MemberInfo {
   readonly process: KeptProcess;
-  /** Names of the members that it is cut from. */
-  readonly cuts: Set<string>;
+  readonly peerUrls: readonly string[];
 }
 
 /** Members in the keeper's process. They are asked through their health checks, which need no login. */
 export class KeptCluster {
   readonly #dir: string;
   readonly #members = new Map<string, Member>();
-  #net!: PeerNet;
+  readonly faults = new Faults(() =>
+    [...this.#members.values()].map(({ name, peerUrls, process }) => ({ name, peerUrls, child: process.child })),
+  );
 
   constructor(dir: string) {
     this.#dir = dir;
@@ -31,11 +32,10 @@ export class KeptCluster {
   async start(size: number, flags: Flags): Promise<MemberInfo[]> {
     const ports = await new PortBlock(PORTS).take(size * 2);
     const names = Array.from({ length: size }, (_, i) => `m${i + 1}`);
-    this.#net = await PeerNet.start(new Map(names.map((name, i) => [name, ports[size + i]!])));
-    const peerUrl = (name: string) => urlOf(this.#net.port(name));
+    const peerUrl = (name: string) => urlOf(ports[size + names.indexOf(name)]!);
     const token = randomUUID();
     const infos = names.map((name, i) => ({ name, endpoint: urlOf(ports[i]!), dataDir: join(this.#dir, name) }));
-    for (const [i, info] of infos.entries()) {
+    for (const info of infos) {
       const process = new KeptProcess(info.name, 'server', {
         'log-level': 'warn',
         'initial-cluster-token': token,
@@ -44,18 +44,14 @@ export class KeptCluster {
         'data-dir': info.dataDir,
         'listen-client-urls': info.endpoint,
         'advertise-client-urls': info.endpoint,
-        'listen-peer-urls': urlOf(ports[size + i]!),
+        'listen-peer-urls': peerUrl(info.name),
         'initial-advertise-peer-urls': peerUrl(info.name),
         'initial-cluster': names.map((name) => `${name}=${peerUrl(name)}`).join(),
       });
-      this.#members.set(info.name, { ...info, process, cuts: new Set() });
+      this.#members.set(info.name, { ...info, process, peerUrls: [peerUrl(info.name)] });
       process.start();
     }
     await Promise.all([...this.#members.values()].map((member) => this.#ready(member)));
-    for (const member of size > 1 ? this.#members.values() : []) {
-      const id = await poll(async () => /^etcd_server_id\{server_id="(\w+)"/m.exec(await ask(member, '/metrics'))?.[1]);
-      this.#net.introduce(member.name, `0x${id}`);
-    }
     return infos;
   }
 
@@ -84,7 +80,7 @@ export class KeptCluster {
   }
 
   async resume(name: string): Promise<void> {
-    this.process(name).resume();
+    await this.faults.resume(name);
     await Promise.all(this.#running().map((member) => this.#ready(member)));
   }
 
@@ -92,41 +88,42 @@ export class KeptCluster {
     const member = this.#members.get(name)!;
     await member.process.kill();
     member.process.start();
+    await this.faults.send();
     await Promise.all([...new Set([member, ...this.#running()])].map((member) => this.#ready(member)));
   }
 
-  cut(a: string, b: string): void {
-    this.#members.get(a)!.cuts.add(b);
-    this.#members.get(b)!.cuts.add(a);
-    this.#net.cut(a, b);
-  }
-
   async heal(): Promise<void> {
-    for (const { cuts } of this.#members.values()) cuts.clear();
-    this.#net.heal();
+    await this.faults.heal({ resumes: false });
     await Promise.all(this.#running().map((member) => this.#ready(member)));
   }
 
   /** Waits until the member serves. Without a quorum or behind a cut it may never, and only has to listen. */
   #ready(member: Member): Promise<void> {
     return member.process.ready(() =>
-      member.cuts.size === 0 && this.#reachesQuorum(member) ? member.process.serves && reads(member) : listens(member),
+      this.#cutFrom(member).length === 0 && this.#reachesQuorum(member)
+        ? member.process.serves && reads(member)
+        : listens(member),
     );
   }
 
   #running(): Member[] {
-    return [...this.#members.values()].filter(({ process }) => process.isRunning && !process.isPaused);
+    return [...this.#members.values()].filter(({ name, process }) => process.isRunning && !this.faults.isPaused(name));
   }
 
-  #reachesQuorum({ cuts }: Member): boolean {
-    return this.#running().filter(({ name }) => !cuts.has(name)).length > this.#members.size / 2;
+  #cutFrom({ name }: Member): string[] {
+    return [...this.#members.keys()].filter((other) => this.faults.isCut(name, other));
+  }
+
+  #reachesQuorum(member: Member): boolean {
+    return this.#running().filter(({ name }) => !this.faults.isCut(member.name, name)).length > this.#members.size / 2;
   }
 
   #describe(): string {
-    const state = ({ process, cuts }: Member) => {
-      if (!process.isRunning) return 'is down';
-      if (process.isPaused) return 'is paused';
-      return cuts.size === 0 ? 'runs' : `is cut from ${[...cuts].join(' and ')}`;
+    const state = (member: Member) => {
+      if (!member.process.isRunning) return 'is down';
+      if (this.faults.isPaused(member.name)) return 'is paused';
+      const cuts = this.#cutFrom(member);
+      return cuts.length === 0 ? 'runs' : `is cut from ${cuts.join(' and ')}`;
     };
     return [...this.#members.values()].map((member) => `${member.name} ${state(member)}`).join(', ');
   }

@@ -1,3 +1,4 @@
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MemberProcess } from '../cluster/member-process.js';
@@ -19,7 +20,6 @@ export class KeptProcess {
   #lines: string[] = [];
   /** The lines of all runs. It is cut to the limit when it has twice as many. */
   #log: string[] = [];
-  #pausedPid: number | undefined;
   /** Set if the last run ended without a kill. */
   #failure: string | null = null;
 
@@ -57,8 +57,8 @@ export class KeptProcess {
     return this.#process.pid;
   }
 
-  get isPaused(): boolean {
-    return this.isRunning && this.#pausedPid === this.pid;
+  get child(): ChildProcess | null {
+    return this.#process.child;
   }
 
   get log(): string {
@@ -66,20 +66,6 @@ export class KeptProcess {
       .slice(-LOG_LINES_MAX)
       .map((line) => `${line}\n`)
       .join('');
-  }
-
-  pause(): void {
-    if (process.platform === 'win32')
-      throw new Error('pause() needs SIGSTOP, which Windows lacks; use cut() or kill()');
-    const { pid } = this;
-    if (pid === undefined) throw new Error(`${this.#process.name} is down and cannot be paused; restart() it first`);
-    process.kill(pid, 'SIGSTOP');
-    this.#pausedPid = pid;
-  }
-
-  resume(): void {
-    if (this.isPaused) process.kill(this.#pausedPid!, 'SIGCONT');
-    this.#pausedPid = undefined;
   }
 
   start(): void {

@@ -21,7 +21,17 @@ test('the table of versions begins with this version, and what it serves', () =>
 
 test('a new data format comes with a new version', () => {
   // Add a line for a new version. The format of a version that stands here never changes.
-  const formats = { '0.1.0': 1, '0.2.0': 2, '0.3.0': 2, '0.4.0': 2, '0.5.0': 2, '0.6.0': 2, '0.7.0': 2, '0.8.0': 2, '0.9.0': 2 };
+  const formats = {
+    '0.1.0': 1,
+    '0.2.0': 2,
+    '0.3.0': 2,
+    '0.4.0': 2,
+    '0.5.0': 2,
+    '0.6.0': 2,
+    '0.7.0': 2,
+    '0.8.0': 2,
+    '0.9.0': 2,
+  };
   expect(Object.fromEntries(rows.map(({ version, format }) => [version, format]))).toEqual(formats);
   expect(formats).toHaveProperty([KEEL_VERSION], KEEL_FORMAT);
 });

@@ -81,8 +81,8 @@ const BELOW_PROGRAMS = [
 const SEES_ONLY: Readonly<Record<string, readonly string[]>> = {
   cli: ['tools', 'kube', ...BELOW_PROGRAMS],
   tools: BELOW_PROGRAMS,
-  // Servers are child processes. A cut between members reads the handshake of peer.
-  testing: ['kube', 'cluster', 'client', 'store/peer', ...HELPERS],
+  // Servers are child processes.
+  testing: ['kube', 'cluster', 'client', ...HELPERS],
   // A client of the store, so that it runs on a real etcd as well. Its server speaks HTTP/2.
   kube: ['client', 'base/h2', ...HELPERS],
   // Members are child processes: it knows their addresses, not their insides.
@@ -124,6 +124,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   'dns-packet': ['kube'],
   msgpackr: ['store/peer', 'base/wire'],
   jose: ['kube'],
+  'jsonc-parser': ['cluster'],
   preact: ['ui'],
   'prom-client': ['store/gateway', 'kube'],
   re2js: ['kube'],

@@ -126,6 +126,61 @@ describe('startTestCluster', extended, () => {
     await expect(cluster.cut('m1' as never)).rejects.toThrow('members of this cluster');
   });
 
+  test('a leader behind a silent cut is replaced, and the cut outlasts its restart', async () => {
+    const old = await cluster.leader();
+    await cluster.cut(old, { silent: true });
+    const leader = await cluster.leader();
+    expect(leader).not.toBe(old);
+    keelctl(leader, 'put', 'silent', '1');
+    expect(keelctl(old, 'get', 'silent', '--consistency=s')).toBe('');
+    await old.restart();
+    expect(() => keelctl(old, 'get', 'silent', '--command-timeout=2s')).toThrow();
+    await cluster.heal();
+    expect(keelctl(old, 'get', 'silent', '--consistency=s')).toBe('silent\n1\n');
+  });
+
+  test('a follower that is cut one way receives writes, but cannot make a linearizable read', async () => {
+    const leader = await cluster.leader();
+    const follower = cluster.members.find((member) => member !== leader)!;
+    await cluster.cut(follower, { oneWay: true, silent: true });
+    keelctl(leader, 'put', 'one-way', '1');
+    await expect.poll(() => keelctl(follower, 'get', 'one-way', '--consistency=s')).toBe('one-way\n1\n');
+    expect(() => keelctl(follower, 'get', 'one-way', '--command-timeout=1s')).toThrow();
+    await cluster.heal();
+  });
+
+  test.each([
+    ['links', false, 400],
+    ['disks', true, 100],
+  ])('a put waits for the slow %s of all members', async (_what, disk, leastMs) => {
+    for (const member of cluster.members) await cluster.slow(member, { byMs: 100, disk });
+    const began = performance.now();
+    await cluster.client.put('slow', '1');
+    expect(performance.now() - began).toBeGreaterThanOrEqual(leastMs);
+    await cluster.heal();
+  });
+
+  test('heal() ends a delay that is in progress, and resumes no member', pausing, async () => {
+    const leader = await cluster.leader();
+    const paused = cluster.members.find((member) => member !== leader)!;
+    await using client = new KeelClient({ endpoints: leader.endpoint });
+    await paused.pause();
+    await cluster.slow(leader, { byMs: 60_000, disk: true });
+    await expect(client.put('stuck', '1', { timeoutMs: 300 })).rejects.toThrow();
+    await cluster.heal();
+    await client.put('stuck', '2');
+    await expect(fetch(`${paused.endpoint}/version`, { signal: AbortSignal.timeout(300) })).rejects.toThrow();
+    await paused.resume();
+  });
+
+  test('a fault with wrong arguments is refused with the reason', async () => {
+    const member = cluster.members[0]!;
+    await expect(cluster.slow(member, { byMs: -1 })).rejects.toThrow('from 1 to 60000');
+    await expect(cluster.slow(member, { by: 5 } as never)).rejects.toThrow('byMs');
+    await expect(cluster.cut(member, { oneway: true } as never)).rejects.toThrow('oneWay');
+    await expect(cluster.cut(member, cluster.leader() as never)).rejects.toThrow('members of this cluster');
+  });
+
   test('a paused leader is replaced, and has the missed writes after resume()', pausing, async () => {
     const old = await cluster.leader();
     await old.pause();

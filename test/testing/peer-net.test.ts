@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { PeerNet } from '../../src/testing/peer-net.js';
+import { PeerNet } from '../support/network/peer-net.js';
 import { until } from '../support/time/until.js';
 
 const PROBE = 'GET /raft/probing HTTP/1.1\r\nHost: b\r\n\r\n';

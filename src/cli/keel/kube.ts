@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
 import { readPem, readText } from '../../base/util/files/text-file.js';
 import type { LogLevel } from '../../base/util/interfaces/log.js';
-import { SERVES, SUPERVISED } from '../../cluster/member-process.js';
+import { SERVES, SUPERVISED } from '../../cluster/member-channel.js';
 import type { MemberConfig } from '../../index.js';
 import { KUBERNETES_VERSION } from '../../kube/api/types/version.js';
 import { isLoopbackAddress } from '../../kube/apiserver/http/proxy/address-guard.js';

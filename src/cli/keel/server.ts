@@ -3,7 +3,7 @@ import { prefetch } from '../../base/env/reread/file-reader.js';
 import { requireNode } from '../../base/release/node-version.js';
 import type { Logger } from '../../base/util/interfaces/log.js';
 import { redactedArgs } from '../../base/util/text/redact.js';
-import { SERVES, SUPERVISED } from '../../cluster/index.js';
+import { SUPERVISED } from '../../cluster/member-channel.js';
 import type { RunningMember, StartOptions } from '../../index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
 import { STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
@@ -16,6 +16,7 @@ import { createLogger, toggleDebug } from './server/logging.js';
 import type { ServerConfig } from './server/server-config.js';
 import { ConfigError, serverConfig } from './server/server-config.js';
 import { SHORT_USAGE, serverFlags, serverUsage } from './server/server-flags.js';
+import { obeyParent } from './server/supervised.js';
 import { notifySystemd } from './server/systemd.js';
 
 /** `keel server`, and plain `keel --name …`. Sets the process's exit status; returns when the member has stopped. */
@@ -129,6 +130,8 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
   // A start may wait for other members for long, and PID 1 of a container ignores a signal that has no handler.
   if (process.pid === 1) for (const signal of STOP_SIGNALS) process.on(signal, endBySignal);
+  // Other process managers also have an IPC channel, and may close it at any time.
+  const start = process.env[SUPERVISED] === '1' ? obeyParent() : startMember;
   try {
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
     const followBudgetOf = sizeHeapFor(config.member);
@@ -136,7 +139,7 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
     const options = { ...optionsOf(config), logger, ...(file && { rereadOptions: () => rereadOptions(file) }) };
     // With --members-file a removed member starts again, and joins once it is listed.
     do {
-      const member = await startMember(options);
+      const member = await start(options);
       followBudgetOf(member);
       if ((await serve(member, log)) === 'stopped') return;
     } while (config.member.membersFile);
@@ -165,18 +168,8 @@ async function serve(member: RunningMember, log: Logger): Promise<'stopped' | 'r
     );
   };
   for (const signal of STOP_SIGNALS) process.on(signal, stop).off(signal, endBySignal);
-  // A member of `keel cluster up` ends with it. Other process managers may close their IPC channel at any time, so only
-  // this one counts.
-  const supervised = process.env[SUPERVISED] === '1';
-  if (supervised) {
-    if (process.connected) process.once('disconnect', () => stop('SIGTERM'));
-    else stop('SIGTERM');
-  }
   member.ready.then(
-    () => {
-      if (supervised && process.connected) process.send?.(SERVES);
-      return notifySystemd(process.env, 'READY=1', log);
-    },
+    () => notifySystemd(process.env, 'READY=1', log),
     () => {},
   );
   await member.ended;

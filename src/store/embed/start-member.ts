@@ -1,6 +1,7 @@
 import { AuditFile } from '../../base/env/logs/audit-file.js';
 import type { Rotation } from '../../base/env/logs/rotating-file.js';
 import type { OtlpTracer } from '../../base/env/otlp-tracer.js';
+import type { RealEnvOptions } from '../../base/env/real-env.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import { memoryLimit, usedBytes } from '../../base/env/system/process-memory.js';
 import { readSendQueues } from '../../base/env/system/tcp-queues.js';
@@ -22,6 +23,7 @@ import {
   observeCollections,
   Site,
   SocketWindows,
+  tryRead,
   waitingPodPagesOf,
 } from '../gateway/index.js';
 import type { Reflector } from '../rpc/index.js';
@@ -90,13 +92,21 @@ const LEVEL_BUFFER_BYTES_MAX = 8 << 20;
  * certificate of --auto-tls.
  */
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
+  return startMemberOn((options) => new RealEnv(options), given);
+}
+
+/** Starts a member as `startMember` does, in an environment that the caller makes. */
+export async function startMemberOn(
+  makeEnv: (options: RealEnvOptions) => RealEnv,
+  given: StartOptions,
+): Promise<RunningMember> {
   requireNode();
   const options = withLegacyOptions(checkedOptions(given));
   const configuredLimits = configuredLimitsOf(options);
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
   const { buffer } = poolsOf({ ...options.config, memoryBudget });
   const levelBytes = Math.min(buffer, LEVEL_BUFFER_BYTES_MAX);
-  const env = new RealEnv({
+  const env = makeEnv({
     level: { writeBufferSize: levelBytes, cacheSize: levelBytes, scanBytesMax: Math.ceil(buffer / 4) },
     ...(options.logger === undefined ? {} : { log: options.logger }),
     ...(options.onFatal === undefined ? {} : { fatal: options.onFatal }),
@@ -163,6 +173,11 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     await new Promise<void>((done) => env.close(done));
     throw err;
   }
+}
+
+/** Makes the linearizable read of the health checks, which needs no login. */
+export function readsLinearizably({ member }: RunningMember): Promise<boolean> {
+  return new Promise((resolve) => tryRead(member, false, (failure) => resolve(failure === null)));
 }
 
 /** A pod that waits for TLS counts as ready, and so gets clients. Closing their connections sends them on to another member. */

@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PeerNet } from '../../../src/testing/peer-net.js';
 import type { Status } from '../clients/raw-client.js';
 import { RawClient } from '../clients/raw-client.js';
+import { PeerNet } from '../network/peer-net.js';
 import type { StoreKind } from '../programs/binaries.js';
 import { PATIENCE_MS } from '../time/until.js';
 import type { Location, Member, Pki } from './cluster/layout.js';

@@ -5,7 +5,7 @@ import { errorFrom } from '../../util/files/system-error.js';
 import type { SyncCallback } from '../../util/interfaces/env.js';
 import { threadProgram } from '../thread-program.js';
 import type { DiskReport, DiskShared } from './disk-runner.js';
-import { diskRunner, HEAD, OP_STOP, OP_WRITE, SLOT_COUNT, SLOT_WIDTH, TAIL, WANT } from './disk-runner.js';
+import { DELAY, diskRunner, HEAD, OP_STOP, OP_WRITE, SLOT_COUNT, SLOT_WIDTH, TAIL, WANT } from './disk-runner.js';
 import { diskWorker } from './disk-worker.js';
 
 /** Bytes of the shared data ring. */
@@ -105,6 +105,12 @@ export class DiskQueue {
     if (this.#dead !== null) setImmediate(() => this.#failAll());
     this.#wakeWorker();
     if (this.#waiting.length > 0) this.#drain();
+  }
+
+  /** Makes each fdatasync take longer. A change also ends the delay that is in progress. */
+  delaySyncs(delayMs: number): void {
+    const { control } = this.#shared;
+    if (Atomics.exchange(control, DELAY, delayMs) !== delayMs) Atomics.notify(control, DELAY);
   }
 
   /** Ends the worker after all queued operations. */

@@ -9,6 +9,7 @@ import type { ErrorFields } from '../../util/files/system-error.js';
  *   control[TAIL]     operations published, modulo 2^32   written by main, waited on by the worker
  *   control[HEAD]     operations run                      written by the worker
  *   control[WANT]     1: main has more operations, and waits for a report when there is room
+ *   control[DELAY]    ms that each fdatasync takes longer, as a fault     written by main
  *
  *   slot: op | file descriptor | a | b | position in data | bytes of data
  */
@@ -34,6 +35,7 @@ export interface DiskFailure {
 export const TAIL = 0;
 export const HEAD = 1;
 export const WANT = 2;
+export const DELAY = 3;
 export const SLOT_COUNT = 512;
 export const SLOT_WIDTH = 6;
 
@@ -70,7 +72,7 @@ export interface DiskRunner {
  *
  * The worker gets this function as source text: it may use nothing from outside but types.
  */
-export function diskRunner(fs: typeof Fs, names: FileNames, { slots, data, lossy }: DiskShared): DiskRunner {
+export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, data, lossy }: DiskShared): DiskRunner {
   const slotCount = slots.length / 6;
   const paths = new Map<number, string>();
   /** First error of each open file that has one. */
@@ -124,6 +126,8 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { slots, data, lossy
     if (waitingSyncs === 0) return;
     if (lossy) release(waitingFile);
     const began = performance.now();
+    const delayMs = Atomics.load(control, 3);
+    if (delayMs > 0) Atomics.wait(control, 3, delayMs, delayMs);
     guarded(waitingFile, () => fs.fdatasyncSync(waitingFile));
     const syncMs = Math.max(performance.now() - began, Number.MIN_VALUE);
     if (noteFile >= 0 && !failures.has(waitingFile)) write(noteFile, noteOffset, note, 0, note.length);

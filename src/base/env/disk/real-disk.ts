@@ -143,6 +143,11 @@ export class RealDisk implements Disk {
     return lockFile(path, mode);
   }
 
+  /** Imitates a slow disk: each queued sync, such as those of the WAL, takes this much longer. */
+  delaySyncs(delayMs: number): void {
+    this.#queue.delaySyncs(delayMs);
+  }
+
   /** Ends the worker thread after all queued operations. Close all files before. */
   stop(cb: () => void = () => {}): void {
     this.#queue.stop(cb);

@@ -1,7 +1,7 @@
-import { hex } from '../base/util/bytes/hex.js';
-import { isHttp } from '../store/peer/connection/foreign-client.js';
-import { decodeHello } from '../store/peer/identity/handshake.js';
-import { TcpProxy } from './tcp-proxy.js';
+import { hex } from '../../../src/base/util/bytes/hex.js';
+import { isHttp } from '../../../src/store/peer/connection/foreign-client.js';
+import { decodeHello } from '../../../src/store/peer/identity/handshake.js';
+import { TcpProxy } from '../../../src/testing/tcp-proxy.js';
 
 const HEADER_BYTES = 5;
 
