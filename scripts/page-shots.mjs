@@ -2,17 +2,20 @@
  * `node scripts/page-shots.mjs [FOLDER] [dark]`: takes pictures of both pages, docs/store/page.png and docs/kubernetes/page.png, of a
  * local cluster with a few keys and of simulated nodes with a few pods. Needs a build, and chromium on PATH or in CHROMIUM.
  */
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { root } from './ensure.mjs';
 
 const [out = join(root, 'docs'), colorScheme = 'light'] = process.argv.slice(2);
+const keel = join(root, 'dist', 'cli', 'keel.js');
 const folder = mkdtempSync(join(tmpdir(), 'keel-shots-'));
 const args = ['--disable-gpu', '--no-first-run', '--disable-background-networking', '--disable-component-update'];
 const paths = (process.env.PATH ?? '').split(delimiter).map((place) => join(place, 'chromium'));
@@ -34,8 +37,9 @@ async function shootStore(file) {
   });
   const config = join(folder, 'cluster.config.json');
   writeFileSync(config, JSON.stringify({ dataDir: 'data', members }));
+  let called = 0;
   const call = async (path, request) => {
-    const response = await fetch(`${url(0)}/v3/${path}`, { method: 'POST', body: JSON.stringify(request) });
+    const response = await fetch(`${url(2 * called)}/v3/${path}`, { method: 'POST', body: JSON.stringify(request) });
     if (!response.ok) throw new Error(await response.text());
   };
   const put = (key, value) => call('kv/put', { key: bytes(key), value: bytes(value) });
@@ -48,11 +52,26 @@ async function shootStore(file) {
     for (const service of ['web', 'payments']) await put(`/services/${service}/10.0.0.7:8080`, '{"zone":"north"}');
     await put('/services/web/10.0.0.8:8080', '{"zone":"south"}');
 
-    const page = await browser.newPage({ viewport: { width: 1100, height: 620 }, colorScheme });
+    const page = await browser.newPage({ viewport: { width: 1100, height: 700 }, colorScheme });
     await page.goto(`${url(0)}/ui/#below=/shop/`);
     await page.getByText('live').waitFor();
     await page.getByRole('treeitem', { name: '/shop/' }).click();
     await page.getByRole('treeitem', { name: 'orders/' }).waitFor();
+
+    // The timeline shows a failover under a steady writer, which calls a follower.
+    const leader = await page.locator('.members .leader th').textContent();
+    called = members.findIndex(({ name }) => name !== leader);
+    // A put may fail during the election.
+    const writer = setInterval(
+      () => put('/services/web/10.0.0.8:8080', '{"zone":"south"}').catch(() => {}),
+      100,
+    ).unref();
+    for (const command of ['kill', 'restart']) {
+      await sleep(17_000);
+      await promisify(execFile)(process.execPath, [keel, 'cluster', command, leader, '--config', config]);
+    }
+    await sleep(20_000);
+    clearInterval(writer);
     for (let i = 0; i < 4; i++) await put('/shop/stock/apples', String(120 - 7 * i));
     await put('/shop/orders/1012', '{"customer":"Ines","total":18.4}');
     await call('kv/deleterange', { key: bytes('/shop/orders/1003') });
@@ -101,7 +120,7 @@ async function shootKube(file) {
 
 /** Runs a command of keel for as long as `task` takes, which begins at the line that has this text. */
 async function whileRunning(command, text, task) {
-  const program = spawn(process.execPath, [join(root, 'dist', 'cli', 'keel.js'), ...command], {
+  const program = spawn(process.execPath, [keel, ...command], {
     stdio: ['ignore', 'pipe', 2],
   });
   const exited = once(program, 'exit');

@@ -28,6 +28,14 @@ export function useMembers(origins: readonly string[]): void {
   members = [...new Set([...first, ...origins])];
 }
 
+const blocked = new Set<string>();
+document.addEventListener('securitypolicyviolation', ({ blockedURI }) => blocked.add(blockedURI));
+
+/** The page's Content-Security-Policy lets it call only the members that the cluster had when the page was loaded. */
+export function isBlocked(origin: string): boolean {
+  return [...blocked].some((url) => `${url}/`.startsWith(`${origin}/`));
+}
+
 /** Calls the cluster. Reads go on to the next member when one does not answer. */
 export async function read<T>(path: string, request: object): Promise<T> {
   for (let left = members.length; ; left--) {

@@ -1,7 +1,9 @@
 import { computed, signal } from '@preact/signals';
-import { ApiError, callMember, currentMember, needsLogin, read, useMembers } from '../api/call.js';
+import { ApiError, callMember, currentMember, isBlocked, needsLogin, read, useMembers } from '../api/call.js';
 import type { Member, MembersResponse, StatusAnswer } from '../api/messages.js';
-import { whileVisible } from './while-visible.js';
+import { hasGapSince, record } from './samples.js';
+import type { Role } from './spans.js';
+import { isVisible, whileVisible } from './while-visible.js';
 
 export interface MemberRow {
   readonly id: string;
@@ -21,6 +23,7 @@ export interface MemberStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly revision: number;
+  readonly answeredAt: number;
   readonly bytes: number;
   readonly quota: number;
   readonly version: string;
@@ -40,7 +43,6 @@ export const leadership = signal<Leadership | null>(null);
 export const membersError = signal('');
 
 export const commitIndex = computed(() => Math.max(0, ...members.value.map(({ status }) => status?.commitIndex ?? 0)));
-export const revision = computed(() => Math.max(0, ...members.value.map(({ status }) => status?.revision ?? 0)));
 /** Leader that a member names which is in the newest term; null: an election is on. */
 export const leaderId = computed(() => {
   const known = members.value.flatMap(({ status }) => (status === null ? [] : [status]));
@@ -49,8 +51,25 @@ export const leaderId = computed(() => {
   return members.value.find((member) => member.id === id)?.status ? id : null;
 });
 
+/** Gives the role that the member itself reports, which the others may not agree with. */
+export function roleOf({ id, url, isLearner, status }: MemberRow): Role {
+  if (status === null) return url === '' ? 'unstarted' : isBlocked(url) ? 'blocked' : 'silent';
+  if (status.leader === '0') return 'leaderless';
+  if (status.leader !== id) return isLearner ? 'learner' : 'follower';
+  const isDeposed = members.value.some(
+    ({ status: other }) => other && other.leader !== '0' && other.term > status.term,
+  );
+  return isDeposed ? 'stale' : 'leader';
+}
+
+export function byName(a: { name: string }, b: { name: string }): number {
+  return a.name.localeCompare(b.name, 'en', { numeric: true });
+}
+
 const POLL_MS = 1000;
 const ANSWER_MS = 2000;
+/** A poll waits this long for its calls. A later answer counts for the next poll, so a silent member holds up no other. */
+const WAIT_MS = 300;
 
 export function followMembers(): void {
   whileVisible(POLL_MS, poll);
@@ -58,28 +77,73 @@ export function followMembers(): void {
 
 /** A member that is known by another address than it advertises, such as that of the page itself. */
 let home = { id: '', origin: '' };
+let list: readonly Member[] = [];
+let listing: Promise<void> | null = null;
+/** The ids of the members whose status call is in flight. */
+const pending = new Set<string>();
+/** The outcomes of status calls since the last poll ended. */
+const outcomes: { row: MemberRow; askedAt: number }[] = [];
 
 async function poll(): Promise<void> {
   if (needsLogin.value) return;
+  listing ??= listMembers().finally(() => {
+    listing = null;
+  });
+  const isFirst = members.value.length === 0;
+  if (isFirst) await listing;
+  const calls = Promise.all(list.filter(({ ID }) => !pending.has(ID)).map(askStatus));
+  await (isFirst ? calls : Promise.race([calls, new Promise((resolve) => setTimeout(resolve, WAIT_MS))]));
+  const fresh = outcomes.splice(0).flatMap(({ row, askedAt }) => (hasGapSince(askedAt) ? [] : [row]));
+  if (needsLogin.value || !isVisible.value || list.length === 0) return;
+  const rows = [...members.value, ...fresh];
+  members.value = list.flatMap(({ ID }) => rows.findLast(({ id }) => id === ID) ?? []).sort(byName);
+  noteLeader();
+  recordSample(fresh);
+}
+
+async function askStatus(member: Member): Promise<void> {
+  const askedAt = Date.now();
+  pending.add(member.ID);
+  outcomes.push({ row: await rowOf(member), askedAt });
+  pending.delete(member.ID);
+}
+
+function recordSample(fresh: readonly MemberRow[]): void {
+  const states = members.value.map((row) => {
+    // A silent member stays silent until it answers, but an old answer says nothing about the present.
+    const isKnown = row.status === null || fresh.includes(row);
+    return {
+      id: row.id,
+      name: row.name,
+      state: isKnown ? { role: roleOf(row), term: row.status?.term ?? null } : null,
+    };
+  });
+  // A member without a leader may lag by any number of revisions.
+  const statuses = fresh.flatMap(({ status }) => (status === null || status.leader === '0' ? [] : [status]));
+  const [newest] = statuses.sort((a, b) => b.revision - a.revision || b.answeredAt - a.answeredAt);
+  record(states, newest === undefined ? null : { value: newest.revision, at: newest.answeredAt });
+}
+
+/** Prefers the leader, because a member that is cut off has an old list, and a learner refuses the call. */
+async function listMembers(): Promise<void> {
+  const leader = members.value.find(({ id }) => id === leaderId.value);
   try {
-    const answer = await read<MembersResponse>('cluster/member/list', {});
-    const list = answer.members ?? [];
+    const path = 'cluster/member/list';
+    const answer = await (leader
+      ? callMember<MembersResponse>(leader.origin, path, {})
+      : read<MembersResponse>(path, {}));
     if (home.id === '') {
       const origin = currentMember();
       const { header } = await callMember<StatusAnswer>(origin, 'maintenance/status', {});
       home = { id: header.member_id ?? '', origin };
     }
+    list = answer.members ?? [];
     useMembers(list.filter(({ ID }) => ID !== home.id).flatMap(({ clientURLs }) => clientURLs?.slice(0, 1) ?? []));
-    const rows = await Promise.all(list.map(rowOf));
-    members.value = rows.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
     membersError.value = '';
   } catch (err) {
     if (needsLogin.value) return;
     membersError.value = err instanceof ApiError ? err.message : String(err);
-    if (err instanceof ApiError && err.code === 0)
-      members.value = members.value.map((row) => ({ ...row, status: null }));
   }
-  noteLeader();
 }
 
 async function rowOf({ ID: id, name = '', clientURLs = [], isLearner = false }: Member): Promise<MemberRow> {
@@ -105,6 +169,7 @@ function statusOf(id: string, answer: StatusAnswer): MemberStatus {
     commitIndex: Number(answer.raftIndex ?? 0),
     appliedIndex: Number(answer.raftAppliedIndex ?? 0),
     revision: Number(answer.header.revision ?? 0),
+    answeredAt: Date.now(),
     bytes: Number(answer.dbSizeInUse ?? 0),
     quota: Number(answer.dbSizeQuota ?? 0),
     version: answer.version ?? '',

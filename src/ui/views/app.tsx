@@ -12,6 +12,7 @@ import { KeyTree } from './key-tree.js';
 import { LeasesView } from './leases.js';
 import { Login } from './login.js';
 import { MemberTable } from './member-table.js';
+import { Timeline } from './timeline.js';
 import { TopView } from './top.js';
 
 const VIEWS: readonly (readonly [View, string])[] = [
@@ -56,6 +57,7 @@ function Body(): JSX.Element {
   return (
     <>
       <MemberTable />
+      <Timeline />
       <Shown />
     </>
   );

@@ -2,7 +2,8 @@ import type { JSX } from 'preact';
 import { needsLogin } from '../api/call.js';
 import { degraded } from '../state/degraded.js';
 import type { Leadership, MemberRow } from '../state/members.js';
-import { leaderId, leadership, members, membersError } from '../state/members.js';
+import { leaderId, leadership, members, membersError, roleOf } from '../state/members.js';
+import type { Role } from '../state/spans.js';
 import { clock } from './number-formats.js';
 
 type Tone = 'good' | 'warn' | 'bad' | 'none';
@@ -24,13 +25,20 @@ export function Health(): JSX.Element {
 function judge(all: readonly MemberRow[], leader: string | null, error: string): [Tone, string] {
   if (needsLogin.value) return ['none', 'Not logged in'];
   if (all.length === 0) return error === '' ? ['none', 'Connecting'] : ['bad', error];
-  const silent = all.filter(({ status }) => status === null);
+  const withRole = (...roles: Role[]) => all.filter((member) => roles.includes(roleOf(member)));
+  const silent = withRole('silent', 'unstarted');
   if (silent.length === all.length) return ['bad', 'No member answers'];
   const name = all.find(({ id }) => id === leader)?.name;
   const quiet = silent.length === 0 ? '' : `${silent.map((member) => member.name).join(', ')} not answering`;
   if (name === undefined) return ['bad', quiet === '' ? 'No leader' : `No leader, ${quiet}`];
   const alarms = all.flatMap((member) => (member.status?.alarms ?? []).map((alarm) => `${alarm} at ${member.name}`));
-  const trouble = [...(quiet === '' ? [] : [quiet]), ...alarms, ...degraded.value.map((what) => `${what} degraded`)];
+  const trouble = [
+    ...(quiet === '' ? [] : [quiet]),
+    ...withRole('blocked').map((member) => `reload to see ${member.name}`),
+    ...withRole('leaderless', 'stale').map((member) => `${member.name} not following`),
+    ...alarms,
+    ...degraded.value.map((what) => `${what} degraded`),
+  ];
   if (trouble.length > 0) return ['warn', `${name} leads, ${trouble.join(', ')}`];
   return ['good', all.length === 1 ? `${name} is well` : `${name} leads, all ${all.length} members are well`];
 }

@@ -1,9 +1,10 @@
 import type { JSX } from 'preact';
 import type { MemberRow } from '../state/members.js';
-import { commitIndex, leaderId, members } from '../state/members.js';
+import { commitIndex, members, roleOf } from '../state/members.js';
 import { roundTrips } from '../state/round-trips.js';
 import { BackupLine } from './backup-line.js';
 import { grouped, size } from './number-formats.js';
+import { ROLE_NAMES } from './role-names.js';
 
 export function MemberTable(): JSX.Element | null {
   if (members.value.length === 0) return null;
@@ -39,12 +40,12 @@ export function MemberTable(): JSX.Element | null {
 
 function Row({ member }: { member: MemberRow }): JSX.Element {
   const { id, name, url, status } = member;
-  const leads = id === leaderId.value;
+  const role = roleOf(member);
   if (status === null) {
     return (
-      <tr class="silent">
+      <tr class={role}>
         <th scope="row">{name}</th>
-        <td colSpan={6}>{url === '' ? 'not started yet' : 'does not answer'}</td>
+        <td colSpan={6}>{ROLE_NAMES[role]}</td>
         <td class="wide">{url}</td>
       </tr>
     );
@@ -53,10 +54,10 @@ function Row({ member }: { member: MemberRow }): JSX.Element {
   const trip = roundTrips.value.get(id);
   const full = status.quota > 0 ? status.bytes / status.quota : 0;
   return (
-    <tr class={leads ? 'leader' : ''}>
+    <tr class={role}>
       <th scope="row">{name}</th>
       <td>
-        {leads ? 'Leader' : member.isLearner ? 'Learner' : 'Follower'}
+        {ROLE_NAMES[role]}
         {status.alarms.map((alarm) => (
           <strong key={alarm} class="alarm">
             {alarm}

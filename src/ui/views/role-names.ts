@@ -1,0 +1,12 @@
+import type { Role } from '../state/spans.js';
+
+export const ROLE_NAMES: Readonly<Record<Role, string>> = {
+  leader: 'Leader',
+  follower: 'Follower',
+  learner: 'Learner',
+  stale: 'Stale leader',
+  leaderless: 'Knows no leader',
+  silent: 'Does not answer',
+  unstarted: 'Not started yet',
+  blocked: 'New: reload to see it',
+};
