@@ -1,4 +1,6 @@
 import { dirname, resolve } from 'node:path';
+import type { Node, ParseError } from 'jsonc-parser';
+import { getNodeValue, parse, parseTree, printParseErrorCode } from 'jsonc-parser';
 import { readText } from '../base/util/files/text-file.js';
 import type { TlsOptions } from '../client/index.js';
 
@@ -26,7 +28,12 @@ export interface ClusterConfig {
   readonly members: readonly ClusterMember[];
   /** Certificates for clients of the members, if their URLs are https. */
   readonly tls?: TlsOptions;
+  /** The flags with which etcdctl uses those certificates, quoted for a shell. */
+  readonly tlsFlags?: string;
 }
+
+const ROOT_KEYS = ['dataDir', 'members', 'flags'];
+const DATA_DIR = 'data';
 
 /** Flags that are derived from the rest of the file and could only contradict it. */
 const DERIVED = [
@@ -57,13 +64,39 @@ export function loadClusterConfig(path: string, knownFlags: ReadonlySet<string>)
         : `${path}: ${(err as Error).message}`,
     );
   }
-  let json: unknown;
+  return parseClusterConfig(getNodeValue(syntaxTreeOf(text, path)), file, path, knownFlags);
+}
+
+/** Parses JSON that may have comments and trailing commas. @throws ClusterConfigError */
+export function syntaxTreeOf(text: string, shown: string): Node {
+  const errors: ParseError[] = [];
+  const tree = parseTree(text, errors, { allowTrailingComma: true });
+  const [first] = errors;
+  if (first === undefined) return tree!;
+  const lines = text.slice(0, first.offset).split('\n');
+  const cause = printParseErrorCode(first.error)
+    .replace(/\B[A-Z]/g, ' $&')
+    .toLowerCase();
+  throw new ClusterConfigError(
+    `${shown}: not JSON: ${cause} in line ${lines.length}, column ${lines.at(-1)!.length + 1}`,
+  );
+}
+
+/** Tells the cluster's folder even from a file that is broken or gone. `isGuess` says that the file may have named another one. */
+export function dataDirOf(file: string): { dataDir: string; isGuess: boolean } {
+  const errors: ParseError[] = [];
   try {
-    json = JSON.parse(text);
-  } catch (err) {
-    throw new ClusterConfigError(`${path}: not JSON: ${(err as Error).message}`);
+    const root = parse(readText(file), errors, { allowTrailingComma: true });
+    const isGuess = errors.length > 0 || Object.keys(root).some((key) => !ROOT_KEYS.includes(key));
+    return { dataDir: resolve(dirname(file), root.dataDir ?? DATA_DIR), isGuess };
+  } catch {
+    return { dataDir: resolve(dirname(file), DATA_DIR), isGuess: true };
   }
-  return parseClusterConfig(json, file, path, knownFlags);
+}
+
+/** @returns why a member cannot have this name, or null */
+export function nameProblem(name: string): string | null {
+  return /^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) ? null : `"${name}" must be letters, digits, ".", "_" and "-"`;
 }
 
 export function parseClusterConfig(
@@ -74,8 +107,8 @@ export function parseClusterConfig(
 ): ClusterConfig {
   const bad = (where: string, why: string): ClusterConfigError => new ClusterConfigError(`${shown}: ${where}: ${why}`);
   const root = objectAt(json, 'the file', bad);
-  onlyKeys(root, ['dataDir', 'members', 'flags'], '', bad);
-  const dataDir = resolve(dirname(file), stringAt(root.dataDir ?? 'data', 'dataDir', bad));
+  onlyKeys(root, ROOT_KEYS, '', bad);
+  const dataDir = resolve(dirname(file), stringAt(root.dataDir ?? DATA_DIR, 'dataDir', bad));
   const common = flagsAt(root.flags ?? {}, 'flags', knownFlags, bad);
   if (!Array.isArray(root.members)) throw bad('members', 'must be a list');
   if (root.members.length === 0) throw bad('members', 'must name at least one member');
@@ -86,9 +119,8 @@ export function parseClusterConfig(
     const fields = objectAt(item, at, bad);
     onlyKeys(fields, ['name', 'listenClientUrls', 'listenPeerUrls', 'dataDir', 'flags'], `${at}.`, bad);
     const name = stringAt(fields.name, `${at}.name`, bad);
-    if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name)) {
-      throw bad(`${at}.name`, `"${name}" must be letters, digits, ".", "_" and "-"`);
-    }
+    const problem = nameProblem(name);
+    if (problem !== null) throw bad(`${at}.name`, problem);
     if (names.has(name)) throw bad(`${at}.name`, `"${name}" is used twice`);
     names.add(name);
     const clientUrls = urlsAt(fields.listenClientUrls, `${at}.listenClientUrls`, bad);

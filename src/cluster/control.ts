@@ -1,11 +1,30 @@
+import { once } from 'node:events';
 import type { Server } from 'node:net';
 import { connect, createServer } from 'node:net';
 import type { RunFile } from './run-file.js';
 
 export interface ControlRequest {
   readonly token: string;
-  readonly command: 'status' | 'stop' | 'kill' | 'restart';
-  readonly member?: string;
+  readonly command:
+    | 'status'
+    | 'stop'
+    | 'kill'
+    | 'restart'
+    | 'add'
+    | 'remove'
+    | 'pause'
+    | 'resume'
+    | 'cut'
+    | 'slow'
+    | 'heal';
+  readonly member?: string | undefined;
+  /** The other end of a cut. The fields after it are the flags of the commands. */
+  readonly peer?: string | undefined;
+  readonly json?: boolean;
+  readonly oneWay?: boolean;
+  readonly byMs?: number | undefined;
+  readonly disk?: boolean;
+  readonly user?: { readonly name: string; readonly password: string } | undefined;
 }
 
 export interface ControlReply {
@@ -18,7 +37,7 @@ const LINE_MAX = 4096;
 /** Listens on a free port of 127.0.0.1. Each connection carries one request and one reply, each a line of JSON. */
 export function listenControl(
   token: string,
-  handle: (request: ControlRequest) => Promise<ControlReply>,
+  handle: (request: ControlRequest) => Promise<string>,
 ): Promise<{ port: number; server: Server }> {
   const server = createServer((socket) => {
     let text = '';
@@ -37,9 +56,10 @@ export function listenControl(
         socket.destroy();
         return;
       }
+      const reply = (answer: ControlReply) => socket.end(`${JSON.stringify(answer)}\n`);
       handle(request).then(
-        (reply) => socket.end(`${JSON.stringify(reply)}\n`),
-        (err: unknown) => socket.end(`${JSON.stringify({ ok: false, message: String(err) })}\n`),
+        (message) => reply({ ok: true, message }),
+        (err: Error) => reply({ ok: false, message: err.message }),
       );
     });
   });
@@ -69,7 +89,7 @@ export function sendControl(run: RunFile, request: Omit<ControlRequest, 'token'>
       socket.write(`${JSON.stringify({ ...request, token: run.token })}\n`);
     });
     socket.setEncoding('utf8');
-    socket.on('error', reject);
+    socket.on('error', (err) => reject(new Error(`the cluster does not respond: ${err.message}`)));
     socket.on('data', (chunk: string) => {
       text += chunk;
     });
@@ -77,8 +97,21 @@ export function sendControl(run: RunFile, request: Omit<ControlRequest, 'token'>
       try {
         resolve(JSON.parse(text) as ControlReply);
       } catch {
-        reject(new Error('the cluster closed the connection without a reply'));
+        reject(new Error('the cluster has stopped before the command was done'));
       }
     });
   });
+}
+
+/** Stops the running cluster, and waits for the end of its process, which closes an idle connection. */
+export async function stopCluster(run: RunFile): Promise<void> {
+  const idle = connect(run.port, '127.0.0.1').on('error', () => {});
+  const ended = new Promise((resolve) => idle.resume().once('close', resolve));
+  try {
+    await once(idle, 'connect');
+    await sendControl(run, { command: 'stop' });
+    await ended;
+  } finally {
+    idle.destroy();
+  }
 }

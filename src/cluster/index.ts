@@ -1,6 +1,13 @@
-export { type ClusterConfig, ClusterConfigError, type ClusterMember, loadClusterConfig } from './cluster-config.js';
-export { sendControl } from './control.js';
+export {
+  type ClusterConfig,
+  ClusterConfigError,
+  type ClusterMember,
+  dataDirOf,
+  loadClusterConfig,
+} from './cluster-config.js';
+export { writeDefaultConfig } from './config-file.js';
+export { type ControlRequest, sendControl, stopCluster } from './control.js';
 export { describeFault, Faults, type FaultTarget } from './faults.js';
 export { SUPERVISED } from './member-channel.js';
-export { readRunFile } from './run-file.js';
+export { findCluster, logFilePath, mustNotRun, readRunFile, runFilePath } from './run-file.js';
 export { Supervisor } from './supervisor.js';

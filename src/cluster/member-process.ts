@@ -1,9 +1,12 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { SERVES, SUPERVISED } from './member-channel.js';
 
 export type ProcessState = 'down' | 'starting' | 'up' | 'stopping';
+
+const LAST_LINES = 30;
 
 /** Runs a member as a child process. `onLine` gets each line of its output. */
 export class MemberProcess {
@@ -14,6 +17,9 @@ export class MemberProcess {
   #child: ChildProcess | null = null;
   #state: ProcessState = 'down';
   #exited: Promise<void> = Promise.resolve();
+  #failure: string | null = null;
+  #lines: string[] = [];
+  #outputEnded: Promise<unknown> = Promise.resolve();
 
   constructor(
     name: string,
@@ -39,6 +45,17 @@ export class MemberProcess {
     return this.#child?.pid;
   }
 
+  /** How the last run has ended, if nobody has asked it to. */
+  get failure(): string | null {
+    return this.#failure;
+  }
+
+  /** The last lines of the last run. The exit of a process may be reported before its last output. */
+  async lastLines(): Promise<readonly string[]> {
+    if (this.#child === null) await this.#outputEnded;
+    return this.#lines;
+  }
+
   /** @param flags follow the command */
   start(flags: readonly string[] = []): void {
     if (this.#child !== null) return;
@@ -54,10 +71,14 @@ export class MemberProcess {
     });
     this.#child = child;
     this.#state = 'starting';
-    for (const stream of [child.stdout, child.stderr]) {
-      if (stream === null) continue;
-      createInterface({ input: stream }).on('line', this.#onLine);
-    }
+    this.#failure = null;
+    this.#lines = [];
+    const onLine = (line: string): void => {
+      if (this.#lines.push(line) > LAST_LINES) this.#lines.shift();
+      this.#onLine(line);
+    };
+    const readers = [child.stdout, child.stderr].flatMap((input) => (input ? [createInterface({ input })] : []));
+    this.#outputEnded = Promise.allSettled(readers.map((reader) => once(reader.on('line', onLine), 'close')));
     child.on('message', (message) => {
       if (this.#child === child && this.#state === 'starting' && message === SERVES) this.#state = 'up';
     });
@@ -67,6 +88,7 @@ export class MemberProcess {
         const was = this.#state;
         this.#child = null;
         this.#state = 'down';
+        if (was !== 'stopping') this.#failure = how;
         this.#onExit(how, was);
         resolve();
       };

@@ -1,80 +1,71 @@
-import { KeelClient } from '../client/index.js';
-import type { ClusterConfig, ClusterMember } from './cluster-config.js';
+import type { Fault } from './faults.js';
+import { describeFault } from './faults.js';
 import type { ProcessState } from './member-process.js';
 
+/** The output of `keel cluster status --json`. Scripts read it, so its fields stay. */
+export interface ClusterStatus {
+  /** The process of `keel cluster up`. */
+  readonly pid: number;
+  /** Null if no leader reaches a quorum. `term` and `revision` are the leader's. */
+  readonly leader: string | null;
+  readonly term: number | null;
+  readonly revision: number | null;
+  readonly members: readonly MemberStatus[];
+  readonly faults: readonly Fault[];
+}
+
+/** The fields from `id` on are the member's own view, and are null if it does not answer. */
 export interface MemberStatus {
   readonly name: string;
-  readonly state: ProcessState | 'unreachable';
-  readonly leads: boolean;
-  readonly term: number;
-  readonly revision: number;
-  readonly raftIndex: number;
-  readonly appliedIndex: number;
+  readonly state: ProcessState | 'paused' | 'unreachable';
+  readonly pid: number | null;
+  readonly clientUrls: readonly string[];
+  readonly peerUrls: readonly string[];
+  readonly dataDir: string;
+  readonly id: string | null;
+  readonly role: 'leader' | 'follower' | 'learner' | 'leaderless' | null;
+  readonly term: number | null;
+  readonly revision: number | null;
+  /** The number of the leader's committed entries that the member has not applied. */
+  readonly lag: number | null;
 }
 
-const TIMEOUT_MS = 3000;
-
-/** Requests the status of members, over one client for each. */
-export class StatusProbe {
-  readonly #clients = new Map<string, KeelClient>();
-  readonly #config: ClusterConfig;
-
-  constructor(config: ClusterConfig) {
-    this.#config = config;
+/** `leader infra1, term 2, revision 7 | infra2 lag 0 | infra3 down | faults: infra2 has slow links (+100ms)` */
+export function statusLine({ leader, term, revision, members, faults }: ClusterStatus): string {
+  const parts = [leader === null ? 'no leader' : `leader ${leader}, term ${term}, revision ${revision}`];
+  for (const { name, state, role, lag } of members) {
+    if (name === leader) continue;
+    const progress = state === 'up' && lag !== null ? `lag ${lag}` : state;
+    parts.push(`${name} ${progress}${role === 'learner' ? ' (learner)' : ''}`);
   }
-
-  async all(stateOf: (name: string) => ProcessState): Promise<MemberStatus[]> {
-    return await Promise.all(this.#config.members.map((member) => this.#one(member, stateOf(member.name))));
-  }
-
-  async #one(member: ClusterMember, state: ProcessState): Promise<MemberStatus> {
-    const none = { name: member.name, leads: false, term: 0, revision: 0, raftIndex: 0, appliedIndex: 0 };
-    if (state !== 'up') return { ...none, state };
-    try {
-      const status = await this.#client(member).maintenance.status(member.clientUrls[0] as string, {
-        timeoutMs: TIMEOUT_MS,
-      });
-      return {
-        name: member.name,
-        state,
-        leads: status.leader !== 0n && status.leader === status.header?.memberId,
-        term: status.raftTerm,
-        revision: status.header?.revision ?? 0,
-        raftIndex: status.raftIndex,
-        appliedIndex: status.raftAppliedIndex,
-      };
-    } catch {
-      return { ...none, state: 'unreachable' }; // the reason is in the member's log
-    }
-  }
-
-  #client(member: ClusterMember): KeelClient {
-    let client = this.#clients.get(member.name);
-    if (client === undefined) {
-      const { tls } = this.#config;
-      client = new KeelClient({ endpoints: [...member.clientUrls], ...(tls === undefined ? {} : { tls }) });
-      this.#clients.set(member.name, client);
-    }
-    return client;
-  }
-
-  close(): void {
-    for (const client of this.#clients.values()) void client.close();
-    this.#clients.clear();
-  }
-}
-
-/** `leader infra1, term 2, revision 7 | infra2 lag 0 | infra3 down` */
-export function statusLine(all: readonly MemberStatus[]): string {
-  const leader = all.find((member) => member.leads);
-  const parts = [
-    leader === undefined ? 'no leader' : `leader ${leader.name}, term ${leader.term}, revision ${leader.revision}`,
-  ];
-  for (const member of all) {
-    if (member === leader) continue;
-    if (member.state !== 'up') parts.push(`${member.name} ${member.state}`);
-    else if (leader === undefined) parts.push(`${member.name} up`);
-    else parts.push(`${member.name} lag ${Math.max(0, leader.raftIndex - member.appliedIndex)}`);
-  }
+  if (faults.length > 0) parts.push(`faults: ${faults.map(describeFault).join('; ')}`);
   return parts.join(' | ');
+}
+
+/** Decides which statuses the terminal shows: a change of the leader, a state or a fault, and a member that has caught up. */
+export class StatusNews {
+  readonly #caughtUp = new Set<string>();
+  readonly #patientUntil: number;
+  #last = '';
+
+  /** @param patientUntil until this time, the first status waits for all members to catch up */
+  constructor(patientUntil: number) {
+    this.#patientUntil = patientUntil;
+  }
+
+  get hasBegun(): boolean {
+    return this.#last !== '';
+  }
+
+  isNews({ leader, members, faults }: ClusterStatus): boolean {
+    for (const { name, state, role, lag } of members) {
+      if (state !== 'up' || role === 'leaderless') this.#caughtUp.delete(name);
+      else if (lag === 0) this.#caughtUp.add(name);
+    }
+    if (!this.hasBegun && Date.now() < this.#patientUntil && this.#caughtUp.size < members.length) return false;
+    const states = members.map(({ name, state, role }) => [name, state, role === 'learner', this.#caughtUp.has(name)]);
+    const before = this.#last;
+    this.#last = JSON.stringify([leader, states, faults]);
+    return this.#last !== before;
+  }
 }

@@ -3,13 +3,17 @@ import { get as getPlain } from 'node:http';
 import type { RequestOptions } from 'node:https';
 import { get as getSecure } from 'node:https';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
+import { text } from 'node:stream/consumers';
+import { hex } from '../base/util/bytes/hex.js';
 import { canonicalUrl } from '../base/util/net/addresses.js';
+import { shellWord } from '../base/util/text/shell-word.js';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
 
 const TIMEOUT_MS = 3000;
 
 export interface StoredMember {
+  /** In hexadecimal, as keelctl takes it. */
+  readonly id?: string;
   /** Missing if the member has never run. */
   readonly name?: string;
   readonly peerURLs: readonly string[];
@@ -42,13 +46,18 @@ export async function askStoredLists({ members, tls }: ClusterConfig): Promise<S
       const options = { ...(tls as RequestOptions), agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) };
       (url.startsWith('https:') ? getSecure : getPlain)(url, options, (answer) => {
         const clusterId = String(answer.headers['x-etcd-cluster-id']);
-        json(answer).then((list) => resolve({ of, clusterId, members: list as StoredMember[] }), reject);
+        resolve(text(answer).then((json) => ({ of, clusterId, members: parseMembers(json) })));
       }).on('error', reject);
     });
   const answers = await Promise.allSettled(members.filter(hasData).map(ask));
   return answers.flatMap((answer) =>
     answer.status === 'fulfilled' && answer.value.members.length > 0 ? [answer.value] : [],
   );
+}
+
+/** The IDs are numbers of 64 bits, which JSON.parse would round. */
+function parseMembers(json: string): StoredMember[] {
+  return JSON.parse(json.replace(/"id":(\d+)/g, (_, id) => `"id":"${hex(BigInt(id))}"`));
 }
 
 /**
@@ -72,6 +81,8 @@ export function isSameMember({ peerUrls }: ClusterMember, { peerURLs }: StoredMe
 
 function mismatchesWith(config: ClusterConfig, list: StoredList, all: readonly StoredList[]): Mismatch[] {
   const found: Mismatch[] = [];
+  const endpoints = all.filter(({ clusterId }) => clusterId === list.clusterId).flatMap(({ of }) => of.clientUrls);
+  const access = `--endpoints ${shellWord(endpoints.join())}${config.tlsFlags ? ` ${config.tlsFlags}` : ''}`;
   const unclaimed = new Set(list.members);
   for (const member of config.members) {
     const { name, dataDir } = member;
@@ -79,21 +90,21 @@ function mismatchesWith(config: ClusterConfig, list: StoredList, all: readonly S
     const byUrl = list.members.find((stored) => isSameMember(member, stored));
     const stored = (hasData(member) ? list.members.find((one) => one.name === name) : undefined) ?? byUrl;
     if (stored !== undefined) unclaimed.delete(stored);
-    const add = `"keelctl member add ${name} --peer-urls=${urls}" and "keel cluster restart ${name}"`;
+    const add = `"keel cluster add ${name}"`;
     let advice: string | null = null;
     if (all.some(({ of, clusterId }) => of === member && clusterId !== list.clusterId)) {
       advice = `${name} has the data of another cluster. To make it a member, run "keel cluster kill ${name}", delete ${dataDir}, then run ${add}`;
     } else if (stored === undefined) {
       advice = `${name} is not a member of the cluster. To make it one, run ${add}`;
     } else if (stored !== byUrl) {
-      advice = `${name} has the peer URL ${urls} in the file and ${stored.peerURLs.join()} in the data. Change it back, or run "keelctl member update ID --peer-urls=${urls}" while the cluster has a leader`;
+      advice = `${name} has the peer URL ${urls} in the file and ${stored.peerURLs.join()} in the data. Change it back, or run "keelctl member update ${stored.id} --peer-urls=${shellWord(urls)} ${access}" while the cluster has a leader`;
     } else if (stored.name && !hasData(member)) {
-      advice = `${name} has no data in ${dataDir}, but its peer URL belongs to the member ${stored.name}, which has run before. Put that member's data directory there, or run "keelctl member remove ID", ${add}`;
+      advice = `${name} has no data in ${dataDir}, but its peer URL belongs to the member ${stored.name}, which has run before. Put that member's data directory there, or run "keelctl member remove ${stored.id} ${access}" and ${add}`;
     }
     if (advice !== null) found.push({ member, advice });
   }
-  for (const { name, peerURLs } of unclaimed) {
-    const advice = `the cluster has a member ${name ? `${name} ` : ''}at ${peerURLs.join()} that is not in the file. Unless it runs elsewhere, add it to the file, or run "keelctl member remove ID" while the cluster has a leader`;
+  for (const { id, name, peerURLs } of unclaimed) {
+    const advice = `the cluster has a member ${name ? `${name} ` : ''}at ${peerURLs.join()} that is not in the file. Unless it runs elsewhere, add it to the file, or run "keelctl member remove ${id} ${access}" while the cluster has a leader`;
     found.push({ member: null, advice });
   }
   return found;

@@ -2,16 +2,16 @@ import { randomBytes } from 'node:crypto';
 import type { Server } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
-import { memberArgs } from './cluster-config.js';
-import type { ControlReply, ControlRequest } from './control.js';
+import type { ControlRequest } from './control.js';
 import { listenControl } from './control.js';
+import { awaitService, cut, endMember, heal, pause, resume, slow } from './fault-commands.js';
+import { LocalMembers } from './local-members.js';
 import type { ProcessState } from './member-process.js';
-import { MemberProcess } from './member-process.js';
-import { claimFolder, readRunFile, removeRunFile } from './run-file.js';
-import type { MemberStatus } from './status.js';
-import { StatusProbe, statusLine } from './status.js';
-import type { StoredList } from './stored-members.js';
-import { askStoredLists, compareMembers, hasData, isSameMember } from './stored-members.js';
+import { add, remove } from './membership.js';
+import { restart } from './restart.js';
+import { claimFolder, mustNotRun, removeRunFile } from './run-file.js';
+import { StatusNews, statusLine } from './status.js';
+import { askStoredLists, compareMembers, hasData } from './stored-members.js';
 import type { PortClaim } from './taken-ports.js';
 import { claimsOf, takenPorts } from './taken-ports.js';
 
@@ -19,9 +19,13 @@ export interface SupervisorOptions {
   /** Program and first arguments that run a member, before the flags of `server`. */
   readonly command: readonly string[];
   readonly write: (line: string) => void;
+  /** Reads the file again, and gives its members the TLS of the running cluster. By default the configuration stays. */
+  readonly reread?: (running: ClusterConfig) => ClusterConfig;
+  /** Stops the clients in this process, while the members still serve them. */
+  readonly beforeStop?: () => Promise<unknown>;
+  readonly isDetached?: boolean;
 }
 
-const STOP_TIMEOUT_MS = 15_000;
 const STATUS_MS = 1000;
 /** Time that members have to elect a leader before their state is printed. */
 const FIRST_STATUS_MS = 10_000;
@@ -32,16 +36,17 @@ const FIRST_STATUS_MS = 10_000;
  * program.
  */
 export class Supervisor {
-  readonly #config: ClusterConfig;
   readonly #options: SupervisorOptions;
-  readonly #members: MemberProcess[];
-  readonly #probe: StatusProbe;
+  readonly #members: LocalMembers;
   #server: Server | null = null;
-  #timer: NodeJS.Timeout | null = null;
-  #lastState = '';
-  readonly #caughtUp = new Set<string>();
-  /** Members restarted by a command. Their failure does not end the cluster. */
-  readonly #restarted = new Set<string>();
+  #timer: NodeJS.Timeout | undefined;
+  readonly #news = new StatusNews(Date.now() + FIRST_STATUS_MS);
+  /** The members that still run in the process which the cluster's start gave them. Their failure to start ends the cluster. */
+  readonly #inFirstRun = new Set<string>();
+  /** Resolves with the members whose data match the file, once all of them have been started. */
+  #admitted: Promise<readonly ClusterMember[]> = Promise.resolve([]);
+  /** The end of the last command that reads the file. Two restarts at once would cost the quorum, and two edits a member. */
+  #lastChange: Promise<unknown> = Promise.resolve();
   #stopping: Promise<void> | null = null;
   #ended!: (failed: boolean) => void;
   #failed = false;
@@ -49,21 +54,15 @@ export class Supervisor {
   readonly ended: Promise<boolean>;
 
   constructor(config: ClusterConfig, options: SupervisorOptions) {
-    this.#config = config;
     this.#options = options;
-    this.#probe = new StatusProbe(config);
     const width = Math.max(...config.members.map((member) => member.name.length));
-    this.#members = config.members.map((member) => {
-      const prefix = `${member.name.padEnd(width)} | `;
-      return new MemberProcess(
-        member.name,
-        options.command,
-        (line) => {
-          // Hide warnings during a stop, when members lose their peers one by one.
-          if (this.#stopping === null || !line.startsWith('{"level":"warn"')) options.write(prefix + line);
-        },
-        (how, was) => this.#onExit(member.name, how, was),
-      );
+    this.#members = new LocalMembers(config, options.command, {
+      onLine: (name, line) => {
+        // Hide warnings during a stop, when members lose their peers one by one.
+        if (this.#stopping === null || !line.startsWith('{"level":"warn"'))
+          options.write(`${name.padEnd(width)} | ${line}`);
+      },
+      onExit: (name, how, was) => this.#onExit(name, how, was),
     });
     this.ended = new Promise((resolve) => {
       this.#ended = resolve;
@@ -75,62 +74,74 @@ export class Supervisor {
    * @throws Error if a cluster is running on the folder or a port is in use; nothing is started then
    */
   async start(): Promise<boolean> {
-    const { dataDir, file } = this.#config;
-    const other = await readRunFile(dataDir);
-    if (other !== null) throw isRunning(dataDir, other.pid);
-    const taken = await takenPorts(claimsOf(this.#config));
+    const { config } = this.#members;
+    const { dataDir, file, members } = config;
+    await mustNotRun(dataDir);
+    const taken = await takenPorts(claimsOf(config));
     if (taken.length > 0) throw new Error(portsTaken(taken, file));
     const token = randomBytes(16).toString('hex');
     const { port, server } = await listenControl(token, (request) => this.#control(request));
-    if (this.#stopping !== null) {
-      server.close();
-      return false;
+    try {
+      if (this.#stopping !== null) return false;
+      await claimFolder(dataDir, {
+        pid: process.pid,
+        port,
+        token,
+        file,
+        isDetached: this.#options.isDetached ?? false,
+      });
+      this.#server = server;
+    } finally {
+      if (this.#server === null) server.close();
     }
-    const winner = await claimFolder(dataDir, { pid: process.pid, port, token });
-    if (winner !== null) {
-      server.close();
-      throw isRunning(dataDir, winner.pid);
-    }
-    this.#server = server;
-    const { members } = this.#config;
     const old = members.filter(hasData);
     // Beside members with data, one without would begin a cluster of its own. It waits until their list is known.
-    for (const member of old.length > 0 ? old : members) this.#run(member);
-    if (old.length > 0) void this.#admitOthers(old);
-    this.#watch(Date.now() + FIRST_STATUS_MS);
+    for (const { name } of old.length > 0 ? old : members) {
+      this.#inFirstRun.add(name);
+      this.#members.start(name);
+    }
+    this.#admitted = old.length > 0 ? this.#admitOthers(old) : Promise.resolve(members);
+    this.#lastChange = this.#admitted;
+    this.#watch();
     return true;
   }
 
-  /** @param list of the running cluster, for a member without data */
-  #run(member: ClusterMember, list?: StoredList): void {
-    // If no member has a name yet, the first start was interrupted before the first election, and begins again.
-    const joins = list?.members.some(({ name }) => name)
-      ? list.members.map((stored, i) => ({
-          name: isSameMember(member, stored) ? member.name : stored.name || `unstarted-${i}`,
-          peerUrls: stored.peerURLs,
-        }))
-      : undefined;
-    const args = memberArgs(this.#config, member, joins);
-    this.#find(member.name)?.start([...args, ...logLevelOf(member)]);
+  /** Waits until the members serve, and prints the status. @throws Error with the reason why they do not */
+  async untilServes(): Promise<void> {
+    const names = (await this.#admitted).map(({ name }) => name);
+    const obstacles = await awaitService(this.#members, names.length > 0 ? names : [...this.#inFirstRun]);
+    if (!this.#states().includes('up')) throw new Error(obstacles[0] ?? 'no member runs');
+    await this.#printNews();
+  }
+
+  /** Waits without a time limit until a member takes clients. @returns false if the cluster stops before that */
+  async untilAnyIsUp(): Promise<boolean> {
+    while (this.#stopping === null && !this.#states().includes('up')) await sleep(STATUS_MS / 20);
+    return this.#stopping === null;
+  }
+
+  #states(): ProcessState[] {
+    return this.#members.config.members.map(({ name }) => this.#members.get(name).process.state);
   }
 
   /** Says how the file differs from the data of the members in `old`, and starts the others if the cluster expects them. */
-  async #admitOthers(old: readonly ClusterMember[]): Promise<void> {
-    const { file, dataDir, members } = this.#config;
+  async #admitOthers(old: readonly ClusterMember[]): Promise<ClusterMember[]> {
+    const { file, members } = this.#members.config;
     const { write } = this.#options;
     const found = await this.#compare();
-    if (this.#stopping !== null) return;
+    if (this.#stopping !== null) return [];
     const mismatches = found?.mismatches ?? [];
     if (mismatches.length > 0) {
-      write(`keel: the members in ${file} do not match the data ("keelctl member list" shows their IDs):`);
+      write(`keel: the members in ${file} do not match the data:`);
       for (const { advice } of mismatches) write(`keel: - ${advice}`);
-      write(
-        `keel: or, to begin a new cluster and lose all keys, stop this one and delete the members' data directories in ${dataDir}`,
-      );
+      write('keel: or, to delete all keys and begin a new cluster, run "keel cluster stop" and "keel cluster reset"');
     }
-    for (const member of members) {
-      if (!old.includes(member) && !mismatches.some((one) => one.member === member)) this.#run(member, found?.list);
+    const matching = members.filter((member) => !mismatches.some((one) => one.member === member));
+    for (const { name } of matching.filter((member) => !old.includes(member))) {
+      this.#inFirstRun.add(name);
+      this.#members.start(name, found?.list.members);
     }
+    return matching;
   }
 
   /**
@@ -138,12 +149,13 @@ export class Supervisor {
    * @returns null if no member tells its list
    */
   async #compare(): Promise<ReturnType<typeof compareMembers> | null> {
+    const { config } = this.#members;
     let patientUntil = Number.POSITIVE_INFINITY;
     for (; this.#stopping === null; await sleep(STATUS_MS / 4)) {
-      const isSettled = Date.now() >= patientUntil || this.#members.every(({ state }) => state !== 'starting');
-      const lists = await askStoredLists(this.#config);
-      const found = lists.length === 0 ? null : compareMembers(this.#config, lists);
-      const haveAllAnswered = lists.length === this.#members.filter(({ state }) => state !== 'down').length;
+      const isSettled = Date.now() >= patientUntil || !this.#states().includes('starting');
+      const lists = await askStoredLists(config);
+      const found = lists.length === 0 ? null : compareMembers(config, lists);
+      const haveAllAnswered = lists.length === this.#states().filter((state) => state !== 'down').length;
       if (isSettled || (haveAllAnswered && found?.mismatches.length === 0)) return found;
       if (found !== null) patientUntil = Math.min(patientUntil, Date.now() + FIRST_STATUS_MS);
     }
@@ -152,108 +164,105 @@ export class Supervisor {
 
   #onExit(name: string, how: string, was: ProcessState): void {
     const { write } = this.#options;
+    const wasFirstRun = this.#inFirstRun.delete(name);
+    // A member ends without an error only when it has been removed.
+    const wasRemoved = how === 'status 0';
     if (was === 'stopping') return write(`keel: ${name} ended`);
-    if (was === 'up' || this.#restarted.has(name)) {
+    if (was === 'up' || !wasFirstRun) {
+      if (wasRemoved) return write(`keel: ${name} ended, because it was removed from the cluster`);
       return write(`keel: ${name} stopped unexpectedly: ${how}; "keel cluster restart ${name}" starts it again`);
     }
-    // A member ends without an error only when it has been removed.
-    if (how === 'status 0') write(`keel: ${name} was removed from the cluster; delete it from ${this.#config.file}`);
+    if (wasRemoved) write(`keel: ${name} was removed from the cluster; delete it from ${this.#members.config.file}`);
     write(`keel: ${name} failed to start: ${how}; see its last lines above. Stopping the others`);
     this.#failed = true;
     void this.stop();
   }
 
-  /** Prints the status whenever it changes. A new cluster without a leader is only reported after `patientUntil`. */
-  #watch(patientUntil: number): void {
-    const isNew = this.#lastState === '';
+  #watch(): void {
     const look = async (): Promise<void> => {
-      const all = await this.#all();
-      if (this.#stopping !== null) return;
-      const state = this.#stateOf(all);
-      const isSettling = isNew && Date.now() < patientUntil && this.#caughtUp.size < all.length;
-      if (state !== this.#lastState && !isSettling) {
-        this.#options.write(`keel: ${statusLine(all)}`);
-        this.#lastState = state;
-      }
-      this.#watch(patientUntil);
+      await this.#printNews();
+      if (this.#stopping === null) this.#watch();
     };
-    this.#timer = setTimeout(() => void look(), isNew ? STATUS_MS / 4 : STATUS_MS);
+    this.#timer = setTimeout(() => void look(), this.#news.hasBegun ? STATUS_MS : STATUS_MS / 4);
   }
 
-  /** Returns a text that changes when a member starts, stops, leads or has caught up, but not with each write. */
-  #stateOf(all: readonly MemberStatus[]): string {
-    const index = all.find((member) => member.leads)?.raftIndex ?? Number.POSITIVE_INFINITY;
-    for (const { name, state, appliedIndex } of all) {
-      if (state !== 'up') this.#caughtUp.delete(name);
-      else if (appliedIndex >= index) this.#caughtUp.add(name);
+  async #printNews(): Promise<void> {
+    const { status } = await this.#members.view();
+    if (this.#stopping === null && this.#news.isNews(status)) this.#options.write(`keel: ${statusLine(status)}`);
+  }
+
+  async #control(request: ControlRequest): Promise<string> {
+    if (request.command === 'status') {
+      const { status } = await this.#members.view();
+      return request.json ? JSON.stringify(status, null, 2) : statusLine(status);
     }
-    return all.map(({ name, state, leads }) => `${state} ${leads} ${this.#caughtUp.has(name)}`).join();
-  }
-
-  #all(): Promise<MemberStatus[]> {
-    return this.#probe.all((name) => this.#find(name)?.state ?? 'down');
-  }
-
-  #find(name: string): MemberProcess | undefined {
-    return this.#members.find((member) => member.name === name);
-  }
-
-  async #control(request: ControlRequest): Promise<ControlReply> {
-    if (request.command === 'status') return { ok: true, message: statusLine(await this.#all()) };
-    if (request.command === 'stop') {
-      // Reply first, since stop() closes the listener.
+    if (request.command === 'stop' && request.member === undefined) {
+      // Reply first, since the process ends with the cluster. The command waits for that end.
       setImmediate(() => void this.stop());
-      return { ok: true, message: 'stopping' };
+      return 'stopping';
     }
-    const member = this.#find(request.member ?? '');
-    if (member === undefined) {
-      const names = this.#members.map((m) => m.name).join(', ');
-      return { ok: false, message: `no member "${request.member ?? ''}"; there are ${names}` };
-    }
-    if (request.command === 'kill') {
-      if (member.state === 'down') return { ok: false, message: `${member.name} is not running` };
-      await member.kill();
-      return { ok: true, message: `killed ${member.name}` };
-    }
-    await member.stop(STOP_TIMEOUT_MS);
-    const settings = this.#config.members.find(({ name }) => name === member.name) as ClusterMember;
-    const lists = hasData(settings) ? [] : await askStoredLists(this.#config);
-    const found = lists.length === 0 ? null : compareMembers(this.#config, lists);
-    const mismatch = found?.mismatches.find((one) => one.member === settings);
-    if (mismatch !== undefined) return { ok: false, message: mismatch.advice };
-    // Do not start a member that no one would stop.
-    if (this.#stopping !== null) return { ok: false, message: 'the cluster is being stopped' };
-    this.#restarted.add(member.name);
-    this.#run(settings, found?.list);
-    return { ok: true, message: `restarted ${member.name}` };
+    if (this.#stopping !== null) throw new Error('the cluster is being stopped');
+    const message = await this.#change(request);
+    void this.#printNews();
+    return message;
   }
 
-  /** Stops all members cleanly. */
+  #change(request: ControlRequest): Promise<string> {
+    const members = this.#members;
+    const reread = () => this.#options.reread?.(members.config) ?? members.config;
+    switch (request.command) {
+      case 'kill':
+      case 'stop':
+        return endMember(members, request);
+      case 'pause':
+        return pause(members, request);
+      case 'resume':
+        return resume(members, request);
+      case 'cut':
+        return cut(members, request);
+      case 'slow':
+        return slow(members, request);
+      case 'heal':
+        return heal(members);
+      case 'restart':
+        return this.#inTurn(() => restart(members, reread(), request.member));
+      case 'add':
+        return this.#inTurn(() => add(members, reread, request));
+      case 'remove':
+        return this.#inTurn(() => remove(members, reread(), request));
+      default:
+        throw new Error(
+          `the running cluster is of a release without "${request.command}"; stop it, and start it again`,
+        );
+    }
+  }
+
+  #inTurn(change: () => Promise<string>): Promise<string> {
+    const result = this.#lastChange.then(change);
+    // The command that has asked gets the error.
+    this.#lastChange = result.catch(() => {});
+    return result;
+  }
+
+  /** Ends all faults, and stops all members cleanly. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
   }
 
   async #stop(): Promise<void> {
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    await Promise.all(this.#members.map((member) => member.stop(STOP_TIMEOUT_MS)));
-    this.#probe.close();
+    clearTimeout(this.#timer);
+    const { faults, config } = this.#members;
+    // A member that does not answer is killed in the end.
+    if (faults.list().length > 0) await faults.heal().catch(() => {});
+    await this.#options.beforeStop?.();
+    await this.#members.close();
     if (this.#server !== null) {
+      removeRunFile(config.dataDir);
       this.#server.close();
-      removeRunFile(this.#config.dataDir);
     }
     this.#ended(this.#failed);
   }
-}
-
-/** Logs only warnings, unless the configuration file or a variable sets the log level. */
-function logLevelOf({ flags }: ClusterMember): string[] {
-  const isTold = flags['log-level'] ?? process.env.ETCD_LOG_LEVEL ?? process.env.KEEL_LOG_LEVEL;
-  return isTold === undefined ? ['--log-level=warn'] : [];
-}
-
-function isRunning(dataDir: string, pid: number): Error {
-  return new Error(`a cluster is already running on ${dataDir} (process ${pid}); "keel cluster stop" stops it`);
 }
 
 function portsTaken(taken: readonly PortClaim[], file: string): string {

@@ -8,7 +8,6 @@ import type { Flags } from './keeper-api.js';
 const KEEL = join(DIST, 'cli', 'keel.js');
 const WAIT_MS = 60_000;
 const POLL_MS = 20;
-const LAST_LINES = 30;
 const LOG_LINES_MAX = 10_000;
 
 /** A `keel server` or `keel kube` of the keeper. Its last lines of output explain a failed start. */
@@ -16,12 +15,8 @@ export class KeptProcess {
   static readonly #all: KeptProcess[] = [];
   static #isOver = false;
   readonly #process: MemberProcess;
-  /** The last lines of this run. */
-  #lines: string[] = [];
   /** The lines of all runs. It is cut to the limit when it has twice as many. */
   #log: string[] = [];
-  /** Set if the last run ended without a kill. */
-  #failure: string | null = null;
 
   constructor(name: string, command: 'server' | 'kube', flags: Flags) {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
@@ -29,12 +24,9 @@ export class KeptProcess {
       name,
       [process.execPath, KEEL, command, ...args],
       (line) => {
-        if (this.#lines.push(line) > LAST_LINES) this.#lines.shift();
         if (this.#log.push(line) > 2 * LOG_LINES_MAX) this.#log = this.#log.slice(-LOG_LINES_MAX);
       },
-      (how, was) => {
-        if (was !== 'stopping') this.#failure = `${name} ended with ${how}`;
-      },
+      () => {},
     );
     KeptProcess.#all.push(this);
   }
@@ -70,8 +62,6 @@ export class KeptProcess {
 
   start(): void {
     if (KeptProcess.#isOver) return;
-    this.#lines = [];
-    this.#failure = null;
     this.#process.start();
   }
 
@@ -82,11 +72,10 @@ export class KeptProcess {
   /** Waits until `isReady` holds or the process is killed. @throws Error with its output if it ends or is late */
   async ready(isReady: () => boolean | Promise<boolean>): Promise<void> {
     const isOver = await poll(async () => !this.isRunning || (await isReady()) || undefined);
-    const failure = isOver ? this.#failure : `${this.#process.name} is not ready after ${WAIT_MS / 1000} s`;
-    if (failure === null) return;
-    // The exit may be reported before the last output.
-    await sleep(100);
-    throw new Error([failure, ...this.#lines].join('\n'));
+    const { name, failure } = this.#process;
+    if (isOver && failure === null) return;
+    const reason = isOver ? `${name} ended with ${failure}` : `${name} is not ready after ${WAIT_MS / 1000} s`;
+    throw new Error([reason, ...(await this.#process.lastLines())].join('\n'));
   }
 }
 

@@ -33,7 +33,7 @@ const configOf = (members: ClusterMember[]): ClusterConfig => ({ file: 'c.json',
 
 test.each<[string, Record<string, number>, RegExp[]]>([
   ['the same members gets no advice', { b: 2, a: 1 }, []],
-  ['a further member names `member add`', { a: 1, b: 2, c: 3 }, [/^c is not a member.*member add c --peer-urls=.*:3"/]],
+  ['a further member names `keel cluster add`', { a: 1, b: 2, c: 3 }, [/^c is not a member.*"keel cluster add c"/]],
   ['one member less names `member remove`', { a: 1 }, [/member b at .*:2 that is not in the file.*member remove/]],
   ['another peer port names `member update`', { a: 1, b: 9 }, [/^b has the peer URL .*:9 in the file.*member update/]],
   ['a renamed member names its former name', { a: 1, c: 2 }, [/^c has no data in .* the member b, which has run/]],
@@ -58,7 +58,7 @@ test('a member whose data are of another cluster than those of most members is n
 });
 
 test.for(['without', 'with'])(
-  'a member that is added to the file joins by the printed commands, %s TLS',
+  'a member that is added to the file joins after `member add` and a restart, %s TLS',
   extended,
   async (tls) => {
     const ports = await freePorts(4);
@@ -81,8 +81,8 @@ test.for(['without', 'with'])(
     await up([a]);
     await says(/leader a/);
     await up([a, b]);
-    await says(/b is not a member.*"keelctl member add b --peer-urls=\S+" and "keel cluster restart b"/);
-    expect(await restart()).toMatchObject({ ok: false, message: expect.stringContaining('member add') });
+    await says(/b is not a member.*"keel cluster add b"/);
+    expect(await restart()).toMatchObject({ ok: false, message: expect.stringContaining('cluster add') });
     const client = new KeelClient({ endpoints: [...a.clientUrls], ...(config.tls && { tls: config.tls }) });
     await client.cluster.memberAdd([...b.peerUrls]).finally(() => client.close());
     expect(await restart()).toMatchObject({ ok: true });

@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellWord } from '../../base/util/text/shell-word.js';
 import type { ClusterConfig } from '../../cluster/index.js';
 import { ClusterConfigError } from '../../cluster/index.js';
-import { STORE_PKI, storePki } from './kube/kube-store.js';
+import { clientFlagsOf, STORE_PKI, storePki } from './kube/kube-store.js';
 
 export interface SecuredCluster {
   readonly config: ClusterConfig;
@@ -29,6 +30,7 @@ export function secured(config: ClusterConfig): SecuredCluster {
     dataDir,
     members.flatMap(({ clientUrls, peerUrls }) => [...clientUrls, ...peerUrls]),
   );
+  const tlsFlags = clientFlagsOf({ ca, server, client });
   const flags = Object.fromEntries(
     ['', 'peer-'].flatMap((side) => [
       [`${side}cert-file`, server.cert],
@@ -38,6 +40,7 @@ export function secured(config: ClusterConfig): SecuredCluster {
     ]),
   );
   const https = (urls: readonly string[]): string[] => urls.map((url) => url.replace(/^http:/, 'https:'));
+  const endpoints = https(members.flatMap(({ clientUrls }) => clientUrls));
   return {
     config: {
       ...config,
@@ -48,8 +51,15 @@ export function secured(config: ClusterConfig): SecuredCluster {
         flags: { ...flags, ...member.flags },
       })),
       tls: { ca: readFileSync(ca), cert: readFileSync(client.cert), key: readFileSync(client.key) },
+      tlsFlags,
     },
     kubeFlags: [`--etcd-cafile=${ca}`, `--etcd-certfile=${client.cert}`, `--etcd-keyfile=${client.key}`],
-    note: `clients need a certificate: etcdctl --cacert ${ca} --cert ${client.cert} --key ${client.key}`,
+    note: `clients need a certificate: etcdctl --endpoints ${shellWord(endpoints.join())} ${tlsFlags}`,
   };
+}
+
+/** Gives the members of a changed file the TLS of the running cluster. Its certificate stays valid for the members that run. */
+export function securedAs(running: ClusterConfig, file: ClusterConfig): ClusterConfig {
+  const { members } = secured({ ...running, members: [...running.members, ...file.members] }).config;
+  return { ...file, members: members.slice(running.members.length) };
 }

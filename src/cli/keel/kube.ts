@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
 import { readPem, readText } from '../../base/util/files/text-file.js';
 import type { LogLevel } from '../../base/util/interfaces/log.js';
+import { shellWord } from '../../base/util/text/shell-word.js';
 import { SERVES, SUPERVISED } from '../../cluster/member-channel.js';
 import type { MemberConfig } from '../../index.js';
 import { KUBERNETES_VERSION } from '../../kube/api/types/version.js';
@@ -362,7 +363,7 @@ function addresses(
     notes.map((note) => `keel: ${note}\n`).join('') +
     (process.platform === 'win32'
       ? `keel: $env:KUBECONFIG = '${kube.kubeconfig.replaceAll("'", "''")}'\n`
-      : `keel: export KUBECONFIG=${kube.kubeconfig}\n`) +
+      : `keel: export KUBECONFIG=${shellWord(kube.kubeconfig)}\n`) +
     (hasPage ? 'keel: to look at it, run "kubectl proxy" and open http://127.0.0.1:8001/ui/\n' : '')
   );
 }

@@ -1,5 +1,6 @@
 /** Parts of the server that keelutl needs for a stopped member or a backup, and that the package does not export. */
 export * from '../server/backup/index.js';
 export { inspect } from '../server/data-dir/inspect.js';
+export { ownPaths } from '../server/data-dir/own-files.js';
 export { lockFile, logFolder, storeFolder } from '../server/data-dir/paths.js';
 export { openClientSnapshot, openPinSnapshot, readCheckpointBlocks } from '../server/index.js';

@@ -1,6 +1,6 @@
 /** The files that put a member on a machine with systemd. */
 
-import { shellWord } from '../terminal/shell-word.js';
+import { shellWord } from '../../base/util/text/shell-word.js';
 import type { Cluster, Member } from './cluster.js';
 import { editsInShell, STOP_TIMEOUT } from './config-edits.js';
 import type { Folder } from './folder.js';

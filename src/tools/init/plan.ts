@@ -1,6 +1,6 @@
 /** Decides what one run of `keel init` changes in its folder. It writes nothing. */
 import { randomBytes } from 'node:crypto';
-import { shellWord } from '../terminal/shell-word.js';
+import { shellWord } from '../../base/util/text/shell-word.js';
 import { planBackup } from './backup-key.js';
 import { caChangeAfter, copiesOf, planCas } from './ca-change.js';
 import { CA_NAMES, Certificates } from './certificates.js';

@@ -1,6 +1,6 @@
 /** The parts that several printed steps share. */
 
-import { shellWord } from '../terminal/shell-word.js';
+import { shellWord } from '../../base/util/text/shell-word.js';
 import { BROWSER_PASSWORD } from './certificates.js';
 import type { Member } from './cluster.js';
 import { bracketed } from './cluster.js';

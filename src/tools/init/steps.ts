@@ -1,6 +1,6 @@
 /** What `keel init` prints: sentences at the margin, and commands for a POSIX shell indented by four spaces. */
 
-import { shellWord } from '../terminal/shell-word.js';
+import { shellWord } from '../../base/util/text/shell-word.js';
 import { BACKUP_KEY_FILE, secretKeys } from './backup-key.js';
 import { caRound, nextRound } from './ca-steps.js';
 import { BROWSER_PASSWORD } from './certificates.js';

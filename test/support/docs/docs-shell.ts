@@ -1,5 +1,5 @@
-import { spawn } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { spawn, spawnSync } from 'node:child_process';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { freePorts } from '../network/ports.js';
@@ -26,6 +26,9 @@ export async function run(steps: readonly Step[]): Promise<void> {
     }
   } finally {
     await shell.close();
+    // A detached cluster is outside of the shell's process group, and is left if its page fails midway.
+    if (existsSync(join(dir, 'cluster.config.json')))
+      spawnSync(process.execPath, [KEEL_PROGRAM, 'cluster', 'stop'], { cwd: dir });
     rmSync(dir, { recursive: true, force: true });
   }
 }

@@ -9,6 +9,8 @@ const SLOWEST = [
   'cli/keel/init/changes.long',
   'e2e/import.long',
   'docs/commands.long',
+  'cluster/sequences.long',
+  'cluster/commands',
   'sim/whole',
   'kube/node/process/network/pod-network',
   'e2e/backup',

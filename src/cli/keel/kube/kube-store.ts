@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { JsonLogger } from '../../../base/env/logs/json-logger.js';
 import { makeFolderDurably } from '../../../base/util/files/durable-file.js';
+import { shellWord } from '../../../base/util/text/shell-word.js';
 import type { MemberConfig, RunningMember } from '../../../index.js';
 import { startMember } from '../../../index.js';
 import type { StorePki } from '../../../kube/app/index.js';
@@ -64,9 +65,14 @@ export function storePki(dataDir: string, urls: readonly string[]): StorePki {
   });
 }
 
+/** Returns the flags with which etcdctl gets in, quoted for a shell. */
+export function clientFlagsOf({ ca, client }: StorePki): string {
+  return `--cacert ${shellWord(ca)} --cert ${shellWord(client.cert)} --key ${shellWord(client.key)}`;
+}
+
 function noteOf(url: string, pki: StorePki | null): string {
   if (pki !== null) {
-    return `the store is at ${url}: etcdctl --endpoints ${url} --cacert ${pki.ca} --cert ${pki.client.cert} --key ${pki.client.key}`;
+    return `the store is at ${url}: etcdctl --endpoints ${shellWord(url)} ${clientFlagsOf(pki)}`;
   }
   if (url.startsWith('unix'))
     return `the store is at ${url}: every user who may open the socket can read and change everything, Secrets included`;

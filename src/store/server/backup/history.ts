@@ -1,7 +1,7 @@
 import { crc32c } from '../../../base/util/bytes/crc32c.js';
 import { hex } from '../../../base/util/bytes/hex.js';
 import type { Disk, Env, FileIdentity, IoCallback } from '../../../base/util/interfaces/env.js';
-import { memberFolder } from '../data-dir/paths.js';
+import { backupHistoryFile, backupStateFile, memberFolder } from '../data-dir/paths.js';
 import type { Age } from './plan/ages.js';
 
 /** Identity of one lineage of writes, which has a folder of its own in the destination (DESIGN.md, "Histories"). */
@@ -30,25 +30,21 @@ export function supersedes(other: History, own: History | null): boolean {
   return own === null || other.epoch > own.epoch || (other.epoch === own.epoch && other.name < own.name);
 }
 
-function historyFile(dataDir: string): string {
-  return `${memberFolder(dataDir)}/backup.history`;
-}
-
 function lineOf({ name, epoch }: History): string {
   return `${name} ${epoch} ${crc32c(Buffer.from(`${name} ${epoch}`)) >>> 0}\n`;
 }
 
 /** @returns null if the file is missing or damaged. The member then learns the history from its peers, or begins a new history */
 export function readHistory(disk: Disk, dataDir: string): History | null {
-  if (disk.size(historyFile(dataDir)) < 0) return null;
-  const line = disk.read(historyFile(dataDir), 0, 200).toString();
+  if (disk.size(backupHistoryFile(dataDir)) < 0) return null;
+  const line = disk.read(backupHistoryFile(dataDir), 0, 200).toString();
   const [name, epoch] = line.split(' ');
   const history = { name, epoch: Number(epoch) };
   return isHistory(history) && lineOf(history) === line ? history : null;
 }
 
 export function writeHistory(disk: Disk, dataDir: string, history: History, done: IoCallback): void {
-  replace(disk, historyFile(dataDir), lineOf(history), done);
+  replace(disk, backupHistoryFile(dataDir), lineOf(history), done);
 }
 
 /** What a member remembers about the snapshots at one --backup-url. Keel 0.4.0 stores only the field `ages`. */
@@ -69,11 +65,6 @@ interface Noted extends Knowledge {
 /** How this data directory relates to the directory that last owned the history. `unknown`: a reboot and a disk clone look alike. */
 export type Origin = 'same' | 'copy' | 'unknown';
 
-/** The state is in a separate file, because Keel 0.3.0 rejects further fields in backup.history. */
-function stateFile(dataDir: string): string {
-  return `${memberFolder(dataDir)}/backup.state`;
-}
-
 function withSum(json: string): string {
   return `${json}\n${crc32c(Buffer.from(json)) >>> 0}\n`;
 }
@@ -85,18 +76,19 @@ export function writeState(
   knowledge: Knowledge,
   done: IoCallback,
 ): void {
-  const noted: Noted = { name, identity: disk.identify?.(historyFile(dataDir)) ?? null, ...knowledge };
-  replace(disk, stateFile(dataDir), withSum(JSON.stringify(noted)), done);
+  const noted: Noted = { name, identity: disk.identify?.(backupHistoryFile(dataDir)) ?? null, ...knowledge };
+  replace(disk, backupStateFile(dataDir), withSum(JSON.stringify(noted)), done);
 }
 
 /** A missing or damaged file only delays the next upload and the next deletion. */
 export function readState(disk: Disk, dataDir: string, { name }: History): Knowledge & { origin: Origin } {
-  const text = disk.size(stateFile(dataDir)) < 0 ? '' : disk.read(stateFile(dataDir), 0, 1 << 16).toString();
+  const text =
+    disk.size(backupStateFile(dataDir)) < 0 ? '' : disk.read(backupStateFile(dataDir), 0, 1 << 16).toString();
   const [json = ''] = text.split('\n');
   const noted = json !== '' && withSum(json) === text ? (JSON.parse(json) as Noted) : null;
   if (noted?.name !== name) return { origin: 'unknown', ages: [] };
   const { name: _, identity, ...knowledge } = noted;
-  return { origin: originOf(identity, disk.identify?.(historyFile(dataDir)) ?? null), ...knowledge };
+  return { origin: originOf(identity, disk.identify?.(backupHistoryFile(dataDir)) ?? null), ...knowledge };
 }
 
 function originOf(then: FileIdentity | null, now: FileIdentity | null): Origin {
@@ -119,7 +111,7 @@ function replace(disk: Disk, path: string, text: string, done: IoCallback): void
 
 /** Called at --force-new-cluster, because the members that were left out may keep writing to the old history. */
 export function forgetHistory(disk: Disk, dataDir: string): void {
-  if (disk.size(historyFile(dataDir)) < 0) return;
-  disk.unlink(historyFile(dataDir));
+  if (disk.size(backupHistoryFile(dataDir)) < 0) return;
+  disk.unlink(backupHistoryFile(dataDir));
   disk.fsyncDir(memberFolder(dataDir));
 }

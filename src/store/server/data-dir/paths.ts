@@ -19,6 +19,11 @@ export const spillFolder = (dataDir: string): string => `${dataDir}/member/spill
 
 export const lockFile = (dataDir: string): string => `${dataDir}/member/lock`;
 
+export const backupHistoryFile = (dataDir: string): string => `${dataDir}/member/backup.history`;
+
+/** The state is in a separate file, because Keel 0.3.0 rejects further fields in backup.history. */
+export const backupStateFile = (dataDir: string): string => `${dataDir}/member/backup.state`;
+
 /** The folder of etcd's database. In Keel's own directory it holds the marker that keeps etcd out. */
 export const snapFolder = (dataDir: string): string => `${dataDir}/member/snap`;
 
@@ -44,25 +49,28 @@ export const SET_ASIDE = /^damaged-(\d+)$/;
 export const REMOVED_DATA = /^removed-(\d+)$/;
 
 /** The small files in `member/` by which a process tells the next start something. */
-export type Note =
-  | 'store.damaged'
-  | 'log.damaged'
-  | 'state.differs'
-  | 'wal.path'
-  | 'wal.replacing'
-  | 'volume.id'
-  | 'founders'
-  | 'founded'
-  | 'root.hash'
-  | 'restored'
-  | 'source'
-  | 'stamps'
-  | 'unlisted'
-  | 'removed'
-  | 'removed.moving'
-  | 'joined.urls'
-  | 'tls.proof'
-  | 'forced';
+export const NOTES = [
+  'store.damaged',
+  'log.damaged',
+  'state.differs',
+  'wal.path',
+  'wal.replacing',
+  'volume.id',
+  'founders',
+  'founded',
+  'root.hash',
+  'restored',
+  'source',
+  'stamps',
+  'unlisted',
+  'removed',
+  'removed.moving',
+  'joined.urls',
+  'tls.proof',
+  'forced',
+] as const;
+
+export type Note = (typeof NOTES)[number];
 
 export const notePath = (dataDir: string, note: Note): string => `${dataDir}/member/${note}`;
 

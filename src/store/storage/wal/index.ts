@@ -2,7 +2,7 @@ export { fsyncIfAllowed } from './create.js';
 export type { WalCursor } from './cursor.js';
 export { WalError, type WalErrorCode } from './errors.js';
 export { scanForeignLog } from './foreign.js';
-export { segmentsAmong } from './format.js';
+export { isTemporary, segmentsAmong } from './format.js';
 export { endOfEarlyCopy, readLoggedMembers } from './inspect.js';
 export { readMark } from './mark.js';
 export { readOwner } from './open.js';

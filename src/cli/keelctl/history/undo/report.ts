@@ -1,5 +1,5 @@
+import { shellWord } from '../../../../base/util/text/shell-word.js';
 import { PROGRAM } from '../../../../tools/terminal/about.js';
-import { shellWord } from '../../../../tools/terminal/shell-word.js';
 import type { Action, Plan } from '../../../../tools/undo/plan.js';
 import { ACTIONS } from '../../../../tools/undo/plan.js';
 import type { Context } from '../../../common/context.js';

@@ -1,0 +1,62 @@
+/** Both ends of `keel cluster up --detach`: the command starts itself again in a session of its own, and waits for its report. */
+import { spawn } from 'node:child_process';
+import { closeSync, constants, openSync } from 'node:fs';
+import { makeFolderDurably } from '../../../base/util/files/durable-file.js';
+import type { ClusterConfig, Supervisor } from '../../../cluster/index.js';
+import { logFilePath, mustNotRun } from '../../../cluster/index.js';
+import { printLog } from './logs.js';
+import { pasteable, programPath } from './pasteable.js';
+
+const DETACHED = 'KEEL_SUPERVISED_DETACHED';
+
+type Outcome = 'serves' | 'serves without kube' | 'ended';
+
+/** @returns whether this process is the detached one. Its children do not inherit the mark. */
+export function takeDetachedMark(): boolean {
+  const isDetached = process.env[DETACHED] === '1';
+  delete process.env[DETACHED];
+  return isDetached;
+}
+
+export async function detach({ file, dataDir }: ClusterConfig, args: readonly string[]): Promise<void> {
+  await mustNotRun(dataDir);
+  makeFolderDurably(dataDir);
+  const { O_WRONLY, O_CREAT, O_TRUNC, O_APPEND } = constants;
+  const log = openSync(logFilePath(dataDir), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0o600);
+  const child = spawn(process.execPath, [...process.execArgv, programPath('keel'), 'cluster', ...args], {
+    stdio: ['ignore', log, log, 'ipc'],
+    detached: true,
+    windowsHide: true,
+    env: { ...process.env, [DETACHED]: '1' },
+  });
+  closeSync(log);
+  let outcome = null as Outcome | null;
+  child.once('message', (message: Outcome) => (outcome = message));
+  for (const event of ['exit', 'error']) child.once(event, () => (outcome = 'ended'));
+  await printLog(
+    dataDir,
+    () => true,
+    async () => outcome === null,
+  );
+  if (outcome === 'ended') throw new Error('the cluster has not started; the lines above say why');
+  if (child.connected) child.disconnect();
+  child.unref();
+  const commands = '"keel cluster logs" shows its output, and "keel cluster stop" stops it';
+  if (outcome !== 'serves') throw new Error(`the Kubernetes API has not started, but the store serves; ${commands}`);
+  process.stdout.write(pasteable(`keel: the cluster serves in the background; ${commands}\n`, file));
+}
+
+/** A cluster that does not come to serve, or whose command is interrupted before that, stops again. */
+export async function reportToStarter(supervisor: Supervisor, isComplete: Promise<boolean>): Promise<void> {
+  const stop = (): void => void supervisor.stop();
+  if (!process.connected) return stop();
+  process.once('disconnect', stop);
+  try {
+    await supervisor.untilServes();
+    const outcome: Outcome = (await isComplete) ? 'serves' : 'serves without kube';
+    process.off('disconnect', stop).send?.(outcome, () => {});
+  } catch (err) {
+    process.stdout.write(`keel: ${(err as Error).message}\n`);
+    stop();
+  }
+}

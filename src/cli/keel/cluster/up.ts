@@ -1,0 +1,111 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { requireNode } from '../../../base/release/node-version.js';
+import type { ClusterConfig } from '../../../cluster/index.js';
+import { loadClusterConfig, Supervisor, writeDefaultConfig } from '../../../cluster/index.js';
+import { TERMINAL_STOP_SIGNALS } from '../../../tools/terminal/stop-signals.js';
+import { outliveReaders } from '../closed-pipes.js';
+import { FlagValueError, parseLine, UsageError } from '../flags/flag-set.js';
+import { acceptedKubeFlags } from '../kube/kube-flags.js';
+import { serverFlags } from '../server/server-flags.js';
+import type { CommandLine } from './command-line.js';
+import { KUBE_NODES, newSizeOf } from './command-line.js';
+import { detach, reportToStarter, takeDetachedMark } from './detach.js';
+import { pasteable, programPath } from './pasteable.js';
+
+/** The Kubernetes API may never stop if its store has no quorum. */
+const KUBE_STOP_MS = 60_000;
+
+export function loadConfig(file: string): ClusterConfig {
+  return loadClusterConfig(file, new Set(serverFlags.map(({ name }) => name)));
+}
+
+/** `keel cluster up`. @param args the whole command line, which a detached cluster gets too */
+export async function up(line: CommandLine, args: readonly string[]): Promise<void> {
+  requireNode();
+  const { file, flags } = line;
+  const kube = flags.has('kube') ? withNodes(line.kubeFlags) : null;
+  if (!flags.has('config') && !existsSync(file)) {
+    writeDefaultConfig(file, newSizeOf(line));
+    process.stdout.write(
+      `keel: there was no ${file} here, so the default one was written; --config FILE names another file\n`,
+    );
+  }
+  const config = loadConfig(file);
+  const size = config.members.length;
+  if (Number(flags.get('members') ?? size) !== size) {
+    throw new Error(
+      `--members ${flags.get('members')} contradicts ${file}, which has ${size}. Leave the flag out; "keel cluster add" then adds a member`,
+    );
+  }
+  const isDetached = takeDetachedMark();
+  if (flags.has('detach') && !isDetached) await detach(config, args);
+  else await supervise(config, { hasTls: flags.has('tls'), kube, isDetached });
+}
+
+/** @throws UsageError */
+function withNodes(given: readonly string[]): readonly string[] {
+  try {
+    const { given: told } = parseLine(acceptedKubeFlags, given);
+    return told.has('nodes') || told.has('node') ? given : [`--nodes=${KUBE_NODES}`, ...given];
+  } catch (err) {
+    if (!(err instanceof UsageError) && !(err instanceof FlagValueError)) throw err;
+    const message = err.message.replace(/^flag provided but not defined/, 'unknown flag');
+    throw new UsageError(message.replace(/(?<= )--?(?=[a-z])/g, '--kube-'));
+  }
+}
+
+interface UpOptions {
+  readonly hasTls: boolean;
+  /** The flags of the Kubernetes API, or null if there is none. */
+  readonly kube: readonly string[] | null;
+  readonly isDetached: boolean;
+}
+
+async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpOptions): Promise<void> {
+  const { file, dataDir } = plain;
+  // A cluster created with TLS keeps it: its members know each other by https URLs.
+  const tls = hasTls || existsSync(join(dataDir, 'pki', 'etcd')) ? await import('../cluster-tls.js') : null;
+  const { config = plain, kubeFlags = [], note } = tls?.secured(plain) ?? {};
+  const write = (line: string) => process.stdout.write(`${line.startsWith('keel: ') ? pasteable(line, file) : line}\n`);
+  let api: Promise<{ stop(): Promise<void> } | null> = Promise.resolve(null);
+  const supervisor = new Supervisor(config, {
+    command: [process.execPath, programPath('keel'), 'server'],
+    write,
+    reread: (running) => tls?.securedAs(running, loadConfig(file)) ?? loadConfig(file),
+    beforeStop: () => Promise.race([api.then((running) => running?.stop()), sleep(KUBE_STOP_MS)]),
+    isDetached,
+  });
+  for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => void supervisor.stop());
+  outliveReaders();
+  if (!(await supervisor.start())) return;
+  const clients = config.members.flatMap((member) => member.clientUrls);
+  write(`keel: starting ${config.members.length} members; clients: ${clients.join(',')}`);
+  const page = pageOf(config);
+  if (page !== null) write(`keel: to look at it, open ${page}`);
+  if (note !== undefined) write(`keel: ${note}`);
+  else if (kube !== null) {
+    write(
+      'keel: the members accept clients without a certificate: every user of this machine can read all Secrets; use --tls',
+    );
+  }
+
+  /** The members go on if the API fails: their clients may not need it. @returns whether all that was asked for runs */
+  const startKube = async (): Promise<boolean> => {
+    if (kube === null) return true;
+    const { localKube } = await import('../kube.js');
+    if (await supervisor.untilAnyIsUp()) api = localKube(dataDir, clients, [...kubeFlags, ...kube]);
+    return (await api) !== null;
+  };
+  const isComplete = startKube();
+  if (isDetached) void reportToStarter(supervisor, isComplete);
+  process.exit((await supervisor.ended) ? 1 : 0);
+}
+
+/** Address of the page; null: it is off, or browsers would need a client certificate. */
+function pageOf({ members }: ClusterConfig): string | null {
+  const member = members.find(({ flags }) => flags.ui !== 'false' && flags['enable-grpc-gateway'] !== 'false');
+  const url = member?.clientUrls.find((one) => one.startsWith('http:'));
+  return url === undefined ? null : `${url}/ui/`;
+}

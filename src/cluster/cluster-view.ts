@@ -1,0 +1,92 @@
+import type { ClusterMember } from './cluster-config.js';
+import type { Faults } from './faults.js';
+import type { MemberReport } from './member-channel.js';
+import type { ClusterStatus, MemberStatus } from './status.js';
+import { isSameMember } from './stored-members.js';
+
+/** What is known of one member at one moment. */
+export interface MemberView extends ClusterMember, Pick<MemberStatus, 'state' | 'pid'> {
+  readonly report: MemberReport | null;
+}
+
+/** Derives from the members' own reports and from the faults which member leads, and which ones can serve. */
+export class ClusterView {
+  readonly members: readonly MemberView[];
+  /** A leader that has lost its quorum keeps its title for a while, but does not count here. */
+  readonly leader: MemberView | undefined;
+  readonly #faults: Faults;
+
+  constructor(members: readonly MemberView[], faults: Faults) {
+    this.members = members;
+    this.#faults = faults;
+    [this.leader] = members
+      .filter((member) => member.state === 'up' && roleOf(member) === 'leader' && this.reachesQuorum(member))
+      .sort((a, b) => b.report!.term - a.report!.term);
+  }
+
+  /** Whether a majority of the voters runs, and is not cut from this member. */
+  reachesQuorum({ name, state, report }: MemberView): boolean {
+    const reaches = (other: MemberView): boolean => isRunning(other.state) && !this.#faults.isCut(name, other.name);
+    // A member that was down may have an old list of members, and one that joins has none.
+    const [newest] = this.members
+      .flatMap((other) => (other.report?.members.some(({ id }) => id === report?.id) ? [other.report] : []))
+      .sort((a, b) => b.appliedIndex - a.appliedIndex);
+    const voters = newest?.members.filter(({ isLearner }) => !isLearner);
+    const votes =
+      voters?.map(({ id, peerUrls }) => {
+        const local = this.members.find(
+          (other) => other.report?.id === id || isSameMember(other, { peerURLs: peerUrls }),
+        );
+        // All that is known of a member which runs elsewhere is whether there is a leader.
+        return local === undefined ? report?.leaderId !== null : reaches(local);
+      }) ?? this.members.map(reaches);
+    return isRunning(state) && votes.filter(Boolean).length > votes.length / 2;
+  }
+
+  /** @returns why it is no use to wait until this member serves, or null if it can come to serve */
+  obstacleOf(member: MemberView): string | null {
+    const { leader } = this;
+    if (leader !== undefined && !this.#faults.isCut(member.name, leader.name)) return null;
+    if (!this.reachesQuorum(member)) return 'it reaches no quorum';
+    return leader === undefined ? null : `it is cut from the leader ${leader.name}`;
+  }
+
+  /** A running voter that does not lead. One without a fault comes first, so that two commands strike two members. */
+  followerBeside(other?: string): MemberView | undefined {
+    const followers = this.members.filter((member) => {
+      return isRunning(member.state) && member !== this.leader && member.name !== other && roleOf(member) !== 'learner';
+    });
+    const struck = this.#faults.list().map(({ member }) => member);
+    return followers.find(({ name }) => !struck.includes(name)) ?? followers[0];
+  }
+
+  get status(): ClusterStatus {
+    const ofLeader = this.leader?.report;
+    const members = this.members.map((member): MemberStatus => {
+      const { name, state, pid, clientUrls, peerUrls, dataDir, report } = member;
+      const { id = null, term = null, revision = null } = report ?? {};
+      const lag = ofLeader && report ? Math.max(0, ofLeader.raftIndex - report.appliedIndex) : null;
+      return { name, state, pid, clientUrls, peerUrls, dataDir, id, role: roleOf(member), term, revision, lag };
+    });
+    const { term = null, revision = null } = ofLeader ?? {};
+    return {
+      pid: process.pid,
+      leader: this.leader?.name ?? null,
+      term,
+      revision,
+      members,
+      faults: this.#faults.list(),
+    };
+  }
+}
+
+export function isRunning(state: MemberStatus['state']): boolean {
+  return state === 'up' || state === 'starting' || state === 'unreachable';
+}
+
+function roleOf({ report }: MemberView): MemberStatus['role'] {
+  if (report === null) return null;
+  if (report.isLearner) return 'learner';
+  if (report.leaderId === null) return 'leaderless';
+  return report.leaderId === report.id ? 'leader' : 'follower';
+}
