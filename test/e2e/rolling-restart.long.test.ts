@@ -22,8 +22,8 @@ test(`${kind}: a rolling restart under load`, { ...OPTIONS, ...skipFor(missing(k
   restartTwice(process.env.KEEL_TEST_UPGRADE_FROM),
 );
 
-test('a rolling upgrade from 0.7.0 and back loses no write', { ...OPTIONS, ...needs('keel-0.7.0') }, () =>
-  restartTwice(findProgram('keel-0.7.0')),
+test('a rolling upgrade from 0.8.0 and back loses no write', { ...OPTIONS, ...needs('keel-0.8.0') }, () =>
+  restartTwice(findProgram('keel-0.8.0')),
 );
 
 /** @param old the program of an earlier build: the first restart upgrades its members, the second returns to it */

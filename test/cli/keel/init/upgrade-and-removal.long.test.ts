@@ -21,7 +21,7 @@ const onEachMachine = (command: string): string[] =>
 describe('a cluster of keel init', { ...needsSystem('loopback'), timeout: 600_000 }, () => {
   takeAddresses(MEMBERS[0]![1]);
 
-  test("is upgraded from 0.7.0, and then removed, by the manual's commands", needs('keel-0.7.0'), async () => {
+  test("is upgraded from 0.8.0, and then removed, by the manual's commands", needs('keel-0.8.0'), async () => {
     const machines = new Machines();
     try {
       for (const program of ['npm', 'userdel'])
@@ -29,7 +29,7 @@ describe('a cluster of keel init', { ...needsSystem('loopback'), timeout: 600_00
           mode: 0o755,
         });
       const asOperator = (...commands: string[]) => machines.run(['cd cluster', '. operator/keelctl.env', ...commands]);
-      machines.installKeel(findProgram('keel-0.7.0'));
+      machines.installKeel(findProgram('keel-0.8.0'));
       const members = MEMBERS.map((member) => member.join('=')).join(' ');
       await machines.run(commandsIn(await machines.run([`keel init cluster ${members}`])));
       await asOperator('keelctl put greeting hello');
