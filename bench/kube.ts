@@ -1,7 +1,7 @@
 /** The Kubernetes API: creates, lists, watches and memory, beside a real kube-apiserver where one is named. */
 import type { IncomingMessage } from 'node:http';
 import { Histogram } from '../src/tools/bench/histogram.js';
-import { arrivals } from '../src/tools/bench/method/slices.js';
+import { arrivals, sleepUntil } from '../src/tools/bench/method/slices.js';
 import { getOnce, newConnections } from './connections.js';
 import type { KubeSubject } from './kube-system.js';
 import { KubeSystem } from './kube-system.js';
@@ -197,9 +197,9 @@ async function watch(system: KubeSystem, durationMs: number): Promise<Metrics> {
   const open: Promise<unknown>[] = [];
   let failed = 0;
   for (const ms of arrivals(writes, WRITES_PER_SECOND)) {
-    await new Promise((resolve) => setTimeout(resolve, Math.max(0, began + ms - performance.now())));
+    await sleepUntil(began + ms);
     const name = `w-${watchedWrites++}`;
-    sent.set(name, performance.now());
+    sent.set(name, began + ms);
     const body = JSON.stringify({ metadata: { name } });
     open.push(
       load.call({ method: 'POST', path, body }).then(({ status }) => {

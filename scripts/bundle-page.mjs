@@ -1,8 +1,10 @@
 /**
- * `node scripts/bundle-page.mjs DIST`: packs the browser's code of src/ui/ into DIST/ui/, a file for each of its two pages.
+ * `node scripts/bundle-page.mjs DIST`: packs the browser's code of src/ui/ into DIST/ui/, a file for each of its pages.
  * The licences of the packages in them go into licenses.txt.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
@@ -14,9 +16,26 @@ export async function bundlePage(dist) {
   const modules = [
     ...(await pack('main.tsx', join(dist, 'ui', 'page.js'))),
     ...(await pack('kube/main.tsx', join(dist, 'ui', 'kube.js'))),
+    ...(await packReport(join(dist, 'ui'))),
   ];
+  writeFileSync(join(dist, 'ui', 'licenses.txt'), licencesOf(modules));
+}
+
+/** The report of `keel bench` is passed on as one file, so its script carries the licences itself. */
+async function packReport(folder) {
+  const modules = await pack('bench/main.tsx', join(folder, 'bench.js'));
+  appendFileSync(join(folder, 'bench.js'), `\n/*\n${licencesOf(modules)}*/\n`);
+  const styles = [
+    createRequire(import.meta.url).resolve('uplot/dist/uPlot.min.css'),
+    join(source, 'bench', 'report.css'),
+  ];
+  writeFileSync(join(folder, 'bench.css'), styles.map((path) => readFileSync(path, 'utf8')).join('\n'));
+  return modules;
+}
+
+function licencesOf(modules) {
   const packages = new Set(modules.flatMap((path) => PACKAGE_FOLDER.exec(path)?.[0] ?? []));
-  writeFileSync(join(dist, 'ui', 'licenses.txt'), [...packages].sort().map(licenceOf).join('\n'));
+  return [...packages].sort().map(licenceOf).join('\n');
 }
 
 /** @returns the paths of the modules in the file */

@@ -81,6 +81,22 @@ const pages = (change: (page: RangeResponse) => Partial<RangeResponse>): Tamperi
 const damaged = (kv: wire.KeyValue) => ({ ...kv, value: Buffer.concat([kv.value.subarray(0, -1), Buffer.of(0)]) });
 
 describe('the traffic of Kubernetes', () => {
+  test('at a fixed rate, counts a stall for every write that was due in it, also in the next slice', async () => {
+    let isArmed = false;
+    const stalling: Tampering = {
+      response(path, message) {
+        if (!isArmed || path !== wire.KV.Txn.path) return message;
+        isArmed = false;
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
+        return message;
+      },
+    };
+    // All 40 writes are due within 200 ms.
+    const load = { ...SMALL, clients: 1, rate: 200 };
+    const slices = await run([stalling], load, {}, { onBegin: () => void (isArmed = true), slices: 2 });
+    for (const { latency } of slices) expect(latency.quantile(0)).toBeGreaterThan(790);
+  });
+
   test('sends guarded writes of node leases, pods and events to every endpoint, and times every event', async () => {
     const sent: TxnRequest[][] = [[], []];
     const recorders = sent.map(

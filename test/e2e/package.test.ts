@@ -125,10 +125,16 @@ describe('the package, installed in a project', skipFor(lacking), () => {
 
   test('has the licences of the packages that its web UI contains, and NOTICE names them', () => {
     const licences = readFileSync(join(keel, 'dist/ui/licenses.txt'), 'utf8');
-    expect(licences.match(/(?<=^== )\S+/gm)).toEqual(['@preact/signals', '@preact/signals-core', 'diff', 'preact']);
-    expect(licences.match(/Permission is hereby granted/g)).toHaveLength(3);
+    expect(licences.match(/(?<=^== )\S+/gm)).toEqual([
+      '@preact/signals',
+      '@preact/signals-core',
+      'diff',
+      'preact',
+      'uplot',
+    ]);
+    expect(licences.match(/Permission is hereby granted/g)).toHaveLength(4);
     expect(licences).toContain('Redistribution and use in source and binary forms');
-    expect(readFileSync(join(keel, 'NOTICE'), 'utf8')).toMatch(/Preact and Preact Signals.*jsdiff/s);
+    expect(readFileSync(join(keel, 'NOTICE'), 'utf8')).toMatch(/Preact, Preact Signals and uPlot.*jsdiff/s);
   });
 
   test.each([

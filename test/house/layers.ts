@@ -126,6 +126,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   jose: ['kube'],
   'jsonc-parser': ['cluster'],
   preact: ['ui'],
+  uplot: ['ui'],
   'prom-client': ['store/gateway', 'kube'],
   re2js: ['kube'],
   protobufjs: ['store/embed'],

@@ -40,16 +40,21 @@ export class PageFile {
   }
 
   #load(): { plain: Buffer; packed: Buffer; tag: string } | null {
-    // A member that was bundled as CommonJS has neither the pages nor import.meta.url.
-    if (import.meta.url === undefined) return null;
-    // The packed programs lie one folder deeper than this file.
-    const places = ['../ui/', '../../ui/'].map((folder) => new URL(`${folder}${this.#name}`, import.meta.url));
-    const place = places.find((url) => existsSync(url));
-    if (place === undefined) return null;
-    const plain = readFileSync(place);
+    const plain = readPageFile(this.#name);
+    if (plain === null) return null;
     const tag = `"${createHash('sha256').update(plain).digest('base64url').slice(0, 16)}"`;
     return { plain, packed: gzipSync(plain, { level: 9 }), tag };
   }
+}
+
+/** @returns null if the pages are not built */
+export function readPageFile(name: string): Buffer | null {
+  // A member that was bundled as CommonJS has neither the pages nor import.meta.url.
+  if (import.meta.url === undefined) return null;
+  // The packed programs lie one folder deeper than this file.
+  const places = ['../ui/', '../../ui/'].map((folder) => new URL(`${folder}${name}`, import.meta.url));
+  const place = places.find((url) => existsSync(url));
+  return place === undefined ? null : readFileSync(place);
 }
 
 /** A policy's hosts have only letters, digits, dashes and dots. Any host at that port stands for `[::1]` or `member_1`. */

@@ -1,11 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { dirname } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { parseArgs } from 'node:util';
-import { parseDurationMs } from '../../base/go/duration.js';
 import type { BenchOptions, KubernetesLoad, PutsLoad, SizeRange, Target } from '../../tools/bench/options.js';
 import { addressOf, VALUE_BYTES_MAX } from '../../tools/bench/options.js';
+import { readBaseline } from '../../tools/bench/results/baseline.js';
+import type { Result } from '../../tools/bench/results/result.js';
+import { checkFaults, millisecondsOf, parseFault } from './bench-faults.js';
 
 export const USAGE = `Usage:
 
@@ -14,18 +17,32 @@ export const USAGE = `Usage:
 Without --endpoints it starts three members on this machine, and removes them afterwards.
 
   --work WORK           puts, kubernetes for the traffic of its API servers, or ordinary. Default puts
+  --rate N              measured writes a second, at random moments. Default: as many as the members take
+  --members N           the number of members. Default 3
   --tls                 clients and peers of the members use TLS, with certificates on both sides
-  --etcd PATH           run three members of this etcd beside them, and compare the two with confidence intervals
+  --etcd PATH           run members of this etcd beside them, and compare the two with confidence intervals
   --dir FOLDER          for the members' data: the disk that is measured. Default: the one for temporary files
 
   --endpoints URL,...   measure a running Keel or etcd instead, below a prefix that is removed afterwards
   --user NAME:PASSWORD  for those endpoints; so are --cacert FILE, --cert FILE and --key FILE
+  --compact             compact the cluster of --endpoints too. This discards the history of ALL its keys
+
+  --json                print the results as JSON
+  --report FILE.html    also write them as a page with charts
+  --baseline FILE.json  show the --json of an earlier run beside them
 
 --work puts sends plain puts.
 
   --value-size SIZE     of each value: 256, 4KiB, 1MiB. Default 256
   --clients N           puts in flight. Default 1000, and fewer for values above 16 KiB
   --duration TIME       of the measurement: 30s, 2m. Default 8s, after 2s to warm up
+  --keys N              keys that are overwritten in turn. Default 10000
+  --connections N       shared by the clients. Default: one for 20 clients, and equally many for each endpoint
+  --sweep               find the highest rate within --p99. --duration is then that of each step. Default 4.5s
+  --p99 TIME            the sweep's limit on the 99th percentile. Default 100ms
+  --fault KIND:WHO@TIME[+LENGTH]
+                        KIND is kill, pause, cut, slow[=100ms] or slow-disk[=100ms], and WHO is leader or follower.
+                        For example kill:leader@3s or pause:follower@2s+4s. May be repeated
 
 --work kubernetes sends guarded writes of node leases, pods and events to all members, beside watches, a list and a
 compaction. It fails unless every watcher gets every event once and in order, with the right previous value.
@@ -35,14 +52,12 @@ compaction. It fails unless every watcher gets every event once and in order, wi
   --pod-size SIZE       of each pod, or a range such as 1KB-20KB from which each size is drawn. Default 6000
   --writes N            measured writes, after the node leases and the pods have been created. Default 40000
   --clients N           writes in flight. Default 200, and fewer for few nodes, few pods or large pods
-  --rate N              measured writes a second, at random moments. Default: as many as the members take
   --warm N              writes at full speed before the measured ones, so that Node has compiled its code. Default 0
-  --compact             compact the cluster of --endpoints too. This discards the history of ALL its keys
 
 --work ordinary is that traffic as most clusters have it, and takes about a minute. Its defaults are --tls --nodes 100
 --pods 2000 --pod-size 1KB-20KB --rate 40 --writes 1600 --warm 20000 --clients 50.
 
-On Linux, both also show what the three members together spend on a write: CPU time, bytes written to disk, and syncs.
+On Linux, both also show what the members together spend on a write: CPU time, bytes written to disk, and syncs.
 `;
 
 const UNITS: Readonly<Record<string, number>> = {
@@ -57,6 +72,9 @@ const UNITS: Readonly<Record<string, number>> = {
 };
 const VERSION_MS = 30_000;
 const CLIENTS_MAX = 100_000;
+const CONNECTIONS_MAX = 10_000;
+const KEYS_MAX = 10_000_000;
+const MEMBERS_MAX = 9;
 /** Bytes that the default number of clients keeps in flight at most. */
 const IN_FLIGHT_BYTES = 16 << 20;
 /** Smallest pod. A value has to hold the serial number of its write. */
@@ -82,6 +100,15 @@ const FLAGS = {
   writes: TEXT,
   rate: TEXT,
   warm: TEXT,
+  keys: TEXT,
+  connections: TEXT,
+  members: TEXT,
+  p99: TEXT,
+  report: TEXT,
+  baseline: TEXT,
+  fault: { type: 'string', multiple: true },
+  sweep: { type: 'boolean' },
+  json: { type: 'boolean' },
   tls: { type: 'boolean' },
   compact: { type: 'boolean' },
 } as const;
@@ -91,19 +118,31 @@ const KUBERNETES_CLIENTS = 200;
 
 type Given = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>['values'];
 
+export interface CommandOptions extends BenchOptions {
+  readonly isJson: boolean;
+  readonly report: string | undefined;
+  readonly baseline: Result | null;
+}
+
 /** @throws Error with a line for the user */
-export function parseOptions(args: readonly string[]): BenchOptions {
+export function parseOptions(args: readonly string[]): CommandOptions {
   const given: Given = parseArgs({ args: [...args], options: FLAGS }).values;
   const { work = 'puts', endpoints } = given;
   const load = loadOf(work, given);
   if (endpoints === undefined) refuse(given, ['user', 'cacert', 'cert', 'key', 'compact'], 'without --endpoints');
   else refuse(given, ['dir', 'tls'], 'with --endpoints');
+  if (endpoints !== undefined && given.etcd === undefined) refuse(given, ['members'], 'with --endpoints');
   const target = endpoints === undefined ? null : { endpoints: endpoints.split(','), ...accessOf(given) };
   for (const endpoint of target?.endpoints ?? []) addressOf(endpoint, target!);
-  const { etcd, dir = tmpdir() } = given;
-  if (target === null || etcd !== undefined) checkFolder(dir);
+  const { etcd, report, dir = tmpdir() } = given;
+  if (target === null || etcd !== undefined) checkFolder(dir, `--dir ${dir}`);
   if (etcd !== undefined) checkEtcd(etcd);
-  return { load, etcd, dir, hasTls: given.tls === true || work === 'ordinary', target };
+  if (report !== undefined) checkReport(report);
+  const members = countOf('members', given.members ?? 3, MEMBERS_MAX);
+  const options = { load, etcd, dir, members, hasTls: given.tls === true || work === 'ordinary', target };
+  checkFaults(options);
+  const baseline = given.baseline === undefined ? null : readBaseline(given.baseline);
+  return { ...options, report, baseline, isJson: given.json === true };
 }
 
 function loadOf(work: string, given: Given): PutsLoad | KubernetesLoad {
@@ -114,23 +153,54 @@ function loadOf(work: string, given: Given): PutsLoad | KubernetesLoad {
 }
 
 function putsLoad(given: Given): PutsLoad {
-  refuse(given, ['nodes', 'pods', 'pod-size', 'writes', 'rate', 'warm', 'compact'], 'without --work kubernetes');
-  const { 'value-size': size = '256', duration = '8s' } = given;
+  refuse(given, ['nodes', 'pods', 'pod-size', 'writes', 'warm'], 'without --work kubernetes');
+  if (given.sweep) refuse(given, ['rate', 'fault'], 'with --sweep');
+  else refuse(given, ['p99'], 'without --sweep');
+  const { 'value-size': size = '256', duration = given.sweep ? '4.5s' : '8s', p99 = '100ms' } = given;
   const valueBytes = bytesOf(size);
   if (!(valueBytes <= VALUE_BYTES_MAX)) throw new Error(`--value-size ${size}: write 256, 4KiB or so, up to 10MiB`);
   const clientsDefault = Math.min(1000, Math.ceil(IN_FLIGHT_BYTES / valueBytes));
   const clients = countOf('clients', given.clients ?? clientsDefault, CLIENTS_MAX);
-  const durationMs = parseDurationMs(/^[\d.]+$/.test(duration) ? `${duration}s` : duration);
-  if (typeof durationMs === 'string' || durationMs <= 0) throw new Error(`--duration ${duration}: write 30s, 2m or so`);
-  return { work: 'puts', valueBytes, clients, durationMs };
+  const durationMs = millisecondsOf(duration);
+  if (!(durationMs > 0)) throw new Error(`--duration ${duration}: write 30s, 2m or so`);
+  const p99LimitMs = millisecondsOf(p99, 'ms');
+  if (!(p99LimitMs > 0)) throw new Error(`--p99 ${p99}: write 20ms, 1s or so`);
+  return {
+    work: 'puts',
+    valueBytes,
+    clients,
+    durationMs,
+    connections: connectionsOf(given),
+    keys: countOf('keys', given.keys ?? 10_000, KEYS_MAX),
+    rate: rateOf(given),
+    p99LimitMs: given.sweep ? p99LimitMs : null,
+    faults: (given.fault ?? []).map(parseFault),
+    compacts: mayCompact(given),
+  };
+}
+
+const rateOf = ({ rate }: Given): number => (rate === undefined ? Infinity : countOf('rate', rate, COUNT_MAX));
+
+const mayCompact = ({ endpoints, compact }: Given): boolean => endpoints === undefined || compact === true;
+
+function connectionsOf({ connections, endpoints = '' }: Given): number | null {
+  if (connections === undefined) return null;
+  const count = countOf('connections', connections, CONNECTIONS_MAX);
+  if (count < endpoints.split(',').length)
+    throw new Error(`--connections ${count}: use at least one for each endpoint`);
+  return count;
 }
 
 function kubernetesLoad(given: Given, usualClients: number): KubernetesLoad {
-  refuse(given, ['value-size', 'duration'], `with --work ${given.work}`);
+  refuse(
+    given,
+    ['value-size', 'duration', 'keys', 'connections', 'sweep', 'p99', 'fault'],
+    `with --work ${given.work}`,
+  );
   const nodes = countOf('nodes', given.nodes ?? 5000, COUNT_MAX);
   const pods = countOf('pods', given.pods ?? 20_000, COUNT_MAX);
   const writes = countOf('writes', given.writes ?? 40_000, COUNT_MAX);
-  const rate = given.rate === undefined ? Number.POSITIVE_INFINITY : countOf('rate', given.rate, COUNT_MAX);
+  const rate = rateOf(given);
   const { warm = '0', 'pod-size': size = '6000' } = given;
   const warmWrites = warm === '0' ? 0 : countOf('warm', warm, COUNT_MAX);
   const podBytes = podSizesOf(size);
@@ -138,7 +208,7 @@ function kubernetesLoad(given: Given, usualClients: number): KubernetesLoad {
   const clients = countOf('clients', given.clients ?? clientsDefault, CLIENTS_MAX);
   if (clients > Math.min(nodes, pods))
     throw new Error(`--clients ${clients}: no two clients write the same object, so use as many --nodes and --pods`);
-  const compacts = given.endpoints === undefined || given.compact === true;
+  const compacts = mayCompact(given);
   return { work: 'kubernetes', nodes, pods, podBytes, writes, rate, warmWrites, clients, compacts };
 }
 
@@ -168,14 +238,20 @@ function countOf(name: string, value: string | number, max: number): number {
   return count;
 }
 
-function checkFolder(dir: string): void {
+function checkReport(path: string): void {
+  // The ending also keeps a slip from overwriting the baseline.
+  if (!/\.html?$/i.test(path)) throw new Error(`--report ${path}: name a file that ends in .html`);
+  checkFolder(dirname(path), `--report ${path}`);
+}
+
+function checkFolder(dir: string, flag: string): void {
   try {
     accessSync(dir, constants.W_OK);
     if (statSync(dir).isDirectory()) return;
   } catch {
     // The advice is the same for every cause.
   }
-  throw new Error(`--dir ${dir}: name a folder that exists, and in which you may write`);
+  throw new Error(`${flag}: name a folder that exists, and in which you may write`);
 }
 
 function checkEtcd(program: string): void {

@@ -1,20 +1,22 @@
 /** `keel bench`: throughput and latency of writes. */
 
-import { kubernetesWork } from '../../tools/bench/kubernetes/work.js';
-import { measure } from '../../tools/bench/measure.js';
-import type { BenchOptions } from '../../tools/bench/options.js';
-import { putsWork } from '../../tools/bench/puts-work.js';
+import { writeFileSync } from 'node:fs';
+import { caveatsOf } from '../../tools/bench/results/baseline.js';
+import { reportOf } from '../../tools/bench/results/report.js';
+import type { Result } from '../../tools/bench/results/result.js';
+import { FORMAT } from '../../tools/bench/results/result.js';
+import { tablesOf, textOf } from '../../tools/bench/results/tables.js';
+import { runBench, settingsOf } from '../../tools/bench/run.js';
 import type { Session } from '../../tools/bench/store.js';
-import { ownStore, runningStore } from '../../tools/bench/store.js';
-import { tableOf } from '../../tools/bench/table.js';
-import { tell } from '../../tools/bench/work.js';
+import { tell } from '../../tools/bench/text.js';
 import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
+import type { CommandOptions } from './bench-flags.js';
 import { parseOptions, USAGE } from './bench-flags.js';
 
 /** `keel bench ...`. Sets the exit status. @param keel path of this program */
 export async function benchCommand(args: readonly string[], keel: string): Promise<void> {
   if (args.some((arg) => arg === '-h' || arg === '--help')) return void process.stdout.write(USAGE);
-  let options: BenchOptions;
+  let options: CommandOptions;
   try {
     options = parseOptions(args);
   } catch (err) {
@@ -25,27 +27,37 @@ export async function benchCommand(args: readonly string[], keel: string): Promi
   const stop = new AbortController();
   for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => stop.abort());
   stop.signal.addEventListener('abort', () => tell('Stopping.'));
-  const fail = (err: unknown): undefined => {
-    if (!stop.signal.aborted) tell(`Error: ${(err as Error).message}`);
-    process.exitCode = 1;
-  };
-  const { load, target, etcd } = options;
-  const work = load.work === 'puts' ? putsWork(load) : kubernetesWork(load);
   const cleanUp: (() => Promise<unknown>)[] = [];
-  const session: Session = { work, signal: stop.signal, atEnd: (step) => cleanUp.unshift(step) };
-  let table = '';
-  try {
-    tell(work.title);
-    const ours = await (target === null
-      ? ownStore('Keel', [process.execPath, keel, 'server'], options, session)
-      : runningStore(target, session));
-    // If etcd does not start, the user still gets the figures of the first store.
-    const theirs = etcd === undefined ? undefined : await ownStore('etcd', [etcd], options, session).catch(fail);
-    stop.signal.throwIfAborted();
-    table = tableOf(work.rows, await measure(work, theirs ? [ours, theirs] : [ours], stop.signal));
-  } catch (err) {
-    fail(err);
-  }
+  const session: Session = { notes: [], errors: [], signal: stop.signal, atEnd: (step) => cleanUp.unshift(step) };
+  const fail = (err: Error): undefined => void session.errors.push(err.message);
+  const startedAt = new Date().toISOString();
+  const measured = await runBench(options, keel, session).catch(fail);
   for (const step of cleanUp) await step().catch(fail);
-  process.stdout.write(table);
+  if (measured !== undefined) print(measured, startedAt, options, session);
+  if (measured !== undefined || !stop.signal.aborted) for (const error of session.errors) tell(`Error: ${error}`);
+  if (session.errors.length > 0) process.exitCode = 1;
+}
+
+function print(
+  { work, ...measured }: Awaited<ReturnType<typeof runBench>>,
+  startedAt: string,
+  options: CommandOptions,
+  { notes, errors }: Session,
+): void {
+  const { baseline, report, isJson } = options;
+  const settings = settingsOf(options);
+  if (baseline !== null) notes.push(...caveatsOf(baseline, settings));
+  const result: Result = { format: FORMAT, title: work.title, startedAt, settings, ...measured, notes, errors };
+  const tables = tablesOf(work.rows, result, baseline);
+  if (report !== undefined) {
+    try {
+      writeFileSync(report, reportOf(result, baseline, tables));
+      tell(`The report is in ${report}`);
+    } catch (err) {
+      errors.push(`--report ${report}: ${(err as Error).message}`);
+    }
+  }
+  const json = { ...result, ...(baseline && { baseline: { startedAt: baseline.startedAt, stores: baseline.stores } }) };
+  process.stdout.write(isJson ? `${JSON.stringify(json)}\n` : tables.map(textOf).join('\n'));
+  for (const note of notes) tell(note);
 }

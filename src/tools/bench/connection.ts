@@ -1,12 +1,15 @@
 import type { Socket } from 'node:net';
 import { connect, isIP } from 'node:net';
+import { unescape as percentDecode } from 'node:querystring';
 import type { ConnectionOptions } from 'node:tls';
 import { clientSettings, frame, HeaderBlocks, windowUpdate } from '../../base/h2/client-frames.js';
 import { Flag, FRAME_HEAD_BYTES, FrameType, PREFACE, putFrameHead } from '../../base/h2/frame.js';
+import { HpackDecoder } from '../../base/h2/hpack/decoder.js';
+import type { Field } from '../../base/h2/hpack/field.js';
 import { trustIn } from '../../base/pki/authorities.js';
 import { connectTls } from '../../base/pki/x509/connect.js';
 
-/** A request in flight. `failed` is set for a reset, or a status without any message: trailers alone are an error. */
+/** A request in flight. `failed` is set if it has ended with an error, or without a message. */
 export interface Call {
   /** Free for the caller, e.g. when it was due. */
   at: number;
@@ -17,6 +20,13 @@ export interface Call {
   onData: ((buf: Buffer, from: number, to: number) => void) | null;
 }
 
+export interface CallError {
+  /** gRPC's status code; null if the call has ended without one. */
+  readonly code: number | null;
+  readonly message: string;
+}
+
+const HEADER_TABLE_BYTES = 4096;
 const READ_BYTES = 1 << 16;
 const RECEIVE_WINDOW = 0x40000000;
 /** The smallest SETTINGS_MAX_FRAME_SIZE. */
@@ -36,13 +46,14 @@ interface Unsent {
   readonly end: boolean;
 }
 
-/**
- * An HTTP/2 connection of the load: calls go out in one write a turn, answers cost a few field reads. It does not
- * look into trailers: an answer with a message is a success.
- */
+/** An HTTP/2 connection of the load: calls go out in one write a turn, and the messages of answers are not decoded. */
 export class LoadConnection {
   /** Called when a call has ended. */
-  onEnd: (call: Call) => void = () => {};
+  onEnd: (call: Call, error: CallError | null) => void = () => {};
+  /** The server's first SETTINGS show that it has accepted the connection. */
+  onSettings: () => void = () => {};
+  /** The server takes no more calls, but may still answer those in flight. */
+  onGoAway: (reason: string) => void = (reason) => this.onError(new Error(`GOAWAY: ${reason}`));
   onError: (err: Error) => void = (err) => {
     throw err;
   };
@@ -50,6 +61,7 @@ export class LoadConnection {
   readonly #blocks: HeaderBlocks;
   readonly #shortBlocks = new Map<string, Buffer>();
   readonly #calls = new Map<number, Call>();
+  readonly #decoder = new HpackDecoder(HEADER_TABLE_BYTES);
   #nextStream = 1;
   #out = Buffer.allocUnsafe(1 << 16);
   #outLength = 0;
@@ -115,6 +127,12 @@ export class LoadConnection {
   close(): void {
     this.#closing = true;
     this.#socket.destroy();
+  }
+
+  /** Closes the connection, and fails the calls in flight. */
+  abort(message: string): void {
+    this.close();
+    for (const [stream, call] of this.#calls) this.#end(stream, call, { code: null, message });
   }
 
   /** Sends the headers of a new stream. @returns its id */
@@ -220,19 +238,23 @@ export class LoadConnection {
         if (!call) return;
         call.gotData = true;
         call.onData?.(buf, body, body + length);
-        if (flags & Flag.END_STREAM) this.#end(stream, call);
+        if (flags & Flag.END_STREAM) this.#end(stream, call, errorOf([], call));
         return;
       }
       case FrameType.HEADERS: {
+        const fields: Field[] = [];
+        // gRPC servers neither pad their few headers nor split them into several frames.
+        if (!(flags & Flag.END_HEADERS) || this.#decoder.decode(buf, body, body + length, fields, READ_BYTES) < 0) {
+          this.onError(new Error('the server sent headers that cannot be decoded'));
+          return;
+        }
         const call = this.#calls.get(stream);
-        if (call && flags & Flag.END_STREAM) this.#end(stream, call);
+        if (call && flags & Flag.END_STREAM) this.#end(stream, call, errorOf(fields, call));
         return;
       }
       case FrameType.RST_STREAM: {
         const call = this.#calls.get(stream);
-        if (!call) return;
-        call.failed = true;
-        this.#end(stream, call);
+        if (call) this.#end(stream, call, { code: null, message: `stream reset with code ${buf.readUInt32BE(body)}` });
         return;
       }
       case FrameType.SETTINGS:
@@ -246,7 +268,7 @@ export class LoadConnection {
         this.#opened(stream, buf.readUInt32BE(body));
         return;
       case FrameType.GOAWAY:
-        this.onError(new Error(`GOAWAY: ${buf.toString('latin1', body + 8, body + length)}`));
+        this.onGoAway(buf.toString('latin1', body + 8, body + length));
         return;
     }
   }
@@ -260,6 +282,7 @@ export class LoadConnection {
     }
     this.#append(frame(FrameType.SETTINGS, Flag.ACK, 0, Buffer.alloc(0)));
     this.#sendMore();
+    this.onSettings();
   }
 
   #opened(stream: number, bytes: number): void {
@@ -269,10 +292,17 @@ export class LoadConnection {
     this.#sendMore();
   }
 
-  #end(stream: number, call: Call): void {
+  #end(stream: number, call: Call, error: CallError | null): void {
     this.#calls.delete(stream);
     this.#unsent.delete(stream);
-    if (!call.gotData) call.failed = true;
-    this.onEnd(call);
+    if (error !== null) call.failed = true;
+    this.onEnd(call, error);
   }
+}
+
+function errorOf(trailers: readonly Field[], { gotData }: Call): CallError | null {
+  const status = trailers.find(({ name }) => name === 'grpc-status')?.value ?? '0';
+  if (status === '0') return gotData ? null : { code: null, message: 'incomplete gRPC response' };
+  const message = trailers.find(({ name }) => name === 'grpc-message')?.value || `gRPC status ${status}`;
+  return { code: Number(status), message: percentDecode(message).replace(/\p{Cc}/gu, ' ') };
 }

@@ -12,17 +12,32 @@ import type { Target } from './options.js';
 import { VALUE_BYTES_MAX } from './options.js';
 
 const KEY_BYTES_MAX = 1024;
-const NAMES = ['m1', 'm2', 'm3'];
 const START_MS = 60_000;
 export const QUOTA_BYTES = 8 * 2 ** 30;
 
-/** Three members of Keel or etcd on free ports, with their data in a new folder. */
+export interface Member {
+  readonly name: string;
+  readonly clientUrl: string;
+  readonly peerUrls: readonly string[];
+  readonly command: readonly string[];
+  /** Null while a fault has killed the member. */
+  child: ChildProcess | null;
+  ended?: Promise<unknown>;
+}
+
+/** Members of Keel or etcd on free ports, with their data in a new folder. */
 export class Members {
   /** What a client needs to be let in. */
   readonly access: Pick<Target, 'tls'> = {};
   readonly #folder: string;
   readonly #tlsFlags: string[] = [];
-  readonly #children: { readonly child: ChildProcess; readonly ended: Promise<unknown> }[] = [];
+  readonly all: Member[] = [];
+  /** The member that has claimed the leadership in the highest term. It is known once `start` has resolved. */
+  leader!: Member;
+  onLeader: (leader: Member) => void = () => {};
+  readonly #beingAsked = new Set<Member>();
+  #term = 0;
+  #client: KeelClient | undefined;
   /** Why a member has ended or did not start. */
   #failure: Error | null = null;
 
@@ -41,52 +56,83 @@ export class Members {
   }
 
   get pids(): number[] {
-    return this.#children.flatMap(({ child }) => child.pid ?? []);
+    return this.all.flatMap(({ child }) => child?.pid ?? []);
   }
 
   /** @param command the server's program and first arguments @returns the client URLs, the leader's first */
-  async start(command: readonly string[], signal: AbortSignal): Promise<string[]> {
+  async start(command: readonly string[], size: number, signal: AbortSignal): Promise<string[]> {
+    const names = Array.from({ length: size }, (_, i) => `m${i + 1}`);
     const scheme = this.access.tls === undefined ? 'http' : 'https';
-    const urls = (await freePorts(2 * NAMES.length)).map((port) => `${scheme}://127.0.0.1:${port}`);
-    const clients = urls.slice(0, NAMES.length);
-    const peers = urls.slice(NAMES.length);
-    for (const [i, name] of NAMES.entries()) {
-      this.#spawn(name, [
-        ...command,
+    const urls = (await freePorts(2 * size)).map((port) => `${scheme}://127.0.0.1:${port}`);
+    const clients = urls.slice(0, size);
+    const peers = urls.slice(size);
+    for (const [i, name] of names.entries()) {
+      const flags = [
         `--name=${name}`,
         `--data-dir=${join(this.#folder, name)}`,
         `--listen-client-urls=${clients[i]}`,
         `--advertise-client-urls=${clients[i]}`,
         `--listen-peer-urls=${peers[i]}`,
         `--initial-advertise-peer-urls=${peers[i]}`,
-        `--initial-cluster=${NAMES.map((other, at) => `${other}=${peers[at]}`)}`,
+        `--initial-cluster=${names.map((other, at) => `${other}=${peers[at]}`)}`,
         `--quota-backend-bytes=${QUOTA_BYTES}`,
         `--max-request-bytes=${VALUE_BYTES_MAX + KEY_BYTES_MAX}`,
         '--log-level=error',
         ...this.#tlsFlags,
-      ]);
+      ];
+      this.all.push({
+        name,
+        clientUrl: clients[i]!,
+        peerUrls: [peers[i]!],
+        command: [...command, ...flags],
+        child: null,
+      });
     }
-    const client = new KeelClient({ ...this.access, endpoints: clients, requestTimeoutMs: 1000 });
-    try {
-      for (const until = Date.now() + START_MS; Date.now() < until; await sleep(100, null, { signal })) {
-        const all = await Promise.all(
-          clients.map((url) => client.maintenance.status(url, { signal }).catch(() => null)),
-        );
-        if (this.#failure !== null) throw this.#failure;
-        const at = all.findIndex((status) => status !== null && status.leader === status.header.memberId);
-        if (at >= 0 && !all.includes(null)) return [clients[at]!, ...clients.filter((_, i) => i !== at)];
-      }
-      throw new Error(`the members of ${command.join(' ')} chose no leader within ${START_MS / 1000} s`);
-    } finally {
-      await client.close();
+    for (const member of this.all) this.spawn(member);
+    this.#client = new KeelClient({ ...this.access, endpoints: clients, requestTimeoutMs: 1000 });
+    await this.ready(signal);
+    return [...new Set([this.leader.clientUrl, ...clients])];
+  }
+
+  /** Waits until all members answer, and one of them leads. */
+  async ready(signal: AbortSignal): Promise<void> {
+    for (const until = Date.now() + START_MS; Date.now() < until; await sleep(100, null, { signal })) {
+      const leads = await Promise.all(this.all.map((member) => this.#leads(member)));
+      if (this.#failure !== null) throw this.#failure;
+      if (leads.includes(true) && !leads.includes(null)) return;
     }
+    throw new Error(`the members of ${this.all[0]!.command[0]} chose no leader within ${START_MS / 1000} s`);
+  }
+
+  /** Updates `leader` in the background. Each member is asked by itself, so that a paused one delays no other's answer. */
+  askForLeader(): void {
+    for (const member of this.all) {
+      if (member.child === null || this.#beingAsked.has(member)) continue;
+      this.#beingAsked.add(member);
+      void this.#leads(member).then(() => this.#beingAsked.delete(member));
+    }
+  }
+
+  /** @returns null if the member does not answer */
+  async #leads(member: Member): Promise<boolean | null> {
+    const status = await this.#client!.maintenance.status(member.clientUrl).catch(() => null);
+    if (status === null) return null;
+    if (status.leader !== status.header.memberId || status.raftTerm < this.#term) return false;
+    this.#term = status.raftTerm;
+    if (member !== this.leader) {
+      this.leader = member;
+      this.onLeader(member);
+    }
+    return true;
   }
 
   get failure(): Error | null {
     return this.#failure;
   }
 
-  #spawn(name: string, [program, ...args]: readonly string[]): void {
+  spawn(member: Member): void {
+    const { name } = member;
+    const [program, ...args] = member.command;
     const path = join(this.#folder, `${name}.log`);
     const log = openSync(path, 'w');
     // Settings in the environment would contradict the flags. A Keel ends by itself if this process is killed.
@@ -101,12 +147,21 @@ export class Members {
       child.once('error', (err) => resolve(`cannot run ${program}: ${err.message}`));
       child.once('exit', () => resolve(`member ${name} has ended: ${readFileSync(path, 'utf8').slice(-1000).trim()}`));
     });
-    this.#children.push({ child, ended: ended.then((why) => (this.#failure ??= new Error(why))) });
+    member.child = child;
+    member.ended = ended.then((why) => {
+      if (member.child === child) this.#failure ??= new Error(why);
+    });
+  }
+
+  async kill(member: Member): Promise<void> {
+    member.child?.kill('SIGKILL');
+    member.child = null;
+    await member.ended;
   }
 
   async remove(): Promise<void> {
-    for (const { child } of this.#children) child.kill('SIGKILL');
-    await Promise.all(this.#children.map(({ ended }) => ended));
+    await Promise.all(this.all.map((member) => this.kill(member)));
+    await this.#client?.close();
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
   }
 }

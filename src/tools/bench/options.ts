@@ -7,7 +7,29 @@ export interface PutsLoad {
   readonly work: 'puts';
   readonly valueBytes: number;
   readonly clients: number;
+  /** Null for as many as suit the clients and the endpoints. */
+  readonly connections: number | null;
+  readonly keys: number;
+  /** Of the measurement, or of each step of a sweep. */
   readonly durationMs: number;
+  /** Puts a second; Infinity for as many as the members take. */
+  readonly rate: number;
+  /** Null unless the load is a sweep. */
+  readonly p99LimitMs: number | null;
+  readonly faults: readonly Fault[];
+  readonly compacts: boolean;
+}
+
+export interface Fault {
+  /** As the user wrote it. */
+  readonly text: string;
+  readonly kind: 'kill' | 'pause' | 'cut' | 'slow' | 'slow-disk';
+  readonly role: 'leader' | 'follower';
+  readonly atMs: number;
+  /** Null if the fault lasts until the end. */
+  readonly forMs: number | null;
+  /** The delay of a slow network link or disk. */
+  readonly byMs: number;
 }
 
 export interface SizeRange {
@@ -34,6 +56,8 @@ export interface BenchOptions {
   readonly load: PutsLoad | KubernetesLoad;
   readonly etcd: string | undefined;
   readonly dir: string;
+  /** The size of each cluster that is started. */
+  readonly members: number;
   /** Whether the members that are started use TLS. */
   readonly hasTls: boolean;
   /** Cluster that runs already; null if one is to be started. */

@@ -153,6 +153,11 @@ describe('keel bench', () => {
     expect((await member.client.get('', { prefix: true })).kvs).toEqual([]);
   });
 
+  test('refuses a fault that etcd cannot be given', needs('etcd-3.7'), async () => {
+    const { code, err } = await bench('--fault=cut:leader@1', `--etcd=${findProgram('etcd-3.7')}`);
+    expect([code, err]).toEqual([2, expect.stringContaining('can only be killed or paused')]);
+  });
+
   test('says why an etcd exits, and shows what it has', async () => {
     const etcd = join(dir, 'etcd');
     writeFileSync(etcd, '#!/bin/sh\necho "etcd Version: 2.3.8"', { mode: 0o755 });
@@ -209,7 +214,14 @@ describe('keel bench', () => {
     ['--work kubernetes --writes many', '--writes many: write a whole number'],
     ['--work kubernetes --pod-size 3', '--pod-size 3: write 6000'],
     ['--work kubernetes --nodes 5 --clients 6', '--clients 6: no two clients write the same object'],
-    ['--rate 5', '--rate has no effect without --work kubernetes'],
+    ['--sweep --rate 5', '--rate has no effect with --sweep'],
+    ['--p99 5ms', '--p99 has no effect without --sweep'],
+    ['--fault kill', '--fault kill: write kill:leader@3s'],
+    ['--fault kill:leader@9', 'use a longer --duration'],
+    ['--fault kill:leader@1 --endpoints 127.0.0.1:1', 'only on members that the benchmark has started'],
+    ['--fault cut:leader@1 --members 1', 'a single member has no peers'],
+    ['--baseline package.json', 'name a file with the output of keel bench --json'],
+    ['--report no-such-folder/a.html', 'name a folder that exists'],
     ['--work ordinary --rate 0', '--rate 0: write a whole number'],
     ['--speed 5', "Unknown option '--speed'"],
   ])('refuses %s before it starts', async (line, text) => {

@@ -1,7 +1,7 @@
 import type { Call } from '../../../src/tools/bench/connection.js';
 import { LoadConnection } from '../../../src/tools/bench/connection.js';
 import { Histogram } from '../../../src/tools/bench/histogram.js';
-import { arrivals } from '../../../src/tools/bench/method/slices.js';
+import { arrivals, sleepUntil } from '../../../src/tools/bench/method/slices.js';
 import { PATIENCE_MS } from '../time/until.js';
 
 export interface Request {
@@ -90,7 +90,7 @@ export async function driveAtRate(options: DriveOptions & { perSecond: number })
     }
     const pace = async () => {
       for (const [n, ms] of dueMs.entries()) {
-        while (performance.now() < began + ms) await delay(Math.max(1, began + ms - performance.now()));
+        await sleepUntil(began + ms);
         const { path, message } = next(n);
         all[n % all.length]!.call(path, message, { ...newCall(), at: began + ms });
       }

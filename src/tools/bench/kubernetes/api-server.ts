@@ -3,7 +3,6 @@ import { MessageReader } from '../../../base/h2/grpc/message-reader.js';
 import type { RangeResponse, WatchResponse } from '../../../base/wire/index.js';
 import * as wire from '../../../base/wire/index.js';
 import type { Call, LoadConnection } from '../connection.js';
-import { Refused } from '../work.js';
 import type { Resource } from './resource.js';
 
 /** A watch tells the server after so many bytes that it has read them. Without that, the stream would stop at 2 GiB. */
@@ -14,7 +13,7 @@ export class ApiServer {
   readonly endpoint: string;
   readonly #connection: LoadConnection;
   readonly #onFailure: (err: Error) => void;
-  /** Ends each open call: with null when its stream has ended, or with the error of the connection. */
+  /** Ends each open call: with null after a success, or with the error of the call or of the connection. */
   readonly #open = new Map<Call, (err: Error | null) => void>();
 
   /** @param onFailure gets the errors of the connection and of its watches */
@@ -22,14 +21,13 @@ export class ApiServer {
     this.endpoint = endpoint;
     this.#connection = connection;
     this.#onFailure = onFailure;
-    connection.onEnd = (call) => {
-      this.#open.get(call)?.(null);
+    connection.onEnd = (call, error) => {
+      this.#open.get(call)?.(error && new Error(error.message));
       this.#open.delete(call);
     };
     connection.onError = (cause) => {
-      const err = new Error(`${endpoint}: ${cause.message}`);
-      onFailure(err);
-      for (const end of this.#open.values()) end(err);
+      onFailure(new Error(`${endpoint}: ${cause.message}`));
+      for (const end of this.#open.values()) end(cause);
       this.#open.clear();
     };
   }
@@ -78,7 +76,7 @@ export class ApiServer {
         this.#onFailure(err as Error);
       }
     });
-    this.#open.set(call, () => this.#onFailure(new Refused(`${this.endpoint} has ended the watch of ${name}`)));
+    this.#open.set(call, (err) => this.#onFailure(this.#errorOf(`has ended the watch of ${name}`, err)));
     const message = grpcMessage(wire.encodeWatchRequest(request));
     const stream = this.#connection.call(wire.Watch.Watch.path, message, call, false);
   }
@@ -87,14 +85,18 @@ export class ApiServer {
     this.#connection.close();
   }
 
+  #errorOf(what: string, cause: Error | null): Error {
+    return new Error(`${this.endpoint} ${what}${cause === null ? '' : `: ${cause.message}`}`);
+  }
+
   #ask(path: string, request: Buffer, what: string): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const reader = new MessageReader();
       const call = callOf((buf, from, to) => reader.push(buf, from, to));
       this.#open.set(call, (err) => {
         const answer = reader.take();
-        if (answer !== null) resolve(answer);
-        else reject(err ?? new Refused(`${this.endpoint} has refused ${what}`));
+        if (err === null && answer !== null) resolve(answer);
+        else reject(this.#errorOf(`has refused ${what}`, err));
       });
       this.#connection.call(path, grpcMessage(request), call);
     });

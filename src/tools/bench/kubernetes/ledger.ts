@@ -15,7 +15,8 @@ export interface Write {
   readonly valueBytes: number;
   /** The write that this one replaces; null if this one creates the key. */
   readonly previous: Write | null;
-  readonly sentAt: number;
+  /** Latencies count from here. At full speed, a write is due when it is sent. */
+  readonly dueAt: number;
   /** 0 until the answer or an event tells it. Either of them may arrive first. */
   revision: number;
 }
@@ -29,8 +30,8 @@ export class Ledger {
     this.#text = jsonLike(TEXT_BYTES + valueBytesMax);
   }
 
-  add(key: string, valueBytes: number, previous: Write | null): Write {
-    const write = { serial: this.#writes.length, key, valueBytes, previous, sentAt: performance.now(), revision: 0 };
+  add(key: string, valueBytes: number, previous: Write | null, dueAt = performance.now()): Write {
+    const write = { serial: this.#writes.length, key, valueBytes, previous, dueAt, revision: 0 };
     this.#writes.push(write);
     return write;
   }

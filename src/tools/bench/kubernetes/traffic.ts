@@ -2,12 +2,12 @@
  * The traffic between the API servers of a Kubernetes cluster and their store. Each endpoint has one API server, which watches
  * every resource with previous values and sends its share of the guarded writes.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Rng } from '../../../base/util/rng.js';
 import { connect } from '../connect.js';
 import { Histogram } from '../histogram.js';
-import { arrivals } from '../method/slices.js';
+import { arrivals, sleepUntil } from '../method/slices.js';
 import type { KubernetesLoad, Target } from '../options.js';
+import type { Timeline } from '../timeline.js';
 import type { Timed } from '../work.js';
 import { ROW_BYTES } from '../work.js';
 import { ApiServer } from './api-server.js';
@@ -22,6 +22,8 @@ const NODE_LEASE_BYTES = 450;
 const EVENT_BYTES = 650;
 /** A comparison of few writes has fewer slices, since each of them ends with a pause. */
 const SLICES = { min: 4, max: 16, writes: 100 };
+/** A slice that ends later than planned by more than this has a backlog, and not only the latency of its last writes. */
+const OVERDUE_MS_MIN = 100;
 /** kube-apiserver's default for --event-ttl. */
 export const EVENT_TTL_SECONDS = 3600;
 
@@ -37,13 +39,14 @@ export interface TrafficOptions {
   /** Compacts the store. It is called once, if the load has a compaction. */
   readonly compact: (revision: number) => Promise<unknown>;
   readonly signal: AbortSignal;
+  readonly timeline?: Timeline;
   /** Longest wait for the next event after all writes have been answered. Default 30 s. */
   readonly lastEventsMs?: number;
 }
 
 /** A slice lasts until every write is answered and every watcher has its last event. */
 export interface TrafficSlice extends Timed {
-  /** From sending a write to receiving its event, over all watchers. */
+  /** From the moment at which a write was due until its event, over all watchers. */
   readonly lag: Histogram;
 }
 
@@ -74,6 +77,9 @@ export class Traffic {
   #lag = new Histogram();
   /** The number of slices that have been begun. */
   #slices = 0;
+  /** How far the last slice ended behind its schedule. The next one inherits that, so a stall delays all writes that it spans. */
+  #overdueMs = 0;
+  #answeredAt = 0;
   #revisionBeforeList = 0;
   /** The highest revision of an acknowledged write. */
   #revision = 0;
@@ -106,9 +112,8 @@ export class Traffic {
   /**
    * Sends the next part of the measured writes.
    * @param slices the number of such parts in all
-   * @param progress is called once a second
    */
-  async slice(slices: number, progress?: (soFar: Timed) => void): Promise<TrafficSlice> {
+  async slice(slices: number): Promise<TrafficSlice> {
     const { writes, rate } = this.#load;
     const tasks = this.#tasks;
     const first = Math.floor((writes * this.#slices++) / slices);
@@ -117,21 +122,29 @@ export class Traffic {
     this.#latency = new Histogram();
     this.#lag = new Histogram();
     const began = performance.now();
-    const soFar = (): TrafficSlice => ({
-      latency: this.#latency,
-      lag: this.#lag,
-      elapsedMs: performance.now() - began,
-    });
+    const origin = began - this.#overdueMs;
+    const lateness = new Histogram();
+    // The lateness has its own timers, since a client may be late because it has waited for the store.
+    const timeLateness = async (): Promise<void> => {
+      for (const ms of dueMs ?? []) {
+        if (tasks.isStopping) return;
+        await sleepUntil(origin + ms, { ref: false });
+        lateness.record(performance.now() - Math.max(began, origin + ms));
+      }
+    };
+    tasks.start(timeLateness());
     this.#startClients(count, async (server, i) => {
-      if (dueMs !== null) await sleep(Math.max(0, began + dueMs[i]! - performance.now()), null, { ref: false });
+      const dueAt = dueMs === null ? undefined : origin + dueMs[i]!;
+      if (dueAt !== undefined) await sleepUntil(dueAt, { ref: false });
       if (tasks.isStopping) return;
       this.#startWorkBeside(first + i);
-      return this.#writeNext(server, first + i);
+      return this.#writeNext(server, first + i, dueAt);
     });
-    const timer = setInterval(() => tasks.isStopping || progress?.(soFar()), 1000);
-    await tasks.until(() => tasks.isIdle, 'the writes, the list or the compaction').finally(() => clearInterval(timer));
+    await tasks.until(() => tasks.isIdle, 'the writes, the list or the compaction');
+    const overdueMs = this.#answeredAt - origin - (1000 * count) / rate;
+    this.#overdueMs = overdueMs > OVERDUE_MS_MIN ? overdueMs : 0;
     await this.#awaitEvents({ isLast: this.#slices === slices });
-    return soFar();
+    return { latency: this.#latency, lag: this.#lag, lateness, elapsedMs: performance.now() - began };
   }
 
   async close(): Promise<void> {
@@ -183,17 +196,20 @@ export class Traffic {
     for (let i = 0; i < this.#load.clients; i++) this.#tasks.start(client(i));
   }
 
-  async #writeNext(server: ApiServer, n: number): Promise<void> {
+  async #writeNext(server: ApiServer, n: number, dueAt?: number): Promise<void> {
     const resource = this.#resources[MIX[n % MIX.length]!];
     const previous = resource === this.#resources.events ? null : resource.reserve(this.#rng);
-    const write = await this.#write(server, resource, previous);
+    const write = await this.#write(server, resource, previous, dueAt);
     resource.measured.push(write);
-    this.#latency.record(performance.now() - write.sentAt);
+    const now = performance.now();
+    this.#answeredAt = now;
+    this.#latency.record(now - write.dueAt);
+    this.#options.timeline?.record(now, now - write.dueAt);
   }
 
   /** @param previous the last write of the object to update, or null to create an object */
-  async #write(server: ApiServer, resource: Resource, previous: Write | null): Promise<Write> {
-    const write = this.#ledger.add(previous?.key ?? resource.newKey(), resource.drawSize(this.#rng), previous);
+  async #write(server: ApiServer, resource: Resource, previous: Write | null, dueAt?: number): Promise<Write> {
+    const write = this.#ledger.add(previous?.key ?? resource.newKey(), resource.drawSize(this.#rng), previous, dueAt);
     const revision = await server.write(
       write.key,
       this.#ledger.valueOf(write),

@@ -40,7 +40,7 @@ export class Watcher {
       const write = this.#check(event);
       this.#received.add(write);
       this.revision = write.revision;
-      this.#onEvent(now - write.sentAt);
+      this.#onEvent(now - write.dueAt);
     }
   }
 

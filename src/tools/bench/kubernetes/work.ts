@@ -1,10 +1,11 @@
-import { KeelError } from '../../../client/index.js';
 import { formatBytes } from '../../terminal/format-bytes.js';
+import { compactStore } from '../compact.js';
 import { countCosts } from '../costs.js';
 import type { KubernetesLoad } from '../options.js';
-import { COST_ROWS, LATENCY_ROWS, latencyRow, rateRow } from '../table.js';
-import type { Run, Site, Timed, Work } from '../work.js';
-import { cleaningUp, rateOf, whole } from '../work.js';
+import { COST_ROWS, LATENCY_ROWS, latencyRow, rateRow } from '../rows.js';
+import { whole } from '../text.js';
+import type { Run, Site, Work } from '../work.js';
+import { cleaningUp } from '../work.js';
 import { bytesOf, EVENT_TTL_SECONDS, largestValueBytes, slicesOf, Traffic } from './traffic.js';
 
 /** `--work kubernetes`: a given number of guarded writes, beside watches, a list and a compaction. */
@@ -20,26 +21,31 @@ export function kubernetesWork(load: KubernetesLoad): Work {
   const advice = `the work needs ${formatBytes(bytes)}, so use fewer --pods, --nodes or --writes`;
   return {
     title: compacts ? title : `${title}\n${omission}`,
-    usesFollowers: true,
+    unit: 'writes/s',
     valueBytes: largestValueBytes(load),
     isPaced: Number.isFinite(rate),
     slices: slicesOf(load),
-    rows: [rateRow('writes/s'), ...LATENCY_ROWS, latencyRow('events 99 %', 0.99, ({ lag }) => lag!), ...COST_ROWS],
+    rows: [
+      rateRow('writes/s'),
+      ...LATENCY_ROWS,
+      latencyRow('eventsP99Ms', 'events 99 %', 0.99, ({ lag }) => lag!),
+      ...COST_ROWS,
+    ],
     adviceFor: (bytesMax) => (bytes > bytesMax ? advice : undefined),
     open: (site) => open(load, site),
   };
 }
 
 async function open(load: KubernetesLoad, site: Site): Promise<Run> {
-  const { client, target, token, prefix, pids, signal, tell } = site;
+  const { client, target, token, prefix, members, timeline, signal, tell } = site;
+  const pids = members?.pids ?? [];
   const { id: lease } = await client.lease.grant(EVENT_TTL_SECONDS, { signal });
   // Events that expired during a long run would look like the deletes of another client.
   const renewals = client.lease.keepAlive(lease);
   const compact = (revision: number) => compactStore(revision, site);
-  const traffic = new Traffic(load, { target, token, prefix, lease, compact, signal });
+  const traffic = new Traffic(load, { target, token, prefix, lease, compact, signal, timeline });
   const hasCosts = pids.length > 0 && process.platform === 'linux';
-  let [writes, events] = [0, 0];
-  const progress = (now: Timed) => tell(`${whole(writes + now.latency.count)} writes, ${whole(rateOf(now))} writes/s`);
+  let events = 0;
   return {
     warmUp() {
       tell(`creating the node leases and the pods${load.warmWrites > 0 ? ', and warming up' : ''}.`);
@@ -47,13 +53,14 @@ async function open(load: KubernetesLoad, site: Site): Promise<Run> {
     },
     async slice(slices) {
       const costs = hasCosts ? await countCosts(pids, target) : undefined;
-      const slice = await traffic.slice(slices, progress);
-      if (slice.elapsedMs < 1000) progress(slice);
-      writes += slice.latency.count;
+      const slice = await timeline.during(() => traffic.slice(slices));
       events += slice.lag.count;
-      return { ...slice, costs: await costs?.() };
+      return [{ ...slice, costs: await costs?.() }];
     },
-    report: () => tell(`the watchers got all ${whole(events)} events, in order and with the right previous values.`),
+    async finish() {
+      tell(`the watchers got all ${whole(events)} events, in order and with the right previous values.`);
+      return null;
+    },
     async close() {
       await traffic.close();
       renewals.stop();
@@ -61,14 +68,4 @@ async function open(load: KubernetesLoad, site: Site): Promise<Run> {
       await client.lease.revoke(lease, cleaningUp(signal)).catch(() => {});
     },
   };
-}
-
-async function compactStore(revision: number, { client, signal, tell }: Site): Promise<void> {
-  tell(`compacting the history of all keys to revision ${revision}.`);
-  try {
-    await client.kv.compact(revision, { signal });
-  } catch (err) {
-    // The cluster's own compaction may have been faster.
-    if (!(err instanceof KeelError && err.code === 'ERR_COMPACTED')) throw err;
-  }
 }

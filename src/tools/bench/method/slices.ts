@@ -2,6 +2,7 @@
  * Loads stores that run side by side, in slices. The speed of a shared host changes from one minute to the next, so only slices
  * that are close in time can be compared.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** What a store has done after its last response, until it came to rest. */
 export interface Background {
@@ -46,4 +47,9 @@ export async function inSlices<S, T>(stores: readonly S[], plan: Plan<T>, steps:
  */
 export function arrivals(calls: number, perSecond: number): Float64Array {
   return Float64Array.from({ length: calls }, () => (Math.random() * calls * 1000) / perSecond).sort();
+}
+
+/** Waits for a moment of `performance.now()`. A timer may fire early, and a call that is sent early would seem faster than it is. */
+export async function sleepUntil(moment: number, { ref = true } = {}): Promise<void> {
+  for (let now = performance.now(); now < moment; now = performance.now()) await sleep(moment - now, null, { ref });
 }

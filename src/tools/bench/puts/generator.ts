@@ -1,0 +1,154 @@
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { grpcMessage } from '../../../base/h2/client-frames.js';
+import { encodePutRequest, makePutRequest } from '../../../base/wire/index.js';
+import type { Call, CallError } from '../connection.js';
+import type { PutsLoad } from '../options.js';
+import type { Site, Slice } from '../work.js';
+import { LAST_ANSWERS_MS, SILENCE_MS } from '../work.js';
+import { Allowance } from './allowance.js';
+import { ConnectionPool } from './pool.js';
+import { Schedule } from './schedule.js';
+import { Failures, Tally } from './tally.js';
+import { KeyVersions } from './versions.js';
+
+const POLL_MS = 5;
+/** Puts that are overdue at the end of a load are still sent for so long. */
+const BACKLOG_MS = 500;
+/** How often the members are asked who leads. The calls take CPU time, so they are frequent only while a fault stalls the puts. */
+const LEADER_POLL_MS = { usual: 1000, stalled: 25 };
+const STALL_MS = 50;
+
+/** One uninterrupted load. */
+export interface Burst {
+  readonly durationMs: number;
+  /** Puts a second. With Infinity, each client sends its next put when it has its answer. */
+  readonly rate: number;
+  readonly putsMax?: number;
+  /** The number of slices into which the results are cut. Default 1. */
+  readonly slices?: number;
+}
+
+interface Running {
+  readonly tally: Tally;
+  readonly schedule: Schedule | null;
+  readonly putsMax: number;
+  sendsUntil: number;
+  sent: number;
+}
+
+/** Sends puts, and never retries one. The connections stay open between bursts. */
+export class PutGenerator {
+  readonly pool: ConnectionPool;
+  readonly versions: KeyVersions;
+  readonly allowance: Allowance;
+  failures = new Failures();
+  sent = 0;
+  /** Why a burst has ended before its time. */
+  cutShortBy: 'bytes' | 'silence' | null = null;
+  readonly #load: PutsLoad;
+  readonly #site: Site;
+  readonly #message: Buffer;
+  readonly #suffixAt: number;
+  #running!: Running;
+  #inFlight = 0;
+  #leaderAskedAt = 0;
+
+  constructor(load: PutsLoad, site: Site) {
+    this.#load = load;
+    this.#site = site;
+    this.versions = new KeyVersions(load, site);
+    this.allowance = new Allowance(load, site);
+    const key = site.prefix + this.versions.suffixOf(0);
+    // Random bytes, so that compression flatters no store.
+    this.#message = grpcMessage(encodePutRequest({ ...makePutRequest(), key, value: randomBytes(load.valueBytes) }));
+    this.#suffixAt = this.#message.indexOf(key, 0, 'latin1') + site.prefix.length;
+    this.pool = new ConnectionPool(load, site);
+    this.pool.onEnd = (call, error, now) => this.#ended(call, error, now);
+    if (site.members) site.members.onLeader = ({ clientUrl }) => this.pool.moveTo([clientUrl]);
+  }
+
+  /** Resolves when every put that was sent has ended. */
+  async send({ durationMs, rate, putsMax = Infinity, slices = 1 }: Burst): Promise<Slice[]> {
+    const began = performance.now();
+    const tally = new Tally(began, durationMs, slices);
+    const schedule = Number.isFinite(rate) ? new Schedule(began, rate, durationMs) : null;
+    let endsAt = began + durationMs;
+    const running = { tally, schedule, putsMax, sendsUntil: endsAt + (schedule ? BACKLOG_MS : 0), sent: 0 };
+    this.#running = running;
+    tally.waitingSince = schedule?.dueAt(0) ?? began;
+    for (let now = began; ; now = performance.now()) {
+      this.#site.signal.throwIfAborted();
+      this.allowance.maybeCompact(this.sent - this.#inFlight);
+      this.#followLeader(now);
+      this.#sendDue(now);
+      const hasMore = now < running.sendsUntil && running.sent !== schedule?.count;
+      if (!hasMore && now >= endsAt && this.#inFlight === 0) break;
+      const obstacle = hasMore ? this.#obstacle(now) : null;
+      if (obstacle !== null) {
+        this.cutShortBy = obstacle;
+        running.sendsUntil = now;
+        endsAt = Math.min(endsAt, now);
+      }
+      await sleep(Math.min(POLL_MS, (schedule?.notice(now) ?? Infinity) - now));
+    }
+    const endedAt = Math.max(endsAt, tally.lastEndAt);
+    if (schedule === null) return tally.finish(endedAt);
+    const due = endsAt < began + durationMs ? schedule.countUntil(endsAt) : schedule.count;
+    if (due > running.sent)
+      tally.recordUnsent(endedAt, due - running.sent, schedule.dueAt(running.sent), schedule.dueAt(due - 1));
+    return tally.finish(endedAt).map((slice, i) => (i === 0 ? { ...slice, lateness: schedule.lateness } : slice));
+  }
+
+  /** Waits for the puts in flight, since one that is still on its way would outlive the removal of the prefix. */
+  async close(): Promise<void> {
+    if (this.#running) this.#running.sendsUntil = 0;
+    const until = performance.now() + LAST_ANSWERS_MS;
+    while (this.#inFlight > 0 && performance.now() < until) await sleep(POLL_MS);
+    this.pool.close();
+  }
+
+  #hasRoom(): boolean {
+    return this.sent < this.allowance.puts && this.#running.sent < this.#running.putsMax;
+  }
+
+  #obstacle(now: number): PutGenerator['cutShortBy'] {
+    const isSilent = now - this.#running.tally.waitingSince > SILENCE_MS && this.#load.faults.length === 0;
+    if (isSilent || this.cutShortBy === 'silence') return 'silence';
+    return this.#hasRoom() || this.allowance.compaction !== null ? null : 'bytes';
+  }
+
+  #followLeader(now: number): void {
+    const isStalled = this.#load.faults.length > 0 && now - this.#running.tally.waitingSince > STALL_MS;
+    if (now - this.#leaderAskedAt < LEADER_POLL_MS[isStalled ? 'stalled' : 'usual']) return;
+    this.#leaderAskedAt = now;
+    this.#site.members?.askForLeader();
+  }
+
+  #sendDue(now: number): void {
+    const running = this.#running;
+    running.schedule?.notice(now);
+    while (now < running.sendsUntil && this.#hasRoom() && this.pool.hasFreeClient()) {
+      const dueAt = running.schedule?.dueAt(running.sent) ?? now;
+      if (dueAt > now) return;
+      const key = this.sent++ % this.#load.keys;
+      running.sent++;
+      this.#inFlight++;
+      this.#message.write(this.versions.suffixOf(key), this.#suffixAt, 'latin1');
+      this.pool.send(this.#message, { at: dueAt, tag: key, gotData: false, failed: false, onData: null }, now);
+    }
+  }
+
+  #ended(call: Call, error: CallError | null, now: number): void {
+    const { tally, schedule, sent } = this.#running;
+    const latencyMs = error === null ? now - call.at : null;
+    this.#inFlight--;
+    this.versions.record(call.tag, error);
+    this.#site.timeline.record(now, latencyMs);
+    tally.record(now, latencyMs);
+    if (error !== null) this.failures.record(error);
+    else tally.waitingSince = schedule === null || this.#inFlight > 0 ? now : Math.max(now, schedule.dueAt(sent));
+    // A failed put's client waits for the next poll. Otherwise it would pick a connection whose loss is about to be noticed.
+    if (error === null) this.#sendDue(now);
+  }
+}

@@ -1,0 +1,58 @@
+import { readFileSync } from 'node:fs';
+import type { Result } from './result.js';
+import { FORMAT } from './result.js';
+
+type Check = (value: unknown) => boolean;
+
+const isText: Check = (value) => typeof value === 'string';
+const isNumber: Check = Number.isFinite;
+const isFigure: Check = (value) => value === null || isNumber(value);
+const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
+const listOf = (check: Check) => (value: unknown) => Array.isArray(value) && value.every(check);
+const having = (fields: Record<string, Check>) => (value: unknown) =>
+  isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
+
+const POINT = { perSecond: isNumber, p50Ms: isFigure, p99Ms: isFigure };
+const isStore = having({
+  name: isText,
+  figures: (figures) => isObject(figures) && Object.values(figures).every(isFigure),
+  percentiles: listOf(having({ percent: isNumber, ms: isNumber })),
+  seconds: listOf(having({ second: isNumber, ...POINT })),
+  faults: listOf(having({ label: isText, fromSecond: isNumber, toSecond: isNumber })),
+  steps: listOf(having({ rate: isNumber, ...POINT })),
+});
+const isResult = having({
+  format: (format) => format === FORMAT,
+  startedAt: isText,
+  settings: isObject,
+  stores: listOf(isStore),
+  notes: listOf(isText),
+  errors: listOf(isText),
+});
+
+/** @throws Error with a line for the user */
+export function readBaseline(path: string): Result {
+  try {
+    const result: Result = JSON.parse(readFileSync(path, 'utf8'));
+    if (isResult(result) && result.stores.length > 0) return result;
+    throw new Error(`its content does not have the format ${FORMAT}`);
+  } catch (err) {
+    throw new Error(`--baseline ${path}: ${(err as Error).message}; name a file with the output of keel bench --json`);
+  }
+}
+
+/** What the user must know before comparing a run with the baseline. */
+export function caveatsOf(baseline: Result, settings: Result['settings']): string[] {
+  const differences = Object.entries(settings).flatMap(([name, value]) => {
+    const [then, now] = [baseline.settings[name], value].map((one) =>
+      JSON.stringify(one ?? null).replace(/^null$/, 'not set'),
+    );
+    return then === now ? [] : [`${name} was ${then} and is ${now}`];
+  });
+  return [
+    `The baseline is from ${baseline.startedAt}. Runs at different times are only roughly comparable.`,
+    ...(differences.length > 0 ? [`The baseline had other settings: ${differences.join('; ')}.`] : []),
+    ...baseline.notes.filter((note) => !note.startsWith('The baseline')).map((note) => `The baseline noted: ${note}`),
+    ...baseline.errors.map((error) => `The baseline had an error: ${error}`),
+  ];
+}

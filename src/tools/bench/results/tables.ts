@@ -1,0 +1,82 @@
+import type { Comparison } from '../method/statistics.js';
+import { intervalText } from '../method/statistics.js';
+import { millis, whole } from '../text.js';
+import type { Row } from '../work.js';
+import type { Result, StoreResult } from './result.js';
+
+const CELL_WIDTH = 14;
+const UNKNOWN = '-';
+
+/** Rows of cells. The first row is the head, and the first cell of a row is its label. */
+export type Table = readonly (readonly string[])[];
+type Line = Omit<Row, 'figure'>;
+
+/** Figures that are shown without a ratio. */
+const FACTS: readonly Line[] = [
+  { key: 'latenessP99Ms', label: 'generator late 99 %, ms', text: millis },
+  { key: 'longestPauseMs', label: 'longest pause, ms', text: millis },
+  { key: 'acknowledged', label: 'acknowledged puts', text: whole },
+  { key: 'failed', label: 'failed puts', text: whole },
+  { key: 'unsent', label: 'unsent puts', text: whole },
+  { key: 'missing', label: 'missing puts', text: whole },
+];
+
+export function tablesOf(rows: readonly Row[], result: Result, baseline: Result | null): Table[] {
+  const { stores, comparisons, settings } = result;
+  const answer = { key: 'rateWithinLimit', label: `puts/s within a p99 of ${settings.p99LimitMs} ms`, text: whole };
+  const lines = [answer, ...rows];
+  const steps = stores[0]!.steps.map(({ rate }) => ({ key: `${rate}`, label: `99 % at ${whole(rate)}/s` }));
+  const tables = [
+    ...stores.map(stepsTable),
+    verdictsTable(steps, comparisons),
+    figuresTable(lines, stores),
+    verdictsTable(rows, comparisons),
+  ];
+  for (const [i, store] of stores.entries()) {
+    const earlier = baseline?.stores[i];
+    if (earlier) tables.push(figuresTable(lines, [store, { ...earlier, name: 'baseline' }]));
+  }
+  return tables.filter((table) => table.length > 1);
+}
+
+const cell = (value: number | null | undefined, text: Line['text']): string =>
+  typeof value === 'number' ? text(value) : UNKNOWN;
+
+function figuresTable(lines: readonly Line[], stores: readonly StoreResult[]): Table {
+  const hasRatio = stores.length === 2;
+  const table = [['', ...stores.map(({ name }) => name), ...(hasRatio ? ['ratio'] : [])]];
+  for (const line of [...lines, ...FACTS]) {
+    const values = stores.map(({ figures }) => figures[line.key]);
+    const [ours, theirs] = values;
+    if (ours === undefined) continue;
+    const row = [line.label, ...values.map((value) => cell(value, line.text))];
+    if (hasRatio && lines.includes(line))
+      row.push(ours !== null && theirs ? `${(ours / theirs).toFixed(2)}x` : UNKNOWN);
+    table.push(row);
+  }
+  return table;
+}
+
+function verdictsTable(lines: readonly Omit<Line, 'text'>[], comparisons: Readonly<Record<string, Comparison>>): Table {
+  const table = [['', '95 % interval of the ratio', 'verdict']];
+  for (const { key, label } of lines) {
+    const comparison = comparisons[key];
+    if (comparison) table.push([label, intervalText(comparison), comparison.verdict ?? 'none']);
+  }
+  return table;
+}
+
+function stepsTable({ name, steps }: StoreResult): Table {
+  const rows = steps.map(({ rate, perSecond, p50Ms, p99Ms, latenessP99Ms, outcome }) => {
+    const latencies = [p50Ms, p99Ms, latenessP99Ms].map((ms) => cell(ms, millis));
+    return [`${whole(rate)}/s`, whole(perSecond), ...latencies, outcome];
+  });
+  return [[name, 'puts/s', 'median, ms', '99 %, ms', 'generator late, ms', 'outcome'], ...rows];
+}
+
+export function textOf(table: Table): string {
+  const widths = table[0]!.map((_, i) => Math.max(...table.map((row) => row[i]?.length ?? 0)));
+  const pad = (text: string, i: number): string =>
+    i === 0 ? text.padEnd(widths[0]! + 1) : text.padStart(Math.max(CELL_WIDTH, widths[i]! + 2));
+  return table.map((row) => `${row.map(pad).join('')}\n`).join('');
+}

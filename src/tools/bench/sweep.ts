@@ -1,0 +1,112 @@
+/** `--sweep`: finds the highest rate that each store sustains within a limit on the 99th percentile. */
+import { generatorLimit, restOf, withGeneratorTime } from './measure.js';
+import { inSlices } from './method/slices.js';
+import type { PutsLoad } from './options.js';
+import type { PutsRun } from './puts/work.js';
+import type { Store } from './store.js';
+import { millis, whole } from './text.js';
+import type { Slice } from './work.js';
+import { latencyOf, rateOf, total } from './work.js';
+
+/** The search ends when the best rate and the next higher one differ by at most this factor. */
+const RESOLUTION = 1.1;
+/** An interval needs three turns. Shorter turns would hide a growing backlog. */
+const TURNS = { min: 3, ms: 3000 };
+/** A store has kept up with a step if it has needed at most this multiple of the step's time. */
+const OVERTIME_MAX = 1.05;
+/** The number of steps after which a store that has passed none is given up. */
+const MISSES_MAX = 5;
+
+export interface Step {
+  readonly rate: number;
+  readonly outcome: 'within the limit' | 'p99 too high' | 'fell behind' | 'puts failed';
+  readonly slices: readonly Slice[];
+}
+
+/** The step with the highest rate within the limit. @param steps in the order of their rates */
+export const bestOf = (steps: readonly Step[]): Step | undefined =>
+  steps.findLast(({ outcome }) => outcome === 'within the limit');
+
+const missesAboveBest = (steps: readonly Step[]): Step[] =>
+  steps.filter(({ rate }) => rate > (bestOf(steps)?.rate ?? 0));
+
+/** Doubles the rate until the store is beyond its limit, and then bisects. @returns null when the search has ended */
+export function nextRate(steps: readonly Step[]): number | null {
+  const best = bestOf(steps);
+  const misses = missesAboveBest(steps);
+  // A single high percentile may come from a stall of the host, so it does not end the rise.
+  if (misses.length < 2 && misses.every(({ outcome }) => outcome === 'p99 too high')) return 2 * steps.at(-1)!.rate;
+  const missed = misses[0]!.rate;
+  if (best === undefined) return misses.length < MISSES_MAX && missed > 1 ? Math.ceil(missed / 4) : null;
+  const between = Math.round(Number(Math.sqrt(best.rate * missed).toPrecision(2)));
+  return missed > RESOLUTION * best.rate && best.rate < between && between < missed ? between : null;
+}
+
+/** @returns the steps of each store, in the order of their rates */
+export async function sweep(load: PutsLoad, stores: readonly Store<PutsRun>[]): Promise<Step[][]> {
+  const { durationMs } = load;
+  const turns = stores.length === 1 ? 1 : Math.max(TURNS.min, Math.round(durationMs / TURNS.ms));
+  // The first rate is one of ..., 250, 500, 1,000, ..., so that different runs have steps in common.
+  const slowest = Math.min(...stores.map(({ run }) => Math.min(run.warmRate, (1000 * run.putsLeft) / durationMs)));
+  const first = Math.max(1, Math.round(1000 * 2 ** Math.floor(Math.log2(slowest / 8 / 1000))));
+  const searches = stores.map((store) => ({ store, steps: [] as Step[], wanted: first as number | null }));
+  for (;;) {
+    const fits = ({ run }: Store<PutsRun>, rate: number) =>
+      !run.isCutShort && (rate * durationMs) / 1000 <= run.putsLeft;
+    const open = searches.filter(({ store, wanted }) => wanted !== null && fits(store, wanted));
+    if (open.length === 0) break;
+    const rate = Math.min(...open.map(({ wanted }) => wanted!));
+    // The faster store also takes the steps of the slower one, so that each of those has a pair.
+    const takers = open.filter(({ steps }) => steps.every((step) => step.rate !== rate));
+    const results = await takeTurns(
+      takers.map(({ store }) => store),
+      rate,
+      durationMs / turns,
+      turns,
+    );
+    for (const [i, search] of takers.entries()) {
+      const { store, steps } = search;
+      const slices = results[i]!;
+      const outcome = outcomeOf(slices, load);
+      // Part of a step does not show that the store sustains the rate.
+      if (store.run.isCutShort && outcome !== 'puts failed') continue;
+      const p99 = millis(latencyOf(slices).quantile(0.99));
+      store.site.tell(`step of ${whole(rate)} a second: ${whole(rateOf(slices))} puts/s, p99 ${p99} ms, ${outcome}`);
+      steps.push({ rate, outcome, slices });
+      steps.sort((a, b) => a.rate - b.rate);
+      if (search.wanted === rate) search.wanted = nextRate(steps);
+    }
+  }
+  for (const { store, steps, wanted } of searches) {
+    const { note } = store.site;
+    const [miss] = missesAboveBest(steps);
+    const limit = miss && generatorLimit(miss.slices);
+    if (limit) note(`at ${whole(miss.rate)} a second, ${limit}`);
+    if (wanted !== null) {
+      const cause = store.run.isCutShort ? '' : ', at the limit of bytes';
+      note(`the sweep ended early${cause}, so the store may sustain more than shown.`);
+    } else if (bestOf(steps) === undefined) note('no step was within the limit.');
+  }
+  return searches.map(({ steps }) => steps);
+}
+
+async function takeTurns(
+  stores: readonly Store<PutsRun>[],
+  rate: number,
+  durationMs: number,
+  turns: number,
+): Promise<Slice[][]> {
+  const load = ({ run }: Store<PutsRun>) => withGeneratorTime(() => run.send({ rate, durationMs }));
+  const finish = (store: Store, turn: Slice[]) => restOf(store).then(() => turn);
+  // These rates fill the machine, so the stores take turns as they do at full speed.
+  return (await inSlices(stores, { isPaced: false, slices: turns }, { load, finish })).map((all) => all.flat());
+}
+
+function outcomeOf(slices: readonly Slice[], { durationMs, p99LimitMs }: PutsLoad): Step['outcome'] {
+  if (total(slices, 'failed') > 0) return 'puts failed';
+  const latency = latencyOf(slices);
+  // Even a store that keeps up answers the last put of each turn one round trip after the turn's end.
+  const neededMs = total(slices, 'elapsedMs') - slices.length * latency.quantile(0);
+  if (total(slices, 'unsent') > 0 || neededMs > OVERTIME_MAX * durationMs) return 'fell behind';
+  return latency.quantile(0.99) <= p99LimitMs! ? 'within the limit' : 'p99 too high';
+}

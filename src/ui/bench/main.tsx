@@ -1,0 +1,118 @@
+/** The report of `keel bench`. Its data is the `Result` of src/tools/bench/results/result.ts, which the page holds as JSON. */
+import { render } from 'preact';
+import type { Line, Scale } from './chart.js';
+import { Chart } from './chart.js';
+
+interface Store {
+  readonly name: string;
+  readonly percentiles: { percent: number; ms: number }[];
+  readonly seconds: { second: number; perSecond: number; p50Ms: number | null; p99Ms: number | null }[];
+  readonly faults: { label: string; fromSecond: number; toSecond: number }[];
+  readonly steps: { rate: number; p99Ms: number | null }[];
+}
+
+interface Result {
+  readonly title: string;
+  readonly startedAt: string;
+  readonly settings: { machine: string; p99LimitMs?: number | null };
+  readonly stores: Store[];
+  readonly notes: string[];
+  readonly errors: string[];
+}
+
+const COLORS = ['#0b62c4', '#c4570b'];
+const BASELINE_COLORS = ['#6f93bd', '#bd916f'];
+const TIME: Scale = { label: 'seconds under load' };
+const LATENCY: Scale = { label: 'ms', isLog: true };
+/** The position of a percentile is its number of nines, which gives the tail most of the room. */
+const NINES: Scale = {
+  label: 'percentile',
+  ticks: [0, Math.log10(2), 1, 2, 3, 4],
+  text: (nines) => `${Number((100 - 100 / 10 ** nines).toFixed(2))} %`,
+};
+
+function Report({ result, baseline, tables }: { result: Result; baseline: Result | null; tables: string[][][] }) {
+  const stores = [
+    ...result.stores.map((store, i) => ({ ...store, label: store.name, color: COLORS[i]!, isDashed: false })),
+    ...(baseline?.stores ?? []).map((store, i) => ({
+      ...store,
+      label: `${store.name}, baseline`,
+      color: BASELINE_COLORS[i]!,
+      isDashed: true,
+    })),
+  ];
+  const linesOf = (points: (store: Store) => Line['points']): Line[] =>
+    stores.map((store) => ({ ...store, points: points(store) }));
+  const overTime = (figure: 'perSecond' | 'p50Ms' | 'p99Ms') =>
+    linesOf(({ seconds }) => seconds.map((one) => [one.second, one[figure]]));
+  const bands = stores.flatMap(({ faults, label, color }) =>
+    faults.map((fault) => ({ label: `${label}: ${fault.label}`, color, from: fault.fromSecond, to: fault.toSecond })),
+  );
+  const { p99LimitMs, machine } = result.settings;
+  const curves = linesOf(({ steps }) => steps.map(({ rate, p99Ms }) => [rate, p99Ms]));
+  const rates = [...new Set(curves.flatMap(({ points }) => points.map(([rate]) => rate)))].sort((a, b) => a - b);
+  const limit: Line = {
+    label: 'limit',
+    color: '#777777',
+    isDashed: true,
+    points: rates.map((rate) => [rate, p99LimitMs!]),
+  };
+  const percentiles = linesOf((store) =>
+    store.percentiles.map(({ percent, ms }) => [Math.log10(100 / (100 - percent)), ms]),
+  );
+  const remarks = [...bands.map(({ label, from, to }) => `${label}, from ${from} s to ${to} s`), ...result.notes];
+  return (
+    <main>
+      <h1>{result.title}</h1>
+      <p>{`keel bench, ${result.startedAt}, on ${machine}`}</p>
+      {result.errors.map((error) => (
+        <p key={error} role="alert">{`Error: ${error}`}</p>
+      ))}
+      <ul>
+        {remarks.map((remark) => (
+          <li key={remark}>{remark}</li>
+        ))}
+      </ul>
+      {p99LimitMs && (
+        <Chart
+          title="99th percentile by rate"
+          x={{ label: 'puts due a second', isLog: true }}
+          y={LATENCY}
+          lines={[...curves, limit]}
+        />
+      )}
+      <section>
+        {tables.map((rows) => (
+          <Table key={rows} rows={rows} />
+        ))}
+      </section>
+      <Chart
+        title="Rate over time"
+        x={TIME}
+        y={{ label: 'writes a second' }}
+        lines={overTime('perSecond')}
+        bands={bands}
+      />
+      <Chart title="99th percentile over time" x={TIME} y={LATENCY} lines={overTime('p99Ms')} bands={bands} />
+      <Chart title="Median over time" x={TIME} y={LATENCY} lines={overTime('p50Ms')} bands={bands} />
+      <Chart
+        title={p99LimitMs ? "Percentiles at each store's best rate" : 'Percentiles'}
+        x={NINES}
+        y={LATENCY}
+        lines={percentiles}
+      />
+    </main>
+  );
+}
+
+function Table({ rows }: { rows: string[][] }) {
+  return (
+    <table>
+      {rows.map((row, i) => (
+        <tr key={row}>{row.map((cell, at) => (i === 0 ? <th key={at}>{cell}</th> : <td key={at}>{cell}</td>))}</tr>
+      ))}
+    </table>
+  );
+}
+
+render(<Report {...JSON.parse(document.getElementById('data')!.textContent!)} />, document.body);
