@@ -169,6 +169,13 @@ describe('the figures of keel bench', () => {
     expect(steps.at(-1)!.outcome).toBe('fell behind');
   });
 
+  test('of a sweep rise beyond stalls in the first steps, and say that the answer is uncertain', async () => {
+    const store = storeWith((n) => (n === 105 || n === 125 ? 200 : 20));
+    const { figures, notes } = await bench(store, '--sweep');
+    expect(figures.rateWithinLimit).toBeGreaterThan(45);
+    expect(notes).toContain('the answer is uncertain');
+  });
+
   test('of a sweep name no rate if every put is slower than the limit', async () => {
     const { figures, notes } = await bench(
       storeWith(() => 20),

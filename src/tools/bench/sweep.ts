@@ -15,7 +15,7 @@ const TURNS = { min: 3, ms: 3000 };
 /** A store has kept up with a step if it has needed at most this multiple of the step's time. */
 const OVERTIME_MAX = 1.05;
 /** The number of steps after which a store that has passed none is given up. */
-const MISSES_MAX = 5;
+const MISSES_MAX = 8;
 
 export interface Step {
   readonly rate: number;
@@ -31,11 +31,13 @@ const missesAboveBest = (steps: readonly Step[]): Step[] =>
   steps.filter(({ rate }) => rate > (bestOf(steps)?.rate ?? 0));
 
 /** Doubles the rate until the store is beyond its limit, and then bisects. @returns null when the search has ended */
-export function nextRate(steps: readonly Step[]): number | null {
+function nextRate(steps: readonly Step[], limitMs: number): number | null {
   const best = bestOf(steps);
   const misses = missesAboveBest(steps);
-  // A single high percentile may come from a stall of the host, so it does not end the rise.
-  if (misses.length < 2 && misses.every(({ outcome }) => outcome === 'p99 too high')) return 2 * steps.at(-1)!.rate;
+  // A high p99 alone may come from stalls of the host, so it does not end the rise.
+  const hasOnlySlowTail = ({ outcome, slices }: Step): boolean =>
+    outcome === 'p99 too high' && latencyOf(slices).quantile(0.5) <= limitMs;
+  if (misses.every(hasOnlySlowTail)) return 2 * steps.at(-1)!.rate;
   const missed = misses[0]!.rate;
   if (best === undefined) return misses.length < MISSES_MAX && missed > 1 ? Math.ceil(missed / 4) : null;
   const between = Math.round(Number(Math.sqrt(best.rate * missed).toPrecision(2)));
@@ -74,7 +76,7 @@ export async function sweep(load: PutsLoad, stores: readonly Store<PutsRun>[]): 
       store.site.tell(`step of ${whole(rate)} a second: ${whole(rateOf(slices))} puts/s, p99 ${p99} ms, ${outcome}`);
       steps.push({ rate, outcome, slices });
       steps.sort((a, b) => a.rate - b.rate);
-      if (search.wanted === rate) search.wanted = nextRate(steps);
+      if (search.wanted === rate) search.wanted = nextRate(steps, load.p99LimitMs!);
     }
   }
   for (const { store, steps, wanted } of searches) {
@@ -82,6 +84,8 @@ export async function sweep(load: PutsLoad, stores: readonly Store<PutsRun>[]): 
     const [miss] = missesAboveBest(steps);
     const limit = miss && generatorLimit(miss.slices);
     if (limit) note(`at ${whole(miss.rate)} a second, ${limit}`);
+    if (steps.some(({ rate, outcome }) => outcome !== 'within the limit' && rate < (bestOf(steps)?.rate ?? 0)))
+      note('a lower rate missed the limit, so the answer is uncertain. Use a longer --duration, or a quieter machine.');
     if (wanted !== null) {
       const cause = store.run.isCutShort ? '' : ', at the limit of bytes';
       note(`the sweep ended early${cause}, so the store may sustain more than shown.`);

@@ -28,7 +28,7 @@ export interface Scale {
 
 interface Props {
   readonly title: string;
-  readonly x: Scale;
+  readonly x: Omit<Scale, 'isLog'>;
   readonly y: Scale;
   readonly lines: readonly Line[];
   readonly bands?: readonly Band[];
@@ -53,11 +53,7 @@ function draw(box: HTMLElement, { x, y, lines, bands = [] }: Props): void {
     ...size(),
     padding: [10, 30, 0, 0],
     scales: {
-      x: {
-        time: false,
-        ...(x.isLog && { distr: 3 }),
-        range: (_, min, max) => (x.isLog ? [min / 1.1, max * 1.1] : [min <= 1 ? 0 : min, max]),
-      },
+      x: { time: false, range: (_, _min, max) => [0, max] },
       y: y.isLog ? { distr: 3 } : { range: (_, _min, max) => [0, 1.1 * max || 1] },
     },
     axes: [axisOf(x), { ...axisOf(y), size: 65 }],

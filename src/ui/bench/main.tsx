@@ -76,7 +76,7 @@ function Report({ result, baseline, tables }: { result: Result; baseline: Result
       {p99LimitMs && (
         <Chart
           title="99th percentile by rate"
-          x={{ label: 'puts due a second', isLog: true }}
+          x={{ label: 'puts due a second' }}
           y={LATENCY}
           lines={[...curves, limit]}
         />
