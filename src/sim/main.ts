@@ -1,7 +1,8 @@
 /** `npm run sim`: the simulator as a command. */
+import { existsSync } from 'node:fs';
 import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { importMutated } from './mutants/build-copy.js';
-import { parseArguments, USAGE } from './runner/arguments.js';
+import { CHECKOUT_COMMAND, parseArguments, USAGE } from './runner/arguments.js';
 import { printHashes } from './runner/hashes.js';
 import { measureSpeed } from './runner/speed.js';
 
@@ -9,6 +10,8 @@ ignoreUserSignals();
 // Exit if the reader of stdout has closed it, as `| head` does.
 process.stdout.on('error', () => process.exit(1));
 
+// An installation has no npm scripts.
+const command = existsSync(new URL('../../scripts/sim.mjs', import.meta.url)) ? CHECKOUT_COMMAND : 'keel sim';
 const argv = process.argv.slice(2);
 if (argv.includes('--help') || argv.includes('-h')) {
   process.stdout.write(USAGE);
@@ -21,7 +24,7 @@ if (argv.includes('--help') || argv.includes('-h')) {
       ? measureSpeed(args.seeds, from, print)
       : args.hashes
         ? printHashes(args.seeds, from, print)
-        : new (await sessionOf(args.mutants))(args, print).run();
+        : new (await sessionOf(args.mutants))(args, print, command).run();
     process.exitCode = failures === 0 ? 0 : 1;
   } catch (err) {
     process.stderr.write(`${(err as Error).message}\n`);

@@ -20,7 +20,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'invariants',
     'workload',
     'options',
-    'faults rpc',
+    'faults report rpc',
     'env',
     'caller history',
   ],

@@ -33,6 +33,8 @@ export interface ClusterOptions {
 
 /** Members with production code on one virtual network, all from one seed. */
 export class SimCluster {
+  /** Gets each new cluster and returns its default logger. It is set only during the synchronous replay of a seed. */
+  static observer: ((cluster: SimCluster) => Logger) | null = null;
   readonly engine: Engine;
   readonly net: SimNet;
   readonly nodes: SimNode[];
@@ -57,6 +59,8 @@ export class SimCluster {
   skewedMember: Member | null = null;
   /** Called for each machine that is added later. */
   onNode: ((node: SimNode) => void) | null = null;
+  /** Called when a fault strikes, with the names of its victims. */
+  onFault: ((kind: string, victims: string[], forMs: number) => void) | null = null;
   readonly #make: (name: string, joins: readonly InitialMember[] | null) => SimNode;
 
   constructor(options: ClusterOptions) {
@@ -77,6 +81,7 @@ export class SimCluster {
     if (deadUrl === 'silent') for (const name of names) this.net.vanish(`dead-${name}`);
     const initialCluster = names.map((name) => ({ name, peerUrls: urlsOf(name) }));
     this.driftPpm = options.driftPpm ?? 500;
+    const defaultLogger = SimCluster.observer?.(this) ?? nullLogger;
     this.#make = (name, joins) => {
       const config: MemberConfig = {
         ...memberDefaults(name),
@@ -91,7 +96,7 @@ export class SimCluster {
       };
       const drift = this.driftPpm;
       const driftPpm = root.split(`drift ${name}`).between(-drift, drift);
-      const logger = options.logger ?? nullLogger;
+      const logger = options.logger ?? defaultLogger;
       const { disk = {}, store = {} } = options;
       return new SimNode(this.engine, this.net, root.split(name), { config, driftPpm, logger, disk, store, objects });
     };

@@ -35,6 +35,8 @@ export class Engine {
   #seq = 0;
   #events = 0;
   #hash = 0x811c9dc5;
+  /** Observers that are called after each event. They must not change the run. */
+  readonly afterEvent: (() => void)[] = [];
 
   /** @param tieRng draws the order of events that are due at the same time; null: the order of scheduling */
   constructor(tieRng: Rng | null = null) {
@@ -97,6 +99,7 @@ export class Engine {
         event.fn = null;
         fn();
       } else event.life.happen(event);
+      for (const observe of this.afterEvent) observe();
       return true;
     }
   }

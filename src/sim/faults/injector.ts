@@ -46,6 +46,7 @@ export class FaultInjector {
         this.counts.set(event.kind, (this.counts.get(event.kind) ?? 0) + 1);
         const names = [first, ...rest].map((node) => node.name).join(' ');
         this.#scene.note(`fault ${event.id}: ${event.kind} ${names} for ${event.forMs} ms`);
+        this.#cluster.onFault?.(event.kind, names.split(' '), event.forMs);
         faultOf(event.kind).act(this.#scene, event, [first, ...rest], rng.split(event.id));
       });
     }

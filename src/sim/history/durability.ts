@@ -1,5 +1,5 @@
 import type { KvEvent, LogRevision, OpRecord, Violation } from './history.js';
-import { describe } from './history.js';
+import { describe, eventsText } from './words.js';
 
 /**
  * Checks that every acknowledged write is in the log at its revision. The sweep checks this too; this check is simple
@@ -13,7 +13,7 @@ export function checkDurable(records: readonly OpRecord[], log: readonly LogRevi
     const revision = record.response.revision;
     const events = at.get(revision) ?? [];
     if (missing(record, events)) {
-      const message = `the log has ${JSON.stringify(events)} at ${revision}\n  ${describe(record)}`;
+      const message = `a write was acknowledged at revision ${revision}, but that revision has ${eventsText(events)}\n  ${describe(record)}`;
       violations.push({ rule: 'acknowledged write is durable', message, ops: [record.id], revisions: [revision] });
     }
   }

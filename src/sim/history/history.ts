@@ -169,6 +169,8 @@ export interface OpRecord {
   response: Response | null;
   /** Text of the error, for reports. */
   error?: string;
+  /** When the client stopped waiting for an unknown outcome, for reports. */
+  gaveUp?: number;
 }
 
 /** A violation found by a checker. `ops` are record ids, `revisions` those of the log. */
@@ -177,6 +179,10 @@ export interface Violation {
   message: string;
   ops: number[];
   revisions: number[];
+  /** The watch at fault, and the position of the response among its batches. */
+  watch?: { name: string; batch: number };
+  /** The requests of the log entries at fault, in words. */
+  requests?: string[];
 }
 
 /** @returns whether `key` is in etcd's range (key, rangeEnd) */
@@ -208,13 +214,4 @@ export function isLinearizable(op: Op): boolean {
 function isSerializableTxn(op: TxnOp): boolean {
   const ops = [...op.success, ...op.failure];
   return ops.every((inner) => inner.kind === 'range' && inner.serializable);
-}
-
-/** Describes an operation and its outcome in one line. */
-export function describe(record: OpRecord): string {
-  const { id, client, member, op, invoke, outcome, response, error } = record;
-  const end = record.return === Number.POSITIVE_INFINITY ? '...' : String(record.return);
-  return `#${id} client ${client} at ${member} [${invoke}, ${end}] ${JSON.stringify(op)} -> ${outcome} ${
-    response ? JSON.stringify(response) : (error ?? '')
-  }`;
 }

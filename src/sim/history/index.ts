@@ -1,4 +1,5 @@
 /** Checkers: pure functions that find violations in recorded histories. */
+
 import { checkDurable } from './durability.js';
 import type { LogRevision, OpRecord, Violation } from './history.js';
 import { keyCalls, keyModelFrom } from './key-model.js';
@@ -8,6 +9,7 @@ import { emptyModel } from './model.js';
 import { checkMonotonic } from './monotonic.js';
 import { sweep } from './sweep.js';
 import { searchLinearization } from './wgl.js';
+import { describe, quote } from './words.js';
 
 export { checkDurable, checkSameLogs } from './durability.js';
 export * from './history.js';
@@ -19,6 +21,7 @@ export { checkMonotonic } from './monotonic.js';
 export { type SweepInput, type SweepResult, sweep } from './sweep.js';
 export { checkWatch, checkWatches, type WatchBatch, type WatchRecord } from './watch.js';
 export { type Call, type SequentialModel, searchLinearization, type WglResult } from './wgl.js';
+export { describe } from './words.js';
 
 export interface CheckInput {
   records: readonly OpRecord[];
@@ -55,10 +58,10 @@ export function checkHistory({ records, log, initial = emptyModel(), sampleKeys 
     if (result.outcome === 'undecided') undecided.push(key);
     else searched.push(key);
     if (result.outcome !== 'violation') continue;
-    const stuck = result.stuck.map((call) => `${JSON.stringify(call.steps)} by #${call.record.id}`).join('\n  ');
+    const stuck = result.stuck.map((call) => describe(call.record)).join('\n  ');
     violations.push({
       rule: 'search on a key',
-      message: `${key}: no order after ${result.longest.length} operations; next could be\n  ${stuck}`,
+      message: `${result.longest.length} calls on ${quote(key)} fit into one order, and then none of these can be next:\n  ${stuck}`,
       ops: result.stuck.map((call) => call.record.id),
       revisions: [],
     });

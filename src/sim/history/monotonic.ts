@@ -1,6 +1,7 @@
 import type { OpRecord, Violation } from './history.js';
-import { describe, isLinearizable } from './history.js';
+import { isLinearizable } from './history.js';
 import type { Rule } from './rules.js';
+import { describe } from './words.js';
 
 /**
  * Checks that revisions never decrease for a client: in responses of linearizable operations from any member, and in
@@ -21,7 +22,7 @@ export function checkMonotonic(records: readonly OpRecord[]): Violation[] {
     const before = last.get(key);
     const revision = record.response!.revision;
     if (before && revision < before.response!.revision) {
-      const message = `fell from ${before.response!.revision} to ${revision}\n  ${describe(before)}\n  ${describe(record)}`;
+      const message = `the revision fell from ${before.response!.revision} to ${revision}\n  ${describe(before)}\n  ${describe(record)}`;
       violations.push({ rule, message, ops: [before.id, record.id], revisions: [revision] });
     } else {
       last.set(key, record);

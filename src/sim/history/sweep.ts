@@ -1,9 +1,10 @@
 import { unreachable } from '../../base/util/assert.js';
 import type { KvEvent, LogRevision, OpRecord, Response, Violation } from './history.js';
-import { describe, isLinearizable } from './history.js';
+import { isLinearizable } from './history.js';
 import type { ModelState } from './model.js';
 import { applyEvents, emptyModel, evaluate, sameEvents, sameResponse } from './model.js';
 import type { Rule } from './rules.js';
+import { contrast, contrastAnswers, describe, eventsText } from './words.js';
 
 /**
  * Checks linearizability without search. Every change has its own dense revision, so the order is given. It remains to
@@ -109,7 +110,7 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
       return { violations, resolved: new Map() };
     }
     const flaw = illegal(state, events, revision);
-    if (flaw) report('legal log', `${flaw} in ${JSON.stringify(events)}`, [], [revision]);
+    if (flaw) report('legal log', `${flaw} in ${eventsText(events)}`, [], [revision]);
     const owners = writes[i]!;
     if (owners.length > 1) {
       report(
@@ -122,9 +123,19 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
     for (const { record } of owners) {
       const expected = evaluate(state, record.op);
       if (!sameEvents(expected.events, events)) {
-        report('acknowledged write', `the log has ${JSON.stringify(events)}`, [record], [revision]);
+        report(
+          'acknowledged write',
+          `revision ${revision} has other changes than its write makes${contrast(eventsText(expected.events), eventsText(events))}`,
+          [record],
+          [revision],
+        );
       } else if (!sameResponse(expected.response, record.response!)) {
-        report('answer of a write', `expected ${JSON.stringify(expected.response)}`, [record], [revision]);
+        report(
+          'answer of a write',
+          `the answer is wrong${contrastAnswers(expected.response, record.response!)}`,
+          [record],
+          [revision],
+        );
       }
     }
     if (owners.length === 0) {
@@ -142,7 +153,12 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
     for (const { record } of reads[i]!) {
       const expected = evaluate(state, record.op);
       if (expected.events.length > 0 || !sameResponse(expected.response, record.response!)) {
-        report('answer of a read', `expected ${JSON.stringify(expected.response)}`, [record], [state.revision]);
+        report(
+          'answer of a read',
+          `the answer is wrong${contrastAnswers(expected.response, record.response!)}`,
+          [record],
+          [state.revision],
+        );
       }
     }
   }
@@ -152,9 +168,13 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
     if (!isLinearizable(record.op)) continue;
     const { least, by } = floor(record.invoke);
     if (write ? revision > least : revision >= least) continue;
-    report('real time', `revision ${least} had been answered before this was invoked`, by ? [record, by] : [record], [
-      revision,
-    ]);
+    const revisions = contrast(`revision ${write ? least + 1 : least} or later`, `revision ${revision}`);
+    report(
+      'real time',
+      `the first call below began after the second had ended, but saw an older state${revisions}`,
+      by ? [record, by] : [record],
+      [revision],
+    );
   }
 
   const resolved = new Map<number, number>();
@@ -163,7 +183,12 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
     candidates: o.candidates.filter((c) => floor(c.invoke).least < o.revision),
   }));
   for (const orphan of assign(open, resolved)) {
-    report('unclaimed revision', `no operation accounts for ${JSON.stringify(orphan.events)}`, [], [orphan.revision]);
+    report(
+      'unclaimed revision',
+      `revision ${orphan.revision} has ${eventsText(orphan.events)}, but no call asked for that, and no lease was due to expire`,
+      [],
+      [orphan.revision],
+    );
   }
   checkHistoryReads(records, log, initial, report);
   return { violations, resolved };
@@ -189,7 +214,12 @@ function checkHistoryReads(
     while (initial.revision + at < revision) applyEvents(kvs, log[at++]!.events);
     const expected = evaluate({ revision: response.revision, kvs }, record.op).response;
     if (!sameResponse(expected, response)) {
-      report('answer of a history read', `expected ${JSON.stringify(expected)}`, [record], [revision]);
+      report(
+        'answer of a history read',
+        `the answer is wrong${contrastAnswers(expected, response)}`,
+        [record],
+        [revision],
+      );
     }
     if (response.revision < revision)
       report('known revision', 'the header is below the revision read', [record], [revision]);

@@ -2,6 +2,7 @@ import type { Kv, KvEvent, LogRevision, Violation } from './history.js';
 import { inRange } from './history.js';
 import { sameKv } from './model.js';
 import type { Rule } from './rules.js';
+import { contrast, eventText, kvText, rangeText } from './words.js';
 
 /** A response to a watcher, in order of arrival, without control responses (created, canceled). */
 export interface WatchBatch {
@@ -13,6 +14,8 @@ export interface WatchBatch {
   fragment: boolean;
   /** Compact revision when the response was sent. Previous values from before it may be missing. Default none. */
   compacted?: number;
+  /** Time of arrival, for reports. */
+  at?: number;
 }
 
 /** A watcher on one stream: its request and all responses. A resumed watch is a new record. */
@@ -29,6 +32,13 @@ export interface WatchRecord {
   batches: WatchBatch[];
   /** Revision up to which all events must have arrived; 0 if the stream may have been cut anywhere. */
   complete: number;
+  /** Time of creation, for reports. */
+  at?: number;
+}
+
+export function watchText(watch: WatchRecord): string {
+  const filters = `${watch.noPut ? ' without puts' : ''}${watch.noDelete ? ' without deletes' : ''}`;
+  return `watch ${rangeText(watch)} from revision ${watch.start}${filters}`;
 }
 
 /**
@@ -73,13 +83,15 @@ function violationsOf(watch: WatchRecord, due: readonly DueEvent[]): Violation[]
 
   for (const [i, batch] of watch.batches.entries()) {
     if (batch.revision < lastHeader)
-      report('W9 header', `fell from ${lastHeader} to ${batch.revision}`, i, batch.revision);
+      report('W9 header', `the header's revision fell from ${lastHeader} to ${batch.revision}`, i, batch.revision);
     lastHeader = Math.max(lastHeader, batch.revision);
     for (const event of batch.events) {
       const revision = event.kv.mod;
-      if (revision > batch.revision) report('W9 header', `${batch.revision} is below the event's`, i, revision);
-      if (revision < watch.start) report('W5 start', `event before ${watch.start}`, i, revision);
-      if (revision < lastRevision) report('W1 ordered', `event after one of ${lastRevision}`, i, revision);
+      if (revision > batch.revision)
+        report('W9 header', `a header with revision ${batch.revision} came with ${eventText(event)}`, i, revision);
+      if (revision < watch.start) report('W5 start', `${eventText(event)} is older than the start`, i, revision);
+      if (revision < lastRevision)
+        report('W1 ordered', `${eventText(event)} came after revision ${lastRevision}`, i, revision);
       const next = due[at];
       if (next && same(next, event)) {
         at++;
@@ -87,17 +99,21 @@ function violationsOf(watch: WatchRecord, due: readonly DueEvent[]): Violation[]
         if (watch.prev && !lost && !sameKv(next.prev, event.prev)) {
           report(
             'W8 previous',
-            `expected ${JSON.stringify(next.prev)}, got ${JSON.stringify(event.prev)}`,
+            `${eventText(event)} has a wrong previous value${contrast(kvText(next.prev), kvText(event.prev))}`,
             i,
             revision,
           );
         }
       } else {
         const known = due.findIndex((other) => same(other, event));
-        if (known < 0) report('W7 content', `not in the log: ${JSON.stringify(event)}`, i, revision);
-        else if (known < at) report('W2 unique', `came before: ${JSON.stringify(event)}`, i, revision);
+        const events = contrast(next ? eventText(next) : 'no more events', eventText(event));
+        const flaw = inRange(event.kv.key, watch.key, watch.rangeEnd)
+          ? 'is not among those that are due'
+          : 'is outside the range';
+        if (known < 0) report('W7 content', `an event ${flaw}${events}`, i, revision);
+        else if (known < at) report('W2 unique', `an event came again${events}`, i, revision);
         else {
-          report('W4 complete', `missing before it: ${JSON.stringify(next)}`, i, revision);
+          report('W4 complete', `an event was skipped${events}`, i, revision);
           at = known + 1;
         }
       }
@@ -105,23 +121,29 @@ function violationsOf(watch: WatchRecord, due: readonly DueEvent[]): Violation[]
     }
     const pending = due[at];
     if (batch.events.length === 0 && pending && pending.kv.mod <= batch.revision) {
-      report('W6 progress', `${batch.revision} was promised, missing ${JSON.stringify(pending)}`, i, batch.revision);
+      report(
+        'W6 progress',
+        `progress to revision ${batch.revision} was reported before ${eventText(pending)}`,
+        i,
+        batch.revision,
+      );
     }
     open = batch.fragment;
     if (!open && batch.events.length > 0 && pending?.kv.mod === batch.events.at(-1)!.kv.mod) {
-      report('W3 atomic', `the batch ends inside a revision, missing ${JSON.stringify(pending)}`, i, pending.kv.mod);
+      report('W3 atomic', `a response ends inside a revision, before ${eventText(pending)}`, i, pending.kv.mod);
     }
   }
   const left = due[at];
   if (left && left.kv.mod <= watch.complete) {
-    report('W4 complete', `never came: ${JSON.stringify(left)}`, watch.batches.length, left.kv.mod);
+    report('W4 complete', `${eventText(left)} never came`, watch.batches.length, left.kv.mod);
   }
   return violations;
 
   function report(rule: Rule, message: string, batch: number, revision: number): void {
     violations.push({
       rule,
-      message: `watch ${watch.name}, batch ${batch}: ${message}`,
+      message: `${watchText(watch)} (${watch.name}): ${message}`,
+      watch: { name: watch.name, batch },
       ops: [],
       revisions: [revision],
     });

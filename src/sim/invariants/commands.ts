@@ -14,7 +14,9 @@ import {
   LeaseRevokeRequest,
   OpKind,
 } from '../../base/wire/index.js';
+import { EntryType } from '../../store/raft/index.js';
 import type { CompareOp, InnerOp, SimpleOp, TxnOp } from '../history/index.js';
+import { opText } from '../history/words.js';
 
 /** A committed entry in the terms of the model. */
 export type Command =
@@ -56,6 +58,16 @@ export function commandOf(data: Buffer): Command {
     default:
       return OTHER;
   }
+}
+
+/** Describes the request of a log entry in the words that its client's call has. */
+export function requestOf({ type, data }: { type: number; data: Buffer }): string {
+  if (type !== EntryType.NORMAL) return 'a change of members';
+  if (data.length === 0) return "a new leader's empty entry";
+  const command = commandOf(data);
+  if (command.kind === 'op') return opText(command.op);
+  if (command.kind === 'compact') return `compact at revision ${command.revision}`;
+  return 'lease' in command ? `${command.kind} lease ${command.lease}` : 'a request that changes no key';
 }
 
 function putOf({ key, value, lease, prevKv }: PutRequest): SimpleOp {

@@ -1,5 +1,6 @@
 import { crc32c } from '../../base/util/bytes/crc32c.js';
 import type { Rule } from '../history/rules.js';
+import { contrast } from '../history/words.js';
 
 /** Fields of an entry that are checked. */
 export interface LoggedEntry {
@@ -28,6 +29,9 @@ interface Known {
   readonly by: string;
 }
 
+/** @param index the position in the log that the violation concerns */
+type Report = (rule: Rule, message: string, index?: number) => void;
+
 interface Leader {
   readonly term: number;
   readonly log: LogView;
@@ -42,14 +46,14 @@ interface Leader {
  *       Checked for each new leader, and for current leaders when an earlier term commits late.
  */
 export class LogWatch {
-  readonly #report: (rule: Rule, message: string) => void;
+  readonly #report: Report;
   /** Known entries by index, one for each term. */
   readonly #known: Known[][] = [];
   readonly #leaders = new Map<string, Leader>();
   /** Term of each committed entry, and a term in which it was committed: the same or a later one. */
   readonly #committed: { readonly term: number; readonly in: number }[] = [];
 
-  constructor(report: (rule: Rule, message: string) => void) {
+  constructor(report: Report) {
     this.#report = report;
   }
 
@@ -73,7 +77,10 @@ export class LogWatch {
 
   #matches(name: string, index: number, term: number, before: number, sum: number): void {
     if (term < before)
-      this.#report('I2 log matching', `${name}: term ${term} at ${index} behind one of term ${before}`);
+      this.#report(
+        'I2 log matching',
+        `entry ${index} of ${name} has term ${term}, but follows an entry of term ${before}`,
+      );
     this.#known[index] ??= [];
     const all = this.#known[index] as Known[];
     const known = all.find((one) => one.term === term);
@@ -84,11 +91,14 @@ export class LogWatch {
     if (known.before === -1) known.before = before;
     if (known.sum === -1) known.sum = sum;
     if (sum !== -1 && known.sum !== sum) {
-      this.#report('I2 log matching', `${name} has another entry of term ${term} at ${index} than ${known.by}`);
+      this.#report(
+        'I2 log matching',
+        `${name} and ${known.by} have different requests in entry ${index} of term ${term}`,
+      );
     } else if (before !== -1 && known.before !== before) {
       this.#report(
         'I2 log matching',
-        `${name} has term ${before} before the entry of term ${term} at ${index}, ${known.by} has ${known.before}`,
+        `two logs have entry ${index} of term ${term}, but differ in the entry before it${contrast(`term ${known.before}, as on ${known.by}`, `term ${before} on ${name}`)}`,
       );
     }
   }
@@ -120,9 +130,8 @@ export class LogWatch {
     if (index < log.firstIndex) return; // compacted: it was applied, and compared with the others' then
     const own = log.termAt(index);
     if (own === term) return;
-    this.#report(
-      'I3 leader completeness',
-      `${name} leads term ${leads} with ${own < 0 ? 'nothing' : `an entry of term ${own}`} at ${index}, where one of term ${term} was committed in term ${inTerm}`,
-    );
+    const seen = own < 0 ? `its log ends at index ${log.lastIndex}` : `an entry of term ${own}`;
+    const message = `${name} leads term ${leads} without entry ${index}, which was committed in term ${inTerm}`;
+    this.#report('I3 leader completeness', message + contrast(`an entry of term ${term}`, seen), index);
   }
 }

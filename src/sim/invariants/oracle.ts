@@ -6,15 +6,18 @@ import type { SimNode } from '../env/node.js';
 import type { Violation } from '../history/index.js';
 import type { Rule } from '../history/rules.js';
 import { authText } from './auth-model.js';
+import { requestOf } from './commands.js';
 import { Configurations, configurationText, peerUrlsText } from './configurations.js';
 import { LogWatch } from './log-watch.js';
 import { watchOwnLog } from './own-log.js';
 import { ReplicaModel } from './replica-model.js';
+import { stateDifference } from './state-difference.js';
 
 type RaftEntry = Parameters<Member['inside']['applier']['apply']>[0][number];
 
 /** Bytes of the messages around an entry that is sent alone, and of its row in a snapshot. */
 const ENTRY_OVERHEAD_BYTES = 100;
+const ENTRIES_SHOWN_MAX = 5;
 
 /**
  * Checks every step of every member during a run:
@@ -35,7 +38,9 @@ export class Oracle {
   readonly model = new ReplicaModel();
   readonly #configurations = new Configurations();
   readonly violations: Violation[] = [];
-  readonly #logs = new LogWatch((rule, message) => this.report(rule, message));
+  readonly #logs = new LogWatch((rule, message, index) =>
+    this.report(rule, message, index === undefined ? [] : this.#entries.slice(index, index + 1)),
+  );
   /** Called at the first violation, which ends the run. */
   onViolation: (() => void) | null = null;
   /** Called with the data of each request when the first member applies it. */
@@ -46,13 +51,14 @@ export class Oracle {
   readonly #requests = new Map<string, number>();
   /** Newest index that any member has applied. */
   applied = 0;
-  #terms: number[] = [0];
+  /** The committed entries, by their index. */
+  readonly #entries: RaftEntry[] = [];
   #sums: number[] = [0];
   /** Revision after each index. */
   #revisions: number[] = [1];
   /** State and revision of auth after each index. */
   #auths: string[] = ['off at 1'];
-  readonly #leaders = new Map<number, bigint>();
+  readonly #leaders = new Map<number, { id: bigint; name: string }>();
   #leaderChanges = 0;
   snapshotsInstalled = 0;
   /** Totals of the entries that leaders have appended, in bytes as a line carries them. */
@@ -66,8 +72,18 @@ export class Oracle {
     return this.#leaderChanges;
   }
 
-  report(rule: Rule, message: string): void {
-    this.violations.push({ rule, message, ops: [], revisions: [] });
+  /** @param entries the log entries at fault, whose requests the message will name */
+  report(rule: Rule, message: string, entries: readonly RaftEntry[] = []): void {
+    const shown = entries.slice(-ENTRIES_SHOWN_MAX);
+    const lines = shown.map((entry) => `  entry ${entry.index} of term ${entry.term}: ${requestOf(entry)}`);
+    if (entries.length > shown.length) lines.unshift(`  ${entries.length - shown.length} earlier entries, and then`);
+    this.violations.push({
+      rule,
+      message: [message, ...lines].join('\n'),
+      ops: [],
+      revisions: [],
+      requests: shown.map(requestOf),
+    });
     this.onViolation?.();
   }
 
@@ -79,17 +95,18 @@ export class Oracle {
     }
     this.installing.delete(name);
     let applied = member.status().raftAppliedIndex;
-    this.#stateIs(name, 'opened its folder', applied, member);
-    this.#configurationIs(name, 'opened its folder', applied, member);
+    this.#stateIs(name, 'opened its data directory', applied, member);
+    this.#configurationIs(name, 'opened its data directory', applied, member);
 
     const { raft, applier, installer, leadership } = member.inside;
     const apply = applier.apply.bind(applier);
     const resume = applier.resume.bind(applier);
-    let changesMembers = false;
+    let batch: readonly RaftEntry[] = [];
     const looked = (all: boolean): boolean => {
       if (!all) return false;
-      this.#stateIs(name, 'applied', applied, member);
-      if (changesMembers) this.#configurationIs(name, 'applied', applied, member);
+      this.#stateIs(name, 'applied its log', applied, member, batch);
+      const changesMembers = batch.some((entry) => entry.type !== EntryType.NORMAL);
+      if (changesMembers) this.#configurationIs(name, 'applied its log', applied, member);
       return true;
     };
     applier.resume = () => looked(resume());
@@ -97,12 +114,14 @@ export class Oracle {
       for (const entry of entries) {
         applied++;
         if (entry.index !== applied) {
-          this.report('I9 applied index', `${name} applies ${entry.index} where ${applied} is next`);
+          this.report('I9 applied index', `${name} applies entry ${entry.index}, but entry ${applied} is next`, [
+            entry,
+          ]);
           applied = entry.index;
         }
         this.#committed(name, entry, member.raftTerm);
       }
-      changesMembers = entries.some((entry) => entry.type !== EntryType.NORMAL);
+      batch = [...entries];
       return looked(apply(entries));
     };
 
@@ -197,10 +216,13 @@ export class Oracle {
   #leads(name: string, id: bigint, term: number): void {
     const known = this.#leaders.get(term);
     if (known === undefined) {
-      this.#leaders.set(term, id);
+      this.#leaders.set(term, { id, name });
       this.#leaderChanges++;
-    } else if (known !== id) {
-      this.report('I1 one leader a term', `${name} leads term ${term}, as ${known.toString(16)} did`);
+    } else if (known.id !== id) {
+      this.report(
+        'I1 one leader a term',
+        `${name} won the election of term ${term}, which ${known.name} had already won`,
+      );
     }
   }
 
@@ -208,24 +230,29 @@ export class Oracle {
     const { index, term, type, data } = entry;
     const sum = crc32c(data, type);
     if (index <= this.applied) {
-      if (this.#terms[index] !== term || this.#sums[index] !== sum) {
+      const first = this.#entries[index];
+      if (first !== undefined && (first.term !== term || this.#sums[index] !== sum)) {
         this.report(
           'I4 same command',
-          `${name} applies at ${index} an entry of term ${term}; another one, of term ${this.#terms[index]}, was applied there before`,
+          `a committed entry was replaced: the first entry below had been applied, and ${name} now applies the second`,
+          [first, entry],
         );
       }
       return;
     }
     if (index > this.applied + 1) {
-      this.report('I4 same command', `${name} applies ${index}, and nobody has applied ${this.applied + 1}`);
+      this.report(
+        'I4 same command',
+        `${name} applies entry ${index}, and nobody has applied entry ${this.applied + 1}`,
+      );
     }
     this.applied = index;
     this.#logs.committed(index, term, inTerm);
-    this.#terms[index] = term;
+    this.#entries[index] = entry;
     this.#sums[index] = sum;
     if (type === EntryType.NORMAL) {
       this.model.applyEntry(data);
-      if (data.length > 0) this.#requestCommitted(index, data, sum);
+      if (data.length > 0) this.#requestCommitted(entry, sum);
     } else {
       const wrong = this.#configurations.apply(index, data);
       if (wrong !== null) this.report('I14 configurations', wrong);
@@ -235,15 +262,17 @@ export class Oracle {
     this.onModelled?.(index);
   }
 
-  #requestCommitted(index: number, data: Buffer, sum: number): void {
+  #requestCommitted(entry: RaftEntry, sum: number): void {
+    const { index, data } = entry;
     const key = `${decodeInternalRequest(data).id} ${sum}`;
     const before = this.#requests.get(key);
-    if (before !== undefined) this.report('I22 at most once', `the request at ${before} is applied again at ${index}`);
+    if (before !== undefined)
+      this.report('I22 at most once', `the request of entry ${before} is applied again`, [entry]);
     this.#requests.set(key, index);
     this.onCommitted?.(data);
   }
 
-  #stateIs(name: string, when: string, index: number, member: Member): void {
+  #stateIs(name: string, when: string, index: number, member: Member, entries: readonly RaftEntry[] = []): void {
     const { revision } = member;
     const expected = this.#revisions[index];
     if (expected === undefined) {
@@ -252,12 +281,14 @@ export class Oracle {
         `${name} ${when}: it is at ${index}, and the cluster has only come to ${this.applied}`,
       );
     } else if (expected !== revision) {
-      this.report('I4 same state', `${name} ${when}: revision ${revision} at index ${index}, which makes ${expected}`);
+      const difference = stateDifference(member, this.model.log, expected);
+      this.report('I4 same state', `${name} ${when}, and has a wrong state after entry ${index}${difference}`, entries);
     } else {
       const { auth } = member.inside;
       const found = authText(auth.enabled, auth.revision);
       const right = this.#auths[index] as string;
-      if (found !== right) this.report('I13 auth', `${name} ${when}: auth is ${found} at index ${index}, not ${right}`);
+      if (found !== right)
+        this.report('I13 auth', `${name} ${when}: auth is ${found} at index ${index}, not ${right}`, entries);
     }
   }
 

@@ -3,6 +3,7 @@ import type { SimCluster } from '../env/cluster.js';
 import type { SimNode } from '../env/node.js';
 import type { FaultInjector } from '../faults/injector.js';
 import { skewed } from '../faults/skew.js';
+import { listText } from '../history/words.js';
 import type { ClientPort } from '../workload/client-port.js';
 import type { SimClient } from '../workload/sim-client.js';
 import type { WatchClient } from '../workload/watch-client.js';
@@ -36,7 +37,7 @@ export class Settle {
   }
 
   firstLeader(failed: () => boolean): boolean {
-    return this.#within(FIRST_LEADER_MS, failed, () => this.#notReady(), 'a new cluster');
+    return this.#within(FIRST_LEADER_MS, failed, () => this.#notReady(), 'after the first start');
   }
 
   afterFaults(failed: () => boolean): boolean {
@@ -80,7 +81,7 @@ export class Settle {
       const why = wrong();
       if (why === null) return true;
       if (engine.now >= until) {
-        this.#oracle.report('I15 liveness', `${when}, ${ms} ms on: ${why}`);
+        this.#oracle.report('I15 liveness', `${ms / 1000} s ${when}: ${why}`);
         return false;
       }
       this.#cluster.run(100, failed);
@@ -105,9 +106,9 @@ export class Settle {
     for (const node of this.#cluster.nodes) {
       if (node.leaving) continue;
       const index = node.member?.status().raftAppliedIndex ?? 0;
-      if (index !== this.#oracle.applied) behind.push(`${node.name} at ${index}`);
+      if (index !== this.#oracle.applied) behind.push(`${node.name} has applied only ${index}`);
     }
-    return behind.length === 0 ? null : `applied ${this.#oracle.applied}, but ${behind.join(', ')}`;
+    return behind.length === 0 ? null : `entry ${this.#oracle.applied} is committed, but ${behind.join(', ')}`;
   }
 
   /** Checks that every request has a response and every lease has ended. */
@@ -123,8 +124,8 @@ export class Settle {
     }
     const alarmed = this.#cluster.nodes.find(keepsNeedlessAlarm);
     if (alarmed !== undefined) return `${alarmed.name} has --auto-defrag and room, and keeps its NOSPACE alarm`;
-    const { size } = this.#oracle.model.leases;
-    return size === 0 ? null : `leases that should have expired: ${size}`;
+    const leases = [...this.#oracle.model.leases];
+    return leases.length === 0 ? null : `${listText(leases, (id) => `lease ${id}`)} should have expired`;
   }
 }
 

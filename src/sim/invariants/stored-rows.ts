@@ -2,6 +2,7 @@ import type { Rng } from '../../base/util/rng.js';
 import { readLeases } from '../../store/lease/index.js';
 import type { SimCluster } from '../env/cluster.js';
 import type { SimNode } from '../env/node.js';
+import { contrast } from '../history/words.js';
 import type { Oracle } from './oracle.js';
 
 /**
@@ -38,12 +39,22 @@ export class StoredRows {
     if (node.leaving || isRemoved || this.#oracle.installing.has(node.name)) return;
     node.enter((member) => {
       const { backend } = member.inside;
-      const before = member.leases().map(String).sort().join(' ');
+      const before = member
+        .leases()
+        .map((id) => `lease ${id}`)
+        .sort()
+        .join(', ');
       readLeases(backend, (err, rows) => {
         if (err !== null) return;
-        const found = rows.map((row) => row.id.toString()).sort();
-        if (found.join(' ') === before) return;
-        this.#oracle.report('I11 rows', `${node.name} has the leases ${before}, and the rows of ${found.join(' ')}`);
+        const found = rows
+          .map((row) => `lease ${row.id}`)
+          .sort()
+          .join(', ');
+        if (found === before) return;
+        this.#oracle.report(
+          'I11 rows',
+          `the backend of ${node.name} has other leases than its memory${contrast(before || 'none', found || 'none')}`,
+        );
       });
     });
   }

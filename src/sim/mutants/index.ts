@@ -41,9 +41,9 @@ export const MUTANTS: readonly Mutant[] = [
 
 /** @throws Error with a message for the user */
 export function mutantNamed(name: string): Mutant {
-  const mutant = [...MUTANTS, ...CLIENT_MUTANTS].find(
-    (candidate) => candidate.name === name || candidate.alias === name,
-  );
-  if (mutant === undefined) throw new Error(`no known bug is named ${name}; npm run sim:mutants lists all`);
+  const all = [...MUTANTS, ...CLIENT_MUTANTS];
+  const mutant = all.find((candidate) => candidate.name === name || candidate.alias === name);
+  if (mutant === undefined)
+    throw new Error(`no known bug is named ${name}; the names are ${all.map((one) => one.name).join(', ')}`);
   return mutant;
 }

@@ -9,6 +9,7 @@ import type { Kv, OpRecord, Violation, WatchRecord } from '../history/index.js';
 import { checkHistory, checkWatches } from '../history/index.js';
 import { sameKv } from '../history/model.js';
 import type { Rule } from '../history/rules.js';
+import { contrast, kvText } from '../history/words.js';
 import type { Oracle } from '../invariants/oracle.js';
 import { leakedResources } from '../invariants/resources.js';
 import type { Settle } from '../invariants/settle.js';
@@ -204,7 +205,7 @@ function statesNow(
     const leases = node.member?.leases().map(String).sort() ?? [];
     const expected = [...oracle.model.leases].sort();
     if (leases.join() !== expected.join()) {
-      return ['I11 leases', `${node.name} has ${leases.join(' ')}, not ${expected.join(' ')}`];
+      return ['I11 leases', `${node.name} has the leases [${leases}], but should have [${expected}]`];
     }
   }
   if (hashes.size <= 1) return null;
@@ -229,7 +230,7 @@ function wrongRows(cluster: SimCluster, oracle: Oracle, node: SimNode): [Rule, s
   const expected = [...oracle.model.kvs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   for (let i = 0; i < Math.max(kvs.length, expected.length); i++) {
     if (sameKv(kvs[i] ?? null, expected[i] ?? null)) continue;
-    const text = `${node.name} has ${JSON.stringify(kvs[i])}, not ${JSON.stringify(expected[i])}`;
+    const text = `${node.name} has a wrong key${contrast(kvText(expected[i]), kvText(kvs[i]))}`;
     return ['I11 keys', text];
   }
   return null;

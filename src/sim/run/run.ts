@@ -1,5 +1,3 @@
-import type { Logger } from '../../base/util/interfaces/log.js';
-import { nullLogger } from '../../base/util/interfaces/log.js';
 import { Rng } from '../../base/util/rng.js';
 import { bootstrapNew } from '../../store/server/start/bootstrap.js';
 import { SimCluster } from '../env/cluster.js';
@@ -35,10 +33,8 @@ export interface RunInput {
   readonly options: SimOptions;
   /** Faults to use instead of the drawn ones. For the shrinker. */
   readonly faults?: readonly FaultEvent[];
-  /** Logger of the members. */
-  readonly logger?: Logger;
-  /** Gets a `now` that returns the virtual time. */
-  readonly timeline?: { now: () => number };
+  /** Receives the history before the clients fill it. */
+  readonly onHistory?: (history: History) => void;
   /** Receives each event of the timeline, with its virtual time in µs. */
   readonly note?: (atUs: number, text: string) => void;
 }
@@ -96,13 +92,12 @@ class Run {
   #failed = false;
   #progress: Verdict = 'not checked';
 
-  constructor({ options, faults, logger, note, timeline }: RunInput) {
+  constructor({ options, faults, note, onHistory }: RunInput) {
     this.#options = options;
     this.#root = new Rng(options.seed);
     this.#faults = faults ?? drawFaults(options, this.#root.split('fault list'));
-    this.#cluster = makeCluster(options, logger ?? nullLogger);
+    this.#cluster = makeCluster(options);
     const { engine } = this.#cluster;
-    if (timeline !== undefined) timeline.now = () => engine.now;
     this.#note = (text) => note?.(engine.now, text);
     this.#oracle.onViolation = () => {
       this.#failed = true;
@@ -126,6 +121,7 @@ class Run {
       seenRevision: 1,
       writeListeners: [],
     };
+    onHistory?.(this.#work.history);
     const adopt = (node: SimNode): void => {
       node.watcher = {
         opened: (_node, member) => {
@@ -293,7 +289,7 @@ class Run {
   }
 }
 
-function makeCluster(options: SimOptions, logger: Logger): SimCluster {
+function makeCluster(options: SimOptions): SimCluster {
   const backup = options.backup === 'none' ? null : drawBackupSettings(new Rng(options.seed).split('backup settings'));
   return new SimCluster({
     seed: options.seed,
@@ -307,6 +303,5 @@ function makeCluster(options: SimOptions, logger: Logger): SimCluster {
     store: options.store,
     driftPpm: options.driftPpm,
     surpriseOrder: options.surpriseOrder,
-    logger,
   });
 }

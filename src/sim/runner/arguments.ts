@@ -9,6 +9,8 @@ export interface SimArguments {
   readonly from: number | null;
   readonly trace: boolean;
   readonly debug: boolean;
+  /** File for the picture of the run; null to draw only failures, into temporary files. */
+  readonly report: string | null;
   /** Names of the known bugs to put back. */
   readonly mutants: readonly string[];
   /** Ids of the faults to apply; null for all that the seed draws. */
@@ -27,12 +29,15 @@ export interface SimArguments {
   readonly hashes: boolean;
 }
 
-export const USAGE = `npm run sim -- [flags]
+export const CHECKOUT_COMMAND = 'npm run sim --';
+
+export const USAGE = `keel sim [flags]
 
   --seeds N         run N new seeds (default 20)
   --from S          first seed, instead of a new one
   --seed S          run one seed
-  --trace           print the timeline with virtual times; --debug adds raft's decisions
+  --trace           print the members' logs, the faults and the clients' calls; --debug adds raft's decisions
+  --report FILE     with --seed: draw the run as an HTML page. A failure is always drawn, by default in a temporary file
   --set K=V[,K=V]   change drawn options: clients=1,watchers=0,faultKinds=crash+rot,others=none
   --faults 1,4,7    apply only these of the drawn faults; --faults none
   --steps A,B       apply these faults instead, each AT_MS:KIND:WHO:FOR_MS:VARIANT, as 1200:pause:leader+m2:3000:0
@@ -48,7 +53,17 @@ export const USAGE = `npm run sim -- [flags]
 export function parseArguments(argv: readonly string[]): SimArguments {
   const found = new Map<string, string>();
   const flags = new Set(['--trace', '--debug', '--no-shrink', '--keep-going', '--speed', '--hashes']);
-  const valued = new Set(['--seeds', '--seed', '--from', '--set', '--faults', '--steps', '--mutant', '--ledger']);
+  const valued = new Set([
+    '--seeds',
+    '--seed',
+    '--from',
+    '--set',
+    '--faults',
+    '--steps',
+    '--mutant',
+    '--ledger',
+    '--report',
+  ]);
   for (let i = 0; i < argv.length; i++) {
     const [name, inline] = (argv[i] as string).split(/=(.*)/s) as [string, string | undefined];
     if (flags.has(name)) found.set(name, '');
@@ -59,6 +74,9 @@ export function parseArguments(argv: readonly string[]): SimArguments {
     } else throw new Error(`unknown flag ${name}\n\n${USAGE}`);
   }
   const seed = found.get('--seed');
+  if (found.has('--report') && (seed === undefined || found.has('--speed') || found.has('--hashes'))) {
+    throw new Error('--report draws one run: use it with --seed S, and without --speed or --hashes');
+  }
   const from = seed ?? found.get('--from');
   const faults = found.get('--faults');
   const mutant = found.get('--mutant');
@@ -66,6 +84,7 @@ export function parseArguments(argv: readonly string[]): SimArguments {
     seeds: seed === undefined ? count('--seeds', found.get('--seeds') ?? '20') : 1,
     from: from === undefined ? null : count('--seed', from),
     trace: found.has('--trace') || found.has('--debug'),
+    report: found.get('--report') ?? null,
     debug: found.has('--debug'),
     mutants: mutant === undefined ? [] : mutant.split(',').map((name) => mutantNamed(name).name),
     faults: faults === undefined ? null : faults === 'none' ? [] : faults.split(',').map((id) => count('--faults', id)),
@@ -140,10 +159,11 @@ export function reproduceLine(
     mutants: readonly string[];
     steps?: readonly FaultEvent[] | null;
   },
+  command = CHECKOUT_COMMAND,
 ): string {
   const set = Object.entries(what.overrides).map(([key, value]) => `${key}=${settingText(value)}`);
   return [
-    `npm run sim -- --seed ${seed}`,
+    `${command} --seed ${seed}`,
     ...(set.length > 0 ? [`--set ${set.join(',')}`] : []),
     ...(what.faults === null ? [] : [`--faults ${what.faults.join(',') || 'none'}`]),
     ...(what.steps?.length ? [`--steps ${what.steps.map(stepText).join(',')}`] : []),

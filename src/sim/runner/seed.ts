@@ -1,18 +1,7 @@
-import type { Logger } from '../../base/util/interfaces/log.js';
-import type { FaultEvent } from '../faults/kinds.js';
 import type { Rule } from '../history/rules.js';
-import type { SimOptions } from '../options.js';
-import type { RunResult } from '../run/run.js';
+import type { RunInput, RunResult } from '../run/run.js';
 import { run } from '../run/run.js';
 import { withTrap } from './trap.js';
-
-export interface SeedInput {
-  readonly options: SimOptions;
-  readonly faults?: readonly FaultEvent[];
-  readonly logger?: Logger;
-  readonly timeline?: { now: () => number };
-  readonly note?: (atUs: number, text: string) => void;
-}
 
 /** First violation of a run. */
 export interface Failure {
@@ -28,7 +17,7 @@ export interface SeedResult {
 /**
  * Runs one seed within the trap. An exception is a failure too: a bug of the simulator, or an assertion of a checker.
  */
-export function runSeed(input: SeedInput): SeedResult {
+export function runSeed(input: RunInput): SeedResult {
   try {
     const result = withTrap(() => run(input));
     const [first] = result.violations;

@@ -1,19 +1,20 @@
 import type { LogFields, Logger, LogLevel } from '../../base/util/interfaces/log.js';
+import { callText } from '../report/explain.js';
+import type { Recording } from '../report/report.js';
 
-/** Prints a timeline of the cluster: virtual seconds, member, event. */
+/** Collects the timeline of one cluster: virtual seconds, member or client, event. */
 export class Timeline {
-  readonly #print: (line: string) => void;
+  readonly #nowMs: () => number;
   readonly #debug: boolean;
-  /** Returns the virtual time in µs. Set by the run. */
-  now: () => number = () => 0;
+  readonly #events: [atMs: number, who: string, text: string][] = [];
 
-  constructor(print: (line: string) => void, debug: boolean) {
-    this.#print = print;
+  constructor(nowMs: () => number, debug: boolean) {
+    this.#nowMs = nowMs;
     this.#debug = debug;
   }
 
-  note(atUs: number, text: string): void {
-    this.#line(atUs, '--', text);
+  note(text: string, who = '--'): void {
+    this.#events.push([this.#nowMs(), who, text]);
   }
 
   logger(fields: LogFields = {}): Logger {
@@ -22,7 +23,7 @@ export class Timeline {
       const { member, caller: _, ...own } = fields;
       const rest = { ...own, ...more };
       const text = Object.entries(rest).map(([key, value]) => `${key}=${show(value)}`);
-      this.#line(this.now(), String(member ?? ''), `${level === 'info' ? '' : `${level}: `}${msg} ${text.join(' ')}`);
+      this.note(`${level === 'info' ? '' : `${level}: `}${msg} ${text.join(' ')}`, String(member ?? ''));
     };
     return {
       debug: at('debug'),
@@ -34,8 +35,16 @@ export class Timeline {
     };
   }
 
-  #line(atUs: number, who: string, text: string): void {
-    this.#print(`${(atUs / 1e6).toFixed(6).padStart(12)} ${who.padEnd(3)} ${text}`);
+  /** Returns the members' logs and the notes, merged with the members' roles and the start and end of each call. */
+  lines({ calls, spans }: Recording): string[] {
+    const events = [...this.#events];
+    for (const { startMs, member, text } of spans) events.push([startMs, member, text]);
+    for (const call of calls) {
+      if (call.endMs !== call.startMs) events.push([call.startMs, call.client, callText({ ...call, answer: '' })]);
+      if (call.endMs !== null) events.push([call.endMs, call.client, callText(call)]);
+    }
+    events.sort(([a], [b]) => a - b);
+    return events.map(([atMs, who, text]) => `${(atMs / 1000).toFixed(6).padStart(12)} ${who.padEnd(3)} ${text}`);
   }
 }
 

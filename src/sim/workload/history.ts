@@ -1,12 +1,14 @@
 import { assert } from '../../base/util/assert.js';
 import type { Engine } from '../env/engine.js';
 import { isLinearizable } from '../history/history.js';
-import type { Op, OpRecord, Response } from '../history/index.js';
+import type { Op, OpRecord, Response, WatchRecord } from '../history/index.js';
 import type { Reply } from './client-port.js';
 
 /** Records of all clients for the checkers. Times are virtual µs. */
 export class History {
   readonly records: OpRecord[] = [];
+  /** The watches of all clients, for reports. */
+  readonly watches: WatchRecord[] = [];
   readonly #engine: Engine;
   #clients = 0;
   /** The last linearizable call of each client that got an answer. */
@@ -79,6 +81,7 @@ export class History {
   }
 
   lost(record: OpRecord, error: string): void {
+    record.gaveUp = this.#engine.now;
     record.error = error;
   }
 }

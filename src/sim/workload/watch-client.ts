@@ -225,6 +225,7 @@ export class WatchClient {
       this.#next = start;
       this.#record = this.#newRecord(start);
       this.records.push(this.#record);
+      this.#work.history.watches.push(this.#record);
       return;
     }
     if (part.canceled) {
@@ -233,7 +234,7 @@ export class WatchClient {
       return this.#reconnect(this.#epoch);
     }
     const batch = batchOf(part, compacted);
-    this.#record?.batches.push(batch);
+    this.#record?.batches.push({ ...batch, at: this.#work.port.now });
     const last = batch.events.at(-1);
     // The events of a revision are never split, so the next revision is due after them. A progress notification means
     // the same.
@@ -251,6 +252,7 @@ export class WatchClient {
       noDelete: this.#filter === FilterType.NODELETE,
       batches: [],
       complete: 0,
+      at: this.#work.port.now,
     };
   }
 

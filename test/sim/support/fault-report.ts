@@ -1,51 +1,27 @@
-import type { FaultEvent, FaultKind } from '../../../src/sim/faults/kinds.js';
-import { LASTING_MS } from '../../../src/sim/faults/kinds.js';
+import type { FaultEvent } from '../../../src/sim/faults/kinds.js';
+import { importMutated } from '../../../src/sim/mutants/build-copy.js';
+import { explain } from '../../../src/sim/report/explain.js';
+import { writePicture } from '../../../src/sim/report/picture.js';
+import { drawOptions } from '../../../src/sim/run/draw-options.js';
+import { faultText } from '../../../src/sim/runner/fault-words.js';
+import * as sound from '../../../src/sim/runner/replay.js';
 import type { Finding } from './fault-property.js';
-
-/** Faults in words: WHO is the victims, FOR the duration. A kind that is missing here is printed by its name. */
-const PHRASES: Readonly<Record<FaultKind, string>> = {
-  crash: 'a crash takes WHO down FOR',
-  'crash-all': 'a crash takes all members down FOR',
-  'crash-busy': 'WHO crashes in its next start or snapshot, and is down FOR',
-  'crash-acked': 'WHO crashes after its next answer, and is down FOR',
-  pause: 'a pause stops WHO FOR',
-  isolate: 'WHO is cut off FOR',
-  split: 'the cluster is split FOR',
-  'one-way': 'messages between WHO pass one way only FOR',
-  flap: 'the link between WHO comes and goes FOR',
-  break: 'the connections between WHO are reset',
-  clog: 'the link between WHO is slow FOR',
-  swizzle: 'members are cut off one after the other FOR',
-  swamp: 'raft messages between WHO are dropped FOR',
-  stall: 'an fsync of WHO stalls FOR',
-  'sync-error': 'an fsync of WHO fails',
-  'full-disk': "WHO's disk is full FOR",
-  'disk-hang': "WHO's disk hangs FOR",
-  rot: "bits flip on WHO's disk",
-  'stale-sector': "WHO's disk loses a write",
-  misdirected: "WHO's disk writes to the wrong place",
-  skew: 'WHO applies an entry differently',
-  'late-snapshot': 'a follower is cut off FOR, then installs a snapshot on a slow disk',
-  'snapshot-cut': 'a follower falls behind, and a host is lost during its snapshot FOR',
-  'thin-quorum': 'a bare quorum works alone FOR, then crashes',
-  'thin-rot': 'a bare quorum works alone FOR, then crashes, and one log rots',
-  'conf-race': 'two voters are added at once, and the cluster is split FOR',
-  'wall-jump': "WHO's wall clock jumps",
-  'clock-rate': "WHO's clock changes its rate",
-  'client-cut': 'clients cannot reach WHO FOR',
-  'thin-line': 'WHO is behind a thin line FOR',
-  'long-line': 'WHO is behind a long line FOR',
-  'slow-name': "look-ups of WHO's name are slow FOR",
-  vanish: "WHO's host vanishes FOR",
-  freeze: "WHO's host freezes FOR",
-};
 
 /** Returns a sentence such as "at 1.2 s the leader's disk hangs for 3 s". */
 export function describeStep({ at, kind, who, forMs }: FaultEvent): string {
-  const victims = who.map((i) => (i === -1 ? 'the leader' : `m${i + 1}`)).join(' and ');
-  const duration = forMs === LASTING_MS ? 'until the end' : `for ${forMs / 1000} s`;
-  const phrase = PHRASES[kind] ?? `${kind} hits WHO FOR`;
-  return `at ${at / 1000} s ${phrase.replace('WHO', victims).replace('FOR', duration)}`;
+  const victims = who.map((i) => (i === -1 ? 'the leader' : `m${i + 1}`));
+  return `at ${at / 1000} s ${faultText(kind, victims, forMs)}`;
+}
+
+/** Replays a failure, writes its picture, and returns the last lines of the search. */
+export async function explainFinding(finding: Finding, mutants: readonly string[]): Promise<string> {
+  const { seed, overrides, steps } = finding.scenario;
+  const { replaySeed } =
+    mutants.length === 0 ? sound : ((await importMutated(mutants, 'sim/runner/replay.js')) as typeof sound);
+  const replayed = replaySeed({ options: drawOptions(seed, overrides), faults: steps });
+  if (replayed.failure === null) return `${describeFinding(finding)}\nThe replay passed, so there is no picture.`;
+  const report = { ...replayed.report, replay: finding.replay };
+  return explain(report, writePicture(report));
 }
 
 export function describeFinding({ scenario: { overrides, steps }, failure, replay }: Finding): string {

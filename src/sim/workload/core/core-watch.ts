@@ -78,7 +78,7 @@ export class CoreWatch implements WatchSink {
   }
 
   #open(start: number): void {
-    this.#records.push({
+    const record: WatchRecord = {
       name: `${this.#name}/${this.#records.length + 1}`,
       key: this.#spec.key,
       rangeEnd: this.#spec.rangeEnd,
@@ -88,7 +88,10 @@ export class CoreWatch implements WatchSink {
       noDelete: this.#spec.filters.includes(FilterType.NODELETE),
       batches: [],
       complete: 0,
-    });
+      at: this.#work.port.now,
+    };
+    this.#records.push(record);
+    this.#work.history.watches.push(record);
   }
 
   /** Ends the current record, which must have all events before `nextRevision`, and begins the next one. */
@@ -106,6 +109,7 @@ export class CoreWatch implements WatchSink {
     this.#work.seenRevision = Math.max(this.#work.seenRevision, revision);
     this.#records.at(-1)?.batches.push({
       revision,
+      at: this.#work.port.now,
       fragment: false,
       compacted: this.#work.compactRevision(),
       events: events.map(({ type, kv, prevKv }) => {

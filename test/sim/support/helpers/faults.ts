@@ -118,9 +118,12 @@ export const HELPER_FAULTS = {
 export type HelperFault = keyof typeof HELPER_FAULTS;
 
 export function describeStep(step: Step): string {
-  const phrase = HELPER_FAULTS[step.kind].phrase
+  return `at ${step.at / 1000} s ${phraseOf(step)}`;
+}
+
+export function phraseOf(step: Step): string {
+  return HELPER_FAULTS[step.kind].phrase
     .replace('MEMBER', `m${step.who + 1}`)
     .replace('PROCESS', processOf(step))
     .replace('FOR', `for ${step.forMs / 1000} s`);
-  return `at ${step.at / 1000} s ${phrase}`;
 }

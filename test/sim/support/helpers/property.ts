@@ -1,14 +1,18 @@
 /** The client's helpers as a property: fast-check draws programs, a login and faults, and the simulator runs them. */
+
 import fc from 'fast-check';
 import * as sound from '../../../../src/client/index.js';
 import { importMutated } from '../../../../src/sim/mutants/build-copy.js';
 import { CLIENT_MUTANTS } from '../../../../src/sim/mutants/client.js';
+import { explain } from '../../../../src/sim/report/explain.js';
+import { writePicture } from '../../../../src/sim/report/picture.js';
 import * as dataPrograms from './data-programs.js';
 import type { HelperFault, Step } from './faults.js';
-import { describeStep, HELPER_FAULTS } from './faults.js';
+import { describeStep, HELPER_FAULTS, phraseOf } from './faults.js';
 import * as jobPrograms from './job-programs.js';
 import * as lockPrograms from './lock-programs.js';
 import * as progressPrograms from './progress-programs.js';
+import { promiseText } from './promise-text.js';
 import { Run } from './run.js';
 import type { Login } from './sim-stage.js';
 import { SimStage } from './sim-stage.js';
@@ -107,21 +111,49 @@ export async function runScenario(
   { seed, login, programs, steps }: Scenario,
   api: Api = sound,
   moreFaults?: (stage: SimStage) => Promise<void>,
+  isRecorded = false,
 ): Promise<Run> {
   const stage = new SimStage(
     api,
     seed,
     login,
     steps.some(({ kind }) => kind === 'balancer'),
+    isRecorded,
   );
   const run = new Run(stage, seed, login !== 'none');
-  const make = (step: Step) => stage.sleep(step.at).then(() => HELPER_FAULTS[step.kind].make(stage, step, run));
+  const make = (step: Step) =>
+    stage.sleep(step.at).then(() => {
+      stage.recorder?.fault(phraseOf(step), step.forMs);
+      return HELPER_FAULTS[step.kind].make(stage, step, run);
+    });
   const faults = () => Promise.all([...steps.map(make), moreFaults?.(stage)]).then(() => stage.sleep(AFTER_MS));
   const chosen = programs.map((name) => PROGRAMS[name]);
   await stage
     .drive(run.perform(chosen, faults))
     .catch((err) => (run.violation ??= new Violation(UNEXPECTED, err.stack)));
   return run;
+}
+
+/**
+ * Replays a failure, writes its picture, and returns the last lines of the search.
+ * @param replay the command that repeats the search
+ */
+export async function explainHelperFinding(
+  finding: HelperFinding,
+  mutants: readonly string[],
+  replay?: string,
+): Promise<string> {
+  const api = mutants.length === 0 ? sound : ((await importMutated(mutants, 'client/index.js')) as Api);
+  const { stage, violation } = await runScenario(finding.scenario, api, undefined, true);
+  if (violation === null) return `${describeHelperFinding(finding)}\nThe replay passed, so there is no picture.`;
+  const { promise, message, atMs = stage.now() } = violation;
+  const report = {
+    ...(stage as SimStage).recorder!.recording(),
+    title: `The client's run of ${finding.scenario.programs.join(', ')}`,
+    failure: { promise: promiseText(promise), details: message, atMs },
+    ...(replay === undefined ? {} : { replay }),
+  };
+  return explain(report, writePicture(report));
 }
 
 export function describeHelperFinding({ scenario: { login, programs, steps }, violation }: HelperFinding): string {

@@ -83,7 +83,11 @@ export class Run {
 
   check(promise: string, holds: boolean, problem: () => string): void {
     if (holds || this.#isOver) return;
-    this.violation ??= new Violation(promise, `at ${(this.stage.now() / 1000).toFixed(1)} s ${problem()}`);
+    this.violation ??= new Violation(
+      promise,
+      `at ${(this.stage.now() / 1000).toFixed(1)} s ${problem()}`,
+      this.stage.now(),
+    );
   }
 
   /** @param look returns true, or what is still wrong */

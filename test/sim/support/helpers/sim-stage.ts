@@ -2,6 +2,7 @@
  * The whole client against a simulated cluster. Its helpers are made of promises, which the synchronous `npm run sim`
  * cannot wait for: here the promises settle after each event of a client.
  */
+
 import { setImmediate as settled } from 'node:timers/promises';
 import type { Env } from '../../../../src/base/util/interfaces/env.js';
 import { Rng } from '../../../../src/base/util/rng.js';
@@ -10,6 +11,7 @@ import { SimCluster } from '../../../../src/sim/env/cluster.js';
 import type { SimTimer } from '../../../../src/sim/env/engine.js';
 import { Incarnation } from '../../../../src/sim/env/engine.js';
 import { SimNode } from '../../../../src/sim/env/node.js';
+import { Recorder } from '../../../../src/sim/report/recorder.js';
 import { SimDialer } from '../../../../src/sim/rpc/dialer.js';
 import { serveClients } from '../../../../src/sim/rpc/service.js';
 import { readerOf } from '../../../../src/sim/scenarios/restored.js';
@@ -56,6 +58,7 @@ export class SimStage implements Stage {
   readonly isSimulated = true;
   readonly ttl = 3;
   readonly cluster: SimCluster;
+  readonly recorder: Recorder | null;
   restores = 0;
   readonly #rng: Rng;
   readonly #holds = new Holds();
@@ -79,13 +82,14 @@ export class SimStage implements Stage {
   #crash: Error | null = null;
 
   /** @param hasBalancer whether the processes know only one address, that of a load balancer */
-  constructor(api: Api, seed: number, login: Login, hasBalancer = false) {
+  constructor(api: Api, seed: number, login: Login, hasBalancer = false, isRecorded = false) {
     this.api = api;
     this.#hasBalancer = hasBalancer;
     this.#rng = new Rng(seed);
     const jwt = `jwt,sign-method=HS256,priv-key=${KEY_FILE},ttl=${TOKEN_TTL_MS}ms`;
     const config = { authTokenTtlMs: TOKEN_TTL_MS, authToken: login === 'jwt' ? jwt : 'simple' };
     this.cluster = new SimCluster({ seed, config });
+    this.recorder = isRecorded ? new Recorder(this.cluster) : null;
     for (const node of this.cluster.nodes) this.#prepare(node);
     this.cluster.startAll();
     this.#operator = this.actor('operator', login === 'none' ? null : 'root').client;
@@ -124,9 +128,10 @@ export class SimStage implements Stage {
     if (isBalanced) way = behindBalancer(way, () => this.#route(name));
     // Only this process has no streams. The real transport keeps a connection with streams alive by its pings.
     if (name.startsWith('nat')) way = behindNat(way, clock.now, timers.defer);
+    const dialer = new SimDialer(way, timers);
     const client = new this.api.KeelClient({
       endpoints: isBalanced ? 'http://balancer:2379' : nodes.map((node) => `http://${node.name}:2379`),
-      dialer: new SimDialer(way, timers),
+      dialer: this.recorder?.dialer(name, dialer) ?? dialer,
       env: { clock, timers, rng: this.#rng.split(name) },
       ...(user === null ? {} : { auth: { name: user, password: PASSWORD } }),
     });

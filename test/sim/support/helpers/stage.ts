@@ -43,9 +43,12 @@ export interface Stage {
 /** A broken promise of test/client/promises.md. */
 export class Violation extends Error {
   readonly promise: string;
+  /** The stage's time at which a check failed. */
+  readonly atMs: number | undefined;
 
-  constructor(promise: string, message: string) {
+  constructor(promise: string, message: string, atMs?: number) {
     super(message);
     this.promise = promise;
+    this.atMs = atMs;
   }
 }

@@ -1,0 +1,105 @@
+import { subjectsOf } from '../history/words.js';
+import type { BrokenPromise, ClientCall, Report } from './report.js';
+
+/** The last lines show about this many calls, faults and changes of members each. */
+const SHOWN_MAX = 6;
+const SUBJECTS_MAX = 2;
+/** Longer calls are cut, unless they are marked. */
+const CALL_CHARS_MAX = 200;
+
+/** A call, a fault or a change of a member that led to a failure. */
+export interface Step {
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly who: string;
+  readonly text: string;
+  readonly kind: ClientCall['outcome'] | 'marked' | 'fault' | 'member';
+  readonly call?: ClientCall;
+}
+
+export function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(3)} s`;
+}
+
+export function callText({ member, request, answer }: ClientCall): string {
+  return `${member && `at ${member}: `}${request}${answer && ` -> ${answer}`}`;
+}
+
+/** Returns the last lines of a failed run. @param picture the path of its HTML file */
+export function explain(report: Report, picture?: string): string {
+  const { title, failure, replay } = report;
+  if (failure === null) return `${title} passed.`;
+  const steps = stepsTo(failure, report);
+  const width = Math.max(0, ...steps.map(({ who }) => who.length));
+  const legend = steps.some(({ kind }) => kind === 'marked') ? ' (> marks the offending calls)' : '';
+  return [
+    `Broken promise: ${failure.promise}`,
+    failure.details,
+    '',
+    `${title} failed at ${seconds(failure.atMs)}. What led there${legend}:`,
+    ...steps.map(
+      ({ kind, startMs, who, text }) =>
+        `${kind === 'marked' ? '>' : ' '}${seconds(startMs).padStart(10)}  ${who.padEnd(width)}  ${text}`,
+    ),
+    '',
+    ...(picture === undefined ? [] : [`picture: ${picture}`]),
+    ...(replay === undefined ? [] : [`reproduce: ${replay}`]),
+  ].join('\n');
+}
+
+/** Chooses the few steps that explain a failure, in the order of time. */
+export function stepsTo(failure: BrokenPromise, { calls, faults, spans }: Report): Step[] {
+  const { atMs } = failure;
+  const last = <T extends { startMs: number }>(items: readonly T[]): T[] =>
+    items.filter(({ startMs }) => startMs <= atMs).slice(-SHOWN_MAX);
+  return [
+    ...last(faults).map((fault): Step => ({ ...fault, who: 'fault', kind: 'fault' })),
+    ...last(spans.filter(({ isNotable }) => isNotable)).map(
+      ({ startMs, member, text }): Step => ({ startMs, endMs: startMs, who: member, text, kind: 'member' }),
+    ),
+    ...[...relatedCalls(failure, calls), ...calls.filter(({ isMarked }) => isMarked)].map(
+      (call): Step => ({
+        startMs: call.startMs,
+        endMs: call.endMs ?? atMs,
+        who: call.client,
+        text: call.isMarked ? callText(call) : shortened(callText(call)),
+        kind: call.isMarked ? 'marked' : call.outcome,
+        call,
+      }),
+    ),
+  ].sort((a, b) => a.startMs - b.startMs);
+}
+
+function shortened(text: string): string {
+  const half = CALL_CHARS_MAX / 2;
+  return text.length > CALL_CHARS_MAX ? `${text.slice(0, half)} ... ${text.slice(-half)}` : text;
+}
+
+/** Returns the last calls on the first keys and leases that a failure names, or else of the clients that it names, or else of all. */
+function relatedCalls({ details, atMs }: BrokenPromise, calls: readonly ClientCall[]): ClientCall[] {
+  // Only the last of equal calls is kept, so that polls and renewals do not hide all else.
+  const distinct = new Map<string, ClientCall>();
+  for (const call of calls) {
+    const answer = call.answer.replace(/, revision \d+/, '');
+    if (call.startMs <= atMs && !call.isMarked) distinct.set(`${call.client} ${call.request} ${answer}`, call);
+  }
+  const earlier = [...distinct.values()].sort((a, b) => a.startMs - b.startMs);
+  const contrasted = details.match(/^ {2}(expected|seen):.*/gm) ?? [];
+  const subjects = [...new Set([...contrasted, details].flatMap(subjectsOf))].slice(0, SUBJECTS_MAX);
+  const onSubjects = subjects.flatMap((subject) => {
+    const on = earlier.filter(({ request }) => subjectsOf(request).includes(subject));
+    const writes = on.filter((call) => call.outcome === 'ok' && isWrite(call, subject));
+    return [...writes.slice(-SHOWN_MAX / subjects.length), ...on.slice(-1)];
+  });
+  if (onSubjects.length > 0) return [...new Set(onSubjects)];
+  const words = new Set(details.split(/[\s,:;.']+/));
+  const ofClients = earlier.filter(({ client }) => words.has(client));
+  const chosen = ofClients.length > 0 ? ofClients : earlier;
+  const writes = chosen.filter((call) => isWrite(call, '"'));
+  return [...new Set([...writes.slice(-SHOWN_MAX), ...chosen.slice(-2)])];
+}
+
+/** @param subject a key or a lease in words, or how those words begin */
+function isWrite({ request }: ClientCall, subject: string): boolean {
+  return ['put', 'delete', 'grant', 'renew', 'revoke', 'with'].some((verb) => request.includes(`${verb} ${subject}`));
+}

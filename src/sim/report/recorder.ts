@@ -1,0 +1,165 @@
+import { GrpcCode } from '../../client/core/status.js';
+import type { Connection, Dialer } from '../../client/core/transport.js';
+import { Role } from '../../store/raft/index.js';
+import type { Member } from '../../store/server/index.js';
+import type { SimCluster } from '../env/cluster.js';
+import type { SimNode } from '../env/node.js';
+import type { ClientCall, FaultSpan, MemberSpan, MemberState, Recording } from './report.js';
+import { methodOf, replyText, requestText } from './wire-words.js';
+
+/** Records one cluster and its clients. It schedules no event and draws no random number, so the run stays the same. */
+export class Recorder {
+  readonly #cluster: SimCluster;
+  readonly #spans: MemberSpan[] = [];
+  readonly #calls: ClientCall[] = [];
+  readonly #faults: FaultSpan[] = [];
+  readonly #current = new Map<string, { span: MemberSpan; member: Member | null }>();
+
+  constructor(cluster: SimCluster) {
+    this.#cluster = cluster;
+    cluster.engine.afterEvent.push(() => {
+      for (const node of cluster.nodes) this.#sample(node);
+    });
+  }
+
+  get nowMs(): number {
+    return this.#cluster.engine.now / 1000;
+  }
+
+  recording(): Recording {
+    for (const { span } of this.#current.values()) span.endMs = this.nowMs;
+    return { endMs: this.nowMs, spans: this.#spans, calls: this.#calls, faults: this.#faults };
+  }
+
+  /** Records a fault that begins now. */
+  fault(text: string, forMs = 0): void {
+    this.#faults.push({ startMs: this.nowMs, endMs: this.nowMs + forMs, text });
+  }
+
+  /** Records a call that begins now. @returns the function that records its end */
+  call(client: string, member: string, request: string): (outcome: ClientCall['outcome'], answer: string) => void {
+    const startMs = this.nowMs;
+    const call: ClientCall = {
+      client,
+      member,
+      request,
+      startMs,
+      endMs: null,
+      answer: 'no answer yet',
+      outcome: 'unknown',
+    };
+    this.#calls.push(call);
+    return (outcome, answer) => {
+      if (call.endMs === null) Object.assign(call, { endMs: this.nowMs, outcome, answer });
+    };
+  }
+
+  /** Returns a dialer that records each call and each message of a stream in the lane of `client`. */
+  dialer(client: string, inner: Dialer): Dialer {
+    return {
+      dial: (endpoint) => this.#connection(client, endpoint.replace(/^https?:\/\/|:2379$/g, ''), inner.dial(endpoint)),
+    };
+  }
+
+  #connection(client: string, member: string, inner: Connection): Connection {
+    const begin = (request: string) => this.call(client, member, request);
+    return {
+      close: () => inner.close(),
+      unary(path, request, options, done) {
+        const end = begin(requestText(path, request));
+        const call = inner.unary(path, request, options, (status, reply) => {
+          if (reply !== null) end('ok', replyText(path, reply));
+          else if (status.sent && INDEFINITE.includes(status.code))
+            end('unknown', `outcome unknown: ${status.message}`);
+          else end('fail', `refused: ${status.message}`);
+          done(status, reply);
+        });
+        return {
+          cancel() {
+            end('unknown', 'outcome unknown: canceled by the client');
+            call.cancel();
+          },
+        };
+      },
+      stream(path, options, handlers) {
+        const name = `${methodOf(path)} stream`;
+        const stream = inner.stream(path, options, {
+          message(reply) {
+            begin(name)('ok', replyText(path, reply));
+            handlers.message(reply);
+          },
+          end(status) {
+            if (status.code !== GrpcCode.OK) begin(name)('fail', `ended: ${status.message}`);
+            handlers.end(status);
+          },
+        });
+        return {
+          send(request) {
+            begin(requestText(path, request))('ok', '');
+            stream.send(request);
+          },
+          finish: () => stream.finish(),
+          cancel: () => stream.cancel(),
+          pause: () => stream.pause(),
+          resume: () => stream.resume(),
+        };
+      },
+    };
+  }
+
+  #sample(node: SimNode): void {
+    const { name, member } = node;
+    const before = this.#current.get(name);
+    if (before === undefined && member === null) return;
+    const state = stateOf(node);
+    const term = member?.inside.raft.term ?? 0;
+    if (before?.span.state === state && before.span.term === term) return;
+    if (before !== undefined) before.span.endMs = this.nowMs;
+    const restarts = before?.member === null;
+    const change = restarts ? 'restarts' : state === 'down' && node.lostPower ? 'loses power' : CHANGES[state];
+    const span: MemberSpan = {
+      member: name,
+      state,
+      term,
+      startMs: this.nowMs,
+      endMs: this.nowMs,
+      text: `${change} ${raftText((member ?? before?.member) as Member)}`,
+      isNotable: restarts || state === 'leader' || state === 'down',
+    };
+    this.#spans.push(span);
+    this.#current.set(name, { span, member });
+  }
+}
+
+/** A request that was sent and has ended with one of these codes may still take effect. */
+const INDEFINITE: readonly number[] = [
+  GrpcCode.CANCELLED,
+  GrpcCode.UNKNOWN,
+  GrpcCode.DEADLINE_EXCEEDED,
+  GrpcCode.UNAVAILABLE,
+];
+
+const CHANGES: Readonly<Record<MemberState, string>> = {
+  leader: 'leads',
+  follower: 'follows',
+  learner: 'follows as a learner',
+  candidate: 'campaigns',
+  leaderless: 'knows no leader',
+  paused: 'is paused',
+  down: 'goes down',
+};
+
+function stateOf({ member, paused }: SimNode): MemberState {
+  if (member === null) return 'down';
+  if (paused) return 'paused';
+  const { role, leader, isLearner } = member.inside.raft;
+  if (role === Role.Leader) return 'leader';
+  if (role === Role.Candidate) return 'candidate';
+  if (leader === 0n) return 'leaderless';
+  return isLearner ? 'learner' : 'follower';
+}
+
+function raftText(member: Member): string {
+  const { term, lastIndex, stableIndex, commitIndex } = member.inside.raft;
+  return `in term ${term} (last index ${lastIndex}, synced ${stableIndex}, committed ${commitIndex})`;
+}
