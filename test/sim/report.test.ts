@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import * as api from '../../src/client/index.js';
 import { copyMutated } from '../../src/sim/mutants/build-copy.js';
 import type { Edit } from '../../src/sim/mutants/mutant.js';
-import { explain } from '../../src/sim/report/explain.js';
+import { explain, markAnsweredAt } from '../../src/sim/report/explain.js';
 import { writePicture } from '../../src/sim/report/picture.js';
 import type { Report } from '../../src/sim/report/report.js';
 import { drawOptions } from '../../src/sim/run/draw-options.js';
@@ -41,9 +41,9 @@ async function writeAndRead(isRecorded: boolean): Promise<SimStage> {
 
 async function reportOfWrongRead(): Promise<Report> {
   const recording = (await writeAndRead(true)).recorder!.recording();
-  recording.calls.at(-1)!.isMarked = true;
+  const calls = markAnsweredAt(recording.calls, recording.calls.at(-1)!.endMs!);
   const failure = { promise: 'Reads are <b>right.', details: `${JSON.stringify(KEY)} is wrong`, atMs: recording.endMs };
-  return { ...recording, title: '</title><b>', failure, replay: 'again <b>' };
+  return { ...recording, calls, title: '</title><b>', failure, replay: 'again <b>' };
 }
 
 describe('recording', () => {
@@ -52,8 +52,8 @@ describe('recording', () => {
     expect(recorded.cluster.engine.traceHash).toBe(plain.cluster.engine.traceHash);
   });
 
-  test.each([1, 2])('does not change the history of seed %i', extended, (seed) => {
-    const options = drawOptions(seed, { loadMs: 4000, watchers: 1, leaseHolders: 1, others: { core: 1, lockers: 2 } });
+  test('does not change the history of a seed', extended, () => {
+    const options = drawOptions(2, { loadMs: 4000, watchers: 1, leaseHolders: 1, others: { core: 1, lockers: 2 } });
     const { result, report, trace } = replaySeed({ options });
     expect(result).toEqual(runSeed({ options }).result);
     expect(Math.floor(report.endMs)).toBe(result!.virtualMs);

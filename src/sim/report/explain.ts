@@ -4,8 +4,9 @@ import type { BrokenPromise, ClientCall, Report } from './report.js';
 /** The last lines show about this many calls, faults and changes of members each. */
 const SHOWN_MAX = 6;
 const SUBJECTS_MAX = 2;
-/** Longer calls are cut, unless they are marked. */
-const CALL_CHARS_MAX = 200;
+const ENOUGH_CALLS = 2;
+/** Longer requests and answers are cut, unless their call is marked. */
+const CHARS_MAX = 130;
 
 /** A call, a fault or a change of a member that led to a failure. */
 export interface Step {
@@ -47,6 +48,11 @@ export function explain(report: Report, picture?: string): string {
   ].join('\n');
 }
 
+/** Marks the calls whose answers arrived at the very moment at which a program's own check failed. */
+export function markAnsweredAt(calls: readonly ClientCall[], atMs: number): ClientCall[] {
+  return calls.map((call) => (call.endMs === atMs && call.answer !== '' ? { ...call, isMarked: true } : call));
+}
+
 /** Chooses the few steps that explain a failure, in the order of time. */
 export function stepsTo(failure: BrokenPromise, { calls, faults, spans }: Report): Step[] {
   const { atMs } = failure;
@@ -57,12 +63,14 @@ export function stepsTo(failure: BrokenPromise, { calls, faults, spans }: Report
     ...last(spans.filter(({ isNotable }) => isNotable)).map(
       ({ startMs, member, text }): Step => ({ startMs, endMs: startMs, who: member, text, kind: 'member' }),
     ),
-    ...[...relatedCalls(failure, calls), ...calls.filter(({ isMarked }) => isMarked)].map(
+    ...[...relatedCalls(failure, calls), ...last(calls.filter(({ isMarked }) => isMarked))].map(
       (call): Step => ({
         startMs: call.startMs,
         endMs: call.endMs ?? atMs,
         who: call.client,
-        text: call.isMarked ? callText(call) : shortened(callText(call)),
+        text: callText(
+          call.isMarked ? call : { ...call, request: shortened(call.request), answer: shortened(call.answer) },
+        ),
         kind: call.isMarked ? 'marked' : call.outcome,
         call,
       }),
@@ -71,8 +79,7 @@ export function stepsTo(failure: BrokenPromise, { calls, faults, spans }: Report
 }
 
 function shortened(text: string): string {
-  const half = CALL_CHARS_MAX / 2;
-  return text.length > CALL_CHARS_MAX ? `${text.slice(0, half)} ... ${text.slice(-half)}` : text;
+  return text.length > CHARS_MAX ? `${text.slice(0, text.lastIndexOf(' ', CHARS_MAX))} ...` : text;
 }
 
 /** Returns the last calls on the first keys and leases that a failure names, or else of the clients that it names, or else of all. */
@@ -85,18 +92,19 @@ function relatedCalls({ details, atMs }: BrokenPromise, calls: readonly ClientCa
   }
   const earlier = [...distinct.values()].sort((a, b) => a.startMs - b.startMs);
   const contrasted = details.match(/^ {2}(expected|seen):.*/gm) ?? [];
-  const subjects = [...new Set([...contrasted, details].flatMap(subjectsOf))].slice(0, SUBJECTS_MAX);
+  const marked = calls.filter(({ isMarked }) => isMarked).map(({ request }) => request);
+  const subjects = [...new Set([...contrasted, details, ...marked].flatMap(subjectsOf))].slice(0, SUBJECTS_MAX);
   const onSubjects = subjects.flatMap((subject) => {
     const on = earlier.filter(({ request }) => subjectsOf(request).includes(subject));
     const writes = on.filter((call) => call.outcome === 'ok' && isWrite(call, subject));
     return [...writes.slice(-SHOWN_MAX / subjects.length), ...on.slice(-1)];
   });
-  if (onSubjects.length > 0) return [...new Set(onSubjects)];
+  if (onSubjects.length >= ENOUGH_CALLS) return [...new Set(onSubjects)];
   const words = new Set(details.split(/[\s,:;.']+/));
   const ofClients = earlier.filter(({ client }) => words.has(client));
   const chosen = ofClients.length > 0 ? ofClients : earlier;
   const writes = chosen.filter((call) => isWrite(call, '"'));
-  return [...new Set([...writes.slice(-SHOWN_MAX), ...chosen.slice(-2)])];
+  return [...new Set([...onSubjects, ...writes.slice(onSubjects.length - SHOWN_MAX), ...chosen.slice(-2)])];
 }
 
 /** @param subject a key or a lease in words, or how those words begin */

@@ -8,6 +8,7 @@ body { margin: 16px; background: var(--page); color: light-dark(#1c2024, #e3e6ea
 h1 { font-size: 18px; margin: 0 }
 h2 { font-size: 14px; margin: 18px 0 0 }
 p { margin: 2px 0 6px; color: var(--faint); font-size: 12px }
+p span { white-space: nowrap }
 p i { display: inline-block; width: 20px; height: 11px; margin: 0 4px 0 10px }
 pre { margin: 6px 0; padding: 8px; background: var(--panel); font-size: 12px; white-space: pre-wrap; overflow-wrap: anywhere }
 #chosen { position: sticky; bottom: 0; z-index: 5 }
@@ -16,6 +17,7 @@ pre { margin: 6px 0; padding: 8px; background: var(--panel); font-size: 12px; wh
 .lane { display: grid; grid-template-columns: var(--label) 1fr; margin-bottom: 2px; font-size: 12px }
 .label { position: sticky; left: 0; z-index: 4; padding-right: 8px; background: var(--page); overflow-wrap: anywhere }
 #steps .label { padding-left: 24px; text-indent: -24px }
+#steps .lane:has(span:not(:empty)) .label { text-align: right }
 #steps .lane:has(.marked) .label { color: var(--bad) }
 .track { position: relative; background: var(--panel); overflow: clip; border-right: 8px solid transparent; overflow-clip-margin: 8px }
 .track > * { position: absolute; height: 18px; min-width: 2px; overflow: clip; white-space: nowrap; container-type: inline-size }

@@ -8,7 +8,7 @@ import type { Report } from './report.js';
 
 const ROW_PX = 19;
 /** Bars that overlap get rows of their own in a lane, up to this number. */
-const ROWS_MAX = 6;
+const ROWS_MAX = 4;
 
 const LEGEND = {
   leader: 'Leader',
@@ -52,7 +52,7 @@ export function writePicture(
 export function pictureOf(report: Report): string {
   const { title, failure, replay, endMs } = report;
   const steps = failure === null ? [] : stepsTo(failure, report);
-  const legend = Object.entries(LEGEND).map(([kind, name]) => `<i class="${kind}"></i>${name}`);
+  const legend = Object.entries(LEGEND).map(([kind, name]) => `<span><i class="${kind}"></i>${name}</span>`);
   return `<!doctype html>
 <html lang="en"><meta charset="utf-8"><title>${escaped(title)}</title><style>${STYLE}</style>
 <h1>${escaped(failure === null ? `${title} passed` : `Broken promise: ${failure.promise}`)}</h1>
@@ -60,7 +60,7 @@ ${failure === null ? '' : `<pre>${escaped(failure.details)}</pre>${closeUp(repor
 <h2>The whole run</h2>
 <p><label>Zoom <input id="zoom" type="range" min="0" max="13" step="0.25" value="0"></label>${legend.join(' ')}</p>
 <div id="run" data-seconds="${endMs / 1000}"><div>${wholeRun(report, steps)}</div></div>
-<pre id="chosen">Click a bar to read it here and to zoom in on it. The number on a member's bar is its term.</pre>
+<pre id="chosen">Click a bar to read it here. The slider then zooms in on it. The number on a member's bar is its term.</pre>
 ${replay === undefined ? '' : `<h2>Reproduce</h2><pre>${escaped(replay)}</pre>`}
 <script>${SCRIPT}</script></html>
 `;

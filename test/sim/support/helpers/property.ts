@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import * as sound from '../../../../src/client/index.js';
 import { importMutated } from '../../../../src/sim/mutants/build-copy.js';
 import { CLIENT_MUTANTS } from '../../../../src/sim/mutants/client.js';
-import { explain } from '../../../../src/sim/report/explain.js';
+import { explain, markAnsweredAt } from '../../../../src/sim/report/explain.js';
 import { writePicture } from '../../../../src/sim/report/picture.js';
 import * as dataPrograms from './data-programs.js';
 import type { HelperFault, Step } from './faults.js';
@@ -147,9 +147,11 @@ export async function explainHelperFinding(
   const { stage, violation } = await runScenario(finding.scenario, api, undefined, true);
   if (violation === null) return `${describeHelperFinding(finding)}\nThe replay passed, so there is no picture.`;
   const { promise, message, atMs = stage.now() } = violation;
+  const recording = (stage as SimStage).recorder!.recording();
   const report = {
-    ...(stage as SimStage).recorder!.recording(),
-    title: `The client's run of ${finding.scenario.programs.join(', ')}`,
+    ...recording,
+    calls: markAnsweredAt(recording.calls, atMs),
+    title: `A run of the client's helpers (programs: ${finding.scenario.programs.join(', ')}; login: ${finding.scenario.login})`,
     failure: { promise: promiseText(promise), details: message, atMs },
     ...(replay === undefined ? {} : { replay }),
   };
