@@ -112,7 +112,10 @@ export class Progress {
         if (ms > bounds.fixedMs && bounds.writtenMs > LOAD_MAX * ms) return 'overloaded';
         if (ms <= bounds.totalMs) continue;
         const late = [...behind].map((node) => `${node.name} has not got level (at ${appliedAt(node)} of ${level})`);
-        this.#oracle.report('I17 progress', `${ms} ms on, with ${bounds.text}: ${summary([...owed, ...late])}`);
+        this.#oracle.report(
+          'I17 progress',
+          `${ms} ms after the check began, with ${bounds.text}: ${summary([...owed, ...late])}`,
+        );
         return 'failed';
       }
     } finally {

@@ -3,6 +3,7 @@ import type { BrokenPromise, ClientCall, Report } from './report.js';
 
 /** The last lines show about this many calls, faults and changes of members each. */
 const SHOWN_MAX = 6;
+const ERRORS_MAX = 4;
 const SUBJECTS_MAX = 2;
 const ENOUGH_CALLS = 2;
 /** Longer requests and answers are cut, unless their call is marked. */
@@ -54,13 +55,13 @@ export function markAnsweredAt(calls: readonly ClientCall[], atMs: number): Clie
 }
 
 /** Chooses the few steps that explain a failure, in the order of time. */
-export function stepsTo(failure: BrokenPromise, { calls, faults, spans }: Report): Step[] {
+export function stepsTo(failure: BrokenPromise, { calls, faults, spans, errors = [] }: Report): Step[] {
   const { atMs } = failure;
   const last = <T extends { startMs: number }>(items: readonly T[]): T[] =>
     items.filter(({ startMs }) => startMs <= atMs).slice(-SHOWN_MAX);
   return [
     ...last(faults).map((fault): Step => ({ ...fault, who: 'fault', kind: 'fault' })),
-    ...last(spans.filter(({ isNotable }) => isNotable)).map(
+    ...[...last(spans.filter(({ isNotable }) => isNotable)), ...last(errors).slice(-ERRORS_MAX)].map(
       ({ startMs, member, text }): Step => ({ startMs, endMs: startMs, who: member, text, kind: 'member' }),
     ),
     ...[...relatedCalls(failure, calls), ...last(calls.filter(({ isMarked }) => isMarked))].map(
@@ -103,7 +104,7 @@ function relatedCalls({ details, atMs }: BrokenPromise, calls: readonly ClientCa
   const words = new Set(details.split(/[\s,:;.']+/));
   const ofClients = earlier.filter(({ client }) => words.has(client));
   const chosen = ofClients.length > 0 ? ofClients : earlier;
-  const writes = chosen.filter((call) => isWrite(call, '"'));
+  const writes = chosen.filter((call) => call.outcome !== 'fail' && isWrite(call, '"'));
   return [...new Set([...onSubjects, ...writes.slice(onSubjects.length - SHOWN_MAX), ...chosen.slice(-2)])];
 }
 

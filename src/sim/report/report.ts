@@ -37,6 +37,12 @@ export interface FaultSpan {
   readonly text: string;
 }
 
+export interface LoggedError {
+  readonly startMs: number;
+  readonly member: string;
+  readonly text: string;
+}
+
 export interface Recording {
   readonly endMs: number;
   readonly spans: readonly MemberSpan[];
@@ -56,6 +62,8 @@ export interface Report extends Recording {
   /** Names the run, such as "Seed 7". */
   readonly title: string;
   readonly failure: BrokenPromise | null;
+  /** The errors that members have logged, in the order of time. */
+  readonly errors?: readonly LoggedError[];
   /** The command or option that repeats the run. */
   readonly replay?: string;
 }

@@ -69,6 +69,7 @@ export function replaySeed(input: RunInput, debug = false): Replay {
   const report: Report = {
     ...recording,
     calls,
+    errors: [...(shown?.timeline.errors.values() ?? [])],
     title: `${shown === own ? 'Seed' : 'A side scenario of seed'} ${input.options.seed}`,
     failure: failure && { promise: `${PROMISES[failure.rule]} (${failure.rule})`, details: failure.message, atMs },
   };

@@ -1,9 +1,11 @@
 import type { LogFields, Logger, LogLevel } from '../../base/util/interfaces/log.js';
 import { callText } from '../report/explain.js';
-import type { Recording } from '../report/report.js';
+import type { LoggedError, Recording } from '../report/report.js';
 
 /** Collects the timeline of one cluster: virtual seconds, member or client, event. */
 export class Timeline {
+  /** The first error of each kind from each member. */
+  readonly errors = new Map<string, LoggedError>();
   readonly #nowMs: () => number;
   readonly #debug: boolean;
   readonly #events: [atMs: number, who: string, text: string][] = [];
@@ -23,7 +25,11 @@ export class Timeline {
       const { member, caller: _, ...own } = fields;
       const rest = { ...own, ...more };
       const text = Object.entries(rest).map(([key, value]) => `${key}=${show(value)}`);
-      this.note(`${level === 'info' ? '' : `${level}: `}${msg} ${text.join(' ')}`, String(member ?? ''));
+      const line = `${level === 'info' ? '' : `${level}: `}${msg} ${text.join(' ')}`;
+      this.note(line, String(member ?? ''));
+      const kind = `${member} ${msg}`;
+      if (level !== 'error' || this.errors.has(kind)) return;
+      this.errors.set(kind, { startMs: this.#nowMs(), member: String(member), text: line });
     };
     return {
       debug: at('debug'),
