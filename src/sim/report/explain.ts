@@ -5,7 +5,6 @@ import type { BrokenPromise, ClientCall, Report } from './report.js';
 const SHOWN_MAX = 6;
 const ERRORS_MAX = 4;
 const SUBJECTS_MAX = 2;
-const ENOUGH_CALLS = 2;
 /** Longer requests and answers are cut, unless their call is marked. */
 const CHARS_MAX = 130;
 
@@ -100,12 +99,12 @@ function relatedCalls({ details, atMs }: BrokenPromise, calls: readonly ClientCa
     const writes = on.filter((call) => call.outcome === 'ok' && isWrite(call, subject));
     return [...writes.slice(-SHOWN_MAX / subjects.length), ...on.slice(-1)];
   });
-  if (onSubjects.length >= ENOUGH_CALLS) return [...new Set(onSubjects)];
+  if (onSubjects.length > 0) return [...new Set(onSubjects)];
   const words = new Set(details.split(/[\s,:;.']+/));
   const ofClients = earlier.filter(({ client }) => words.has(client));
   const chosen = ofClients.length > 0 ? ofClients : earlier;
   const writes = chosen.filter((call) => call.outcome !== 'fail' && isWrite(call, '"'));
-  return [...new Set([...onSubjects, ...writes.slice(onSubjects.length - SHOWN_MAX), ...chosen.slice(-2)])];
+  return [...new Set([...writes.slice(-SHOWN_MAX), ...chosen.slice(-2)])];
 }
 
 /** @param subject a key or a lease in words, or how those words begin */

@@ -76,8 +76,10 @@ function closeUp(report: Report, steps: readonly Step[], atMs: number): string {
     const [from, to] = times.slice(next - 1) as [number, number];
     return (100 * (next - 1 + (ms - from) / (to - from))) / (times.length - 1);
   };
+  // Each member's last state goes on beyond the end, so that a state that began with the failure is visible.
+  const last = new Map(report.spans.map((span) => [span.member, span]));
   const spans = report.spans
-    .map((span) => (span.endMs >= report.endMs ? { ...span, endMs: span.endMs + 0.001 } : span))
+    .map((span) => (span === last.get(span.member) ? { ...span, endMs: span.endMs + 0.001 } : span))
     .filter(({ startMs, endMs }) => scale(startMs) < scale(endMs));
   const lanes = [
     ...memberBars(spans).map(([name, bars]) => lane(name, bars, scale, atMs)),
