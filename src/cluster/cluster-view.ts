@@ -1,6 +1,6 @@
 import type { ClusterMember } from './cluster-config.js';
 import type { Faults } from './faults.js';
-import type { MemberReport } from './member-channel.js';
+import type { ListedMember, MemberReport } from './member-channel.js';
 import type { ClusterStatus, MemberStatus } from './status.js';
 import { isSameMember } from './stored-members.js';
 
@@ -27,20 +27,26 @@ export class ClusterView {
   /** Whether a majority of the voters runs, and is not cut from this member. */
   reachesQuorum({ name, state, report }: MemberView): boolean {
     const reaches = (other: MemberView): boolean => isRunning(other.state) && !this.#faults.isCut(name, other.name);
-    // A member that was down may have an old list of members, and one that joins has none.
-    const [newest] = this.members
-      .flatMap((other) => (other.report?.members.some(({ id }) => id === report?.id) ? [other.report] : []))
-      .sort((a, b) => b.appliedIndex - a.appliedIndex);
-    const voters = newest?.members.filter(({ isLearner }) => !isLearner);
-    const votes =
-      voters?.map(({ id, peerUrls }) => {
-        const local = this.members.find(
-          (other) => other.report?.id === id || isSameMember(other, { peerURLs: peerUrls }),
-        );
-        // All that is known of a member which runs elsewhere is whether there is a leader.
-        return local === undefined ? report?.leaderId !== null : reaches(local);
-      }) ?? this.members.map(reaches);
+    const hasVote = (voter: ListedMember): boolean => {
+      const local = this.#localOf(voter);
+      // All that is known of a member which runs elsewhere is whether there is a leader.
+      return local === undefined ? report?.leaderId !== null : reaches(local);
+    };
+    const voters = this.#newestListWith(report).filter(({ isLearner }) => !isLearner);
+    const votes = voters.length > 0 ? voters.map(hasVote) : this.members.map(reaches);
     return isRunning(state) && votes.filter(Boolean).length > votes.length / 2;
+  }
+
+  /** A member that was down may have an old list of members, and one that joins has none. */
+  #newestListWith(member: MemberReport | null | undefined): readonly ListedMember[] {
+    const reports = this.members.flatMap(({ report }) =>
+      report?.members.some(({ id }) => id === member?.id) ? [report] : [],
+    );
+    return reports.sort((a, b) => b.appliedIndex - a.appliedIndex)[0]?.members ?? [];
+  }
+
+  #localOf({ id, peerUrls }: ListedMember): MemberView | undefined {
+    return this.members.find((member) => member.report?.id === id || isSameMember(member, { peerURLs: peerUrls }));
   }
 
   /** @returns why it is no use to wait until this member serves, or null if it can come to serve */
@@ -68,6 +74,7 @@ export class ClusterView {
       const lag = ofLeader && report ? Math.max(0, ofLeader.raftIndex - report.appliedIndex) : null;
       return { name, state, pid, clientUrls, peerUrls, dataDir, id, role: roleOf(member), term, revision, lag };
     });
+    const listed = this.#newestListWith(ofLeader ?? this.members.find(({ report }) => report !== null)?.report);
     const { term = null, revision = null } = ofLeader ?? {};
     return {
       pid: process.pid,
@@ -75,6 +82,7 @@ export class ClusterView {
       term,
       revision,
       members,
+      otherMembers: listed.filter((member) => this.#localOf(member) === undefined),
       faults: this.#faults.list(),
     };
   }

@@ -17,7 +17,14 @@ export interface MemberReport {
   readonly revision: number;
   readonly raftIndex: number;
   readonly appliedIndex: number;
-  readonly members: readonly { readonly id: string; readonly peerUrls: string[]; readonly isLearner: boolean }[];
+  readonly members: readonly ListedMember[];
+}
+
+export interface ListedMember {
+  readonly id: string;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  readonly isLearner: boolean;
 }
 
 export interface MemberCalls {

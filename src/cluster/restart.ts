@@ -19,7 +19,13 @@ export async function restart(members: LocalMembers, file: ClusterConfig, word =
   const mismatch = found?.mismatches.find(({ member }) => member === settings);
   if (mismatch !== undefined) throw new Error(mismatch.advice);
   members.start(name, found?.list.members);
-  return [...notes, `restarted ${name}`, ...(await awaitService(members, [name]))].join('\n');
+  const obstacles = await awaitService(members, [name]).catch((err: Error) => {
+    if (!err.message.includes(settings.dataDir) || members.config.members.length < 3) throw err;
+    throw new Error(
+      `${err.message}\nTo give it the data of the others, run "keel cluster remove ${name}" and "keel cluster add ${name}"`,
+    );
+  });
+  return [...notes, `restarted ${name}`, ...obstacles].join('\n');
 }
 
 /** Takes the file's flags. With another name, folder or address, the member would lose its data or its peers. */

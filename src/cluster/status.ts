@@ -1,5 +1,6 @@
 import type { Fault } from './faults.js';
 import { describeFault } from './faults.js';
+import type { ListedMember } from './member-channel.js';
 import type { ProcessState } from './member-process.js';
 
 /** The output of `keel cluster status --json`. Scripts read it, so its fields stay. */
@@ -11,6 +12,8 @@ export interface ClusterStatus {
   readonly term: number | null;
   readonly revision: number | null;
   readonly members: readonly MemberStatus[];
+  /** The members that the cluster has beside those of the file. Unless they run elsewhere, the quorum lacks their votes. */
+  readonly otherMembers: readonly ListedMember[];
   readonly faults: readonly Fault[];
 }
 
@@ -31,13 +34,14 @@ export interface MemberStatus {
 }
 
 /** `leader infra1, term 2, revision 7 | infra2 lag 0 | infra3 down | faults: infra2 has slow links (+100ms)` */
-export function statusLine({ leader, term, revision, members, faults }: ClusterStatus): string {
+export function statusLine({ leader, term, revision, members, otherMembers, faults }: ClusterStatus): string {
   const parts = [leader === null ? 'no leader' : `leader ${leader}, term ${term}, revision ${revision}`];
   for (const { name, state, role, lag } of members) {
     if (name === leader) continue;
     const progress = state === 'up' && lag !== null ? `lag ${lag}` : state;
     parts.push(`${name} ${progress}${role === 'learner' ? ' (learner)' : ''}`);
   }
+  for (const { name, peerUrls } of otherMembers) parts.push(`${name || peerUrls.join()} not in the file`);
   if (faults.length > 0) parts.push(`faults: ${faults.map(describeFault).join('; ')}`);
   return parts.join(' | ');
 }

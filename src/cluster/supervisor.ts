@@ -172,8 +172,11 @@ export class Supervisor {
       if (wasRemoved) return write(`keel: ${name} ended, because it was removed from the cluster`);
       return write(`keel: ${name} stopped unexpectedly: ${how}; "keel cluster restart ${name}" starts it again`);
     }
-    if (wasRemoved) write(`keel: ${name} was removed from the cluster; delete it from ${this.#members.config.file}`);
-    write(`keel: ${name} failed to start: ${how}; see its last lines above. Stopping the others`);
+    const { dataDir } = this.#members.get(name).settings;
+    const reason = wasRemoved
+      ? `${dataDir} has the data of a member that was removed; delete ${name} from ${this.#members.config.file}, or move that folder away`
+      : `${how}; see its last lines above`;
+    write(`keel: ${name} failed to start: ${reason}. Stopping the others`);
     this.#failed = true;
     void this.stop();
   }

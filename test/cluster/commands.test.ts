@@ -64,6 +64,15 @@ describe('keel cluster', needsSystem('linux'), () => {
     expect(await cluster.ok('logs')).toMatch(/^keel: .*faults: \w+ is paused/m);
   });
 
+  test('of two starts at once, one serves and the other says why it does not', async () => {
+    await using cluster = await LocalCluster.of(['a']);
+    const both = await Promise.all([cluster.run('up -d'), cluster.run('up -d')]);
+    expect(both.sort((a, b) => a.code - b.code)).toEqual([
+      { code: 0, text: expect.not.stringContaining('Error') },
+      { code: 1, text: expect.stringMatching(/Error: (a cluster is already running|in use by another program)/) },
+    ]);
+  });
+
   test('a paused member ends when the process of its cluster is killed', async () => {
     await using cluster = await LocalCluster.of(['a']);
     await cluster.ok('up -d');
@@ -109,6 +118,10 @@ describe('keel cluster', needsSystem('linux'), () => {
     cluster.edit('"heartbeat-interval": 900', '');
     await cluster.ok('add b');
     expect(await cluster.refused('add b')).toContain('b is a member already');
+    await client.cluster.memberAdd(['http://127.0.0.1:1'], { isLearner: true });
+    expect(await cluster.ok('status')).toContain('http://127.0.0.1:1 not in the file');
+    const [other] = (await cluster.status()).otherMembers;
+    await client.cluster.memberRemove(BigInt(`0x${other!.id}`));
     await cluster.ok('remove a');
     const kept = filesIn(join(cluster.dir, 'data', 'a'));
     expect(kept).toContain('member/keel/KEEL');

@@ -54,6 +54,12 @@ async function send(command: ControlRequest['command'], line: CommandLine): Prom
   }
   const user = await loginOf(flags.get('user'));
   const request = { command, member, peer, json, oneWay: flags.has('one-way'), byMs, disk: flags.has('disk'), user };
+  process.once('SIGINT', () => {
+    process.stderr.write(
+      pasteable(`keel: the cluster goes on with this command; "keel cluster status" shows the result\n`, file),
+    );
+    process.kill(process.pid, 'SIGINT');
+  });
   const { ok, message } = await sendControl(run, request);
   if (!ok) throw new Error(message);
   return json ? message : pasteable(message, file);

@@ -9,7 +9,7 @@ import { pasteable, programPath } from './pasteable.js';
 
 const DETACHED = 'KEEL_SUPERVISED_DETACHED';
 
-type Outcome = 'serves' | 'serves without kube' | 'ended';
+type Outcome = 'serves' | 'serves without kube' | 'ended' | { readonly refusal: string };
 
 /** @returns whether this process is the detached one. Its children do not inherit the mark. */
 export function takeDetachedMark(): boolean {
@@ -32,7 +32,7 @@ export async function detach({ file, dataDir }: ClusterConfig, args: readonly st
   closeSync(log);
   let outcome = null as Outcome | null;
   child.once('message', (message: Outcome) => (outcome = message));
-  for (const event of ['exit', 'error']) child.once(event, () => (outcome = 'ended'));
+  for (const event of ['exit', 'error']) child.once(event, () => (outcome ??= 'ended'));
   await printLog(
     dataDir,
     () => true,
@@ -41,9 +41,16 @@ export async function detach({ file, dataDir }: ClusterConfig, args: readonly st
   if (outcome === 'ended') throw new Error('the cluster has not started; the lines above say why');
   if (child.connected) child.disconnect();
   child.unref();
+  if (typeof outcome === 'object') throw new Error(outcome?.refusal);
   const commands = '"keel cluster logs" shows its output, and "keel cluster stop" stops it';
   if (outcome !== 'serves') throw new Error(`the Kubernetes API has not started, but the store serves; ${commands}`);
   process.stdout.write(pasteable(`keel: the cluster serves in the background; ${commands}\n`, file));
+}
+
+/** The log may belong to a cluster that was started at the same moment, so a refused start is not written there. */
+export function reportRefusal({ message }: Error): false {
+  process.send?.({ refusal: message } satisfies Outcome, () => {});
+  return false;
 }
 
 /** A cluster that does not come to serve, or whose command is interrupted before that, stops again. */

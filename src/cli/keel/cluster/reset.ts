@@ -52,8 +52,11 @@ export async function reset({ file, flags }: CommandLine): Promise<void> {
     ...config.members.flatMap(({ dataDir, flags }) => [dataDir, resolve(flags['wal-dir'] || dataDir)]),
   ];
   for (const path of paths) removeEmptyParents(path, roots);
-  const kept = disk.list(dataDir).length;
-  const rest = kept === 0 ? '' : `; ${dataDir} keeps its other files`;
+  const kept = disk.list(dataDir);
+  const rest =
+    kept.length === 0
+      ? ''
+      : `; ${dataDir} still has ${kept.slice(0, 10).join(', ')}${kept.length > 10 ? ' and more' : ''}`;
   io.out(`deleted the cluster's data${rest}\n`);
 }
 

@@ -11,7 +11,7 @@ import { acceptedKubeFlags } from '../kube/kube-flags.js';
 import { serverFlags } from '../server/server-flags.js';
 import type { CommandLine } from './command-line.js';
 import { KUBE_NODES, newSizeOf } from './command-line.js';
-import { detach, reportToStarter, takeDetachedMark } from './detach.js';
+import { detach, reportRefusal, reportToStarter, takeDetachedMark } from './detach.js';
 import { pasteable, programPath } from './pasteable.js';
 
 /** The Kubernetes API may never stop if its store has no quorum. */
@@ -79,7 +79,7 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
   });
   for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => void supervisor.stop());
   outliveReaders();
-  if (!(await supervisor.start())) return;
+  if (!(await supervisor.start().catch(isDetached ? reportRefusal : null))) return;
   const clients = config.members.flatMap((member) => member.clientUrls);
   write(`keel: starting ${config.members.length} members; clients: ${clients.join(',')}`);
   const page = pageOf(config);

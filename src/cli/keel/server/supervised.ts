@@ -67,6 +67,6 @@ function reportOf({ member }: RunningMember): MemberReport {
     revision: member.revision,
     raftIndex,
     appliedIndex: raftAppliedIndex,
-    members: member.members().map(({ id, peerUrls, isLearner }) => ({ id: hex(id), peerUrls, isLearner })),
+    members: member.members().map(({ id, name, peerUrls, isLearner }) => ({ id: hex(id), name, peerUrls, isLearner })),
   };
 }
