@@ -54,7 +54,7 @@ await pack(
 );
 
 await bundlePage(dist);
-finishDeclarations(dist, ['.', 'client', 'kube/kit', 'testing']);
+finishDeclarations(dist, ['.', 'client', 'kube/kit', 'sim', 'testing']);
 
 async function packPrograms(names, to) {
   await pack(

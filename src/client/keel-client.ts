@@ -4,7 +4,8 @@ import { AuthenticateRequest } from '../base/wire/index.js';
 import { shareClass } from './across-packages.js';
 import type { CallOptions } from './calls/caller.js';
 import { Caller } from './calls/caller.js';
-import { publishReconnect } from './calls/diagnostics.js';
+import type { NewClientMessage } from './calls/diagnostics.js';
+import { newClient, publishReconnect } from './calls/diagnostics.js';
 import { ClientCore } from './core/client-core.js';
 import type { Balance } from './core/endpoints.js';
 import type { ClientEnv } from './core/env.js';
@@ -191,7 +192,9 @@ shareClass(KeelClient, 'KeelClient');
 
 function callerFor(given: KeelClientOptions): Caller {
   checkNames(given.tls?.servername === undefined ? given : { ...given, tls: { ...given.tls, servername: undefined } });
-  const options = readValues(given, RULES);
+  const message: NewClientMessage = {};
+  newClient.publish(message);
+  const options = readValues(message.overrides === undefined ? given : { ...given, ...message.overrides }, RULES);
   const endpoints = endpointsOf(options.endpoints ?? []);
   if (endpoints.length === 0 || options.dialer === undefined) checkEndpoints(endpoints, options.tls !== undefined);
   const token = tokenOf(options);

@@ -61,13 +61,14 @@ const COMMONJS_PROGRAM = `
 import { startMember } from 'keel';
 import { KeelClient, type KeyValue } from 'keel/client';
 import { HttpApiClient } from 'keel/kube';
+import { simulate } from 'keel/sim';
 import { startTestMember } from 'keel/testing';
 
 // @ts-expect-error: the types are known, so a number is no list of endpoints.
 export const wrong = () => new KeelClient({ endpoints: 1 });
 
 startTestMember().then(async ({ client, stop }) => {
-  await client.put('greeting', 'hello');
+  await client.put('greeting', (await simulate(() => 'hello')).value);
   const found: KeyValue | undefined = (await client.get('greeting')).kvs[0];
   console.log(String(found?.value), client instanceof KeelClient, typeof startMember, typeof HttpApiClient);
   await stop();

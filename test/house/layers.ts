@@ -11,6 +11,9 @@ import { importsOf } from './house.js';
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   '': ['sim', 'cli', 'tools', 'testing', 'kube', 'cluster', 'index', 'store', 'client', 'base', 'ui'],
   sim: [
+    'index',
+    'user',
+    'stage',
     'lines',
     'main',
     'runner',
@@ -123,6 +126,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   diff: ['cli', 'ui'],
   'dns-packet': ['kube'],
   msgpackr: ['store/peer', 'base/wire'],
+  'fast-check': ['sim/user'],
   jose: ['kube'],
   'jsonc-parser': ['cluster'],
   preact: ['ui'],

@@ -1,5 +1,7 @@
 /** What the client publishes on node:diagnostics_channel. No message has a key, a value, a password or a token. */
 import { channel } from 'node:diagnostics_channel';
+import type { ClientEnv } from '../core/env.js';
+import type { Dialer } from '../core/transport.js';
 import type { KeelError } from '../errors.js';
 import { withoutUser } from '../transport/endpoint.js';
 
@@ -37,6 +39,13 @@ const end = channel('keel:call:end');
 const retry = channel('keel:call:retry');
 const reconnect = channel('keel:reconnect');
 const sessionLost = channel('keel:session:lost');
+
+/** @internal keel/sim answers for the clients that are made inside of a run. A channel also reaches the other package's copy of this code. */
+export const newClient = channel('keel:sim:client');
+
+export interface NewClientMessage {
+  overrides?: { readonly endpoints: readonly string[]; readonly dialer: Dialer; readonly env: ClientEnv };
+}
 
 export interface ObservedCall {
   retried(url: string, reason: string): void;

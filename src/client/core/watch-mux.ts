@@ -50,6 +50,11 @@ export class WatchMux {
     });
   }
 
+  /** Calls `fn` at the end of the turn, on the client's own clock. */
+  defer(fn: () => void): void {
+    this.#link.env.timers.defer(fn);
+  }
+
   get idle(): boolean {
     return this.#watchers.size === 0;
   }

@@ -1,6 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
-import { setImmediate } from '../../base/util/time/real-timers.js';
 import { FilterType, WatchCreateRequest } from '../../base/wire/index.js';
 import { addAbortListener, removeAbortListener } from '../calls/abort-listeners.js';
 import { tell, tellStopped } from '../calls/listeners.js';
@@ -139,9 +138,9 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
       ended: (end) => this.#ended(KeelError.fromWatchEnd(end).calledAt(origin)),
     });
     (this as EventEmitter).on('newListener', (name: string | symbol) => {
-      if (name === 'batch' || name === 'event') setImmediate(() => this.#flow());
+      if (name === 'batch' || name === 'event') mux.defer(() => this.#flow());
     });
-    if (options.signal?.aborted) setImmediate(this.#onAbort);
+    if (options.signal?.aborted) mux.defer(this.#onAbort);
     else addAbortListener(options.signal, this.#onAbort);
   }
 

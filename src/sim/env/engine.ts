@@ -197,6 +197,26 @@ export class Incarnation {
     });
   }
 
+  /** Resumes with one held-back event in each turn, since Node lets promises settle between two callbacks. */
+  resumeInTurns(): void {
+    const turn = this.#engine.schedule(0, () => {
+      if (this.#resuming !== turn) return;
+      this.#paused = false;
+      const fn = this.#late.shift()?.fn;
+      if (fn) this.run(fn);
+      if (this.#paused || this.#late.length === 0) return;
+      this.#paused = true;
+      this.resumeInTurns();
+    });
+    this.#resuming = turn;
+  }
+
+  /** Runs `fn` now, or as the first event after the pause. */
+  runFirst(fn: () => void): void {
+    if (this.#alive && this.#paused) this.#late.unshift({ fn });
+    else this.run(fn);
+  }
+
   end(): void {
     this.#alive = false;
     this.#late = [];

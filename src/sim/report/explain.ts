@@ -58,12 +58,16 @@ export function stepsTo(failure: BrokenPromise, { calls, faults, spans, errors =
   const { atMs } = failure;
   const last = <T extends { startMs: number }>(items: readonly T[]): T[] =>
     items.filter(({ startMs }) => startMs <= atMs).slice(-SHOWN_MAX);
+  const shownCalls = new Set([
+    ...(failure.calls ?? relatedCalls(failure, calls)),
+    ...last(calls.filter(({ isMarked }) => isMarked)),
+  ]);
   return [
     ...last(faults).map((fault): Step => ({ ...fault, who: 'fault', kind: 'fault' })),
     ...[...last(spans.filter(({ isNotable }) => isNotable)), ...last(errors).slice(-ERRORS_MAX)].map(
       ({ startMs, member, text }): Step => ({ startMs, endMs: startMs, who: member, text, kind: 'member' }),
     ),
-    ...[...relatedCalls(failure, calls), ...last(calls.filter(({ isMarked }) => isMarked))].map(
+    ...[...shownCalls].map(
       (call): Step => ({
         startMs: call.startMs,
         endMs: call.endMs ?? atMs,

@@ -56,6 +56,8 @@ export interface BrokenPromise {
   /** What was expected and what was seen. The keys, leases and clients that it names choose the calls to show. */
   readonly details: string;
   readonly atMs: number;
+  /** The calls to show, if the details cannot tell. */
+  readonly calls?: readonly ClientCall[];
 }
 
 export interface Report extends Recording {

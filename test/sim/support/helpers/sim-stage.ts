@@ -1,20 +1,9 @@
-/**
- * The whole client against a simulated cluster. Its helpers are made of promises, which the synchronous `npm run sim`
- * cannot wait for: here the promises settle after each event of a client.
- */
-
-import { setImmediate as settled } from 'node:timers/promises';
-import type { Env } from '../../../../src/base/util/interfaces/env.js';
+/** The stage of keel/sim, with the further faults and the bookkeeping that the checks of the client's helpers need. */
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { KeelClient } from '../../../../src/client/index.js';
-import { SimCluster } from '../../../../src/sim/env/cluster.js';
-import type { SimTimer } from '../../../../src/sim/env/engine.js';
-import { Incarnation } from '../../../../src/sim/env/engine.js';
 import { SimNode } from '../../../../src/sim/env/node.js';
-import { Recorder } from '../../../../src/sim/report/recorder.js';
-import { SimDialer } from '../../../../src/sim/rpc/dialer.js';
-import { serveClients } from '../../../../src/sim/rpc/service.js';
 import { readerOf } from '../../../../src/sim/scenarios/restored.js';
+import { ClientStage } from '../../../../src/sim/stage/client-stage.js';
 import { behindBalancer, behindNat } from './balancer.js';
 import type { Actor, Api, Stage } from './stage.js';
 import { PASSWORD, PROCESSES } from './stage.js';
@@ -24,45 +13,18 @@ export type Login = 'none' | 'simple' | 'jwt';
 
 const TOKEN_TTL_MS = 4000;
 const KEY_FILE = '/jwt.key';
-/** The client's transport drops a connection that is silent for its keepalive times. The simulated one has no pings. */
-const KEEPALIVE_MS = 9000;
 const RUN_MS_MAX = 1_200_000;
 /** Time after a fault of members within which they have a leader again, and have caught up. */
 const RECOVERY_MS = 8000;
 /** Time that the load balancer needs to notice that a member is cut off. */
 const PROBE_MS = 2000;
 
-/** Counts the faults that hold each thing, so that it comes back with the end of the last one. */
-class Holds {
-  readonly #counts = new Map<string, number>();
-
-  /** @returns whether this is the first */
-  add(name: string): boolean {
-    this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
-    return this.#counts.get(name) === 1;
-  }
-
-  /** @returns whether this was the last */
-  remove(name: string): boolean {
-    this.#counts.set(name, (this.#counts.get(name) ?? 0) - 1);
-    return !this.has(name);
-  }
-
-  has(name: string): boolean {
-    return (this.#counts.get(name) ?? 0) > 0;
-  }
-}
-
-export class SimStage implements Stage {
+export class SimStage extends ClientStage implements Stage {
   readonly api: Api;
   readonly isSimulated = true;
   readonly ttl = 3;
-  readonly cluster: SimCluster;
-  readonly recorder: Recorder | null;
   restores = 0;
   readonly #rng: Rng;
-  readonly #holds = new Holds();
-  readonly #lives = new Map<string, Incarnation>();
   readonly #resumedAt = new Map<string, number>();
   readonly #cutAt = new Map<string, number>();
   /** How far the wall clock of each process is ahead, in ms. */
@@ -78,60 +40,28 @@ export class SimStage implements Stage {
   /** Time at which the last member that was cut off from the others came back; Infinity while one is cut off. */
   #isolatedUntil = Number.NEGATIVE_INFINITY;
   #blockMs = 0;
-  #hasClientRun = false;
-  #crash: Error | null = null;
 
   /** @param hasBalancer whether the processes know only one address, that of a load balancer */
   constructor(api: Api, seed: number, login: Login, hasBalancer = false, isRecorded = false) {
+    const jwt = `jwt,sign-method=HS256,priv-key=${KEY_FILE},ttl=${TOKEN_TTL_MS}ms`;
+    super({ seed, config: { authTokenTtlMs: TOKEN_TTL_MS, authToken: login === 'jwt' ? jwt : 'simple' } }, isRecorded);
     this.api = api;
     this.#hasBalancer = hasBalancer;
     this.#rng = new Rng(seed);
-    const jwt = `jwt,sign-method=HS256,priv-key=${KEY_FILE},ttl=${TOKEN_TTL_MS}ms`;
-    const config = { authTokenTtlMs: TOKEN_TTL_MS, authToken: login === 'jwt' ? jwt : 'simple' };
-    this.cluster = new SimCluster({ seed, config });
-    this.recorder = isRecorded ? new Recorder(this.cluster) : null;
-    for (const node of this.cluster.nodes) this.#prepare(node);
-    this.cluster.startAll();
     this.#operator = this.actor('operator', login === 'none' ? null : 'root').client;
   }
 
-  now(): number {
-    return this.cluster.engine.now / 1000;
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) =>
-      this.cluster.engine.schedule(ms * 1000, () => {
-        this.#hasClientRun = true;
-        resolve();
-      }),
-    );
-  }
-
   actor(name: string, user: string | null): Actor {
-    const { engine, net, nodes } = this.cluster;
-    const life = new Incarnation(engine, (err) => (this.#crash ??= err));
-    this.#lives.set(name, life);
-    const run = life.run.bind(life);
-    life.run = (fn) => {
-      this.#hasClientRun = true;
-      run(fn);
-    };
-    const timers: Env['timers'] = {
-      set: (delayMs, fn) => life.schedule(delayMs * 1000, fn),
-      clear: (handle) => engine.cancel(handle as SimTimer),
-      defer: (fn) => life.schedule(0, fn),
-    };
+    const { life, timers, net } = this.addHost(name);
     const clock = { now: () => this.now(), wall: () => this.now() + (this.#skews.get(name) ?? 0) };
     const isBalanced = this.#hasBalancer && name !== 'admin' && name !== 'operator';
-    let way = net.attach(name, life);
+    let way = net;
     if (isBalanced) way = behindBalancer(way, () => this.#route(name));
     // Only this process has no streams. The real transport keeps a connection with streams alive by its pings.
     if (name.startsWith('nat')) way = behindNat(way, clock.now, timers.defer);
-    const dialer = new SimDialer(way, timers);
     const client = new this.api.KeelClient({
-      endpoints: isBalanced ? 'http://balancer:2379' : nodes.map((node) => `http://${node.name}:2379`),
-      dialer: this.recorder?.dialer(name, dialer) ?? dialer,
+      endpoints: isBalanced ? 'http://balancer:2379' : this.endpoints,
+      dialer: this.dialer(name, way, timers),
       env: { clock, timers, rng: this.#rng.split(name) },
       ...(user === null ? {} : { auth: { name: user, password: PASSWORD } }),
     });
@@ -151,18 +81,10 @@ export class SimStage implements Stage {
     };
   }
 
-  /** Advances virtual time until the promise settles. @throws the exception of a member or of a client's callback */
-  async drive<T>(promise: Promise<T>): Promise<T> {
-    const { engine } = this.cluster;
-    let isOver = false;
-    void promise.catch(() => {}).then(() => (isOver = true));
-    for (await settled(); !isOver; await settled()) {
-      if (this.#crash !== null) throw this.#crash;
+  override drive<T>(promise: Promise<T>): Promise<T> {
+    return super.drive(promise, () => {
       if (this.now() >= RUN_MS_MAX) throw new Error('the run has not ended after 20 virtual minutes');
-      this.#hasClientRun = false;
-      engine.run(RUN_MS_MAX * 1000, () => this.#hasClientRun);
-    }
-    return promise;
+    });
   }
 
   /** Returns a name that no process has had. */
@@ -183,47 +105,35 @@ export class SimStage implements Stage {
   /** Cuts a process's member off from the other members while a task runs. Does nothing if another was cut off lately. */
   async isolateMemberOf(name: string, task: () => Promise<void>): Promise<void> {
     if (this.hasIsolatedSince(this.now())) return;
-    const { net, nodes } = this.cluster;
     const member = this.#routes.get(name) ?? 0;
-    const lone = this.#node(member).name;
-    const links = nodes.flatMap(({ name }) => (name === lone ? [] : [[lone, name] as const, [name, lone] as const]));
     this.#isolatedUntil = Number.POSITIVE_INFINITY;
-    for (const [from, to] of links) net.cut(from, to);
-    await Promise.all([task(), this.sleep(PROBE_MS).then(() => this.#holds.add(`unready ${member}`))]);
-    for (const [from, to] of links) net.heal(from, to);
-    this.#holds.remove(`unready ${member}`);
+    await this.isolate(this.#node(member).name, () =>
+      Promise.all([task(), this.sleep(PROBE_MS).then(() => this.holds.add(`unready ${member}`))]),
+    );
+    this.holds.remove(`unready ${member}`);
     this.#isolatedUntil = this.now();
   }
 
-  async takeDown(members: readonly number[], ms: number): Promise<void> {
+  override async takeDown(members: readonly number[], ms: number): Promise<void> {
     this.#troubledUntil = Math.max(this.#troubledUntil, this.now() + ms);
-    for (const i of members) {
-      this.#holds.add(`down ${i}`);
-      if (!this.#holds.has('restoring')) this.#node(i).crash('process');
-    }
-    await this.sleep(ms);
-    for (const i of members) this.#bringUp(i);
+    await super.takeDown(members, ms);
   }
 
   async freeze(member: number, ms: number): Promise<void> {
     this.#troubledUntil = Math.max(this.#troubledUntil, this.now() + ms);
     const node = this.#node(member);
-    this.#holds.add(`frozen ${member}`);
+    this.holds.add(`frozen ${member}`);
     node.pause();
-    await this.#silence(ms, () => {
-      if (node.paused) for (const name of this.#lives.keys()) this.cluster.net.breakConns(name, node.name);
+    await this.silence(ms, () => {
+      if (node.paused) for (const name of this.lives.keys()) this.cluster.net.breakConns(name, node.name);
     });
-    if (this.#holds.remove(`frozen ${member}`)) node.resume();
-  }
-
-  reset(name: string): void {
-    for (const node of this.cluster.nodes) this.cluster.net.breakConns(name, node.name);
+    if (this.holds.remove(`frozen ${member}`)) node.resume();
   }
 
   /** Requests still arrive, so that writes are applied without their sender knowing. */
   async cutOff(name: string, ms: number): Promise<void> {
     this.#cut(name);
-    await this.#silence(ms, () => this.reset(name));
+    await this.silence(ms, () => this.reset(name));
     this.#heal(name);
   }
 
@@ -236,14 +146,9 @@ export class SimStage implements Stage {
     this.reset(name);
   }
 
-  /** Whoever awaits this goes on before the timers and answers that the pause has held back. */
-  async pause(name: string, ms: number): Promise<void> {
-    const life = this.#lives.get(name) as Incarnation;
-    this.#holds.add(`paused ${name}`);
-    life.pause();
-    await this.sleep(ms);
+  protected override resume(name: string): void {
     this.#resumedAt.set(name, this.now());
-    if (this.#holds.remove(`paused ${name}`)) life.resume();
+    super.resume(name);
   }
 
   async skew(name: string, byMs: number, forMs: number): Promise<void> {
@@ -259,8 +164,7 @@ export class SimStage implements Stage {
   }
 
   async compact(): Promise<void> {
-    const compact = async () => this.#operator.compact((await this.#operator.get('any')).header.revision);
-    await compact().catch(() => {});
+    await this.compactThrough(this.#operator);
   }
 
   /**
@@ -271,11 +175,11 @@ export class SimStage implements Stage {
   async restore(afterMs: number, isUnseen: boolean): Promise<void> {
     const backup = await this.#backup().catch(() => null);
     await this.sleep(afterMs);
-    if (backup === null || this.#holds.has('restoring')) return;
+    if (backup === null || this.holds.has('restoring')) return;
     const { engine, net, nodes } = this.cluster;
     const revision = (await this.#operator.get('any').catch(() => null))?.header.revision ?? 0;
-    if (this.#holds.has('restoring')) return;
-    this.#holds.add('restoring');
+    if (this.holds.has('restoring')) return;
+    this.holds.add('restoring');
     this.restores++;
     if (isUnseen) for (const name of PROCESSES) this.#cut(name);
     const restored = nodes.map((old, i) => {
@@ -283,15 +187,15 @@ export class SimStage implements Stage {
       const node = new SimNode(engine, net, this.#rng.split(`${old.name} ${this.restores}`), { config: old.config });
       return new Promise<void>((done) =>
         node.restore(readerOf(backup), () => {
-          this.#prepare(node);
+          this.prepare(node);
           nodes[i] = node;
           done();
         }),
       );
     });
     await Promise.all([...restored, this.sleep(6000)]);
-    this.#holds.remove('restoring');
-    for (const [i, node] of nodes.entries()) if (!this.#holds.has(`down ${i}`)) node.start();
+    this.holds.remove('restoring');
+    for (const [i, node] of nodes.entries()) if (!this.holds.has(`down ${i}`)) node.start();
     if (!isUnseen) return;
     for (let now = 0; now <= revision + 10; ) {
       now = (await this.#operator.put('filler', '').catch(() => null))?.header.revision ?? 0;
@@ -315,38 +219,26 @@ export class SimStage implements Stage {
   /** Chooses the next member that is ready, or simply the next if none is. */
   #route(name: string): string {
     const next = [1, 2, 3].map((step) => (this.#lastRoute + step) % 3);
-    const isReady = (i: number) => !['down', 'frozen', 'unready'].some((state) => this.#holds.has(`${state} ${i}`));
+    const isReady = (i: number) => !['down', 'frozen', 'unready'].some((state) => this.holds.has(`${state} ${i}`));
     this.#lastRoute = next.find(isReady) ?? (next[0] as number);
     this.#routes.set(name, this.#lastRoute);
     return this.#node(this.#lastRoute).name;
   }
 
-  #prepare(node: SimNode): void {
+  protected override prepare(node: SimNode): void {
     node.disk.open(KEY_FILE, { create: true });
     node.disk.fsyncDir('/');
-    node.onFailure = (err) => (this.#crash ??= err);
-    node.serveClients((member, env) => serveClients(member, env, `${node.name}:2379`, ''));
-  }
-
-  #bringUp(i: number): void {
-    if (this.#holds.remove(`down ${i}`) && !this.#holds.has('restoring')) this.#node(i).start();
+    super.prepare(node);
   }
 
   #cut(name: string): void {
-    if (this.#holds.add(`cut ${name}`)) this.#cutAt.set(name, this.now());
+    if (this.holds.add(`cut ${name}`)) this.#cutAt.set(name, this.now());
     for (const node of this.cluster.nodes) this.cluster.net.cut(node.name, name);
   }
 
   #heal(name: string): void {
-    if (!this.#holds.remove(`cut ${name}`)) return;
+    if (!this.holds.remove(`cut ${name}`)) return;
     this.#cutAt.delete(name);
     for (const node of this.cluster.nodes) this.cluster.net.heal(node.name, name);
-  }
-
-  /** Waits, and drops the silent connections as often as the client's keepalive would. */
-  async #silence(ms: number, drop: () => void): Promise<void> {
-    let left = ms;
-    for (; left > KEEPALIVE_MS; left -= KEEPALIVE_MS) await this.sleep(KEEPALIVE_MS).then(drop);
-    await this.sleep(left);
   }
 }

@@ -1,0 +1,53 @@
+import type { KeelClient } from '../../client/index.js';
+
+/** One run of a test against a new simulated cluster of three members. */
+export interface Simulation {
+  /** A client for set-up and checks. No fault aims at it, and its calls have no timeout. */
+  readonly client: KeelClient;
+  /** Runs a function as a process, and resolves with its result. After a crash, the function starts again. */
+  process<T>(name: string, main: (context: ProcessContext) => T | Promise<T>): Promise<T>;
+  /** Ends all faults for the rest of the run, and waits until the cluster serves. */
+  heal(): Promise<void>;
+}
+
+/** What the function of a process gets at each start. */
+export interface ProcessContext {
+  readonly client: KeelClient;
+  /** How often the process has crashed. */
+  readonly restarts: number;
+}
+
+/** The first four kinds strike a process, and the others the cluster. */
+export type FaultKind =
+  | 'pause'
+  | 'crash'
+  | 'cut'
+  | 'disconnect'
+  | 'member-crash'
+  | 'leader-cut'
+  | 'quorum-loss'
+  | 'compact';
+
+/** A fault, and the call or the time at which it strikes. */
+export interface Fault {
+  readonly kind: FaultKind;
+  /** The process whose calls are counted, and which is struck. By default the calls of all processes count. */
+  readonly process?: string | undefined;
+  /** Counts only the calls of this rpc, such as `Range`, `Put` or `Txn`. Each message of a `Watch` counts as a call. */
+  readonly method?: string | undefined;
+  /** The number of the call, from 1. Without it, the time counts from the start of the process. */
+  readonly call?: number | undefined;
+  /** The default is `before-request`. At `before-answer`, the store has applied the request. */
+  readonly at?: 'before-request' | 'before-answer' | 'after-answer' | undefined;
+  /** Strikes this much later. */
+  readonly afterMs?: number | undefined;
+  /** The duration. By default a fault outlasts the leases of its process, and a crashed process starts again after a second. */
+  readonly forMs?: number | undefined;
+}
+
+/** Everything that decides a run. It is plain JSON. */
+export interface Schedule {
+  /** Decides the network's delays and all random numbers. The default is 0. */
+  readonly seed?: number | undefined;
+  readonly faults: readonly Fault[];
+}

@@ -1,0 +1,156 @@
+import { randomInt } from 'node:crypto';
+import fc from 'fast-check';
+import { optionCheck } from '../../base/util/objects/option-check.js';
+import { Rng } from '../../base/util/rng.js';
+import type { Fault, FaultKind, Schedule, Simulation } from './api.js';
+import { explained, notReplayed } from './failure.js';
+import { withVirtualGlobals } from './globals.js';
+import type { Outcome, RunOptions, Test } from './run.js';
+import { runOnce } from './run.js';
+import type { Target } from './schedules.js';
+import { checkedKinds, checkSchedule, FAULT_KINDS, mustBeWhole, schedulesFor } from './schedules.js';
+
+/** Options of `checkUnderFaults`. */
+export interface CheckOptions {
+  /** The number of runs, of which the first has no faults. The default is 100. */
+  readonly runs?: number | undefined;
+  /** The same seed makes the same search. By default each search has a new one. */
+  readonly seed?: number | undefined;
+  /** The kinds of faults to draw. The default is all. */
+  readonly kinds?: readonly FaultKind[] | undefined;
+  /** The virtual time, beside that of its faults, after which a run counts as endless. The default is 300,000. */
+  readonly timeLimitMs?: number | undefined;
+  /** Runs only this schedule. A failure prints it. */
+  readonly replay?: Schedule | undefined;
+}
+
+/** What a search that has passed has tried. */
+export interface CheckResult {
+  readonly seed: number;
+  readonly runs: number;
+  /** The number of faults that have really struck. */
+  readonly faults: number;
+  readonly faultsByKind: Readonly<Record<FaultKind, number>>;
+}
+
+const TIME_LIMIT_MS = 300_000;
+
+const checkOptions = optionCheck<CheckOptions>(
+  'checkUnderFaults',
+  { runs: true, seed: true, kinds: true, timeLimitMs: true, replay: true },
+  { aliases: { numRuns: 'runs', faults: 'kinds', schedule: 'replay', timeoutMs: 'timeLimitMs' } },
+);
+const checkRunOptions = optionCheck<Pick<CheckOptions, 'timeLimitMs'>>('simulate', { timeLimitMs: true });
+
+/** Runs a test once under a schedule. Resolves with the test's result and the faults that struck, or rejects with a SimulationError. */
+export async function simulate<T>(
+  test: (sim: Simulation) => T | Promise<T>,
+  schedule: Schedule = { faults: [] },
+  options: Pick<CheckOptions, 'timeLimitMs'> = {},
+): Promise<{ value: T; struck: Fault[] }> {
+  checkRunOptions(options);
+  checkSchedule(schedule);
+  const outcome = await withVirtualGlobals(() => runOnce(test, schedule, { ...limitsOf(options), isRecorded: true }));
+  if ('error' in outcome.result) throw explained(outcome.result.error, schedule, outcome);
+  return { value: outcome.result.value, struck: outcome.struck.map(({ fault }) => fault) };
+}
+
+/** Runs a test many times under drawn faults. If a run fails, it rejects with a SimulationError that has the fewest faults. */
+export async function checkUnderFaults(
+  test: (sim: Simulation) => unknown,
+  options: CheckOptions = {},
+): Promise<CheckResult> {
+  checkOptions(options);
+  const { runs = 100, seed = randomInt(2 ** 31), replay } = options;
+  const [kinds, limits] = [checkedKinds(options.kinds), limitsOf(options)];
+  mustBeWhole('runs', runs, 1);
+  mustBeWhole('seed', seed, 0);
+  const struck =
+    replay === undefined
+      ? await withVirtualGlobals(() => search(test, { ...limits, runs, seed, kinds }))
+      : (await simulate(test, replay, limits)).struck.map(({ kind }) => kind);
+  if (struck.length === 0 && replay?.faults.length !== 0) {
+    const advice =
+      replay === undefined
+        ? 'Faults strike from the second run on, at the calls that are made inside of sim.process() and before sim.heal(). Await each process'
+        : 'The program no longer makes the calls that the schedule names, so remove the option replay';
+    throw new Error(`no fault has struck, so nothing was tested. ${advice}`);
+  }
+  const counts = FAULT_KINDS.map((kind) => [kind, struck.filter((one) => one === kind).length]);
+  const tried = replay === undefined ? { seed, runs } : { seed: replay.seed ?? 0, runs: 1 };
+  return { ...tried, faults: struck.length, faultsByKind: Object.fromEntries(counts) };
+}
+
+function limitsOf({ timeLimitMs = TIME_LIMIT_MS }: CheckOptions): RunOptions {
+  mustBeWhole('timeLimitMs', timeLimitMs, 1);
+  return { timeLimitMs };
+}
+
+interface Search extends RunOptions {
+  readonly runs: number;
+  readonly seed: number;
+  readonly kinds: readonly FaultKind[];
+}
+
+interface Finding {
+  readonly schedule: Schedule;
+  readonly error: unknown;
+  readonly outcome: Outcome;
+}
+
+/** @returns the kind of each fault that has struck */
+async function search(test: Test, options: Search): Promise<FaultKind[]> {
+  const { runs, seed, kinds } = options;
+  const calm: Schedule = { seed, faults: [] };
+  const first = await runOnce(test, calm, options);
+  if ('error' in first.result)
+    throw await confirmed(test, { schedule: calm, error: first.result.error, outcome: first }, options);
+  if (first.targets.length === 0) return [];
+
+  const struck: FaultKind[] = [];
+  // Later runs add the calls that the program makes only after a fault.
+  const targets: Target[] = [...first.targets];
+  const rng = new Rng(seed);
+  for (let run = 1; run < runs; run++) {
+    const drawn = schedulesFor(kinds, targets, Math.ceil(first.durationMs));
+    // The last two parameters override what the user has given to fc.configureGlobal.
+    const schedule = fc.sample(drawn, { seed: rng.u32(), numRuns: 1, unbiased: true, examples: [], path: '' })[0]!;
+    const outcome = await runOnce(test, schedule, options);
+    if ('error' in outcome.result) {
+      const { error } = outcome.result;
+      // State that outlives a run can make every later run fail in the same way.
+      if ('error' in (await runOnce(test, calm, options)).result) throw notReplayed(error, schedule);
+      throw await confirmed(test, await shrink(test, { schedule, error, outcome }, options), options);
+    }
+    struck.push(...outcome.struck.map(({ fault }) => fault.kind));
+    const isKnown = ({ process, method }: Target) =>
+      targets.some((one) => one.process === process && one.method === method);
+    targets.push(
+      ...outcome.targets.filter(
+        (target) => !isKnown(target) && first.targets.some(({ process }) => process === target.process),
+      ),
+    );
+  }
+  return struck;
+}
+
+/** Tries each fault alone, and then removes faults one by one, until the failure needs all that are left. */
+async function shrink(test: Test, finding: Finding, options: RunOptions): Promise<Finding> {
+  const { seed = 0, faults } = finding.schedule;
+  const singles = faults.length > 2 ? finding.outcome.struck.map(({ fault }) => [fault]) : [];
+  const shorter = [...singles, ...faults.map((_, i) => faults.toSpliced(i, 1))];
+  // A fault may be needed only because it shifts the delays of the network, which another seed does too.
+  const seeds = faults.length > 2 ? [seed, seed + 1] : [seed];
+  for (const schedule of seeds.flatMap((seed) => shorter.map((faults) => ({ seed, faults })))) {
+    const outcome = await runOnce(test, schedule, options);
+    if ('error' in outcome.result) return shrink(test, { schedule, error: outcome.result.error, outcome }, options);
+  }
+  return finding;
+}
+
+/** Replays a failure with the recorder, and explains it if the replay is the same run. */
+async function confirmed(test: Test, { schedule, error, outcome }: Finding, options: RunOptions): Promise<Error> {
+  const replayed = await runOnce(test, schedule, { ...options, isRecorded: true });
+  const isSame = 'error' in replayed.result && replayed.traceHash === outcome.traceHash;
+  return isSame ? explained(error, schedule, replayed) : notReplayed(error, schedule);
+}

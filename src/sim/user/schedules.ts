@@ -1,0 +1,142 @@
+import fc from 'fast-check';
+import { optionCheck } from '../../base/util/objects/option-check.js';
+import type { Fault, FaultKind, Schedule } from './api.js';
+
+/** How often each kind is drawn with its default duration, and with a short one. */
+const WEIGHTS: Readonly<Record<FaultKind, { readonly usual: number; readonly short: number }>> = {
+  pause: { usual: 5, short: 2 },
+  crash: { usual: 2, short: 1 },
+  cut: { usual: 1, short: 1 },
+  disconnect: { usual: 2, short: 0 },
+  'member-crash': { usual: 0, short: 2 },
+  'leader-cut': { usual: 1, short: 2 },
+  'quorum-loss': { usual: 1, short: 1 },
+  compact: { usual: 4, short: 0 },
+};
+export const FAULT_KINDS = Object.keys(WEIGHTS) as FaultKind[];
+
+const WRITES = ['Put', 'DeleteRange', 'Txn'];
+/** A third of the faults are the three that hurt a write most: it is late, its outcome is unknown, or nothing follows it. */
+const AT_WRITES = [
+  { kind: 'pause', at: 'before-request', weight: 3 },
+  { kind: 'disconnect', at: 'before-answer', weight: 1 },
+  { kind: 'crash', at: 'before-answer', weight: 1 },
+] as const;
+
+const MOMENTS = ['before-request', 'before-answer', 'after-answer'] as const;
+const FAULTS_MAX = 4;
+/** The kinds during which a process misses revisions. */
+const ABSENCES: readonly FaultKind[] = ['cut', 'pause', 'crash'];
+
+/** Calls that a program is known to make. */
+export interface Target extends Pick<Fault, 'process' | 'method'> {
+  readonly calls: number;
+}
+
+const checkOptions = optionCheck<Parameters<typeof schedules>[0] & {}>('schedules', { kinds: true, calls: true });
+
+/** The arbitrary of schedules, for your own properties with `simulate`. Faults strike among the first `calls` calls, 30 by default. */
+export function schedules(
+  options: { readonly kinds?: readonly FaultKind[] | undefined; readonly calls?: number | undefined } = {},
+): fc.Arbitrary<Schedule> {
+  checkOptions(options);
+  const { kinds, calls = 30 } = options;
+  mustBeWhole('calls', calls, 1);
+  return schedulesFor(checkedKinds(kinds), [{ calls }], 5000);
+}
+
+/** @param durationMs the time in which the faults strike that aim at no call */
+export function schedulesFor(
+  kinds: readonly FaultKind[],
+  targets: readonly Target[],
+  durationMs: number,
+): fc.Arbitrary<Schedule> {
+  const atCall = fc.tuple(callAmong(targets), fc.constantFrom(...MOMENTS)).map(([call, at]) => ({ ...call, at }));
+  const atTime = fc.record({
+    process: fc.constantFrom(...targets.map(({ process }) => process)),
+    afterMs: fc.nat(durationMs),
+  });
+  const drawn = fc.record({
+    what: fc.oneof(...kinds.flatMap(weighted)),
+    when: fc.oneof({ weight: 9, arbitrary: atCall }, atTime),
+    absence: fc.constantFrom(undefined, ...ABSENCES.filter((kind) => kinds.includes(kind))),
+  });
+  const anywhere = drawn.map(({ what, when, absence }): Fault[] => {
+    if (what.kind !== 'compact' || absence === undefined || !('call' in when)) return [{ ...what, ...when }];
+    // A compaction harms only a process that has fallen behind. After 9 s, a cut has also ended its connections.
+    const awayMs = absence === 'cut' ? 10_000 : 3000;
+    return [
+      { kind: absence, ...when, forMs: awayMs },
+      { ...what, ...when, afterMs: awayMs - 500 },
+    ];
+  });
+  const writes = targets.filter(({ method = '' }) => WRITES.includes(method));
+  const atWrites = AT_WRITES.filter(({ kind }) => writes.length > 0 && kinds.includes(kind)).map(
+    ({ weight, ...fault }) => ({
+      weight,
+      arbitrary: callAmong(writes).map((call): Fault[] => [{ ...fault, ...call }]),
+    }),
+  );
+  const faults = fc.oneof({ weight: 10, arbitrary: anywhere }, ...atWrites);
+  return fc
+    .tuple(
+      fc.noShrink(fc.nat(999_999)),
+      fc.array(fc.noShrink(fc.noBias(faults)), { minLength: 1, maxLength: FAULTS_MAX }),
+    )
+    .map(([seed, groups]) => ({ seed, faults: groups.flat() }));
+}
+
+/** Draws a target before its call, so that a program's few writes are not lost among its polls and renewals. */
+function callAmong(targets: readonly Target[]): fc.Arbitrary<Pick<Fault, 'process' | 'method' | 'call'>> {
+  return fc
+    .constantFrom(...targets)
+    .chain(({ calls, ...target }) => fc.integer({ min: 1, max: calls }).map((call) => ({ ...target, call })));
+}
+
+function weighted(kind: FaultKind): fc.WeightedArbitrary<Fault>[] {
+  return [
+    { weight: WEIGHTS[kind].usual, arbitrary: fc.constant({ kind }) },
+    { weight: WEIGHTS[kind].short, arbitrary: fc.constantFrom(200, 3000, 3000).map((forMs) => ({ kind, forMs })) },
+  ];
+}
+
+export function checkedKinds(kinds: readonly FaultKind[] = FAULT_KINDS): readonly FaultKind[] {
+  if (!Array.isArray(kinds) || kinds.length === 0)
+    throw new TypeError(`kinds must list some of ${FAULT_KINDS.join(', ')}`);
+  for (const kind of kinds) mustBeOneOf('the kind of a fault', kind, FAULT_KINDS);
+  return kinds;
+}
+
+const checkFault = optionCheck<Fault>(
+  'a fault',
+  { kind: true, process: true, method: true, call: true, at: true, afterMs: true, forMs: true },
+  { aliases: { atMs: 'afterMs', durationMs: 'forMs', ms: 'forMs' } },
+);
+
+/** @throws TypeError for a mistake in a schedule that was written by hand */
+export function checkSchedule(schedule: Schedule): void {
+  if (!Array.isArray(schedule?.faults))
+    throw new TypeError("a schedule looks like { faults: [{ kind: 'pause', call: 2 }] }");
+  mustBeWhole('seed', schedule.seed ?? 0, 0);
+  for (const fault of schedule.faults) {
+    checkFault(fault);
+    const { kind, at = 'before-request', call = 1, afterMs = 0, forMs = 0 } = fault;
+    checkedKinds([kind]);
+    mustBeOneOf('at', at, MOMENTS);
+    mustBeWhole('call', call, 1);
+    mustBeWhole('afterMs', afterMs, 0);
+    mustBeWhole('forMs', forMs, 0);
+    if (fault.call === undefined && (fault.at ?? fault.method) !== undefined)
+      throw new TypeError('a fault with "at" or "method" needs the number of its "call"');
+  }
+}
+
+export function mustBeWhole(name: string, value: number, min: number): void {
+  if (!Number.isSafeInteger(value) || value < min)
+    throw new TypeError(`${name} must be a whole number from ${min}, not ${value}`);
+}
+
+function mustBeOneOf(name: string, value: string, choices: readonly string[]): void {
+  if (!choices.includes(value))
+    throw new TypeError(`${name} must be one of ${choices.join(', ')}, not ${JSON.stringify(value)}`);
+}
