@@ -32,6 +32,7 @@ export class ConnectionPool {
   readonly #size: number;
   readonly #current: Link[] = [];
   readonly #open = new Set<Link>();
+  readonly #down = new Set<string>();
   readonly #timer = setInterval(() => this.#maintain(), RECONNECT_MS);
   #endpoints: readonly string[];
   #token: string | undefined;
@@ -107,9 +108,14 @@ export class ConnectionPool {
       const isOver = isWaiting ? performance.now() - link.silentSince > SILENCE_MS : link.state === 'draining';
       if (isOver) this.#drop(link, `no answer for ${SILENCE_MS / 1000} s`);
     }
+    const dialed = new Set<string>();
     for (let i = 0; i < this.#size; i++) {
-      if ((this.#current[i]?.state ?? 'draining') === 'draining')
-        this.#current[i] = this.#connect(this.#endpoints[i % this.#endpoints.length]!);
+      const endpoint = this.#endpoints[i % this.#endpoints.length]!;
+      // Only one connection probes an endpoint that is down, since the dials of all would take a core from the members.
+      const waits = this.#down.has(endpoint) && dialed.has(endpoint);
+      if ((this.#current[i]?.state ?? 'draining') !== 'draining' || waits) continue;
+      dialed.add(endpoint);
+      this.#current[i] = this.#connect(endpoint);
     }
   }
 
@@ -125,6 +131,7 @@ export class ConnectionPool {
     this.#open.add(link);
     connection.onSettings = () => {
       this.unreached.delete(endpoint);
+      this.#down.delete(endpoint);
       if (link.state === 'connecting') this.#become(link, 'ready');
     };
     connection.onGoAway = () => {
@@ -132,6 +139,7 @@ export class ConnectionPool {
       this.#become(link, 'draining');
     };
     connection.onError = (err) => {
+      if (link.state === 'connecting') this.#down.add(endpoint);
       if (this.unreached.has(endpoint)) this.unreached.set(endpoint, err.message);
       else this.interrupted.add(endpoint);
       this.#drop(link, 'connection lost');
