@@ -34,7 +34,7 @@ export function explain(report: Report, picture?: string): string {
   const width = Math.max(0, ...steps.map(({ who }) => who.length));
   const legend = steps.some(({ kind }) => kind === 'marked') ? ' (> marks the offending calls)' : '';
   return [
-    `Broken promise: ${failure.promise}`,
+    ...(failure.promise === undefined ? [] : [`Broken promise: ${failure.promise}`]),
     failure.details,
     '',
     `${title} failed at ${seconds(failure.atMs)}. What led there${legend}:`,

@@ -55,7 +55,7 @@ export function pictureOf(report: Report): string {
   const legend = Object.entries(LEGEND).map(([kind, name]) => `<span><i class="${kind}"></i>${name}</span>`);
   return `<!doctype html>
 <html lang="en"><meta charset="utf-8"><title>${escaped(title)}</title><style>${STYLE}</style>
-<h1>${escaped(failure === null ? `${title} passed` : `Broken promise: ${failure.promise}`)}</h1>
+<h1>${escaped(failure?.promise ? `Broken promise: ${failure.promise}` : `${title} ${failure ? 'failed' : 'passed'}`)}</h1>
 ${failure === null ? '' : `<pre>${escaped(failure.details)}</pre>${closeUp(report, steps, failure.atMs)}`}
 <h2>The whole run</h2>
 <p><label>Zoom <input id="zoom" type="range" min="0" max="13" step="0.25" value="0"></label>${legend.join(' ')}</p>

@@ -51,8 +51,8 @@ export interface Recording {
 }
 
 export interface BrokenPromise {
-  /** One sentence that says what should have held. */
-  readonly promise: string;
+  /** One sentence that says what should have held. A user's test has only its error. */
+  readonly promise?: string;
   /** What was expected and what was seen. The keys, leases and clients that it names choose the calls to show. */
   readonly details: string;
   readonly atMs: number;

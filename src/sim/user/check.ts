@@ -52,6 +52,9 @@ export async function simulate<T>(
   checkSchedule(schedule);
   const outcome = await withVirtualGlobals(() => runOnce(test, schedule, { ...limitsOf(options), isRecorded: true }));
   if ('error' in outcome.result) throw explained(outcome.result.error, schedule, outcome);
+  const stray = schedule.faults.find(({ process }) => process !== undefined && !outcome.names.includes(process));
+  if (stray !== undefined)
+    throw new TypeError(`the schedule names the process "${stray.process}", which the test has not started`);
   return { value: outcome.result.value, struck: outcome.struck.map(({ fault }) => fault) };
 }
 
@@ -65,14 +68,18 @@ export async function checkUnderFaults(
   const [kinds, limits] = [checkedKinds(options.kinds), limitsOf(options)];
   mustBeWhole('runs', runs, 1);
   mustBeWhole('seed', seed, 0);
+  // In fast-check too, a property fails by returning false.
+  const property: Test = async (sim) => {
+    if ((await test(sim)) === false) throw new Error('the test has returned false');
+  };
   const struck =
     replay === undefined
-      ? await withVirtualGlobals(() => search(test, { ...limits, runs, seed, kinds }))
-      : (await simulate(test, replay, limits)).struck.map(({ kind }) => kind);
+      ? await withVirtualGlobals(() => search(property, { ...limits, runs, seed, kinds }))
+      : (await simulate(property, replay, limits)).struck.map(({ kind }) => kind);
   if (struck.length === 0 && replay?.faults.length !== 0) {
     const advice =
       replay === undefined
-        ? 'Faults strike from the second run on, at the calls that are made inside of sim.process() and before sim.heal(). Await each process'
+        ? 'Faults strike from the second run on, before sim.heal(), at the clients that a process was given or has made itself. Await each process'
         : 'The program no longer makes the calls that the schedule names, so remove the option replay';
     throw new Error(`no fault has struck, so nothing was tested. ${advice}`);
   }

@@ -11,14 +11,15 @@ import type { Outcome } from './run.js';
 const AROUND = 3;
 
 /** @param outcome of a recorded run */
-export function explained(cause: unknown, schedule: Schedule, { recording, struck }: Outcome): SimulationError {
+export function explained(cause: unknown, schedule: Schedule, { recording, struck, realIo }: Outcome): SimulationError {
   const { calls, endMs } = recording!;
   const shown = new Set([...struck.flatMap((fault) => markCallsAround(fault, calls)), ...calls.slice(-AROUND)]);
   const faults = ['without any fault', 'with one fault'][struck.length] ?? `with ${struck.length} faults`;
+  const warning = `\nThe run has used real I/O (${realIo.join(', ')}). Virtual time does not wait for that, so it may be the cause.`;
   const report: Report = {
     ...recording!,
     title: `A run ${faults}`,
-    failure: { promise: 'The test ends without an error.', details: textOf(cause), atMs: endMs, calls: [...shown] },
+    failure: { details: textOf(cause) + (realIo.length > 0 ? warning : ''), atMs: endMs, calls: [...shown] },
     replay: `add the option ${replayOption(schedule)}`,
   };
   const picture = writePicture(report);
@@ -28,7 +29,7 @@ export function explained(cause: unknown, schedule: Schedule, { recording, struc
 export function notReplayed(cause: unknown, schedule: Schedule): SimulationError {
   const message =
     `A run has failed, but the failure does not replay: ${textOf(cause)}\n\n` +
-    'The same schedule gave two different runs. The likely causes are real I/O, such as files, sockets or import(), and state ' +
+    'The same schedule gave two different runs. The likely causes are real I/O, such as files, sockets, import() or a client that was made before the run, and state ' +
     "from outside the run, such as a variable that an earlier run has changed. Make all state inside the test's function.\n" +
     `The run had the option ${replayOption(schedule)}`;
   return new SimulationError(message, { cause, schedule, picture: null });

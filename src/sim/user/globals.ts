@@ -96,9 +96,12 @@ function replace(owner: object, name: string, value: unknown): void {
     configurable: true,
     enumerable: before?.enumerable ?? false,
   });
-  restores.push(() =>
-    before === undefined ? Reflect.deleteProperty(owner, name) : Object.defineProperty(owner, name, before),
-  );
+  restores.push(() => {
+    // Fake timers that were installed on top will put our function back, which passes all calls from outside a run on.
+    if (Reflect.get(owner, name) !== value) return;
+    if (before === undefined) Reflect.deleteProperty(owner, name);
+    else Object.defineProperty(owner, name, before);
+  });
 }
 
 function uuidOf(rng: Rng): string {

@@ -4,6 +4,7 @@ import { ClientStage } from '../stage/client-stage.js';
 import type { ProcessContext, Schedule, Simulation } from './api.js';
 import type { Struck } from './injector.js';
 import { Injector } from './injector.js';
+import { watchRealIo } from './real-io.js';
 import type { Target } from './schedules.js';
 import { currentProcess, SimProcess } from './sim-process.js';
 
@@ -21,6 +22,10 @@ export interface Outcome<T = unknown> {
   readonly durationMs: number;
   /** It is equal for two runs that had the same events at the same times. */
   readonly traceHash: number;
+  /** The names of all processes that were started. */
+  readonly names: readonly string[];
+  /** Who has started which real I/O. Only a recorded run looks for that. */
+  readonly realIo: readonly string[];
   readonly recording: Recording | undefined;
 }
 
@@ -60,6 +65,11 @@ class Run {
       process: (name, main) => this.#startProcess(name, main),
       heal: () => this.#injector.heal().then(() => this.#untilServes()),
     };
+    const realIo = new Set<string>();
+    const noteIo = (caller: SimProcess, type: string): void => {
+      if (this.#processes.includes(caller)) realIo.add(`${type} in ${caller.name}`);
+    };
+    const stopWatching = stage.recorder && watchRealIo(noteIo);
     let beganMs = 0;
     const ended = this.#untilServes().then(() => {
       beganMs = stage.now();
@@ -71,6 +81,7 @@ class Run {
         (value) => ({ value }),
         (error) => ({ error }),
       );
+    stopWatching?.();
     for (const { life } of this.#processes) life.end();
     const { struck, targets } = this.#injector;
     const { traceHash } = stage.cluster.engine;
@@ -80,6 +91,8 @@ class Run {
       targets,
       durationMs: stage.now() - beganMs,
       traceHash,
+      names: this.#processes.map(({ name }) => name),
+      realIo: [...realIo],
       recording: stage.recorder?.recording(),
     };
   }
@@ -138,7 +151,7 @@ class Run {
     throw new Error(
       `the run has not ended after ${Math.round(nowMs / 1000)} virtual seconds and ${this.#turns} turns of the event loop. ` +
         `${names === '' ? 'No process is running, but the test itself still waits' : `These processes still wait: ${names}`}. ` +
-        'Virtual time does not wait for real I/O. If the run only needs longer, raise timeLimitMs',
+        'Virtual time does not wait for real I/O, for fake timers, or for a client that was made before the run. If the run only needs longer, raise timeLimitMs',
     );
   }
 }

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { optionCheck } from '../../base/util/objects/option-check.js';
+import { RPCS } from '../../base/wire/index.js';
 import type { Fault, FaultKind, Schedule } from './api.js';
 
 /** How often each kind is drawn with its default duration, and with a short one. */
@@ -16,7 +17,7 @@ const WEIGHTS: Readonly<Record<FaultKind, { readonly usual: number; readonly sho
 export const FAULT_KINDS = Object.keys(WEIGHTS) as FaultKind[];
 
 const WRITES = ['Put', 'DeleteRange', 'Txn'];
-/** A third of the faults are the three that hurt a write most: it is late, its outcome is unknown, or nothing follows it. */
+/** About a third of the faults are the three that hurt a write most: it is late, its outcome is unknown, or nothing follows it. */
 const AT_WRITES = [
   { kind: 'pause', at: 'before-request', weight: 3 },
   { kind: 'disconnect', at: 'before-answer', weight: 1 },
@@ -63,12 +64,7 @@ export function schedulesFor(
   });
   const anywhere = drawn.map(({ what, when, absence }): Fault[] => {
     if (what.kind !== 'compact' || absence === undefined || !('call' in when)) return [{ ...what, ...when }];
-    // A compaction harms only a process that has fallen behind. After 9 s, a cut has also ended its connections.
-    const awayMs = absence === 'cut' ? 10_000 : 3000;
-    return [
-      { kind: absence, ...when, forMs: awayMs },
-      { ...what, ...when, afterMs: awayMs - 500 },
-    ];
+    return compactionDuring(absence, when);
   });
   const writes = targets.filter(({ method = '' }) => WRITES.includes(method));
   const atWrites = AT_WRITES.filter(({ kind }) => writes.length > 0 && kinds.includes(kind)).map(
@@ -77,13 +73,34 @@ export function schedulesFor(
       arbitrary: callAmong(writes).map((call): Fault[] => [{ ...fault, ...call }]),
     }),
   );
-  const faults = fc.oneof({ weight: 10, arbitrary: anywhere }, ...atWrites);
+  const watches = targets.filter(
+    ({ method }) => method === 'Watch' && kinds.includes('cut') && kinds.includes('compact'),
+  );
+  const atWatches =
+    watches.length === 0
+      ? []
+      : [
+          {
+            weight: 2,
+            arbitrary: callAmong(watches).map((call) => compactionDuring('cut', { ...call, at: 'after-answer' })),
+          },
+        ];
+  const faults = fc.oneof({ weight: 10, arbitrary: anywhere }, ...atWrites, ...atWatches);
   return fc
     .tuple(
       fc.noShrink(fc.nat(999_999)),
       fc.array(fc.noShrink(fc.noBias(faults)), { minLength: 1, maxLength: FAULTS_MAX }),
     )
     .map(([seed, groups]) => ({ seed, faults: groups.flat() }));
+}
+
+/** A compaction harms only a process that has fallen behind. After 9 s, a cut has also ended its connections. */
+function compactionDuring(absence: FaultKind, when: Omit<Fault, 'kind'>): Fault[] {
+  const forMs = absence === 'cut' ? 10_000 : 3000;
+  return [
+    { kind: absence, ...when, forMs },
+    { kind: 'compact', ...when, afterMs: forMs - 500 },
+  ];
 }
 
 /** Draws a target before its call, so that a program's few writes are not lost among its polls and renewals. */
@@ -122,6 +139,11 @@ export function checkSchedule(schedule: Schedule): void {
     checkFault(fault);
     const { kind, at = 'before-request', call = 1, afterMs = 0, forMs = 0 } = fault;
     checkedKinds([kind]);
+    if (fault.method !== undefined && !RPCS.some(({ name }) => name === fault.method)) {
+      throw new TypeError(
+        `"${fault.method}" is no rpc of etcd; use a name such as Range, Put, DeleteRange, Txn, Watch or LeaseGrant`,
+      );
+    }
     mustBeOneOf('at', at, MOMENTS);
     mustBeWhole('call', call, 1);
     mustBeWhole('afterMs', afterMs, 0);

@@ -3,10 +3,11 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import timers, { setInterval as every, setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
 import type { Fault, Simulation, SimulationError } from '../../../src/sim/index.js';
 import { checkUnderFaults, schedules, simulate } from '../../../src/sim/index.js';
@@ -183,6 +184,26 @@ describe('a run that could mislead', () => {
     let run = 0;
     const search = checkUnderFaults((sim) => (fails(++run) ? raise() : write(sim)));
     await expect(search).rejects.toThrow(/does not replay.*real I\/O.*state from outside/s);
+  });
+
+  test('names the real I/O of a run that has failed', async () => {
+    await expect(simulate((sim) => sim.process('a', () => stat('.').then(raise)))).rejects.toThrow(
+      /used real I\/O \(FSREQ\w+ in a\)/,
+    );
+  });
+
+  test('fails if the test returns false', async () => {
+    await expect(checkUnderFaults(() => false)).rejects.toThrow('returned false');
+  });
+
+  test.each([{ method: 'put' }, { process: 'A' }])('is refused if its schedule has the typo %j', async (typo) => {
+    await expect(simulate(write, { faults: [{ kind: 'crash', call: 1, ...typo }] })).rejects.toThrow(TypeError);
+  });
+
+  test('leaves working timers if the test has installed fake ones', async () => {
+    await simulate(() => void vi.useFakeTimers());
+    vi.useRealTimers();
+    expect(await new Promise((done) => setTimeout(done, 1, 'real'))).toBe('real');
   });
 
   test('fails if no fault has struck', async () => {
