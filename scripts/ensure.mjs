@@ -177,6 +177,9 @@ async function ensureProgramsBuilt({ folder, out, config }) {
     'test/fuzz',
     'test/base/h2',
     'test/store/storage',
+    'test/store/raft/support',
+    'test/store/mvcc/support',
+    'test/store/rpc/support',
     'test/base/wire',
   ];
   const stamp = sourceHash([folder, ...shared, 'src', 'tsconfig.json', config]);

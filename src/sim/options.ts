@@ -16,6 +16,10 @@ export interface SimOptions {
   readonly lists: boolean;
   /** Whether the run ends with a cluster beside copies and strangers (scenarios/worlds/). */
   readonly secondWorld: boolean;
+  /** Whether the run ends with the scenarios that have clusters or stores of their own (scenarios/). */
+  readonly sideScenarios: boolean;
+  /** Whether clients draw range ends and revisions at borders (workload/borders.ts), and I28 is checked. */
+  readonly aimed: boolean;
   /** Whether the members start from a snapshot of another cluster. */
   readonly restored: boolean;
   /** At the first start, one of three or more members may start late. A learner that never starts may be added meanwhile. */

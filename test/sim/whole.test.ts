@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { AIMED_KINDS } from '../../src/sim/faults/aimed.js';
 import { FAULT_KINDS } from '../../src/sim/faults/registry.js';
 import { parseArguments } from '../../src/sim/runner/arguments.js';
 import { REPO_ROOT } from '../support/programs/binaries.js';
@@ -20,6 +21,13 @@ describe('a whole simulated cluster under the faults that fast-check draws', { t
     expect(passed.seeds).toBe(RUNS);
     expect(passed.faults).toBeGreaterThan(2 * RUNS);
     expect(passed.table()).toMatch(/progress while faults last: .*\d\d shown/);
+  });
+
+  test('keeps them under faults that are aimed at events', async () => {
+    const search = { seed: 1, kinds: AIMED_KINDS, shape: 'short', mutants: [] } as const;
+    const { passed, finding } = await searchFaults({ ...search, mayGoOn: ({ seeds }) => seeds < 4 });
+    if (finding !== null) throw new Error(describeFinding(finding));
+    expect(passed.leaderChanges).toBeGreaterThan(2 * passed.seeds);
   });
 
   test('shows a known bug, which is shrunk to a few steps and replayed by the printed command', extended, async () => {

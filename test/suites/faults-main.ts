@@ -1,29 +1,31 @@
-/** `npm run test:faults`: property-based fault tests of simulated clusters and of the client's helpers, see src/sim/README.md. */
+/** `npm run test:faults`: property-based fault tests in layers, from raft alone to whole clusters, see src/sim/README.md. */
 import { randomInt } from 'node:crypto';
-import { FAULT_KINDS, faultOf } from '../../src/sim/faults/registry.js';
+import { availableParallelism } from 'node:os';
+import { faultOf } from '../../src/sim/faults/registry.js';
 import { CLIENT_MUTANTS } from '../../src/sim/mutants/client.js';
 import { mutantNamed } from '../../src/sim/mutants/index.js';
 import { count } from '../../src/sim/runner/arguments.js';
-import type { Coverage } from '../../src/sim/runner/coverage.js';
-import { searchFaults } from '../sim/support/fault-property.js';
-import { describeFinding } from '../sim/support/fault-report.js';
-import type { HelperFinding, Totals } from '../sim/support/helpers/property.js';
-import { describeHelperFinding, searchHelpers, UNEXPECTED } from '../sim/support/helpers/property.js';
-import { SearchClock } from '../sim/support/search-clock.js';
+import type { LayerOptions } from '../sim/support/search/layer.js';
+import type { LayerName } from '../sim/support/search/layers.js';
+import { LAYER_NAMES, LAYERS } from '../sim/support/search/layers.js';
+import { SearchPool } from '../sim/support/search/pool.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S] [--only PART] [--kinds A,B] [--mutant NAME] [--plain]
+/** Each thread needs some hundred MB. */
+const DEFAULT_CORES_MAX = 8;
+const PROGRESS_MS = 5000;
+
+const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S] [--cores N] [--only A,B] [--kinds A,B] [--mutant NAME] [--plain]
 
   --seconds N     time to search; default 60, or no limit with --runs
-  --runs N        number of runs of each part
-  --seed S        the same seed draws the same runs; default: a new one
-  --only PART     clusters, or helpers (the client's locks, live maps and the like); default: both
+  --runs N        number of runs of each layer
+  --seed S        the same seed draws the same runs, on any number of cores; default: a new one
+  --cores N       number of threads; default: one for each core, up to ${DEFAULT_CORES_MAX}
+  --only A,B      only these layers: ${LAYER_NAMES.join(', ')}; default: all
   --kinds A,B     only clusters, with these kinds of faults; default: all
   --mutant NAME   put a known bug back, to see a failure; for example server-lease-wall-clock or client-tasks-overtake
   --plain         look for a bug of the client with all programs and faults, not only those that show it soonest
 `;
-/** The helpers' share of the time if both parts run. */
-const HELPERS_SHARE = 1 / 3;
 
 function parse() {
   const text = { type: 'string' } as const;
@@ -31,111 +33,90 @@ function parse() {
     seconds: text,
     runs: text,
     seed: text,
+    cores: text,
     only: text,
     kinds: text,
     mutant: text,
     plain: { type: 'boolean' },
   });
   const limit = (name: string, value?: string): number => (value === undefined ? Infinity : positive(name, value));
-  const mutants = values.mutant?.split(',').map((name) => mutantNamed(name).name) ?? [];
-  const isOfClient = (name: string) => CLIENT_MUTANTS.some((mutant) => mutant.name === name);
-  const implied = mutants.map((name) => (isOfClient(name) ? 'helpers' : 'clusters'));
-  const [only, other] = new Set(
-    [values.only, values.kinds && 'clusters', ...implied].filter((part) => part !== undefined),
-  );
-  if (only !== undefined && only !== 'clusters' && only !== 'helpers')
-    throw new Error('--only takes clusters or helpers');
-  if (other !== undefined) throw new Error('--only, --kinds and --mutant ask for different parts: run them one by one');
-  return {
-    only,
+  const layerOptions: LayerOptions = {
+    kinds: values.kinds?.split(',').map((kind) => faultOf(kind).name) ?? null,
+    mutants: values.mutant?.split(',').map((name) => mutantNamed(name).name) ?? [],
     isPlain: values.plain === true,
+  };
+  return {
+    layers: chooseLayers(values.only?.split(',') ?? LAYER_NAMES, layerOptions),
+    layerOptions,
     seconds: limit('seconds', values.seconds ?? (values.runs === undefined ? '60' : undefined)),
     runs: Math.ceil(limit('runs', values.runs)),
     seed: values.seed === undefined ? randomInt(1e9) : count('--seed', values.seed),
-    kinds: values.kinds?.split(',').map((kind) => faultOf(kind).name) ?? FAULT_KINDS,
-    mutants,
+    cores: Math.ceil(positive('cores', values.cores ?? `${Math.min(availableParallelism(), DEFAULT_CORES_MAX)}`)),
   };
 }
 
-type Options = ReturnType<typeof parse>;
+function chooseLayers(only: readonly string[], { kinds, mutants }: LayerOptions): LayerName[] {
+  if (!only.every((name) => Object.hasOwn(LAYERS, name))) throw new Error(`--only takes ${LAYER_NAMES.join(', ')}`);
+  const isOfClient = (name: string) => CLIENT_MUTANTS.some((mutant) => mutant.name === name);
+  const asked = [only, ...mutants.map((name) => (isOfClient(name) ? ['helpers'] : ['clusters', 'scenarios']))];
+  if (kinds !== null) asked.push(['clusters']);
+  const layers = LAYER_NAMES.filter((name) => asked.every((names) => names.includes(name)));
+  if (layers.length === 0)
+    throw new Error('--only, --kinds and --mutant ask for different layers: run them one by one');
+  return layers;
+}
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
-/** The words of a part for the last line. */
-type Outcome = { readonly passed: string } | { readonly broken: string };
-
-async function checkClusters(options: Options): Promise<Outcome> {
-  const clock = new SearchClock(options, print);
-  print(
-    `Simulated clusters under ${options.kinds.length} kinds of faults, for ${clock.limits}, with --seed ${options.seed}.`,
-  );
-  print('Each run checks linearizability, durability, watches, leases, and progress while faults last.');
-  const totals = ({ faults, operations }: Coverage) => `${faults} faults, ${operations} operations`;
-  const { passed, finding } = await searchFaults({
+async function search(options: ReturnType<typeof parse>): Promise<number> {
+  const { layers, seconds, runs, seed, cores } = options;
+  const limits = [`${seconds} s`, `${runs} runs of each layer`].filter((limit) => !limit.startsWith('Infinity'));
+  print(`Fault tests of ${layers.map((name) => LAYERS[name].title).join(', ')}.`);
+  print(`Searching for ${limits.join(' or ')}, with --seed ${seed} --cores ${cores}.`);
+  const began = performance.now();
+  const elapsed = (): number => (performance.now() - began) / 1000;
+  const say = (text: string): void => print(`${elapsed().toFixed(0).padStart(5)} s  ${text}`);
+  let isShrinking = false;
+  const pool = new SearchPool({
     ...options,
-    mayGoOn: (sofar) => clock.mayGoOn(sofar.seeds, totals(sofar)),
-    mayShrink: () => clock.mayShrink(),
-    onShrink: (found, tried) => clock.shrinking(tried, found.scenario.steps.length, describeFinding(found)),
-  });
-  if (finding === null) return { passed: `${passed.seeds} runs of clusters (${totals(passed)})` };
-  print(`\nThe smallest run that fails in this way:\n${describeFinding(finding)}`);
-  return { broken: `a run breaks the rule "${finding.failure.rule}" of src/sim/README.md` };
-}
-
-async function checkHelpers(options: Options): Promise<Outcome> {
-  const clock = new SearchClock(options, print);
-  const { seed, mutants, isPlain } = options;
-  print(`The client's helpers in simulated clusters, for ${clock.limits}, with --seed ${seed}.`);
-  print(
-    'Each run checks the promises of locks, semaphores, jobs, elections, registrations, live maps, update, STM and scans.',
-  );
-  const totals = ({ faults, restores }: Totals) => `${faults} faults, ${restores} restores`;
-  const bugs = mutants.length === 0 ? '' : ` --mutant ${mutants}${isPlain ? ' --plain' : ''}`;
-  let runs = 1;
-  const describe = (found: HelperFinding): string =>
-    `${describeHelperFinding(found)}\nreplay:\n  npm run test:faults -- --only helpers --seed ${seed} --runs ${runs}${bugs}`;
-  const { passed, finding } = await searchHelpers({
-    seed,
-    mutants,
-    isPlain,
-    mayGoOn(sofar) {
-      runs = sofar.runs + 1;
-      return clock.mayGoOn(sofar.runs, totals(sofar));
+    isOver: () => elapsed() >= seconds,
+    onFailure(report) {
+      isShrinking = true;
+      say(`A run fails.\n\n${report}\n`);
+      say('Looking for a smaller run that fails in the same way, for at most a minute.');
     },
-    mayShrink: () => clock.mayShrink(),
-    onShrink: (found, tried) => clock.shrinking(tried, found.scenario.steps.length, describe(found)),
   });
-  if (finding === null) return { passed: `${passed.runs} runs of the client's helpers (${totals(passed)})` };
-  print(`\nThe smallest run that fails in this way:\n${describe(finding)}`);
-  const { promise } = finding.violation;
-  if (promise === UNEXPECTED) return { broken: "a run of the client's helpers ends with an unexpected error" };
-  return { broken: `a run breaks the promise ${promise} of test/client/promises.md` };
+  const runsOf = (name: LayerName): number => pool.passed.get(name)?.runs ?? 0;
+  const progress = setInterval(() => {
+    say(
+      isShrinking ? 'Still shrinking.' : `Runs passed: ${layers.map((name) => `${name} ${runsOf(name)}`).join(', ')}`,
+    );
+  }, PROGRESS_MS);
+  const failure = await pool.search();
+  clearInterval(progress);
+  print('');
+  if (failure !== null) {
+    if (isShrinking) print('The smallest run that fails in this way:');
+    print(`${failure.report}\n\nFAILED: ${failure.verdict}.`);
+    return 1;
+  }
+  for (const name of layers) {
+    const counts = Object.entries(pool.passed.get(name) ?? {}).map(([what, number]) => `${number} ${what}`);
+    print(`  ${LAYERS[name].title.padEnd(22)}${counts.join(', ')}`);
+  }
+  print(`\nPASSED: ${layers.reduce((sum, name) => sum + runsOf(name), 0)} runs broke no rule.`);
+  return 0;
 }
 
 async function main(): Promise<number> {
-  let options: Options;
+  let options: ReturnType<typeof parse>;
   try {
     options = parse();
   } catch (err) {
     process.stderr.write(`test:faults: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
-  const parts = [
-    { name: 'clusters', check: checkClusters, share: 1 - HELPERS_SHARE },
-    { name: 'helpers', check: checkHelpers, share: HELPERS_SHARE },
-  ].filter(({ name }) => name === (options.only ?? name));
-  const passed: string[] = [];
-  for (const { check, share } of parts) {
-    const outcome = await check({ ...options, seconds: options.seconds * (parts.length > 1 ? share : 1) });
-    print('');
-    if ('broken' in outcome) {
-      print(`FAILED: ${outcome.broken}.`);
-      return 1;
-    }
-    passed.push(outcome.passed);
-  }
-  print(`PASSED: ${passed.join(' and ')}.`);
-  return 0;
+  return search(options);
 }
 
 process.exitCode = await main();

@@ -2,6 +2,7 @@ import type { Rng } from '../../base/util/rng.js';
 import type { SimCluster } from '../env/cluster.js';
 import type { SimNode } from '../env/node.js';
 import type { FaultEvent, FaultKind } from './kinds.js';
+import type { RaftEvent } from './raft-events.js';
 import { FAULTS, faultOf } from './registry.js';
 import { FaultScene } from './scene.js';
 
@@ -50,6 +51,11 @@ export class FaultInjector {
         faultOf(event.kind).act(this.#scene, event, [first, ...rest], rng.split(event.id));
       });
     }
+  }
+
+  /** Sets off the faults that are aimed at this event. */
+  happened(event: RaftEvent | null, node: SimNode): void {
+    if (event !== null) this.#scene.happened(event, node);
   }
 
   /** Keeps members and lines as they are: faults neither begin nor end any more. */

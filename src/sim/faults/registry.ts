@@ -1,3 +1,4 @@
+import { AIMED_FAULTS } from './aimed.js';
 import { confRace } from './conf-race.js';
 import { lossyLine, partialCut, stutter } from './degraded.js';
 import { diskHang, fullDisk, misdirected, rot, staleSector, stall, syncError } from './disks.js';
@@ -12,7 +13,7 @@ import { thinQuorum, thinRot } from './thin-quorum.js';
 import { freeze, snapshotCut, vanish } from './vanish.js';
 
 /**
- * All kinds of faults. To add one, write a FaultSpec in this module and list it here: drawing, shrinking, the coverage
+ * The kinds of faults that seeds draw. To add one, write a FaultSpec in this module and list it here: drawing, shrinking, the coverage
  * table and `--set faultKinds=` follow.
  */
 export const FAULTS: readonly FaultSpec[] = [
@@ -58,11 +59,11 @@ export const FAULTS: readonly FaultSpec[] = [
 
 export const FAULT_KINDS: readonly FaultKind[] = FAULTS.map((fault) => fault.name);
 
-const BY_NAME = new Map(FAULTS.map((fault) => [fault.name, fault]));
+const BY_NAME = new Map([...FAULTS, ...AIMED_FAULTS].map((fault) => [fault.name, fault]));
 
 /** @throws Error if there is no such kind */
 export function faultOf(name: FaultKind): FaultSpec {
   const fault = BY_NAME.get(name);
-  if (fault === undefined) throw new Error(`no kind of fault is called ${name}: ${FAULT_KINDS.join(' ')}`);
+  if (fault === undefined) throw new Error(`no kind of fault is called ${name}: ${[...BY_NAME.keys()].join(' ')}`);
   return fault;
 }

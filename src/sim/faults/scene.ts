@@ -2,6 +2,7 @@ import type { Rng } from '../../base/util/rng.js';
 import type { SimCluster } from '../env/cluster.js';
 import type { LineShape } from '../env/net/net-line.js';
 import type { SimNode } from '../env/node.js';
+import type { RaftEvent } from './raft-events.js';
 import { mayStillDiverge } from './skew-row.js';
 
 /** Access of faults to the cluster, with helpers for effects that end by themselves. */
@@ -17,6 +18,7 @@ export class FaultScene {
   racesUntil = 0;
   /** Whether the load has ended: faults neither begin nor end any more. */
   over = false;
+  readonly #aims = new Set<{ event: RaftEvent; skip: number; hit: (node: SimNode) => void }>();
 
   constructor(cluster: SimCluster, note: (text: string) => void) {
     this.cluster = cluster;
@@ -28,6 +30,19 @@ export class FaultScene {
     this.cluster.engine.schedule(ms * 1000, () => {
       if (!this.over) fn();
     });
+  }
+
+  /** Lets `skip` such events pass, and calls `hit` in the middle of the next one. */
+  aim(event: RaftEvent, skip: number, hit: (node: SimNode) => void): void {
+    this.#aims.add({ event, skip, hit });
+  }
+
+  happened(event: RaftEvent, node: SimNode): void {
+    for (const aim of this.#aims) {
+      if (aim.event !== event || aim.skip-- > 0) continue;
+      this.#aims.delete(aim);
+      aim.hit(node);
+    }
   }
 
   /** Starts a member after `ms`, if it is down then. */

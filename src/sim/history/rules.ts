@@ -26,6 +26,8 @@ export const PROMISES = {
   'I25 memory': 'A member stays within its memory budget, and a slow reader delays nobody else.',
   'I26 member list': 'A cluster follows its members file without losing data or its quorum.',
   'I27 own log': 'A member stores nothing, and applies little, that its own log has not synced.',
+  'I28 durable messages':
+    'A member votes once in a term, and its votes and the entries that it acknowledges are on its disk.',
   'W1 ordered': 'A watch gets its events in the order of their revisions.',
   'W2 unique': 'A watch gets no event twice.',
   'W3 atomic': 'A watch gets the events of one revision in one response.',

@@ -18,6 +18,7 @@ import type { Edit } from './mutant.js';
 import { applyEdit } from './mutant.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
+const imported = new Map<string, Promise<unknown>>();
 
 /**
  * Imports a module of a copy of the build in which known bugs are put back. Nothing it imports is shared with this
@@ -25,7 +26,14 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
  * @param file path below dist/
  * @throws Error for an unknown name, or an edit that does not match exactly once
  */
-export async function importMutated(names: readonly string[], file: string): Promise<unknown> {
+export function importMutated(names: readonly string[], file: string): Promise<unknown> {
+  const key = `${names} ${file}`;
+  const module = imported.get(key) ?? importCopy(names, file);
+  imported.set(key, module);
+  return module;
+}
+
+async function importCopy(names: readonly string[], file: string): Promise<unknown> {
   const edits = new Set(names.flatMap((name) => mutantNamed(name).edits));
   const copy = mkdtempSync(join(tmpdir(), 'keel-mutant-'));
   try {

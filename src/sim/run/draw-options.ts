@@ -29,6 +29,8 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     profile,
     members: root.split('members').pick(SIZES.members),
     lists: false,
+    sideScenarios: true,
+    aimed: false,
     secondWorld: root.split('second world').chance(7, 20),
     restored: root.split('restored').chance(1, 4),
     beginning: root.split('late start').chance(1, 5)

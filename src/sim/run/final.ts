@@ -54,18 +54,22 @@ export function finalChecks(input: FinalInput): void {
   if (input.failed()) return;
   checkStates(input);
   if (!input.failed()) checkSpace(input);
-  if (!input.failed()) checkDataDir(input);
-  if (!input.failed()) checkCompaction(input);
-  if (!input.failed()) checkListScenario(input);
-  if (!input.failed()) checkSecondWorld(input);
-  if (!input.failed()) checkMemoryScenario(input);
-  if (!input.failed()) checkHandOverScenario(input);
+  if (input.options.sideScenarios) checkSideScenarios(input);
   if (input.failed() || input.rng.chance(1, 2)) return;
   const { cluster, note } = input;
   note('all lose power, once more');
   for (const node of cluster.nodes) node.crash(input.rng.pick(['none', 'mixed', 'prefix'] as const));
   cluster.startAll();
   checkStates(input);
+}
+
+function checkSideScenarios(input: FinalInput): void {
+  if (!input.failed()) checkDataDir(input);
+  if (!input.failed()) checkCompaction(input);
+  if (!input.failed()) checkListScenario(input);
+  if (!input.failed()) checkSecondWorld(input);
+  if (!input.failed()) checkMemoryScenario(input);
+  if (!input.failed()) checkHandOverScenario(input);
 }
 
 function checkDataDir({ oracle, options }: FinalInput): void {
@@ -156,7 +160,7 @@ function checkSpace({ cluster, options, oracle, rng }: FinalInput): void {
     }
   }
   const wrong = nodes.length > 0 ? keptByDefragment(cluster, rng.pick(nodes)) : null;
-  const found = wrong ?? spaceScenario(options.seed, rng.split('drill'));
+  const found = wrong ?? (options.sideScenarios ? spaceScenario(options.seed, rng.split('drill')) : null);
   if (found !== null) oracle.report('I20 space', found);
 }
 

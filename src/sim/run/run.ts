@@ -28,6 +28,7 @@ import type { Workload } from '../workload/workload.js';
 import { drawFaults } from './draw-faults.js';
 import { drawMemberConfig } from './draw-options.js';
 import { finalChecks } from './final.js';
+import { watchRaft } from './raft-watch.js';
 
 export interface RunInput {
   readonly options: SimOptions;
@@ -123,10 +124,14 @@ class Run {
     };
     onHistory?.(this.#work.history);
     const adopt = (node: SimNode): void => {
+      const attachRaft = watchRaft(node, this.#injector, (message) => {
+        if (options.aimed) this.#oracle.report('I28 durable messages', `${node.name} ${message}`);
+      });
       node.watcher = {
         opened: (_node, member) => {
           this.#oracle.attach(node, member);
           this.#versions.attach(member);
+          attachRaft(member);
           this.#lists?.attach(node, member);
         },
         ended: () => {
@@ -185,7 +190,7 @@ class Run {
       watchEvents: this.#watchRecords().reduce((sum, w) => sum + w.batches.reduce((n, b) => n + b.events.length, 0), 0),
       refused: this.#oracle.model.auth.refused,
       progress: this.#progress,
-      hadSecondWorld: this.#options.secondWorld,
+      hadSecondWorld: this.#options.secondWorld && this.#options.sideScenarios,
       traceHash: engine.traceHash,
     };
   }

@@ -39,11 +39,21 @@ const PHRASES: Readonly<Record<FaultKind, string>> = {
   freeze: "WHO's host freezes FOR",
 };
 
+const AIMS: Readonly<Record<string, string>> = {
+  vote: 'the leader, if any, restarts, and FAULT waits for a vote',
+  election: 'the leader, if any, restarts, and FAULT waits for the next leader',
+  ack: 'FAULT waits for a follower to acknowledge entries',
+  commit: 'FAULT waits for the leader to commit',
+};
+
 export function faultText(kind: FaultKind, victims: readonly string[], forMs: number): string {
+  const [effect, event = ''] = kind.split('-after-');
+  const aim = AIMS[event];
+  if (aim !== undefined) return aim.replace('FAULT', `the fault "${effect}"`);
   const duration = forMs === LASTING_MS ? 'until the end' : `for ${forMs / 1000} s`;
   return (PHRASES[kind] ?? `${kind} hits WHO FOR`).replace('WHO', victims.join(' and ')).replace('FOR', duration);
 }
 
 export function hasDuration(kind: FaultKind): boolean {
-  return PHRASES[kind]?.includes('FOR') ?? true;
+  return PHRASES[kind]?.includes('FOR') ?? !kind.includes('-after-');
 }

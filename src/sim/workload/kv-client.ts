@@ -4,6 +4,7 @@ import type { Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { SimNode } from '../env/node.js';
 import type { CompareOp, InnerOp, Kv, Response, SimpleOp, TxnOp } from '../history/index.js';
+import { borderEnd, borderRevision, wantsBorder } from './borders.js';
 import { dropOldReads, send, withoutOldReads } from './requests.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';
@@ -139,18 +140,24 @@ export class KvClient {
   #range(): SimpleOp {
     if (this.#rng.chance(1, 3)) return this.#get('\0', '\0');
     const [a, b] = [this.#key(), this.#key()].sort();
-    return this.#get(a as string, `${b}~`);
+    return this.#get(a as string, this.#end(b as string, `${b}~`));
+  }
+
+  #end(key: string, otherwise: string): string {
+    return wantsBorder(this.#work, this.#rng) ? borderEnd(key, this.#rng) : otherwise;
   }
 
   #past(): SimpleOp {
-    const revision = Math.max(1, this.#work.seenRevision - this.#rng.below(30));
+    const revision = wantsBorder(this.#work, this.#rng)
+      ? borderRevision(this.#work, this.#rng)
+      : Math.max(1, this.#work.seenRevision - this.#rng.below(30));
     const range = this.#range() as SimpleOp & { kind: 'range' };
     return { ...range, revision };
   }
 
   #delete(): SimpleOp {
     const key = this.#key();
-    const rangeEnd = this.#rng.chance(1, 4) ? `${key.slice(0, 3)}~` : '';
+    const rangeEnd = this.#rng.chance(1, 4) ? this.#end(key, `${key.slice(0, 3)}~`) : '';
     return { kind: 'delete', key, rangeEnd, prev: this.#rng.chance(1, 3) };
   }
 

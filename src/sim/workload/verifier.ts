@@ -5,7 +5,7 @@ import { send } from './requests.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';
 
-/** Share of writes that are read again: one in ONE_IN. */
+/** Share of writes that are read again: one in ONE_IN, or three with the option `aimed`. */
 const ONE_IN = 8;
 /** Maximum number of reads in flight at one member. To the checkers each is a client of its own. */
 const AT_A_TIME = 3;
@@ -27,7 +27,7 @@ class Verifier implements SimClient {
 
   start(): void {
     this.#work.writeListeners.push((key) => {
-      if (this.#work.stopping || !this.#rng.chance(1, ONE_IN)) return;
+      if (this.#work.stopping || !this.#rng.chance(this.#work.options.aimed ? 3 : 1, ONE_IN)) return;
       for (const node of this.#work.cluster.nodes) this.#read(node, key);
     });
   }

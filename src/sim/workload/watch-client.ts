@@ -6,6 +6,7 @@ import type { SimTimer } from '../env/engine.js';
 import type { SimNode } from '../env/node.js';
 import type { WatchBatch, WatchRecord } from '../history/index.js';
 import { tombstone } from '../history/model.js';
+import { borderEnd, borderRevision, wantsBorder } from './borders.js';
 import { kvOfKeyValue } from './requests.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';
@@ -65,6 +66,7 @@ export class WatchClient {
     const kind = rng.below(4);
     this.#key = kind === 0 ? '\0' : from;
     this.#rangeEnd = kind === 0 ? '\0' : kind === 1 ? '' : `${from.slice(0, rng.between(1, 3))}~`;
+    if (kind > 1 && wantsBorder(work, rng)) this.#rangeEnd = borderEnd(from, rng);
     this.#prev = rng.chance(1, 3);
     this.#filter = rng.pick([null, null, null, FilterType.NOPUT, FilterType.NODELETE]);
     this.#slow = rng.chance(1, 3);
@@ -75,7 +77,12 @@ export class WatchClient {
   }
 
   start(): void {
-    this.#work.port.later(this.#rng.below(3_000_000), () => this.#connect());
+    this.#work.port.later(this.#rng.below(3_000_000), () => {
+      // A watch that starts beyond the last revision would get no progress notification at the end.
+      if (wantsBorder(this.#work, this.#rng))
+        this.#next = Math.min(borderRevision(this.#work, this.#rng), this.#work.seenRevision);
+      this.#connect();
+    });
   }
 
   /** Whether it has received everything up to this revision. */

@@ -13,10 +13,28 @@ import * as sound from '../../../src/sim/runner/seed.js';
 import { CLIENT_KINDS } from '../../../src/sim/workload/client-kinds.js';
 
 const FAULTS_MAX = 10;
-/** Latest start of a fault, and the time that the load goes on after the last start. */
-const START_MS_MAX = 8000;
-const AFTER_MS = 4000;
 const SHRINK_RUNS_MAX = 200;
+
+/** `startMsMax` is the latest start of a fault, and `afterMs` the time that the load goes on after the last start. */
+const SHAPES = {
+  /** Has everything that a seed of `npm run sim` has. */
+  full: { startMsMax: 8000, afterMs: 4000, overrides: {} },
+  long: { startMsMax: 8000, afterMs: 4000, overrides: { aimed: true, sideScenarios: false } },
+  short: {
+    startMsMax: 4000,
+    afterMs: 2500,
+    overrides: { aimed: true, sideScenarios: false, progress: false, backup: 'none', beginning: 'together', keys: 4 },
+  },
+  /** Spends its time on the side scenarios. */
+  side: { startMsMax: 100, afterMs: 100, overrides: { progress: false } },
+} satisfies Record<string, { startMsMax: number; afterMs: number; overrides: Overrides }>;
+export type Shape = keyof typeof SHAPES;
+
+/** The clients of a short run, which cost little. A verifier is always there to see stale reads. */
+const SHORT_CLIENTS = [
+  { name: 'verifiers', counts: [1] },
+  ...CLIENT_KINDS.filter(({ name }) => name === 'renewers' || name === 'core'),
+];
 
 /** Cluster, clients and faults that fast-check draws for a run. */
 export interface Scenario {
@@ -30,6 +48,8 @@ export interface Scenario {
 export interface Search {
   readonly seed: number;
   readonly kinds: readonly FaultKind[];
+  /** Default: full. */
+  readonly shape?: Shape;
   /** Known bugs to put back. */
   readonly mutants: readonly string[];
   /** Called before each run but the first, with the totals of the runs that passed. */
@@ -56,7 +76,7 @@ export async function searchFaults(search: Search): Promise<{ passed: Coverage; 
   let finding: Finding | null = null;
   /** Replay commands of the scenarios tried while shrinking: fast-check offers many of them again. */
   const tried = new Set<string>();
-  const property = fc.property(scenarios(search.kinds), (scenario) => {
+  const property = fc.property(scenarios(search.kinds, search.shape ?? 'full'), (scenario) => {
     const mayShrink = () => tried.size < SHRINK_RUNS_MAX && (search.mayShrink?.() ?? true);
     const goesOn = finding === null ? passed.seeds === 0 || search.mayGoOn(passed) : mayShrink();
     if (!goesOn) throw new fc.PreconditionFailure(true);
@@ -81,16 +101,18 @@ export async function searchFaults(search: Search): Promise<{ passed: Coverage; 
 }
 
 /** Draws from the lists that seeds draw from. The seed decides all that is not drawn here. */
-function scenarios(kinds: readonly FaultKind[]): fc.Arbitrary<Scenario> {
+function scenarios(kinds: readonly FaultKind[], shape: Shape): fc.Arbitrary<Scenario> {
+  const { startMsMax, afterMs } = SHAPES[shape];
+  const clientKinds = shape === 'short' ? SHORT_CLIENTS : CLIENT_KINDS;
   const fault = fc.record({
     kind: fc.constantFrom(...kinds),
-    tenths: fc.integer({ min: 1, max: START_MS_MAX / 100 }),
+    tenths: fc.integer({ min: 1, max: startMsMax / 100 }),
     seed: fc.noShrink(fc.nat()),
   });
   return fc
     .record({
-      faults: fc.array(fault, { maxLength: FAULTS_MAX, size: 'max' }),
-      others: fc.record(Object.fromEntries(CLIENT_KINDS.map(({ name, counts }) => [name, oneOf(counts)]))),
+      faults: fc.array(fault, { maxLength: shape === 'side' ? 0 : FAULTS_MAX, size: 'max' }),
+      others: fc.record(Object.fromEntries(clientKinds.map(({ name, counts }) => [name, oneOf(counts)]))),
       members: oneOf(SIZES.members),
       clients: oneOf(SIZES.clients),
       watchers: oneOf(SIZES.watchers),
@@ -105,9 +127,10 @@ function scenarios(kinds: readonly FaultKind[]): fc.Arbitrary<Scenario> {
         .sort((a, b) => a.at - b.at);
       const overrides: Overrides = {
         profile: 'swarm',
+        ...SHAPES[shape].overrides,
         ...sizes,
         others: Object.fromEntries(Object.entries(others).filter(([, count]) => count > 0)),
-        loadMs: Math.max(0, ...steps.map(({ at }) => at)) + AFTER_MS,
+        loadMs: Math.max(0, ...steps.map(({ at }) => at)) + afterMs,
         // Some settings of a seed depend on its kinds of faults.
         faultKinds: [...new Set(steps.map(({ kind }) => kind))],
       };

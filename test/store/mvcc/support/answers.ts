@@ -1,4 +1,4 @@
-import { expect } from 'vitest';
+import { inspect, isDeepStrictEqual } from 'node:util';
 import type { ResponsePart } from '../../../../src/base/wire/index.js';
 import { OpKind } from '../../../../src/base/wire/index.js';
 import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../../../../src/store/mvcc/index.js';
@@ -41,6 +41,11 @@ function plainPart(part: ResponsePart): TwinPart {
   }
 }
 
-export function same(got: unknown, wanted: unknown): void {
-  expect(got).toEqual(wanted);
+export function oneLine(value: unknown): string {
+  return inspect(value, { depth: null, breakLength: Number.POSITIVE_INFINITY, compact: true });
+}
+
+export function same(got: unknown, wanted: unknown, what = 'the answer to the last call'): void {
+  if (isDeepStrictEqual(got, wanted)) return;
+  throw new Error(`the model disagrees about ${what}\n  expected: ${oneLine(wanted)}\n  seen:     ${oneLine(got)}`);
 }

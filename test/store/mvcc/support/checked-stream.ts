@@ -39,7 +39,7 @@ class Expectation {
   /** Takes the next revision with events. @returns each list of events that would be right for it */
   take(twin: Twin, headerRevision: number): PlainEvent[][] {
     const wanted = this.nextWith(twin);
-    assertThat(wanted !== null, 'an event too many');
+    assertThat(wanted !== null, 'expected no further event');
     assertThat(wanted.rev <= headerRevision, () => `header revision ${headerRevision} below event ${wanted.rev}`);
     this.next = wanted.rev + 1;
     const whole = wanted.events.map((event) => plainOf(event, this.req));
@@ -60,9 +60,14 @@ class Expectation {
     const lacking = this.nextWith(twin);
     assertThat(
       lacking === null || lacking.rev > revision,
-      () => `${what} ${revision} without revision ${lacking?.rev}`,
+      () =>
+        `${nameOf(this.req)} lacks the event of ${JSON.stringify(lacking?.events[0]?.key)} at revision ${lacking?.rev} (${what} ${revision})`,
     );
   }
+}
+
+function nameOf({ key, rangeEnd }: WatchCreateRequest): string {
+  return `the watch of ${JSON.stringify(key)}${rangeEnd === '' ? '' : ` up to ${JSON.stringify(rangeEnd)}`}`;
 }
 
 /** Of its own revision a compaction leaves only the last change of each key. */
@@ -100,7 +105,25 @@ export class CheckedStream {
     this.#twin = twin;
     this.sink = new Socket(store().watch, socket);
     this.stream = this.sink.stream;
-    this.sink.onPart = (part) => this.#check(part);
+    this.sink.onPart = (part) => {
+      try {
+        this.#check(part);
+      } catch (cause) {
+        throw new Error(`${this.#describe(part)}\n  failed check: ${(cause as Error).message}`, { cause });
+      }
+    };
+  }
+
+  #describe({ watchId, events, revision, canceled, compactRevision, large }: WatchPart): string {
+    const req = this.#expected.get(watchId)?.req;
+    const changes = events
+      .map(plainEvent)
+      .map(({ type, key, mod }) => `${type} of ${JSON.stringify(key)} at revision ${mod}`);
+    const otherwise = `${large === null ? 'progress up to' : 'the events of'} revision ${revision}`;
+    const seen = canceled
+      ? `a cancellation with the compact revision ${compactRevision}`
+      : changes.join(', ') || otherwise;
+    return `${req === undefined ? 'a watch stream' : nameOf(req)} gets a wrong response\n  seen: ${seen}`;
   }
 
   create(req: WatchCreateRequest): void {
@@ -186,7 +209,10 @@ export class CheckedStream {
         part.compactRevision === this.#store().compactRev && part.revision === 0,
         'compacted: header revision 0',
       );
-      assertThat(expectation.next < Math.max(...expectation.compactions), 'a compaction ends a watcher that reads');
+      assertThat(
+        expectation.next < Math.max(...expectation.compactions),
+        `expected the watch to go on from revision ${expectation.next}`,
+      );
       expectation.ended = true;
       return;
     }

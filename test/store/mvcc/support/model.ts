@@ -12,7 +12,16 @@ import { plainDelete, plainPut, plainRange, plainTxn, same } from './answers.js'
 import { CheckedStream } from './checked-stream.js';
 import type { TestOptions, World } from './harness.js';
 import { TestStore } from './harness.js';
-import { anyDelete, anyPut, anyRange, anyTxn, anyWatch, resolveRevisionOffset, resolveTxn } from './requests.js';
+import {
+  anyDelete,
+  anyPut,
+  anyRange,
+  anyTxn,
+  anyWatch,
+  compareAtBorders,
+  resolveRevisionOffset,
+  resolveTxn,
+} from './requests.js';
 import type { SocketOptions } from './socket.js';
 import { Twin } from './twin.js';
 import { assertThat } from './watch-log.js';
@@ -121,14 +130,14 @@ export class Model {
         break;
       }
       case 'txn': {
-        const req = resolveTxn(step.req, twin.rev);
+        const req = compareAtBorders(resolveTxn(step.req, twin.rev, twin.compactRev), twin.now);
         if (checkTxn(req, 128) !== null) return;
         const wanted = twin.txn(req);
         same(plainTxn(subject.apply((store) => store.applyTxn(req))), wanted);
         break;
       }
       case 'range': {
-        const req = { ...step.req, revision: resolveRevisionOffset(step.req.revision, twin.rev) };
+        const req = { ...step.req, revision: resolveRevisionOffset(step.req.revision, twin.rev, twin.compactRev) };
         const wanted = twin.range(req);
         same(plainRange(subject.store.range(req)), wanted);
         subject.store.rangeLater(req, (err, result) => {
@@ -136,7 +145,7 @@ export class Model {
           const got = plainRange(result!);
           // The range may have waited, or started again, after a compaction that was requested later.
           if (got === 'compacted' && req.revision > 0 && req.revision < twin.compactRev) return;
-          same(got, wanted);
+          same(got, wanted, `the answer to the range from ${JSON.stringify(req.key)}`);
         });
         break;
       }
@@ -169,8 +178,8 @@ export class Model {
         const wanted = twin.hash(revision);
         subject.store.hashKv(revision, (err, result) => {
           same(err, null);
-          if (typeof result === 'string' || result === null) same(result, wanted);
-          else same({ hash: result.hash, hashRevision: result.hashRevision }, wanted);
+          if (typeof result === 'string' || result === null) same(result, wanted, 'HashKV');
+          else same({ hash: result.hash, hashRevision: result.hashRevision }, wanted, 'HashKV');
         });
         break;
       }
@@ -178,7 +187,7 @@ export class Model {
         const { startRevision } = step.req;
         this.#stream(step.stream).create({
           ...step.req,
-          startRevision: resolveRevisionOffset(startRevision, twin.rev),
+          startRevision: resolveRevisionOffset(startRevision, twin.rev, twin.compactRev),
         });
         break;
       }
@@ -219,6 +228,7 @@ export class Model {
     }
     if (!this.#at.has(subject.applied)) this.#at.set(subject.applied, this.twin.clone());
     this.#checkSmall();
+    this.#checkLeases();
   }
 
   /** Runs until all work is done, and checks that nothing is missing. */
@@ -229,7 +239,7 @@ export class Model {
     for (const stream of this.#streams) stream.checkComplete();
     subject.loop.run();
     const all = plainRange(subject.store.range({ ...WHOLE, revision: 0 }));
-    same(all, twin.range({ ...WHOLE, revision: 0 }));
+    same(all, twin.range({ ...WHOLE, revision: 0 }), 'the keys at the end');
     this.#checkLeases();
     let rows = 0;
     subject.backend.scan(Bucket.key, Buffer.alloc(1), Buffer.alloc(20, 0xff)).next(1_000_000, (_err, some) => {
@@ -237,7 +247,7 @@ export class Model {
     });
     subject.loop.run();
     // Compaction has left exactly what it has to leave.
-    same(rows, twin.survivingRows());
+    same(rows, twin.survivingRows(), 'the number of rows that compaction leaves');
   }
 
   close(): void {
@@ -274,19 +284,18 @@ export class Model {
     // Later applies are lost, and different ones will follow.
     for (const index of this.#at.keys()) if (index > applied) this.#at.delete(index);
     this.#connectAll();
-    this.#checkLeases();
   }
 
   #checkSmall(): void {
     const { store } = this.subject;
-    assertThat(store.currentRev === this.twin.rev, () => `revision ${store.currentRev}, twin ${this.twin.rev}`);
-    assertThat(store.compactRev === this.twin.compactRev, 'compact revision');
+    same(store.currentRev, this.twin.rev, 'the revision');
+    same(store.compactRev, this.twin.compactRev, 'the compact revision');
   }
 
   #checkLeases(): void {
     const { lessor } = this.subject;
-    same([...lessor.list()].sort(), [...this.twin.leases].sort());
-    for (const id of this.twin.leases) same(lessor.keysOf(id).sort(), this.twin.keysOf(id));
+    same([...lessor.list()].sort(), [...this.twin.leases].sort(), 'the list of leases');
+    for (const id of this.twin.leases) same(lessor.keysOf(id).sort(), this.twin.keysOf(id), `the keys of lease ${id}`);
   }
 
   #resume(stream: CheckedStream): void {

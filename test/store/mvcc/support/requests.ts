@@ -145,20 +145,41 @@ export const anyWatch: fc.Arbitrary<WatchCreateRequest> = fc
   })
   .map((init) => watch(init));
 
-/** Puts revisions in place of anyRevisionOffset's distances. 0 stays 0; below 1 becomes what was asked for, maybe negative. */
-export function resolveRevisionOffset(back: number, current: number): number {
+/**
+ * Puts revisions in place of anyRevisionOffset's distances. 0 stays 0; below 1 becomes what was asked for, maybe negative.
+ * @param compacted if above 0, the largest distances stand for this compact revision and its two neighbours
+ */
+export function resolveRevisionOffset(back: number, current: number, compacted = 0): number {
+  if (compacted > 0 && back >= 7) return compacted + (back % 3) - 1;
   return back === 0 ? 0 : current + 1 - back;
 }
 
-export function resolveTxn(req: TxnRequest, current: number): TxnRequest {
+export function resolveTxn(req: TxnRequest, current: number, compacted = 0): TxnRequest {
   const ops = (list: RequestOp[]): RequestOp[] =>
     list.map((op) => {
       if (op.kind === OpKind.RANGE) {
-        return makeRequestOp(op.kind, { ...op.request, revision: resolveRevisionOffset(op.request.revision, current) });
+        return makeRequestOp(op.kind, {
+          ...op.request,
+          revision: resolveRevisionOffset(op.request.revision, current, compacted),
+        });
       }
-      return op.kind === OpKind.TXN ? makeRequestOp(op.kind, resolveTxn(op.request, current)) : op;
+      return op.kind === OpKind.TXN ? makeRequestOp(op.kind, resolveTxn(op.request, current, compacted)) : op;
     });
   return { compare: req.compare, success: ops(req.success), failure: ops(req.failure) };
+}
+
+/** Turns the revisions 4, 5 and 6 in comparisons into the key's own revision and its two neighbours. */
+export function compareAtBorders(
+  req: TxnRequest,
+  kvs: ReadonlyMap<string, { create: number; mod: number }>,
+): TxnRequest {
+  const near = (drawn: number, own = 5): number => (drawn < 4 ? drawn : own + drawn - 5);
+  const moved = req.compare.map((one) => ({
+    ...one,
+    createRevision: near(one.createRevision, kvs.get(one.key)?.create),
+    modRevision: near(one.modRevision, kvs.get(one.key)?.mod),
+  }));
+  return { ...req, compare: moved };
 }
 
 function rarely(): fc.Arbitrary<boolean> {

@@ -64,6 +64,11 @@ export class SnapshotModel {
     );
   }
 
+  /** The revision from which the distances in a step count. */
+  revisionFor(step: SnapshotStep): number {
+    return step.do === 'watch' ? this.#follower.store.currentRev : this.#twin.rev;
+  }
+
   step(step: SnapshotStep): void {
     const twin = this.#twin;
     const follower = this.#follower;

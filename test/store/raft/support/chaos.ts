@@ -1,4 +1,6 @@
 import { Rng } from '../../../../src/base/util/rng.js';
+import type { RaftEvent } from '../../../../src/sim/faults/raft-events.js';
+import { eventOfMessage, eventOfReady, RAFT_EVENTS } from '../../../../src/sim/faults/raft-events.js';
 import type { NodeId } from '../../../../src/store/raft/index.js';
 import { ConfChange, ConfChangeType } from '../../../../src/store/raft/index.js';
 import { Cluster } from './cluster.js';
@@ -43,6 +45,11 @@ export const ACTIONS = [
   'heal',
   'amnesia',
   'crashAll',
+  'aim',
+  'campaign',
+  'depose',
+  'askLeaders',
+  'slowDisk',
 ] as const;
 export type Action = (typeof ACTIONS)[number];
 
@@ -78,6 +85,14 @@ export const FAULTS: [Action, number][] = [
   ['amnesia', 1],
   ['crashAll', 1],
 ];
+/** Faults that wait for an event, and actions that bring about elections, rival leaders and diverging logs. */
+export const AIMED: [Action, number][] = [
+  ['aim', 3],
+  ['campaign', 1],
+  ['depose', 4],
+  ['askLeaders', 6],
+  ['slowDisk', 1],
+];
 /** Actions that end faults, in every run. */
 export const REPAIRS: [Action, number][] = [
   ['restart', 6],
@@ -95,15 +110,42 @@ export class Chaos {
   #reads = 0;
   #changes = 0;
   #amnesias = 0;
+  /** The fault that waits for an event, and the member at which that event has happened. */
+  #aim: { event: RaftEvent; variant: number; victim?: Member } | null = null;
+  /** The member whose disk lags behind the others. */
+  #slowest: Member | null = null;
+  readonly #note: ((text: string) => void) | undefined;
 
-  constructor(size: number, settings: Settings, seed: number, slowDisks: boolean) {
+  /** @param note gets the faults and raft's decisions in words */
+  constructor(size: number, settings: Settings, seed: number, slowDisks: boolean, note?: (text: string) => void) {
+    this.#note = note;
     const inv = this.invariants;
     this.cluster = new Cluster({
       voters: Array.from({ length: size }, (_, i) => i + 1),
       settings,
       seed,
+      traced: note !== undefined,
       events: {
-        ready: (m, rd) => inv.onReady(m, rd),
+        trace: (m, text) => {
+          if (!text.startsWith('ignores Msg')) note?.(`member ${m.id} ${text}`);
+        },
+        received: (m, message, commitBefore) => inv.onReceived(m, message, commitBefore),
+        start: (m) => {
+          if (m.disk.hardState.term > 0) note?.(`member ${m.id} restarts`);
+          inv.onStart(m);
+        },
+        send: (m, message) => {
+          inv.onSend(m, message);
+          this.#happened(eventOfMessage(message), m);
+        },
+        ready: (m, rd) => {
+          if (rd.entries.length > 0)
+            note?.(
+              `member ${m.id} begins to write its log up to entry ${m.up.lastIndex} of term ${rd.entries.at(-1)?.term}`,
+            );
+          inv.onReady(m, rd);
+          this.#happened(eventOfReady(rd, m.up.role), m);
+        },
         apply: (m, e) => inv.onApply(m, e),
         read: (m, ctx, index) => inv.onRead(m, ctx, index),
       },
@@ -115,7 +157,7 @@ export class Chaos {
   readonly #slowDisks: boolean;
 
   #manual(m: Member): void {
-    m.autoPersist = !this.#slowDisks;
+    m.autoPersist = !this.#slowDisks && m !== this.#slowest;
     m.autoApply = !this.#slowDisks;
   }
 
@@ -154,7 +196,7 @@ export class Chaos {
         if (member.raft !== null) member.persist((step.b % 3) + 1);
         break;
       case 'persistAll':
-        for (const m of all) if (m.raft !== null) m.persist(Number.MAX_SAFE_INTEGER);
+        for (const m of all) if (m.raft !== null && m !== this.#slowest) m.persist(Number.MAX_SAFE_INTEGER);
         break;
       case 'applyAll':
         for (const m of all) if (m.raft !== null) m.apply(Number.MAX_SAFE_INTEGER);
@@ -163,16 +205,14 @@ export class Chaos {
         if (member.raft !== null) member.apply((step.b % 3) + 1);
         break;
       case 'read':
-        if (member.raft !== null) {
-          const ctx = ++this.#reads;
-          this.invariants.readAsked(ctx);
-          member.raft.readIndex(ctx);
-        }
+        this.#read(member);
         break;
       case 'crash':
+        this.#note?.(`member ${member.id} crashes`);
         member.crash(step.b % 3, (step.b >> 2) % 3);
         break;
       case 'crashAll':
+        this.#note?.('all members crash');
         for (const m of all) m.crash();
         for (const m of all) m.start();
         break;
@@ -211,9 +251,13 @@ export class Chaos {
         member.raft?.reportUnreachable(BigInt((step.b % all.length) + 1));
         break;
       case 'cut':
+        this.#note?.(`the link from member ${member.id} to member ${(step.b % all.length) + 1} is cut`);
         this.cluster.cut.add(`${(step.a % all.length) + 1}>${(step.b % all.length) + 1}`);
         break;
       case 'partition':
+        this.#note?.(
+          `a partition cuts off the members [${all.map(({ id }) => id).filter((id) => (step.b >> Number(id)) & 1)}]`,
+        );
         for (const m of all) {
           for (const other of all) {
             if (((step.b >> Number(m.id)) & 1) !== ((step.b >> Number(other.id)) & 1)) {
@@ -226,10 +270,76 @@ export class Chaos {
         this.cluster.misreports = step.b % 2 === 0;
         break;
       case 'heal':
+        this.#note?.('all links are healed');
         this.cluster.heal();
+        break;
+      case 'aim':
+        this.#aim = { event: RAFT_EVENTS[step.a % RAFT_EVENTS.length]!, variant: step.b };
+        break;
+      case 'depose':
+        this.#depose(member, step.b);
+        break;
+      case 'askLeaders':
+        for (const m of all.filter(({ raft }) => raft?.isLeader)) {
+          if (step.b % 2 === 0) this.#read(m);
+          else m.up.propose([Buffer.from(`p${++this.#proposals}`)]);
+        }
+        break;
+      case 'slowDisk':
+        this.#slowest = [null, member, this.cluster.leader()][step.b % 3] ?? null;
+        for (const m of all) this.#manual(m);
+        break;
+      case 'campaign':
+        for (const m of all) m.raft?.peerDown(m.raft.leader);
+        member.raft?.campaign();
         break;
     }
     for (const m of all) m.pump();
+    this.#hitVictim();
+  }
+
+  #read(member: Member): void {
+    if (member.raft === null) return;
+    const ctx = ++this.#reads;
+    this.#note?.(`member ${member.id} begins read ${ctx}`);
+    this.invariants.readAsked(ctx);
+    member.raft.readIndex(ctx);
+  }
+
+  /** Cuts off the leader with entries that only it has, and gives a rival some rounds of messages before any clock ticks. */
+  #depose(rival: Member, variant: number): void {
+    const { cluster } = this;
+    const leader = cluster.leader();
+    cluster.heal();
+    if (leader !== null) {
+      this.#note?.(`only the leader, member ${leader.id}, is cut off`);
+      cluster.isolate(Number(leader.id));
+      leader.up.propose(Array.from({ length: variant % 5 }, () => Buffer.from(`p${++this.#proposals}`)));
+    }
+    rival.raft?.campaign();
+    for (const m of cluster.members.values()) m.raft?.peerDown(m.raft.leader);
+    for (let round = variant % 13; round > 0; round--) {
+      for (const what of ['persistAll', 'deliverAll'] as const) this.do({ what, a: 0, b: 0 });
+    }
+  }
+
+  #happened(event: RaftEvent | null, member: Member): void {
+    if (this.#aim?.event === event) this.#aim.victim ??= member;
+  }
+
+  #hitVictim(): void {
+    if (this.#aim?.victim === undefined) return;
+    const { event, variant, victim } = this.#aim;
+    this.#aim = null;
+    const isCutOff = variant % 2 === 0;
+    this.#note?.(`member ${victim.id} ${isCutOff ? 'is cut off' : 'crashes'} just after its ${event}`);
+    if (isCutOff) {
+      this.cluster.heal();
+      this.cluster.isolate(Number(victim.id));
+    } else {
+      victim.crash();
+      victim.start();
+    }
   }
 
   #arriveAll(): void {
@@ -281,6 +391,7 @@ export class Chaos {
     const others = [...this.cluster.members.values()].filter((m) => m !== member);
     if (others.some((m) => m.raft === null || m.disk.lost) || member.disk.lost) return;
     this.#amnesias++;
+    this.#note?.(`member ${member.id} crashes, and the end of its log is damaged`);
     member.crash();
     const { disk } = member;
     const min = disk.machine.applied - disk.offset;
@@ -294,6 +405,7 @@ export class Chaos {
   /** Everything is repaired; then the cluster must find a leader, commit, and agree (I15, I5). */
   finish(): void {
     const { cluster } = this;
+    this.#note?.('all faults end');
     cluster.heal();
     cluster.holds = false;
     cluster.misreports = false;
@@ -325,13 +437,14 @@ export class Chaos {
       const late = [...voters, ...learners].filter((id) => cluster.get(id).machine.applied < target);
       if (late.length === 0) break;
     }
-    if (ticks === 200) throw new Error(`I15: no agreement after 200 ticks: ${this.describe()}`);
+    if (ticks === 200)
+      throw new Error(`I15 liveness: the members do not agree 200 ticks after the last fault:${this.describe()}`);
     const leader = cluster.leader();
     const final = leader === null ? [] : historyOf(leader.machine);
     for (let i = 0; i < before; i++) {
       const c = this.invariants.committed[i] as { term: number; text: string };
       if (c.text !== '' && final[i] !== c.text)
-        throw new Error(`I5: ${c.text} at ${i + 1} was committed, final is ${final[i]}`);
+        throw new Error(`I4 same command: entry ${i + 1} was committed as ${c.text}, and is ${final[i]} in the end`);
     }
   }
 
@@ -360,14 +473,16 @@ export interface LongRun {
   faults: [Action, number][];
 }
 
+export function drawSteps({ seed, faults }: Pick<LongRun, 'seed' | 'faults'>, length: number): Step[] {
+  const rng = new Rng(seed).split('steps');
+  const table = [...BASE_WEIGHTS, ...REPAIRS, ...faults].flatMap(([what, weight]) => Array<Action>(weight).fill(what));
+  return Array.from({ length }, () => ({ what: rng.pick(table), a: rng.below(1000), b: rng.below(1000) }));
+}
+
 /** Many steps drawn from the seed, then the end. */
 export function longRun(r: LongRun, steps: number): Chaos {
   const chaos = new Chaos(r.size, r.settings, r.seed, r.slowDisks);
-  const rng = new Rng(r.seed).split('steps');
-  const table: Action[] = [];
-  for (const [what, weight] of [...BASE_WEIGHTS, ...REPAIRS, ...r.faults])
-    for (let i = 0; i < weight; i++) table.push(what);
-  for (let i = 0; i < steps; i++) chaos.do({ what: rng.pick(table), a: rng.below(1000), b: rng.below(1000) });
+  for (const step of drawSteps(r, steps)) chaos.do(step);
   chaos.finish();
   return chaos;
 }

@@ -58,6 +58,8 @@ export class Cluster {
           if (!this.holds && this.isCut(message)) this.lost({ message, snapshot });
           else this.packets.push({ message, snapshot });
         },
+        received: (m, message, commitBefore) => events.received?.(m, message, commitBefore),
+        start: (m: Member) => events.start?.(m),
         apply: (m: Member, e: Entry) => events.apply?.(m, e),
         read: (m: Member, ctx: number, index: number) => events.read?.(m, ctx, index),
         ready: (m: Member, rd: Ready) => events.ready?.(m, rd),

@@ -45,6 +45,8 @@ export interface Disk {
 /** Events of a member. The owner decides what becomes of its messages. */
 export interface MemberEvents {
   send(from: Member, m: Message, snapshot: Machine | null): void;
+  received?(member: Member, m: Message, commitBefore: number): void;
+  start?(member: Member): void;
   apply(member: Member, e: Entry): void;
   read(member: Member, ctx: number, index: number): void;
   ready(member: Member, rd: Ready): void;
@@ -121,6 +123,7 @@ export class Member {
       snapshotSource: () => this.#snapshotMeta(),
       tracer: this.traced ? (text) => this.events.trace(this, text) : null,
     });
+    this.events.start?.(this);
     this.pump();
   }
 
@@ -247,7 +250,9 @@ export class Member {
   /** @param snapshot the data that came beside a MsgSnap */
   receive(m: Message, snapshot: Machine | null): void {
     if (snapshot !== null && m.snapshot !== null) this.#staged.set(m.snapshot.index, snapshot);
+    const { commitIndex } = this.up;
     this.up.step(m);
+    this.events.received?.(this, m, commitIndex);
   }
 }
 

@@ -1,0 +1,90 @@
+/** Measures `npm run test:faults`: plants one-line bugs in copies of the build, and times the search for each, see src/sim/README.md. */
+import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { copyMutated } from '../../src/sim/mutants/build-copy.js';
+import { count } from '../../src/sim/runner/arguments.js';
+import { LAYER_NAMES } from '../sim/support/search/layers.js';
+import type { PlantedBug } from '../sim/support/search/planted-bugs.js';
+import { PLANTED_BUGS } from '../sim/support/search/planted-bugs.js';
+import { SearchPool } from '../sim/support/search/pool.js';
+import { cpuSeconds } from '../sim/support/search-clock.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { positive, suiteArgs } from './suite-args.js';
+
+const USAGE = `usage: npm run suite -- planted [--only A,B] [--seed S] [--seeds N] [--cpu-seconds N] [--cores N] [--explain]
+
+  --only A,B        names of bugs, or of the sets ${Object.keys(PLANTED_BUGS).join(', ')}; default: all
+  --seed S          the first seed; default 1
+  --seeds N         number of searches for each bug; default 1
+  --cpu-seconds N   CPU time of a search; default 110, which two idle cores give in a minute
+  --cores N         number of threads; default 2
+  --explain         shrink each failure, and print its report
+`;
+
+const values = suiteArgs(USAGE, {
+  only: { type: 'string', default: Object.keys(PLANTED_BUGS).join() },
+  seed: { type: 'string', default: '1' },
+  seeds: { type: 'string', default: '1' },
+  'cpu-seconds': { type: 'string', default: '110' },
+  cores: { type: 'string', default: '2' },
+  explain: { type: 'boolean' },
+});
+
+function bugsNamed(name: string): PlantedBug[] {
+  const bugs = Object.entries(PLANTED_BUGS).flatMap(([set, all]) =>
+    all.filter((bug) => name === set || name === bug.name),
+  );
+  if (bugs.length === 0) throw new Error(`--only: test/sim/support/search/planted-bugs.ts has no ${name}`);
+  return bugs;
+}
+
+/** Fills a folder with a build that has the bug. @returns the search's worker in that build */
+function plant(bug: PlantedBug, copy: string): URL {
+  copyMutated(copy, [bug]);
+  const suites = join(copy, 'dist-suites');
+  for (const folder of ['sim', 'store', 'support']) {
+    cpSync(join(REPO_ROOT, 'dist-suites', 'test', folder), join(suites, 'test', folder), { recursive: true });
+  }
+  symlinkSync(join(copy, 'dist'), join(suites, 'src'), 'junction');
+  symlinkSync(join(REPO_ROOT, 'node_modules'), join(suites, 'node_modules'), 'junction');
+  const file = 'test/client/promises.md';
+  cpSync(join(REPO_ROOT, file), join(copy, file));
+  return pathToFileURL(join(suites, 'test/sim/support/search/worker.js'));
+}
+
+/** @returns whether the search has found the bug */
+async function measure({ name }: PlantedBug, workerUrl: URL, seed: number): Promise<boolean> {
+  const began = cpuSeconds();
+  const limit = positive('cpu-seconds', values['cpu-seconds']);
+  const failure = await new SearchPool({
+    layers: LAYER_NAMES,
+    layerOptions: { kinds: null, mutants: [], isPlain: false },
+    seed,
+    runs: Number.POSITIVE_INFINITY,
+    cores: Math.ceil(positive('cores', values.cores)),
+    workerUrl,
+    isOver: () => cpuSeconds() - began >= limit,
+    ...(values.explain && { onFailure: () => {} }),
+  }).search();
+  const outcome = failure === null ? 'MISSED' : `${failure.layer}: ${failure.report.split('\n')[0]?.slice(0, 120)}`;
+  console.log(`${name.padEnd(32)} seed ${seed} ${(cpuSeconds() - began).toFixed(1).padStart(6)} CPU s  ${outcome}`);
+  if (values.explain && failure !== null) console.log(`\n${failure.report}\n`);
+  return failure !== null;
+}
+
+const results: boolean[] = [];
+for (const bug of values.only.split(',').flatMap(bugsNamed)) {
+  const copy = mkdtempSync(join(tmpdir(), 'keel-planted-'));
+  try {
+    const workerUrl = plant(bug, copy);
+    for (let i = 0; i < positive('seeds', values.seeds); i++)
+      results.push(await measure(bug, workerUrl, count('--seed', values.seed) + i));
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+}
+const found = results.filter(Boolean).length;
+console.log(`${found} of ${results.length} searches found their bug. Nine tenths must.`);
+process.exitCode = found >= 0.9 * results.length ? 0 : 1;
