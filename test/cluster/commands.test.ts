@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { findProgram, KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { untilPasses } from '../support/time/until.js';
 import { needsSystem } from '../support/vitest/systems.js';
 import { needs } from '../support/vitest/tiers.js';
 import { LocalCluster, processState, runIn } from './local-cluster.js';
@@ -118,7 +119,8 @@ describe('keel cluster', needsSystem('linux'), () => {
     cluster.edit('"heartbeat-interval": 900', '');
     await cluster.ok('add b');
     expect(await cluster.refused('add b')).toContain('b is a member already');
-    await client.cluster.memberAdd(['http://127.0.0.1:1'], { isLearner: true });
+    // A cluster refuses a further member until its members have been connected for five seconds.
+    await untilPasses(() => client.cluster.memberAdd(['http://127.0.0.1:1'], { isLearner: true }), { interval: 500 });
     expect(await cluster.ok('status')).toContain('http://127.0.0.1:1 not in the file');
     const [other] = (await cluster.status()).otherMembers;
     await client.cluster.memberRemove(BigInt(`0x${other!.id}`));

@@ -7,7 +7,7 @@ import { stat } from 'node:fs/promises';
 import timers, { setInterval as every, setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
 import type { Fault, Simulation, SimulationError } from '../../../src/sim/index.js';
 import { checkUnderFaults, schedules, simulate } from '../../../src/sim/index.js';
@@ -201,6 +201,9 @@ describe('a run that could mislead', () => {
   });
 
   test('leaves working timers if the test has installed fake ones', async () => {
+    // Later test files share this process, and must get the very same functions.
+    const originals = { Date, setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, clearImmediate };
+    onTestFinished(() => void Object.assign(globalThis, originals));
     await simulate(() => void vi.useFakeTimers());
     vi.useRealTimers();
     expect(await new Promise((done) => setTimeout(done, 1, 'real'))).toBe('real');
