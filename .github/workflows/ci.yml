@@ -36,7 +36,7 @@ jobs:
           init-shell: none
       - uses: actions/cache@v4
         with:
-          path: .tools
+          path: ~/.cache/keel/tools
           key: tools-${{ hashFiles('scripts/tools.mjs', 'scripts/generate/kubernetes.json') }}
           restore-keys: tools-
       - run: bash .ci/run
