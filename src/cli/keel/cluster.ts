@@ -1,3 +1,4 @@
+import { nodeProblem } from '../../base/release/node-version.js';
 import type { ControlRequest } from '../../cluster/index.js';
 import { findCluster, sendControl, stopCluster } from '../../cluster/index.js';
 import { processIo } from '../../tools/terminal/io.js';
@@ -24,6 +25,8 @@ export async function clusterCommand(args: readonly string[]): Promise<void> {
     else process.stdout.write(`${await send(line.command, line)}\n`);
   } catch (err) {
     const { message } = err as Error;
+    // The launcher says which Node is needed.
+    if (message === nodeProblem()) throw err;
     const isUsage = err instanceof UsageError;
     const text = isUsage
       ? `${message}\n\nUse "keel cluster --help" for the commands and their flags.`
