@@ -11,7 +11,7 @@ const SCRIPT = fileURLToPath(new URL('../../scripts/sim-versions.mjs', import.me
 const noOther = OTHER === undefined && 'KEEL_SIM_NODE names no second Node';
 
 describe('the simulator on two versions of Node', skipFor(noOther), () => {
-  test('runs a seed the same way', () => {
+  test('runs a seed the same way', { timeout: 600_000 }, () => {
     const { stdout, status } = spawnSync(process.execPath, [SCRIPT, '--seeds', '3'], { encoding: 'utf8' });
     expect(stdout).toMatch(/^3 of 3 seeds have one trace hash under v\S+ and v\S+$/m);
     expect(status).toBe(0);

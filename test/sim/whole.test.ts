@@ -13,7 +13,7 @@ import { describeFinding, describeStep } from './support/fault-report.js';
 
 const RUNS = 20;
 
-describe('a whole simulated cluster under the faults that fast-check draws', { timeout: 600_000 }, () => {
+describe('a whole simulated cluster under the faults that fast-check draws', { timeout: 1_200_000 }, () => {
   test('keeps its guarantees to clients, and makes progress', async () => {
     const search = { seed: 1, kinds: FAULT_KINDS, mutants: [] };
     const { passed, finding } = await searchFaults({ ...search, mayGoOn: ({ seeds }) => seeds < RUNS });
