@@ -28,7 +28,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'caller history',
   ],
   cli: ['launcher keel', 'keelctl', 'keelutl', 'common'],
-  tools: ['bench init trial undo', 'offline v8', 'config keys members', 'terminal'],
+  tools: ['transfer', 'bench init trial undo', 'offline v8', 'config keys members', 'terminal'],
   store: ['embed', 'gateway', 'rpc', 'server', 'peer', 'auth lease mvcc', 'storage', 'raft'],
   'store/rpc': [
     'index',
@@ -128,7 +128,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   msgpackr: ['store/peer', 'base/wire'],
   'fast-check': ['sim/user'],
   jose: ['kube'],
-  'jsonc-parser': ['cluster'],
+  'jsonc-parser': ['cluster', 'tools/transfer'],
   preact: ['ui'],
   uplot: ['ui'],
   'prom-client': ['store/gateway', 'kube'],

@@ -20,6 +20,8 @@ export interface Command {
   readonly persistent?: readonly FlagSpec[];
   /** Help leaves out the root's persistent flags, which the command `options` lists. */
   readonly hidesFlags?: boolean;
+  /** Whether `run` asks for the password itself, because standard input or output carries its data. */
+  readonly asksPassword?: boolean;
   readonly commands?: readonly Command[];
   /** The same commands under the titles that help gives them. */
   readonly groups?: Readonly<Record<string, readonly Command[]>>;

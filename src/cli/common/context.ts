@@ -59,11 +59,11 @@ export class Context {
   }
 
   /** Asks for the password of --user, if it is not given. */
-  async askCredentials(): Promise<void> {
+  async askCredentials(io: Io = this.io): Promise<void> {
     const { flags } = this;
     if (!this.needsPassword) return;
     const spec = flags.specs.find(({ name }) => name === 'password');
-    if (spec !== undefined) flags.set(spec, await askPassword(this.io, 'Password: '));
+    if (spec !== undefined) flags.set(spec, await askPassword(io, 'Password: '));
   }
 
   /** Whether --user is given without a password or a token. */

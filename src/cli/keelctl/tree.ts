@@ -17,6 +17,7 @@ import { TXN } from './kv/txn.js';
 import { WATCH } from './kv/watch.js';
 import { CHECK, ELECT, LIMIT, LOCK, MAKE_MIRROR, TOP, USAGE } from './lazy.js';
 import { LEASE } from './lease/lease.js';
+import { EXPORT, IMPORT } from './transfer/commands.js';
 
 const VERSION_COMMAND: Command = {
   name: 'version',
@@ -38,7 +39,7 @@ const OPTIONS: Command = {
 };
 
 const GROUPS = {
-  'Key-value commands': [GET, PUT, DEL, TXN, COMPACTION, WATCH, LEASE, HISTORY, DIFF, UNDO],
+  'Key-value commands': [GET, PUT, DEL, TXN, COMPACTION, WATCH, LEASE, HISTORY, DIFF, UNDO, EXPORT, IMPORT],
   'Cluster maintenance commands': [
     ALARM,
     BACKUP,

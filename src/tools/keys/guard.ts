@@ -1,3 +1,4 @@
+import type { KeyValue } from '../../base/wire/index.js';
 import type { KeelClient, Op } from '../../client/index.js';
 import { Compare } from '../../client/index.js';
 
@@ -13,4 +14,27 @@ export async function writeIfUnchanged(client: KeelClient, writes: readonly Guar
   const compare = writes.map(({ key, modRevision }) => Compare.modRevision(key, '=', modRevision));
   const { succeeded, header } = await client.txn({ compare, success: writes.map(({ op }) => op) });
   return succeeded ? header.revision : null;
+}
+
+/** A key is `unchanged` if another client has given it its planned state, and `pending` if its guard still holds. */
+export type Outcome = 'written' | 'unchanged' | 'conflict' | 'pending';
+
+/**
+ * Tells what has become of the writes of a transaction that has failed, or whose response was lost.
+ * @param currents the keys as they are now
+ * @param fulfilled whether each key has its planned state
+ */
+export function outcomesOf(
+  writes: readonly { readonly modRevision: number }[],
+  currents: readonly (KeyValue | undefined)[],
+  fulfilled: readonly boolean[],
+  { mayBeApplied }: { readonly mayBeApplied: boolean },
+): Outcome[] {
+  // A transaction is atomic. So if one key has its planned state, a key that is absent again was deleted afterwards.
+  const wasApplied = mayBeApplied && fulfilled.includes(true);
+  return writes.map(({ modRevision }, i) => {
+    if (wasApplied) return fulfilled[i] ? 'written' : 'conflict';
+    if ((currents[i]?.modRevision ?? 0) === modRevision) return 'pending';
+    return fulfilled[i] ? 'unchanged' : 'conflict';
+  });
 }

@@ -14,6 +14,8 @@ export interface Io {
   screen?(): { readonly rows: number; readonly columns: number };
   /** Reads all of standard input. */
   readAll(): Promise<Buffer>;
+  /** Yields standard input as it arrives. */
+  chunks?(): AsyncIterable<Buffer>;
   /** Reads a line without echo. Defined only if standard input is a terminal. */
   hidden?(): Promise<string>;
   /** Yields lines with their line ends; the last may have none. */
@@ -37,6 +39,7 @@ export function processIo(): Io {
       for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
       return Buffer.concat(chunks);
     },
+    chunks: () => process.stdin,
     lines: () => splitLines(process.stdin),
     ...(process.stdin.isTTY ? { hidden: () => readHidden(process.stdin) } : {}),
     onInterrupt: (fn) => {

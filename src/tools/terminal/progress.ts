@@ -1,6 +1,8 @@
 import type { Io } from './io.js';
 
 const REFRESH_MS = 200;
+/** Interval of the lines of progress where stderr is no terminal. */
+const LOG_MS = 2000;
 const BAR_WIDTH = 20;
 
 /** A line of progress on stderr, if that is a terminal. It needs no timer, so it also moves during work that blocks. */
@@ -8,6 +10,7 @@ export class Progress {
   readonly #io: Io;
   #label = '';
   #shownAt = 0;
+  #loggedAt = Number.NEGATIVE_INFINITY;
   #width = 0;
 
   constructor(io: Io) {
@@ -20,6 +23,14 @@ export class Progress {
       const bar = '='.repeat(Math.floor(part * BAR_WIDTH)).padEnd(BAR_WIDTH);
       return `[${bar}] ${Math.floor(part * 100)}% ${format(done)} / ${format(total)}`;
     });
+  }
+
+  /** Like `show`, but prints a line now and then if stderr is no terminal. */
+  showOrLog(label: string, done: number, total: number): void {
+    this.show(label, done, total);
+    if (this.#io.isTerminal || performance.now() - this.#loggedAt < LOG_MS) return;
+    this.#loggedAt = performance.now();
+    this.#io.err(`${label}: ${done} of ${total}\n`);
   }
 
   /** Shows work whose total is not known. */

@@ -1,20 +1,14 @@
 import type { KeyValue } from '../../base/wire/index.js';
 import { KeelError, Op } from '../../client/index.js';
 import type { GuardedWrite } from '../keys/guard.js';
-import { writeIfUnchanged } from '../keys/guard.js';
+import { outcomesOf, writeIfUnchanged } from '../keys/guard.js';
 import { ZERO } from '../keys/ranges.js';
 import { backOff, hasCode } from '../keys/retry.js';
+import type { TxnLimits } from '../keys/txn-limits.js';
+import { isFull, isTooLarge, limitsAfter, sizeOf } from '../keys/txn-limits.js';
 import type { Plan, Step } from './plan.js';
 import { isWrite } from './plan.js';
 import type { Live } from './sources/live.js';
-
-/** Bytes that a write and its guard take in a request, beyond the value and twice the key. */
-const FRAMING_BYTES = 32;
-
-export interface TxnLimits {
-  readonly ops: number;
-  readonly bytes: number;
-}
 
 export interface WriterEvents {
   onProgress(): void;
@@ -76,8 +70,7 @@ export class PlanWriter {
       if (!isWrite(step)) continue;
       const write = { ...step, value: this.#plan.value(step) };
       bytes += sizeOf(write);
-      const isFull = batch.length >= this.#limits.ops || (batch.length > 0 && bytes > this.#limits.bytes);
-      if (sentKey === null ? isFull : step.key > sentKey) break;
+      if (sentKey === null ? isFull(batch.length, bytes, this.#limits) : step.key > sentKey) break;
       batch.push(write);
     }
     return batch;
@@ -102,14 +95,10 @@ export class PlanWriter {
     const keys = batch.map(({ key }) => key);
     const currents = await this.#live.keys.getMany(keys, 0);
     const fulfilled = batch.map((write, i) => isFulfilled(write, currents[i]));
-    // A transaction is atomic. So if one key has its planned state, a key that is absent again was deleted afterwards.
-    const wasApplied = plan.journal.sentKey !== null && fulfilled.includes(true);
-    for (const [i, write] of batch.entries()) {
-      const hasChanged = wasApplied || (currents[i]?.modRevision ?? 0) !== write.modRevision;
-      if (hasChanged && !fulfilled[i]) plan.leaveAlone(write, 'conflict');
-      else if (hasChanged && !wasApplied) plan.leaveAlone(write, 'unchanged');
-    }
-    if (wasApplied) this.#noteWritten(batch, fulfilled.filter(Boolean).length, 0);
+    const outcomes = outcomesOf(batch, currents, fulfilled, { mayBeApplied: plan.journal.sentKey !== null });
+    for (const [i, outcome] of outcomes.entries())
+      if (outcome === 'conflict' || outcome === 'unchanged') plan.leaveAlone(batch[i]!, outcome);
+    if (outcomes.includes('written')) this.#noteWritten(batch, fulfilled.filter(Boolean).length, 0);
     plan.journal.sentKey = null;
     await plan.save();
   }
@@ -131,9 +120,7 @@ export class PlanWriter {
       return plan.save();
     }
     if (!plan.isKept) this.#events.onSplit(refusal);
-    const bytes = batch.reduce((sum, write) => sum + sizeOf(write), 0);
-    const half = refusal.code === 'ERR_TOO_MANY_OPS' ? { ops: Math.ceil(batch.length / 2) } : { bytes: bytes / 2 };
-    this.#limits = { ...this.#limits, ...half };
+    this.#limits = limitsAfter(refusal, batch, this.#limits);
   }
 }
 
@@ -144,12 +131,4 @@ function guarded({ key: name, action, modRevision, value }: Write): GuardedWrite
 
 function isFulfilled({ action, value }: Write, current: KeyValue | undefined): boolean {
   return action === 'delete' ? current === undefined : current?.lease === 0n && current.value.equals(value);
-}
-
-function sizeOf({ key, value }: Write): number {
-  return 2 * key.length + value.length + FRAMING_BYTES;
-}
-
-function isTooLarge(err: unknown): err is KeelError {
-  return hasCode(err, 'ERR_TOO_MANY_OPS', 'ERR_REQUEST_TOO_LARGE', 'ERR_RESOURCE_EXHAUSTED');
 }

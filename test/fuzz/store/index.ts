@@ -3,6 +3,7 @@ import { bbolt } from './bbolt.js';
 import { etcdStreams } from './etcd-streams.js';
 import { h2 } from './h2.js';
 import { hpack } from './hpack.js';
+import { importFiles } from './import-files.js';
 import { jsonGateway } from './json.js';
 import { levelTables } from './level-tables.js';
 import { member, memberRoot } from './member.js';
@@ -26,6 +27,7 @@ export const STORE_TARGETS: readonly FuzzTarget[] = [
   snapshot,
   levelTables,
   smallParsers,
+  importFiles,
   member,
   memberRoot,
 ];

@@ -88,5 +88,5 @@ export function runKeelctlProgram(run: CtlRun, untilMs = PATIENCE_MS): Promise<C
 
 /** Removes the lines of a help text or of suggestions that name a command which only keelctl has. */
 export function withoutOwnCommands(text: string): string {
-  return text.replace(/^( {2}|\t)(backup|diff|history|limit|top|undo|usage)( {2,}.*)?\n/gm, '');
+  return text.replace(/^( {2}|\t)(backup|diff|export|history|import|limit|top|undo|usage)( {2,}.*)?\n/gm, '');
 }

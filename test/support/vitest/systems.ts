@@ -31,6 +31,7 @@ const FILES: Readonly<Record<Need, readonly string[]>> = {
   posix: [
     'store/storage/wal/kill',
     'docs/',
+    'cli/transfer/commands',
     'cluster/supervisor',
     'cluster/left-behind',
     'cluster/tls',

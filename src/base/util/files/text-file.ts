@@ -40,7 +40,7 @@ export function utf8Of(bytes: Uint8Array): Uint8Array {
 }
 
 /** Detects UTF-16 by its mark, or by the zero byte of an ASCII first letter. */
-function utf16Of(a: number | undefined, b: number | undefined): 'utf-16le' | 'utf-16be' | null {
+export function utf16Of(a: number | undefined, b: number | undefined): 'utf-16le' | 'utf-16be' | null {
   if ((a === 0xff && b === 0xfe) || (a !== 0 && b === 0)) return 'utf-16le';
   return (a === 0xfe && b === 0xff) || (a === 0 && b !== undefined && b !== 0) ? 'utf-16be' : null;
 }

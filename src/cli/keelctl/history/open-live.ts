@@ -19,10 +19,15 @@ const HAS_UNRELIABLE_PROGRESS = /^3\.([0-3]\.\d+|4\.([12]?\d|30)|5\.(\d|1[0-2]))
 /** With those releases, a silence of this length counts as the end of the history. */
 const SILENCE_MS = 3000;
 
+/** Connects a client for many or large keys. The caller closes it. */
+export function connectForBulk(context: Context): KeelClient {
+  const limits = { maxReceiveBytes: MESSAGE_BYTES_MAX, maxRequestBytes: MESSAGE_BYTES_MAX };
+  return connect({ ...limits, ...context.clientOptions() });
+}
+
 /** Connects for `work`. If that reads a revision which is compacted meanwhile, the command fails. */
 export async function withLive(context: Context, range: KeyRange, work: (live: Live) => Promise<void>): Promise<void> {
-  const limits = { maxReceiveBytes: MESSAGE_BYTES_MAX, maxRequestBytes: MESSAGE_BYTES_MAX };
-  const client = connect({ ...limits, ...context.clientOptions() });
+  const client = connectForBulk(context);
   try {
     await work(await openLive(context, client, range));
   } catch (err) {

@@ -9,7 +9,7 @@ import type { Io } from '../../terminal/io.js';
  * Returns the folder for plans and old states. The temporary folder would not do: it may be in memory, a reboot empties it, and
  * other users could put a plan there. Where the home is read-only, as in a pod, the folder is in the working directory.
  */
-function stateFolder({ env }: Io): string {
+export function stateFolder({ env }: Io): string {
   const candidates = env.XDG_STATE_HOME
     ? [() => resolve(env.XDG_STATE_HOME as string, 'keelctl')]
     : [() => join(homedir(), '.local', 'state', 'keelctl'), () => resolve('.keelctl')];

@@ -2,6 +2,7 @@
 
 import { rangeOfPrefix } from '../../../../tools/keys/ranges.js';
 import { hasCode } from '../../../../tools/keys/retry.js';
+import { TXN_BYTES_MAX } from '../../../../tools/keys/txn-limits.js';
 import { Exit, Fail } from '../../../../tools/terminal/fail.js';
 import { readLine } from '../../../../tools/terminal/password.js';
 import { Progress } from '../../../../tools/terminal/progress.js';
@@ -28,10 +29,6 @@ import { abortText, failureText, printPlan, printResult } from './report.js';
 import type { NewRequest, Request } from './request.js';
 import { requestOf } from './request.js';
 
-/** etcd's default of --max-request-bytes, less the header that it adds to a request. */
-const TXN_BYTES_MAX = 1.5 * 1024 * 1024 - 1024;
-/** Interval of the lines of progress where stderr is no terminal. */
-const PROGRESS_LINE_MS = 2000;
 const ANY_KEY: Selection = { range: rangeOfPrefix(''), label: 'any key', hint: '' };
 
 export async function runUndo(context: Context, args: string[]): Promise<void> {
@@ -48,7 +45,6 @@ class Undo {
   readonly #folders: PlanFolders;
   readonly #progress: Progress;
   #plan: Plan | null = null;
-  #progressLineAt = Number.NEGATIVE_INFINITY;
 
   constructor(context: Context, live: Live, work: string) {
     this.#context = context;
@@ -186,12 +182,7 @@ class Undo {
   }
 
   #showProgress({ isKept, journal, writes }: Plan): void {
-    const { io } = this.#context;
-    if (!isKept) return;
-    this.#progress.show('Writing keys', journal.written, writes);
-    if (io.isTerminal || performance.now() - this.#progressLineAt < PROGRESS_LINE_MS) return;
-    this.#progressLineAt = performance.now();
-    io.err(`Writing keys: ${journal.written} of ${writes}\n`);
+    if (isKept) this.#progress.showOrLog('Writing keys', journal.written, writes);
   }
 
   #maybeWarnOfGap(compactRevision: number): void {
