@@ -323,6 +323,7 @@ async function openApi(
     parts: {
       ...access,
       storeOf,
+      whenServed: (name) => definitions.whenServed(name),
       authenticate: authentication.authenticate,
       virtual: new Map([...authentication.handlers, ...authorizationReviews(authorizer)]),
       now,

@@ -66,6 +66,8 @@ export class DefinitionController {
   readonly #queue: WorkQueue;
   readonly #webhooks: WebhookClient;
   readonly #served = new Map<string, Served>();
+  /** The definition whose status is being written. Clients can read that status before the write has returned. */
+  #establishing: { readonly name: string; readonly done: Promise<unknown> } | undefined;
   /** Kinds that do not come from definitions. */
   readonly #others: readonly Kind[];
 
@@ -98,6 +100,11 @@ export class DefinitionController {
     this.#webhooks.stop();
   }
 
+  /** Resolves when this server serves a definition that it has marked as established, and at once for any other name. */
+  async whenServed(name: string): Promise<void> {
+    if (this.#establishing?.name === name) await this.#establishing.done;
+  }
+
   /** Names of the definition, and of others in its group that may wait for one of its names. */
   *#affected(definition: Definition, gone: boolean): Generator<string> {
     yield definition.metadata.name!;
@@ -127,6 +134,13 @@ export class DefinitionController {
     if (this.#served.get(name)?.uid !== definition?.metadata.uid) await this.#unserve(name);
     if (definition === undefined) return undefined;
     if (definition.metadata.deletionTimestamp !== undefined) return this.#terminate(definition);
+    const established = this.#establish(definition);
+    this.#establishing = { name, done: Promise.allSettled([established]) };
+    await established;
+    return undefined;
+  }
+
+  async #establish(definition: Definition): Promise<void> {
     const taken = namesTakenByOthers(definition, this.#others, this.definitions.list());
     const { acceptedNames, conditions } = decideNames(definition, taken);
     const current = await this.#setStatus(
@@ -135,7 +149,6 @@ export class DefinitionController {
       acceptedNames,
     );
     if (hasCondition(current, 'Established')) this.#serve(current, false);
-    return undefined;
   }
 
   /** @returns the definition with that status; the same object if nothing changed */

@@ -11,6 +11,8 @@ import type { VirtualHandlers } from '../rest/virtual.js';
 
 export interface ServerParts {
   readonly kinds: Kinds;
+  /** Waits for a CRD that this server is just establishing. */
+  readonly whenServed?: (name: string) => Promise<void>;
   readonly resources: Resources;
   /** Store of a kind, for writes that its resource does not allow (bindings). */
   storeOf(kind: Kind): ObjectStore;

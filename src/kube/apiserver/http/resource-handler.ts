@@ -36,7 +36,8 @@ export class ResourceHandler {
   /** Handles an authorised request. Resolves when the response has been sent. @throws ApiError */
   async handle(exchange: Exchange): Promise<void> {
     const { info } = exchange;
-    const kind = this.#parts.kinds.find(info.group, info.version, info.resource);
+    const find = () => this.#parts.kinds.find(info.group, info.version, info.resource);
+    const kind = find() ?? (await this.#parts.whenServed?.(`${info.resource}.${info.group}`).then(find));
     if (kind === undefined) throw unknownResource();
     checkScope(exchange, kind);
     if (kind.deprecation !== undefined) exchange.warn(kind.deprecation);

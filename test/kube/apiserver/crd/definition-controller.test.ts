@@ -1,4 +1,4 @@
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ApiError } from '../../../../src/kube/api/api-error.js';
 import type { APIService } from '../../../../src/kube/api/api-types.js';
 import { makeTable } from '../../../../src/kube/api/table.js';
@@ -111,6 +111,18 @@ describe('custom resources in a running server', () => {
     }
     throw new Error('not refused');
   };
+
+  it('can be waited for by a client that reads Established before the write of that status has returned', async () => {
+    const definitions = resources.of(definitionKind);
+    const modify = definitions.modify.bind(definitions);
+    const returned = new Promise<void>((resolve) => (wake = resolve));
+    vi.spyOn(definitions, 'modify').mockImplementation((...args) => modify(...args).finally(() => returned));
+    await define(definition({}));
+    await poll(async () => (await conditions()).Established?.startsWith('True') === true, 'it is established');
+    const resource = controller.whenServed(NAME).then(() => served());
+    setImmediate(wake);
+    expect(await resource).toBeDefined();
+  });
 
   it('are served once they are established', async () => {
     await define(definition({ subresources: { status: {} } }));
