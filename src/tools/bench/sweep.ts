@@ -30,6 +30,9 @@ export const bestOf = (steps: readonly Step[]): Step | undefined =>
 const missesAboveBest = (steps: readonly Step[]): Step[] =>
   steps.filter(({ rate }) => rate > (bestOf(steps)?.rate ?? 0));
 
+/** The nearest of ..., 250, 500, 1,000, ..., so that different runs have steps in common. */
+const standardRate = (rate: number): number => Math.ceil(1000 * 2 ** Math.round(Math.log2(Math.max(1, rate) / 1000)));
+
 /** Doubles the rate until the store is beyond its limit, and then bisects. @returns null when the search has ended */
 function nextRate(steps: readonly Step[], limitMs: number): number | null {
   const best = bestOf(steps);
@@ -37,7 +40,7 @@ function nextRate(steps: readonly Step[], limitMs: number): number | null {
   // A high p99 alone may come from stalls of the host, so it does not end the rise.
   const hasOnlySlowTail = ({ outcome, slices }: Step): boolean =>
     outcome === 'p99 too high' && latencyOf(slices).quantile(0.5) <= limitMs;
-  if (misses.every(hasOnlySlowTail)) return 2 * steps.at(-1)!.rate;
+  if (misses.every(hasOnlySlowTail)) return standardRate(2 * steps.at(-1)!.rate);
   const missed = misses[0]!.rate;
   if (best === undefined) return misses.length < MISSES_MAX && missed > 1 ? Math.ceil(missed / 4) : null;
   const between = Math.round(Number(Math.sqrt(best.rate * missed).toPrecision(2)));
@@ -48,9 +51,8 @@ function nextRate(steps: readonly Step[], limitMs: number): number | null {
 export async function sweep(load: PutsLoad, stores: readonly Store<PutsRun>[]): Promise<Step[][]> {
   const { durationMs } = load;
   const turns = stores.length === 1 ? 1 : Math.max(TURNS.min, Math.round(durationMs / TURNS.ms));
-  // The first rate is one of ..., 250, 500, 1,000, ..., so that different runs have steps in common.
   const slowest = Math.min(...stores.map(({ run }) => Math.min(run.warmRate, (1000 * run.putsLeft) / durationMs)));
-  const first = Math.max(1, Math.round(1000 * 2 ** Math.floor(Math.log2(slowest / 8 / 1000))));
+  const first = standardRate(slowest / 12);
   const searches = stores.map((store) => ({ store, steps: [] as Step[], wanted: first as number | null }));
   for (;;) {
     const fits = ({ run }: Store<PutsRun>, rate: number) =>
