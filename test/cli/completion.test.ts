@@ -62,9 +62,10 @@ describe('completion in bash', skipFor(missing), () => {
       'lease  (Lease related commands. Use `keelctl lease --help` to see subcommands)',
       'limit  (Slows down or cuts off a user or an address. Use `keelctl limit --help` to see subcommands)',
       'lock   (Acquires a named lock)',
+      'ls     (Lists the keys and folders one level below a prefix)',
     ]));
   test('lists several candidates without descriptions', () =>
-    expect(offered('keelctl l', '--no-descriptions')).toEqual(['lease', 'limit', 'lock']));
+    expect(offered('keelctl l', '--no-descriptions')).toEqual(['lease', 'limit', 'lock', 'ls']));
   test('completes flags', () => expect(offered('keelctl get --cons')).toEqual(['--consistency']));
   test('completes the values of a flag', () => expect(offered('keelctl get --order D')).toEqual(['DESCEND']));
   test.each([
@@ -78,5 +79,20 @@ describe('completion in bash', skipFor(missing), () => {
     ['keel init prod a=one --ba', '--backup-url'],
     ['keel completion z', 'zsh'],
   ])('completes "%s" to %s', extended, (line, word) => expect(offered(line)).toEqual([word]));
+  test.each([
+    ['a', 'a', 'a $(b);c', 'a\\ \\$\\(b\\)\\;c'],
+    ['a\\ ', 'a\\ ', 'a b', 'a\\ b'],
+    ['user:4', '4', 'user:42', '42'],
+  ])('after "%s", replaces "%s" so that the key "%s" stays one word', async (typed, replaced, key, inserted) => {
+    // The real program gives up on a busy machine, so a function answers in its place.
+    const script = `
+      ${(await runKeelctl({ args: ['completion', 'bash'] })).out}
+      keelctl() { printf '%s\\n:4\\n' "$key"; }
+      key=$3 COMP_LINE=$1 COMP_POINT=\${#1}
+      _keelctl_complete keelctl "$2"
+      printf %s "\${COMPREPLY[@]}"`;
+    const args = ['-c', script, 'bash', `keelctl get ${typed}`, replaced, key];
+    expect(execFileSync('bash', args, { encoding: 'utf8' })).toBe(inserted);
+  });
   test('offers nothing for arguments', () => expect(offered('keelctl get key ')).toEqual([]));
 });

@@ -3,6 +3,9 @@ import type { Context } from './context.js';
 import type { FlagSpec } from './flags.js';
 import { takesNext } from './flags.js';
 
+/** Words that a shell can offer, each with its description. */
+export type Candidates = readonly (readonly [word: string, text: string])[];
+
 /** A command, or a group of subcommands. */
 export interface Command {
   readonly name: string;
@@ -14,6 +17,10 @@ export interface Command {
   readonly isOwn?: boolean;
   /** The only values of its argument, for completion. */
   readonly choices?: readonly string[];
+  /** Asks the cluster for the values of its first argument, for completion. */
+  readonly candidates?: (context: Context, word: string) => Promise<Candidates>;
+  /** The name that other tools give this command. A user who types it gets this one as a suggestion. */
+  readonly suggestFor?: string;
   readonly long?: string;
   readonly flags?: readonly FlagSpec[];
   /** Flags of this command and all its subcommands. */
@@ -106,8 +113,10 @@ export function match(commands: readonly Command[], word: string): Command | und
   return meant.length === 1 ? meant[0] : undefined;
 }
 
-/** @returns commands that begin with the word, or differ from it by at most two letters */
+/** @returns the command that is meant by the word, or else those that begin with the word, or differ from it by at most two letters */
 export function suggestions(commands: readonly Command[], word: string): string[] {
+  const meant = commands.find(({ suggestFor }) => suggestFor === word);
+  if (meant !== undefined) return [meant.name];
   return similarNames(
     word,
     commands.map(({ name }) => name),

@@ -1,16 +1,19 @@
 import type { Io } from '../../tools/terminal/io.js';
-import type { Command, Path } from './command.js';
+import type { Candidates, Command, Path } from './command.js';
 import { allFlags, findCommand, inheritedFlags, leafOf, localFlags, match, summaryOf } from './command.js';
+import { candidatesFromStore } from './complete-from-store.js';
 import type { FlagSpec } from './flags.js';
 import { FlagError, Flags, HelpRequested, takesNext } from './flags.js';
 import { byName, helpFlag } from './help.js';
 
 /** Directives for the shell, with the numbers of cobra, etcdctl's command library. */
 const DEFAULT = 0;
+const NO_SPACE = 2;
 const NO_FILES = 4;
 const NAMES: Readonly<Record<number, string>> = {
   [DEFAULT]: 'ShellCompDirectiveDefault',
   [NO_FILES]: 'ShellCompDirectiveNoFileComp',
+  [NO_SPACE | NO_FILES]: 'ShellCompDirectiveNoSpace, ShellCompDirectiveNoFileComp',
 };
 
 /**
@@ -18,8 +21,8 @@ const NAMES: Readonly<Record<number, string>> = {
  * line, with its description after a tab, then `:` and the directive.
  * @param words the command line; the last word, maybe empty, is to be completed
  */
-export function complete(root: Command, words: readonly string[], describe: boolean, io: Io): number {
-  const { candidates, directive } = candidatesOf(root, words.slice(0, -1), words.at(-1) ?? '', io);
+export async function complete(root: Command, words: readonly string[], describe: boolean, io: Io): Promise<number> {
+  const { candidates, directive } = await candidatesOf(root, words.slice(0, -1), words.at(-1) ?? '', io);
   for (const [word, text] of candidates)
     io.out(describe && text !== '' ? `${word}\t${text.split('\n')[0]}\n` : `${word}\n`);
   io.out(`:${directive}\n`);
@@ -27,14 +30,12 @@ export function complete(root: Command, words: readonly string[], describe: bool
   return 0;
 }
 
-type Candidates = readonly (readonly [word: string, text: string])[];
-
-function candidatesOf(
+async function candidatesOf(
   root: Command,
   before: readonly string[],
   word: string,
   io: Io,
-): { candidates: Candidates; directive: number } {
+): Promise<{ candidates: Candidates; directive: number }> {
   const none = { candidates: [], directive: DEFAULT };
   const { path, rest, unknown } = findCommand(root, before);
   if (unknown !== null) {
@@ -50,6 +51,11 @@ function candidatesOf(
   if (word.startsWith('-') && word.includes('=')) return none;
   const given = parse(path, rest, io);
   if (word.startsWith('-')) return { candidates: flagNames(path, word, given?.flags), directive: NO_FILES };
+  if (leaf.candidates !== undefined && given?.args.length === 0) {
+    const candidates = await candidatesFromStore(path, given.flags, word, io);
+    const hasFolder = candidates.some(([name]) => name.endsWith('/'));
+    return { candidates, directive: hasFolder ? NO_SPACE | NO_FILES : NO_FILES };
+  }
   if (leaf.commands === undefined || given === null || given.args.length > 0) {
     const choices = given?.args.length === 0 ? leaf.choices : undefined;
     return choices === undefined ? none : { candidates: values(choices, word), directive: NO_FILES };

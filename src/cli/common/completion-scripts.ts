@@ -6,12 +6,14 @@ type Script = (program: string, verb: string) => string;
 const bash: Script = (program, verb) => `# bash completion for ${program}
 
 _${program}_complete() {
-    local line=\${COMP_LINE:0:COMP_POINT} words=() cur answer directive candidate name width=0
+    local line=\${COMP_LINE:0:COMP_POINT} words=() cur tail answer directive candidate name width=0
     local -a candidates=()
     # Not COMP_WORDS, which splits flags at "=" and endpoints at ":".
-    read -ra words <<< "$line"
-    [[ $line == *[[:space:]] ]] && words+=("")
+    read -a words <<< "$line"
+    [[ $line == *[^\\\\][[:space:]] ]] && words+=("")
     cur=\${words[\${#words[@]}-1]}
+    # Bash replaces only the part of the word after its last ":" or "=".
+    IFS= read tail <<< "\${2-$cur}"
     answer=$("\${words[0]}" ${verb} "\${words[@]:1}" 2>/dev/null) || return
     directive=\${answer##*:}
     COMPREPLY=()
@@ -23,12 +25,16 @@ _${program}_complete() {
     done <<< "\${answer%:*}"
     for candidate in "\${candidates[@]}"; do
         name=\${candidate%%$'\\t'*}
+        # A key can hold any text, which the shell must not run.
+        name=\${name#"\${cur%"$tail"}"}
+        [[ -n $name ]] && printf -v name %q "$name"
         # A single candidate is inserted, so it has no description.
         if [[ \${#candidates[@]} -gt 1 && $candidate == *$'\\t'* ]]; then
             printf -v name '%-*s  (%s)' "$width" "$name" "\${candidate#*$'\\t'}"
         fi
         COMPREPLY+=("$name")
     done
+    (( directive & 2 )) && compopt -o nospace 2>/dev/null
     (( directive & 4 )) || compopt -o default 2>/dev/null
 }
 
@@ -42,10 +48,12 @@ compdef _${program} ${program}
 
 _${program}() {
     local answer directive candidate
-    local -a candidates
+    local -a candidates suffix
     answer=$("\${words[1]}" ${verb} "\${(@Q)words[2,CURRENT]}" 2>/dev/null) || return 1
     directive=\${answer##*:}
+    (( directive & 2 )) && suffix=(-S '')
     for candidate in \${(f)"\${answer%:*}"}; do
+        candidate=\${candidate//\\\\/\\\\\\\\}
         if [[ $candidate == *$'\\t'* ]]; then
             candidates+=("\${\${candidate%%$'\\t'*}//:/\\\\:}:\${candidate#*$'\\t'}")
         else
@@ -53,7 +61,7 @@ _${program}() {
         fi
     done
     if (( \${#candidates} > 0 )); then
-        _describe '${program}' candidates
+        _describe '${program}' candidates "\${suffix[@]}"
     elif (( ! (directive & 4) )); then
         _files
     fi
@@ -69,13 +77,13 @@ const fish: Script = (program, verb) => `# fish completion for ${program}
 
 function __${program}_ask
     set -l words (commandline -opc)
-    set -l answer ($words[1] ${verb} $words[2..-1] (commandline -ct) 2>/dev/null)
+    set -l answer ($words[1] ${verb} $words[2..-1] (commandline -ct | string unescape) 2>/dev/null)
     set -g __${program}_answer
     if test (count $answer) -gt 1
         set -g __${program}_answer $answer[1..-2]
     end
     # True if no files should be offered.
-    test "$answer[-1]" = ':4'
+    contains -- "$answer[-1]" :4 :6
 end
 
 complete -c ${program} -e
@@ -94,7 +102,11 @@ Register-ArgumentCompleter -Native -CommandName '${program}' -ScriptBlock {
         if ($line -match '^:\\d+$') { continue }
         $name, $text = $line -split "\`t", 2
         if (-not $text) { $text = $name }
-        [System.Management.Automation.CompletionResult]::new($name, $name, 'ParameterValue', $text)
+        $word = $name
+        if ($name -notmatch '^[\\w/.:-]+$') {
+            $word = "'" + [System.Management.Automation.Language.CodeGeneration]::EscapeSingleQuotedStringContent($name) + "'"
+        }
+        [System.Management.Automation.CompletionResult]::new($word, $name, 'ParameterValue', $text)
     }
 }
 `;

@@ -1,5 +1,5 @@
 import { TOP_SORTS } from '../../base/wire/index.js';
-import type { Command } from '../common/command.js';
+import type { Candidates, Command } from '../common/command.js';
 import type { Context } from '../common/context.js';
 import { flag } from '../common/flags.js';
 
@@ -13,6 +13,20 @@ type Run = (context: Context, args: string[]) => Promise<void>;
 export function lazy(load: () => Promise<Run>): Run {
   return async (context, args) => (await load())(context, args);
 }
+
+export async function keyCandidates(context: Context, word: string): Promise<Candidates> {
+  return (await import('./ls/run.js')).keyCandidates(context, word);
+}
+
+export const LS: Command = {
+  name: 'ls',
+  use: 'ls [prefix]',
+  short: 'Lists the keys and folders one level below a prefix',
+  long: 'A folder is the part of a key up to its next slash, and is shown with its number of keys. No values are read.',
+  isOwn: true,
+  candidates: keyCandidates,
+  run: lazy(async () => (await import('./ls/run.js')).runLs),
+};
 
 export const LOCK: Command = {
   name: 'lock',
@@ -87,6 +101,7 @@ export const USAGE: Command = {
     flag('depth', 'int', '1', 'Number of path segments behind the prefix by which keys are grouped'),
     flag('limit', 'int', '20', 'Number of prefixes to list; the others are summed up in one line'),
   ],
+  candidates: keyCandidates,
   run: lazy(async () => (await import('./usage/run.js')).runUsage),
 };
 

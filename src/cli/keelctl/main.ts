@@ -43,6 +43,7 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
   } catch (err) {
     if (err instanceof FlagError) return usageProblem(err, path, io);
     const fail = err instanceof Fail ? err : new Fail(Exit.ERROR, errorText(err));
+    if (TIMED_OUT.test(fail.text ?? '')) await (await import('./no-leader.js')).reportMissingLeader(context);
     if (fail.text !== null) io.err(`Error: ${fail.text}\n`);
     return LOGIN_FAILED.includes(fail.text ?? '') ? Exit.BAD_CONNECTION : fail.exitCode;
   } finally {
@@ -52,6 +53,8 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
 
 /** Commands that do not connect, and need no password. */
 const OFFLINE: readonly string[] = ['version', 'completion', 'options'];
+
+const TIMED_OUT = /context deadline exceeded|etcdserver: request timed out/;
 
 /** Login errors. etcdctl exits as for a failed connection, because it logs in when it connects. */
 const LOGIN_FAILED: readonly string[] = [

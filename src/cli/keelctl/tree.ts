@@ -15,7 +15,7 @@ import { DIFF, HISTORY, UNDO } from './history/commands.js';
 import { COMPACTION, DEL, GET, PUT } from './kv/kv.js';
 import { TXN } from './kv/txn.js';
 import { WATCH } from './kv/watch.js';
-import { CHECK, ELECT, LIMIT, LOCK, MAKE_MIRROR, TOP, USAGE } from './lazy.js';
+import { CHECK, ELECT, LIMIT, LOCK, LS, MAKE_MIRROR, TOP, USAGE } from './lazy.js';
 import { LEASE } from './lease/lease.js';
 import { EXPORT, IMPORT } from './transfer/commands.js';
 
@@ -39,7 +39,7 @@ const OPTIONS: Command = {
 };
 
 const GROUPS = {
-  'Key-value commands': [GET, PUT, DEL, TXN, COMPACTION, WATCH, LEASE, HISTORY, DIFF, UNDO, EXPORT, IMPORT],
+  'Key-value commands': [GET, LS, PUT, DEL, TXN, COMPACTION, WATCH, LEASE, HISTORY, DIFF, UNDO, EXPORT, IMPORT],
   'Cluster maintenance commands': [
     ALARM,
     BACKUP,

@@ -1,6 +1,5 @@
 import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { formatDurationMs } from '../../../base/go/duration.js';
-import { parseInteger } from '../../../base/go/strconv.js';
 import { renameDurably } from '../../../base/util/files/durable-file.js';
 import { causeOf, withFile } from '../../../base/util/files/system-error.js';
 import { setLongTimeout } from '../../../base/util/time/timeout.js';
@@ -14,6 +13,7 @@ import { errorText, orFail } from '../../common/context.js';
 import type { Output } from '../../common/printers/output.js';
 import { memberId } from '../../common/printers/output.js';
 import { call } from '../rpc.js';
+import { findMemberId, memberCandidates } from './member-names.js';
 
 const { Maintenance } = wire;
 
@@ -60,8 +60,7 @@ export const ALARM: Command = {
 
 async function runMoveLeader(context: Context, args: string[]): Promise<void> {
   if (args.length !== 1) throw badArgs('move-leader command needs 1 argument');
-  const target = parseInteger(args[0]!, 16, 'ParseUint');
-  if (typeof target === 'string') throw badArgs(target);
+  const target = await findMemberId(context, args[0]!, (why) => why);
   for (const endpoint of context.endpoints) {
     const status = await orFail(call(context, Maintenance.Status, {}, 'read', { endpoint }));
     const member = status.header?.memberId ?? 0n;
@@ -78,6 +77,7 @@ export const MOVE_LEADER: Command = {
   name: 'move-leader',
   use: 'move-leader <transferee-member-id>',
   short: 'Transfers leadership to another etcd cluster member.',
+  candidates: memberCandidates,
   run: runMoveLeader,
 };
 

@@ -8,8 +8,8 @@ import { orFail } from '../../common/context.js';
 import { flag } from '../../common/flags.js';
 import type { Output } from '../../common/printers/output.js';
 import { memberId } from '../../common/printers/output.js';
-import { parseMemberId } from '../ids.js';
 import { call } from '../rpc.js';
+import { findMemberId, memberCandidates } from './member-names.js';
 
 const { Cluster } = wire;
 
@@ -50,26 +50,26 @@ function checkUrls(urls: readonly string[]): void {
   }
 }
 
-function memberIdOf(args: readonly string[]): bigint {
+function memberIdOf(context: Context, args: readonly string[]): Promise<bigint> {
   if (args.length !== 1) throw badArgs('member ID is not provided');
-  return parseMemberId(args[0]!);
+  return findMemberId(context, args[0]!, (why) => `bad member ID arg (${why}), expecting ID in Hex`);
 }
 
 async function runRemove(context: Context, args: string[]): Promise<void> {
-  const id = memberIdOf(args);
+  const id = await memberIdOf(context, args);
   const reply = await orFail(call(context, Cluster.MemberRemove, { id }, 'write'));
   context.printer.print(changed(id, 'removed from'), reply);
 }
 
 async function runUpdate(context: Context, args: string[]): Promise<void> {
-  const id = memberIdOf(args);
+  const id = await memberIdOf(context, args);
   const peerUrls = peerUrlsOf(context);
   const reply = await orFail(call(context, Cluster.MemberUpdate, { id, peerUrls }, 'write'));
   context.printer.print(changed(id, 'updated in'), reply);
 }
 
 async function runPromote(context: Context, args: string[]): Promise<void> {
-  const id = memberIdOf(args);
+  const id = await memberIdOf(context, args);
   const reply = await orFail(call(context, Cluster.MemberPromote, { id }, 'write'));
   context.printer.print(changed(id, 'promoted in'), reply);
 }
@@ -148,12 +148,19 @@ export const MEMBER: Command = {
       ],
       run: runAdd,
     },
-    { name: 'remove', use: 'remove <memberID>', short: 'Removes a member from the cluster', run: runRemove },
+    {
+      name: 'remove',
+      use: 'remove <memberID>',
+      short: 'Removes a member from the cluster',
+      candidates: memberCandidates,
+      run: runRemove,
+    },
     {
       name: 'update',
       use: 'update <memberID> [options]',
       short: 'Updates a member in the cluster',
       flags: [flag('peer-urls', 'string', '', 'comma separated peer URLs for the updated member.')],
+      candidates: memberCandidates,
       run: runUpdate,
     },
     {
@@ -170,6 +177,7 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
       use: 'promote <memberID>',
       short: 'Promotes a non-voting member in the cluster',
       long: 'Promotes a non-voting learner member to a voting one in the cluster.',
+      candidates: memberCandidates,
       run: runPromote,
     },
   ],

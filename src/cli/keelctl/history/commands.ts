@@ -3,7 +3,7 @@
 import { HISTORY as BACKUP_HISTORY, IDENTITY } from '../../common/backup-flags.js';
 import type { Command } from '../../common/command.js';
 import { flag } from '../../common/flags.js';
-import { lazy } from '../lazy.js';
+import { keyCandidates, lazy } from '../lazy.js';
 
 const PREFIX = flag('prefix', 'bool', 'false', 'Take all keys that begin with the key');
 const VERBOSE = flag('verbose', 'bool', 'false', 'List every key, however many there are', 'v');
@@ -33,6 +33,7 @@ With --snapshot or --backup, the command reads that file or backup, and needs no
     IDENTITY,
     VERBOSE,
   ],
+  candidates: keyCandidates,
   run: lazy(async () => (await import('./history.js')).runHistory),
 };
 
@@ -48,6 +49,7 @@ export const DIFF: Command = {
     flag('to', 'int', '0', 'Revision of the new state in the cluster; the default is the newest'),
     ...SOURCE_FLAGS,
   ],
+  candidates: keyCandidates,
   run: lazy(async () => (await import('./diff.js')).runDiff),
 };
 

@@ -1,3 +1,4 @@
+import { parseDurationMs } from '../../../base/go/duration.js';
 import { quote } from '../../../base/go/quote.js';
 import { parseInteger } from '../../../base/go/strconv.js';
 import * as wire from '../../../base/wire/index.js';
@@ -11,6 +12,7 @@ import { orFail } from '../../common/context.js';
 import type { Flags } from '../../common/flags.js';
 import { flag } from '../../common/flags.js';
 import { parseLeaseId } from '../ids.js';
+import { keyCandidates } from '../lazy.js';
 import { call, callStream } from '../rpc.js';
 import { deleteInParts } from './delete-in-parts.js';
 import * as output from './output.js';
@@ -126,8 +128,23 @@ export async function putRequest(flags: Flags, args: readonly string[], stdin: I
   return request;
 }
 
+/** Grants the lease of `put --ttl`. A bare number means seconds, as in `lease grant`. */
+async function grantLease(context: Context): Promise<bigint> {
+  const { flags, io } = context;
+  if (flags.changed('lease') || flags.bool('ignore-lease')) {
+    throw badArgs('`--ttl` makes a new lease, so it cannot be used with `--lease` or `--ignore-lease`');
+  }
+  const text = flags.string('ttl');
+  const ms = parseDurationMs(/^\d+$/.test(text) ? `${text}s` : text);
+  if (typeof ms === 'string' || ms <= 0) throw badArgs(`--ttl ${quote(text)} is not a time such as 30s, 5m or 2h`);
+  const { id, ttl } = await orFail(call(context, wire.Lease.LeaseGrant, { ttl: Math.ceil(ms / 1000) }, 'write'));
+  if (1000 * ttl !== ms) io.err(`The cluster has granted a TTL of ${ttl}s.\n`);
+  return id;
+}
+
 async function runPut(context: Context, args: string[]): Promise<void> {
   const request = await putRequest(context.flags, args, context.io);
+  if (context.flags.changed('ttl')) request.lease = await grantLease(context);
   context.printer.print(output.PUT, await orFail(call(context, wire.KV.Put, request, 'write')));
 }
 
@@ -192,6 +209,7 @@ export const GET: Command = {
     flag('max-mod-rev', 'int', '0', 'Maximum modification revision'),
     flag('stream', 'bool', 'false', 'Use the RangeStream RPC'),
   ],
+  candidates: keyCandidates,
   run: runGet,
 };
 
@@ -221,7 +239,10 @@ will store the content of the file to <key>.`,
     flag('prev-kv', 'bool', 'false', 'return the previous key-value pair before modification'),
     flag('ignore-value', 'bool', 'false', 'updates the key using its current value'),
     flag('ignore-lease', 'bool', 'false', 'updates the key using its current lease'),
+    flag('ttl', 'string', '', 'attach the key to a new lease that expires after this time, such as 30s or 2h'),
   ],
+  suggestFor: 'set',
+  candidates: keyCandidates,
   run: runPut,
 };
 
@@ -241,6 +262,8 @@ export const DEL: Command = {
       'delete a large range with several requests, and show the progress; this is not atomic',
     ),
   ],
+  suggestFor: 'rm',
+  candidates: keyCandidates,
   run: runDel,
 };
 

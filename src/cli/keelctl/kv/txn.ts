@@ -153,6 +153,7 @@ export async function parseOp(line: string): Promise<wire.RequestOp> {
     if (!(err instanceof FlagError || err instanceof HelpRequested)) throw err;
     throw invalid(`invalid txn request: ${line}${err instanceof FlagError ? ` (${err.message})` : ''}`);
   }
+  if (flags.changed('ttl')) throw badArgs('`--ttl` cannot be used in a transaction; use `lease grant` and `--lease`');
   if (command === PUT) return wire.makeRequestOp(wire.OpKind.PUT, await putRequest(flags, args, null));
   if (command === GET) return wire.makeRequestOp(wire.OpKind.RANGE, getRequest(flags, args));
   if (flags.bool('in-parts')) throw badArgs('`--in-parts` cannot be used in a transaction, which is atomic');

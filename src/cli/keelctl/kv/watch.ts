@@ -8,6 +8,7 @@ import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { statusText } from '../../common/context.js';
 import { FlagError, Flags, flag, HelpRequested } from '../../common/flags.js';
+import { keyCandidates } from '../lazy.js';
 import { call } from '../rpc.js';
 import { WATCH as OUTPUT } from './output.js';
 import { splitWords } from './words.js';
@@ -208,5 +209,6 @@ export const WATCH: Command = {
     flag('prev-kv', 'bool', 'false', 'get the previous key-value pair before the event happens'),
     flag('progress-notify', 'bool', 'false', 'get periodic watch progress notification from server'),
   ],
+  candidates: keyCandidates,
   run: runWatch,
 };
