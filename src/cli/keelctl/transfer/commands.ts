@@ -3,7 +3,7 @@
 import { FORMATS } from '../../../tools/transfer/formats/names.js';
 import type { Command } from '../../common/command.js';
 import { flag } from '../../common/flags.js';
-import { lazy } from '../lazy.js';
+import { keyCandidates, lazy } from '../lazy.js';
 
 export const EXPORT: Command = {
   name: 'export',
@@ -17,6 +17,7 @@ export const EXPORT: Command = {
     flag('rev', 'int', '0', 'Revision to export; the default is the newest'),
     flag('include-leased', 'bool', 'false', 'Also export the keys that have a lease'),
   ],
+  candidates: keyCandidates,
   run: lazy(async () => (await import('./export.js')).runExport),
 };
 
