@@ -260,7 +260,8 @@ export const semaphore: Program = async (run) => {
     run.check(
       'N1',
       untold.length <= count || !stage.isSimulated,
-      () => `${untold.length} functions hold ${count} slots`,
+      () =>
+        `${untold.length} functions hold ${count} slots: ${untold.map(({ actor, lock }) => `${actor.name} since revision ${lock.token}`).join(', ')}`,
     );
   };
   const checkGuard = async ({ client }: Actor, lock: HeldLock) => {
