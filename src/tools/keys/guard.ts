@@ -1,5 +1,5 @@
 import type { KeyValue } from '../../base/wire/index.js';
-import type { KeelClient, Op } from '../../client/index.js';
+import type { CallOptions, KeelClient, Op } from '../../client/index.js';
 import { Compare } from '../../client/index.js';
 
 export interface GuardedWrite {
@@ -10,9 +10,13 @@ export interface GuardedWrite {
 }
 
 /** Writes all keys in one transaction. @returns its revision, or null if a key has changed and nothing was written */
-export async function writeIfUnchanged(client: KeelClient, writes: readonly GuardedWrite[]): Promise<number | null> {
+export async function writeIfUnchanged(
+  client: KeelClient,
+  writes: readonly GuardedWrite[],
+  options: CallOptions = {},
+): Promise<number | null> {
   const compare = writes.map(({ key, modRevision }) => Compare.modRevision(key, '=', modRevision));
-  const { succeeded, header } = await client.txn({ compare, success: writes.map(({ op }) => op) });
+  const { succeeded, header } = await client.txn({ compare, success: writes.map(({ op }) => op) }, options);
   return succeeded ? header.revision : null;
 }
 

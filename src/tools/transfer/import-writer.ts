@@ -44,7 +44,7 @@ export class ImportWriter {
       const [part = []] = inTransactions(pending, this.#limits);
       let again: ImportStep[] = [];
       try {
-        const revision = await this.#send(part);
+        const revision = await this.#send(part, attempt);
         if (revision === null) again = await this.#settle(part, mayBeApplied);
         else this.#noteWritten(part.length, revision);
         attempt = 0;
@@ -68,9 +68,11 @@ export class ImportWriter {
     if (mayBeApplied) this.unsettled--;
   }
 
-  #send(steps: readonly ImportStep[]): Promise<number | null> {
+  /** Each attempt gets twice the time of the one before, so that an atomic import crosses a slow link too. */
+  #send(steps: readonly ImportStep[], attempt: number): Promise<number | null> {
     this.unsettled++;
-    return writeIfUnchanged(this.#client, steps.map(guarded)).finally(() => this.unsettled--);
+    const timeoutMs = this.#client.caller.timeoutMs * 2 ** attempt;
+    return writeIfUnchanged(this.#client, steps.map(guarded), { timeoutMs }).finally(() => this.unsettled--);
   }
 
   /** Reads the keys of a transaction that has failed or whose outcome is unknown. @returns the steps to send again */

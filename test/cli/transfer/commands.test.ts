@@ -84,6 +84,14 @@ describeStores('export and import', (kind) => {
     expect(await store.put('mark', '')).toBe(revision + 2);
   });
 
+  test('a transaction that needs longer than the time-out gets more time, and stays whole', async () => {
+    vi.spyOn(KeelClient.prototype, 'txn').mockImplementation(async function (this: KeelClient, spec, options) {
+      if ((options?.timeoutMs ?? 0) > this.caller.timeoutMs) return txn.call(this, spec, options);
+      throw KeelError.fromStatus({ code: 4, message: 'context deadline exceeded', sent: true });
+    });
+    expect(await load(records('slow/', 3))).toMatchObject({ code: 0, written: 3, revisions: [expect.any(Number)] });
+  });
+
   test("an import adapts to the server's limits, and names a key that is too large", async () => {
     expect(await load(records('d/', 120))).toMatchObject({
       code: 0,

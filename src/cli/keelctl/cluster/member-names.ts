@@ -26,10 +26,12 @@ export async function findMemberId(context: Context, text: string, refusal: (why
   const isName = text !== '' && !members.some((member) => member.id === id);
   const named = isName ? members.filter(({ name }) => name === text) : [];
   if (named.length === 1) return named[0]!.id;
-  if (typeof id !== 'string') return id;
-  if (named.length === 0) throw badArgs(refusal(id));
-  const ids = named.map((member) => member.id.toString(16)).join(', ');
-  throw badArgs(`${named.length} members have the name ${quote(text)}; use one of their IDs: ${ids}`);
+  if (named.length > 1) {
+    const ids = named.map((member) => member.id.toString(16)).join(', ');
+    throw badArgs(`${named.length} members have the name ${quote(text)}; use one of their IDs: ${ids}`);
+  }
+  if (typeof id === 'string') throw badArgs(refusal(id));
+  return id;
 }
 
 export async function memberCandidates(context: Context): Promise<Candidates> {
