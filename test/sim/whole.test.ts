@@ -30,6 +30,17 @@ describe('a whole simulated cluster under the faults that fast-check draws', { t
     expect(passed.leaderChanges).toBeGreaterThan(2 * passed.seeds);
   });
 
+  test('accepts that an undamaged member loses its log when a skewed state has reached the majority', () => {
+    const others = 'maintainers:2+core:1+caretakers:1+lockers:2+slow-readers:1+listers:1';
+    const load = `clients=1,watchers=4,leaseHolders=0,others=${others},loadMs=8600`;
+    const args = [
+      ...['--seed', '86936', '--steps', '4100:skew:leader:0:18092,4600:crash:m2:1500:45757', '--ledger', devNull],
+      ...['--set', `profile=swarm,aimed=true,sideScenarios=false,members=3,${load},faultKinds=skew+crash`],
+    ];
+    const run = spawnSync(process.execPath, [join(REPO_ROOT, 'dist/sim/main.js'), ...args], { encoding: 'utf8' });
+    expect(run.status, run.stdout).toBe(0);
+  });
+
   test('shows a known bug, which is shrunk to a few steps and replayed by the printed command', extended, async () => {
     const sizes: number[] = [];
     const { finding } = await searchFaults({

@@ -1,4 +1,5 @@
 import type { Member } from '../../store/server/index.js';
+import type { SimCluster } from '../env/cluster.js';
 import type { SimNode } from '../env/node.js';
 import type { FaultInjector } from '../faults/injector.js';
 import { eventOfMessage, eventOfReady } from '../faults/raft-events.js';
@@ -9,13 +10,15 @@ import { DurableMessages } from '../invariants/durable-messages.js';
  * @returns the function to call with each member that opens on the machine
  */
 export function watchRaft(
+  cluster: SimCluster,
   node: SimNode,
   injector: FaultInjector,
   report: (message: string) => void,
 ): (member: Member) => void {
   const messages = new DurableMessages(report);
   return ({ inside: { raft, hub, wal } }) => {
-    messages.started(raft, !node.rotten);
+    // A snapshot can carry a skewed state to the majority. The undamaged member is then the one that sets its log aside.
+    messages.started(raft, !node.rotten && !cluster.skewed);
     const save = wal.save.bind(wal);
     wal.save = (hardState, entries, options, cb) => {
       const synced = entries[0] && messages.writing(entries[0].index, raft.term);

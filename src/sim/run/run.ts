@@ -124,7 +124,7 @@ class Run {
     };
     onHistory?.(this.#work.history);
     const adopt = (node: SimNode): void => {
-      const attachRaft = watchRaft(node, this.#injector, (message) => {
+      const attachRaft = watchRaft(this.#cluster, node, this.#injector, (message) => {
         if (options.aimed) this.#oracle.report('I28 durable messages', `${node.name} ${message}`);
       });
       node.watcher = {
