@@ -3,6 +3,7 @@ import { RealDate } from '../../util/time/real-timers.js';
 import { checkConstraints, checkHost } from './hosts.js';
 import { Certificate, idOf } from './parse.js';
 import { hasValidPolicies } from './policies.js';
+import { SentCertificates } from './sent-certificates.js';
 import { checkSignature, isSupported } from './signature.js';
 import type { Verified } from './verified-chains.js';
 import { keyOf, VerifiedChains } from './verified-chains.js';
@@ -24,8 +25,7 @@ export type Role = { readonly usage: 'client' } | { readonly usage: 'server'; re
 export class Trust {
   readonly #roots: Certificate[] = [];
   readonly #verified = new VerifiedChains();
-  /** Results of `intermediatesOf` that made a valid chain, by the result of `presentedBy`: it is called once for each. */
-  readonly #sentWith = new Map<string, Buffer[]>();
+  readonly #sent = new SentCertificates();
 
   /** @param pem each certificate in it is trusted by itself: an intermediate needs no root */
   constructor(pem: string) {
@@ -45,26 +45,24 @@ export class Trust {
    */
   verifyPeer(socket: TLSSocket, role: Role, presented: readonly Buffer[] = presentedBy(socket)): Certificate[] {
     if (presented.length === 0) throw new Error(`tls: ${role.usage} didn't provide a certificate`);
-    const verified = (all: readonly Buffer[]): Certificate[] => {
-      try {
-        const parse = (): Certificate[] => all.map((raw) => new Certificate(raw));
-        const result = this.#verifyCached(all, parse, role, RealDate.now());
-        return [...new Set([...result.presented, ...result.chain])];
-      } catch (err) {
-        throw new Error(`tls: failed to verify certificate: ${(err as Error).message}`);
-      }
-    };
     try {
-      return verified(presented);
+      const result = this.#verifySent(socket, role, presented);
+      return [...new Set([...result.presented, ...result.chain])];
+    } catch (err) {
+      throw new Error(`tls: failed to verify certificate: ${(err as Error).message}`);
+    }
+  }
+
+  #verifySent(socket: TLSSocket, role: Role, presented: readonly Buffer[]): Verified {
+    const verify = (all: readonly Buffer[]): Verified =>
+      this.#verifyCached(all, () => all.map((raw) => new Certificate(raw)), role, RealDate.now());
+    try {
+      return verify(presented);
     } catch (err) {
       // The peer may have sent more: an intermediate that was renewed, or signed by a second root.
-      const key = keyOf(role.usage, presented);
-      const sent = this.#sentWith.get(key) ?? intermediatesOf(socket);
-      if (sent.length === 0) throw err;
-      this.#sentWith.delete(key);
-      const chain = verified([presented[0]!, ...sent]);
-      this.#sentWith.set(key, sent);
-      return chain;
+      const result = this.#sent.verify(socket, presented, verify);
+      if (result === null) throw err;
+      return result;
     }
   }
 
@@ -137,20 +135,6 @@ export function presentedBy(socket: TLSSocket): Buffer[] {
   }
   // Deno gives plain Uint8Arrays. A copy would lie in Node's pool of buffers, and a cached certificate would retain that.
   return [...seen].map(({ raw }) => Buffer.from(raw.buffer, raw.byteOffset, raw.length));
-}
-
-/** Bytes of certificates that `intermediatesOf` may still read in this process. Node 20 never frees them. */
-let leakBytesLeft = 8 * 1024 * 1024;
-
-/** @returns all certificates that the peer sent after its own */
-function intermediatesOf(socket: TLSSocket): Buffer[] {
-  const sent: Buffer[] = [];
-  if (leakBytesLeft <= 0) return sent;
-  for (let at = socket.getPeerX509Certificate()?.issuerCertificate; at !== undefined; at = at.issuerCertificate) {
-    sent.push(at.raw);
-    leakBytesLeft -= at.raw.length;
-  }
-  return sent;
 }
 
 function isSameEntity(a: Certificate, b: Certificate): boolean {
