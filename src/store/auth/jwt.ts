@@ -46,18 +46,26 @@ export class JwtTokens implements TokenProvider {
   }
 
   /** Returns the auth revision that is in the token, not the current revision, so any later change of users makes the token outdated. */
-  identify(token: string): Identity | null {
-    let verified = this.#verified.get(token) ?? null;
-    if (verified === null) {
+  identify(token: string, _revision?: number, onRefusal?: (reason: string) => void): Identity | null {
+    const result = this.#check(token);
+    if (typeof result !== 'string') return result;
+    onRefusal?.(result);
+    return null;
+  }
+
+  /** @returns the token's claims, or the reason to refuse it */
+  #check(token: string): Verified | string {
+    let verified: Verified | string | undefined = this.#verified.get(token);
+    if (verified === undefined) {
       verified = this.#verify(token);
-      if (verified === null) return null;
+      if (typeof verified === 'string') return verified;
       if (this.#verified.size >= REMEMBERED_MAX) this.#verified.clear();
       this.#verified.set(token, verified);
     }
     const now = this.#clock.wall() / 1000;
     if (verified.nbf <= now && now < verified.exp) return verified;
     this.#verified.delete(token);
-    return null;
+    return now < verified.nbf ? 'the token is not valid yet; compare the clocks' : 'the token has expired';
   }
 
   /** Does nothing: a change of the user raises the auth revision, which outdates the token. */
@@ -67,21 +75,24 @@ export class JwtTokens implements TokenProvider {
 
   tick(): void {}
 
-  #verify(token: string): Verified | null {
+  #verify(token: string): Verified | string {
     const parts = token.split('.');
-    if (parts.length !== 3) return null;
+    if (parts.length !== 3 || !parts.every((part) => BASE64URL.test(part)))
+      return 'the token is malformed: it is not a JWT';
     const [head, body, signature] = parts as [string, string, string];
-    if (!BASE64URL.test(head) || !BASE64URL.test(body) || !BASE64URL.test(signature)) return null;
     // Never use the method named by the header: attackers send `none`, or HMAC with the public key as its secret.
-    if (decode(head)?.alg !== this.#signer.method) return null;
-    if (!this.#signer.verify(Buffer.from(`${head}.${body}`), Buffer.from(signature, 'base64url'))) return null;
+    if (decode(head)?.alg !== this.#signer.method) return `the token's signing method is not ${this.#signer.method}`;
+    if (!this.#signer.verify(Buffer.from(`${head}.${body}`), Buffer.from(signature, 'base64url'))) {
+      return "the token's signature is invalid; all members need the same key in --auth-token";
+    }
     const claims = decode(body) ?? {};
     const { username, revision } = claims;
-    if (typeof username !== 'string' || username === '') return null;
-    if (typeof revision !== 'number' || !(revision >= 0)) return null;
+    if (typeof username !== 'string' || username === '') return 'the token has no valid claim username';
+    if (typeof revision !== 'number' || !(revision >= 0)) return 'the token has no valid claim revision';
     const nbf = secondOf(claims.nbf, -Infinity);
     const exp = secondOf(claims.exp, Infinity);
-    return nbf === null || exp === null ? null : { username, revision: Math.floor(revision), nbf, exp };
+    if (nbf === null || exp === null) return "the token's claim nbf or exp is not a number";
+    return { username, revision: Math.floor(revision), nbf, exp };
   }
 }
 

@@ -55,10 +55,13 @@ export class SimpleTokens implements TokenProvider {
   }
 
   /** Returns the token's user, and extends the token. */
-  identify(token: string, revision: number): Identity | null {
+  identify(token: string, revision: number, onRefusal?: (reason: string) => void): Identity | null {
     const holder = this.#holders.get(token);
     const now = this.#clock.now();
-    if (holder === undefined || holder.until <= now) return null;
+    if (holder === undefined || holder.until <= now) {
+      onRefusal?.('the token is unknown: it has expired, its user has changed, or this member has restarted');
+      return null;
+    }
     const until = now + this.#ttlMs;
     // Move a token at most once a second. V8's Map keeps deleted entries in their bucket for a long time, so a move at every request
     // would make each request cost O(number of tokens).

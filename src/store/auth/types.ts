@@ -44,8 +44,9 @@ export interface TokenProvider extends TokenEvents {
   /**
    * Returns the token's user and auth revision; null if the token is invalid or expired.
    * @param revision current auth revision, which simple tokens always have
+   * @param onRefusal gets the reason for a null. It is one of a few fixed texts, with nothing from the token.
    */
-  identify(token: string, revision: number): Identity | null;
+  identify(token: string, revision: number, onRefusal?: (reason: string) => void): Identity | null;
   /** Makes the part of a new token that goes through the log to every member, or ''. */
   prefix(): string;
   /**

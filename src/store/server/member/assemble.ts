@@ -46,6 +46,7 @@ import { Proposer } from '../requests/proposer.js';
 import { ReadTimes } from '../requests/read-times.js';
 import { ReadRequests } from '../requests/reads.js';
 import { Reconfiguration } from '../requests/reconfiguration.js';
+import { RefusedTokens } from '../requests/refused-tokens.js';
 import { Applier } from '../state/applier.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
@@ -95,7 +96,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   const kept: KeptLog = new KeptLog(base, trimmed);
   const transfer = new SnapshotTransfer({ ...base, kept });
   const deadlines = new Deadlines(env.clock, timeoutMs);
-  const gate = new AuthGate(opened, deadlines);
+  const gate = new AuthGate(opened, deadlines, new RefusedTokens(env));
   const limits = { ...tuning, maxRequestBytes: config.maxRequestBytes, requestTimeoutMs: timeoutMs, electionMs };
   const reads = new ReadRequests({ ...base, indexer, local: transfer }, limits);
   const agreement = new Agreement({ ...base, reads });

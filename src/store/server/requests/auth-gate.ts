@@ -8,6 +8,7 @@ import type { Deadlines } from '../requests/deadlines.js';
 import { checkLeaseRead, checkLeaseWrite, checkTxn } from '../state/auth-checks.js';
 import { authRefusal } from '../state/auth-errors.js';
 import { ANONYMOUS, KnownCaller, PendingCaller } from './call-identity.js';
+import type { RefusedTokens } from './refused-tokens.js';
 
 export interface GateParts {
   readonly auth: AuthStore;
@@ -48,15 +49,17 @@ export class AuthGate implements AuthGuard {
   readonly #lessor: Lessor;
   readonly #backend: GateParts['backend'];
   readonly #deadlines: Deadlines;
+  readonly #refusedTokens: RefusedTokens;
   #waiting: Waiting[] = [];
   readonly #listeners = new Set<() => void>();
 
-  constructor({ auth, tokens, lessor, backend }: GateParts, deadlines: Deadlines) {
+  constructor({ auth, tokens, lessor, backend }: GateParts, deadlines: Deadlines, refusedTokens: RefusedTokens) {
     this.#auth = auth;
     this.#tokens = tokens;
     this.#lessor = lessor;
     this.#backend = backend;
     this.#deadlines = deadlines;
+    this.#refusedTokens = refusedTokens;
     auth.onChanged = () => {
       for (const listener of [...this.#listeners]) listener();
     };
@@ -97,7 +100,7 @@ export class AuthGate implements AuthGuard {
       return go(named ? { username: certificateName, revision: this.#auth.revision } : null);
     }
     const index = this.#tokens.indexOf(token);
-    if (index === null) return refused.fail(INVALID_TOKEN);
+    if (index === null) return this.#refuse(refused, 'the token is malformed: it is not a simple token');
     if (index <= this.#backend.appliedIndex) return this.#named(token, refused, go);
     if (this.#waiting.length >= WAITING_MAX) return refused.fail(refusal('ERR_TOO_MANY_REQUESTS'));
     this.#waiting.push({ index, until: this.#deadlines.of(ctx), token, refused, go });
@@ -180,7 +183,7 @@ export class AuthGate implements AuthGuard {
     this.#waiting = [];
     for (const call of waiting) {
       if (call.index <= this.#backend.appliedIndex) this.#named(call.token, call.refused, call.go);
-      else if (call.until <= now) call.refused.fail(INVALID_TOKEN);
+      else if (call.until <= now) this.#refuse(call.refused, "this member has not applied the token's login");
       else this.#waiting.push(call);
     }
   }
@@ -192,8 +195,13 @@ export class AuthGate implements AuthGuard {
     for (const { refused } of waiting) refused.fail(refusal('ERR_STOPPED'));
   }
 
+  #refuse(refused: Refused, reason: string): void {
+    this.#refusedTokens.note(reason);
+    refused.fail(INVALID_TOKEN);
+  }
+
   #named(token: string, refused: Refused, go: (who: Identity) => void): void {
-    const who = this.#tokens.identify(token, this.#auth.revision);
+    const who = this.#tokens.identify(token, this.#auth.revision, this.#refusedTokens.note);
     if (who === null) refused.fail(INVALID_TOKEN);
     else go(who);
   }
