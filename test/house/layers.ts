@@ -112,8 +112,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   '@grpc/proto-loader': ['store/embed'],
   '@opentelemetry/api': ['base/env'],
   '@opentelemetry/core': ['base/env'],
-  '@opentelemetry/exporter-trace-otlp-grpc': ['base/env'],
-  '@opentelemetry/otlp-grpc-exporter-base': ['base/env'],
+  '@opentelemetry/otlp-transformer': ['base/env'],
   '@opentelemetry/resources': ['base/env'],
   '@opentelemetry/sdk-trace': ['base/env'],
   'age-encryption': ['base/env'],
@@ -133,7 +132,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   uplot: ['ui'],
   'prom-client': ['store/gateway', 'kube'],
   re2js: ['kube'],
-  protobufjs: ['store/embed'],
+  protobufjs: ['store/embed', 'base/env/tracing'],
   ws: ['kube', 'store/gateway'],
   yaml: ['tools', 'kube'],
 };

@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import * as net from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { Names } from '../dns/name-lookup.js';
@@ -29,6 +30,7 @@ export class RealNet implements Net {
   readonly #names: Names;
   #dialer: TlsDialer | null = null;
   #acceptsPlaintext = false;
+  #localAddress = '';
 
   constructor(names = new Names()) {
     this.#names = names;
@@ -37,6 +39,11 @@ export class RealNet implements Net {
   /** Sets the dialer of `tls://` addresses. Default: no certificate, and the system's authorities. */
   dialWith(dialer: TlsDialer): void {
     this.#dialer = dialer;
+  }
+
+  /** Sets the source address of later dials. With '', which is the default, the kernel chooses it. */
+  dialFrom(localAddress: string): void {
+    this.#localAddress = localAddress;
   }
 
   acceptPlaintext(accepts: boolean): void {
@@ -107,11 +114,29 @@ export class RealNet implements Net {
   dial(address: string): Conn {
     const isSecure = address.startsWith(OVER_TLS);
     const { host = 'localhost', port } = splitAddress(isSecure ? address.slice(OVER_TLS.length) : address);
-    const to = { host, port, lookup: this.#names.forSockets, autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_MS };
+    const to = { host, port, ...this.#routeTo(host), autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_MS };
     if (!isSecure) return new TcpConn(net.connect({ ...to, noDelay: true }), 'connect');
     const dialer = this.#dialer;
     if (dialer === null) return new TcpConn(connectTls(to, trustIn(undefined)), 'secureConnect');
     return new DeferredConn(dialer.refresh(), () => new TcpConn(dialer.connect(to), 'secureConnect'));
+  }
+
+  /** A socket that is bound to a source address reaches only addresses of the same family. */
+  #routeTo(host: string): { lookup: net.LookupFunction; localAddress?: string } {
+    const localAddress = this.#localAddress;
+    const family = net.isIP(localAddress);
+    const isOtherFamily = net.isIP(host) !== 0 && net.isIP(host) !== family;
+    if (localAddress === '' || isOtherFamily) return { lookup: this.#names.forSockets };
+    const lookup: net.LookupFunction = (name, _options, cb) => {
+      const choose = (found: string[]): void => {
+        const usable = found.filter((address) => net.isIP(address) === family);
+        if (usable.length === 0) return cb(new Error(`${name} has no address in the family of ${localAddress}`), '');
+        // Node tries only one address with a bound socket. A random choice lets the next dial reach another.
+        cb(null, usable[randomInt(usable.length)]!, family);
+      };
+      this.#names.lookup(name).then(choose, (err: Error) => cb(err, ''));
+    };
+    return { lookup, localAddress };
   }
 }
 

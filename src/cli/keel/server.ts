@@ -9,6 +9,7 @@ import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
 import { STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
 import { sizeHeapFor } from '../../tools/v8/size-heap.js';
 import { outliveReaders } from './closed-pipes.js';
+import { inertGateWarnings } from './flags/feature-gates.js';
 import type { Parsed } from './flags/flag-set.js';
 import { FlagValueError, parseLine, ShadowedError, UsageError, withVariables } from './flags/flag-set.js';
 import { overriddenByFile, readConfigFile } from './server/config-file.js';
@@ -112,6 +113,7 @@ function logSettings(log: Logger, { given, notes, values }: Parsed): void {
     }
     if (flag.inert !== undefined) log.warn(`--${flag.name} has no effect here: ${flag.inert}`);
   }
+  for (const warning of inertGateWarnings({ given, values })) log.warn(warning);
   const retention = values.get('auto-compaction-retention') as string;
   if (values.get('auto-compaction-mode') === 'revision' && /[^\d+]/.test(retention)) {
     log.warn(

@@ -1,11 +1,11 @@
 import { AuditFile } from '../../base/env/logs/audit-file.js';
 import type { Rotation } from '../../base/env/logs/rotating-file.js';
-import type { OtlpTracer } from '../../base/env/otlp-tracer.js';
 import type { RealEnvOptions } from '../../base/env/real-env.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import { memoryLimit, usedBytes } from '../../base/env/system/process-memory.js';
 import { readSendQueues } from '../../base/env/system/tcp-queues.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
+import type { OtlpTracer } from '../../base/env/tracing/otlp-tracer.js';
 import { cutOffOf } from '../../base/h2/index.js';
 import { poolsOf } from '../../base/memory/index.js';
 import { requireNode } from '../../base/release/node-version.js';
@@ -45,6 +45,7 @@ import { discoverCluster } from './discovery.js';
 import { ListenError } from './listen-url.js';
 import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
 import { openClientPorts, reservePeerPorts } from './listeners.js';
+import { localAddressOf } from './local-address.js';
 import { LocalDialer } from './local-dialer.js';
 import { memoryBudgetOf } from './memory-budget.js';
 import { restartCheckOf } from './restart-check.js';
@@ -139,6 +140,7 @@ export async function startMemberOn(
     await checkBackup(env.log, config);
     warnOfBackupMemory(env.log, config);
     logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
+    env.net.dialFrom(localAddressOf(config, env.log));
     tlsWait = new TlsWait(env, config);
     answerProbesWhile(tlsWait, ports);
     const openDiscovered = async (): Promise<Member> =>

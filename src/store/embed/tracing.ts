@@ -1,4 +1,4 @@
-import { OtlpTracer, SAMPLING_RATE_MAX } from '../../base/env/otlp-tracer.js';
+import type { OtlpTracer } from '../../base/env/tracing/otlp-tracer.js';
 import type { Logger } from '../../base/util/interfaces/log.js';
 import { ConfigError } from '../server/index.js';
 import type { StartOptions } from './start-options.js';
@@ -7,6 +7,7 @@ import { TRACING_DEFAULTS } from './start-options.js';
 /** @returns null if tracing is off @throws ConfigError */
 export async function openTracer({ distributedTracing }: StartOptions, log: Logger): Promise<OtlpTracer | null> {
   if (distributedTracing === undefined) return null;
+  const { OtlpTracer, SAMPLING_RATE_MAX } = await import('../../base/env/tracing/otlp-tracer.js');
   const settings = { ...TRACING_DEFAULTS, ...distributedTracing };
   const { address, serviceName, instanceId, samplingRate } = settings;
   if (samplingRate < 0 || samplingRate > SAMPLING_RATE_MAX) {
@@ -16,6 +17,7 @@ export async function openTracer({ distributedTracing }: StartOptions, log: Logg
   const tracer = await OtlpTracer.open(settings, log).catch((err: Error) => {
     throw new ConfigError(err.message);
   });
+  if (tracer === null) return null;
   log.info('distributed tracing setup enabled', {
     caller: 'store/embed/tracing.ts',
     address,

@@ -59,6 +59,8 @@ export interface MemberConfig {
   readonly fastLeaseKeepAlive: boolean;
   /** A member that is behind in applying still accepts lease revokes, up to twice `maxApplyGap` unapplied entries. */
   readonly priorityRequest: boolean;
+  /** The member dials its peers from the first IP address in `advertisePeerUrls` that is not loopback. */
+  readonly setMemberLocalAddr?: boolean;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
   /** The leader promotes learners that have caught up; default false */
@@ -261,6 +263,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     leaseCheckpoint: false,
     fastLeaseKeepAlive: true,
     priorityRequest: false,
+    setMemberLocalAddr: false,
     strictReconfigCheck: true,
     maxLearners: 1,
     autoPromote: false,

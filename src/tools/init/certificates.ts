@@ -2,16 +2,17 @@
  * The certificates of a cluster. One CA signs for the client port, and another for the peer port, so no client can pose as a member.
  * A member's certificate for the client port is only a server's, so no member can pose as a user.
  */
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { CertificateSpec, KeyAndCertificate } from '../../base/pki/certificate.js';
 import { makeCertificate, parseCertificate } from '../../base/pki/certificate.js';
 import { pkcs12 } from '../../base/pki/pkcs12.js';
+import { isLoopback } from '../../base/util/net/addresses.js';
 import type { Member } from './cluster.js';
 import type { Folder } from './folder.js';
 import { OPERATOR } from './folder.js';
 import { InitError } from './init-error.js';
-import { isLoopback } from './names.js';
 import { certificatesIn, isKey, isPair, issuerOf } from './pem.js';
 
 const DAY_MS = 24 * 3_600_000;

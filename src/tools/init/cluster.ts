@@ -1,8 +1,10 @@
 /** What `keel init` remembers of a cluster between its runs. */
+
 import { isIP } from 'node:net';
+import { isLoopback } from '../../base/util/net/addresses.js';
 import { InitError } from './init-error.js';
 import type { Machine } from './names.js';
-import { checkBackupUrl, isLoopback, parseMachine } from './names.js';
+import { checkBackupUrl, parseMachine } from './names.js';
 
 export interface Member extends Machine {
   /** The hosts that earlier runs have given it. Its files, here or on its machine, may still name one of them. */

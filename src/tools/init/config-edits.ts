@@ -3,10 +3,10 @@
  * replaces a former host or backup key. The operator may have changed the folder's copy and the machine's copy in different ways. So
  * each edit has two forms, of which the second is for install.sh, and a test holds them equal.
  */
+import { isLoopback } from '../../base/util/net/addresses.js';
 import type { Backup, Member } from './cluster.js';
 import { bracketed } from './cluster.js';
 import { listenHost, MEMBERSHIP_SETTINGS, metricsHost } from './member-config.js';
-import { isLoopback } from './names.js';
 
 /** `line` and `from` are regular expressions that JavaScript and `sed -E` read alike. */
 interface Substitution {

@@ -1,12 +1,13 @@
 /** A member's keel.yaml. */
+
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import { isLoopback } from '../../base/util/net/addresses.js';
 import { parseYaml } from '../config/config-yaml.js';
 import { FALLBACK_RETENTION } from '../config/fallback-retention.js';
 import type { Cluster, Member } from './cluster.js';
 import { bracketed, CLIENT_PORT, clientUrl, METRICS_PORT, PEER_PORT, peerUrl } from './cluster.js';
 import type { Folder } from './folder.js';
-import { isLoopback } from './names.js';
 
 /** In quotes, a name such as `no` or `1e3` stays text. */
 const quoted = JSON.stringify;

@@ -64,10 +64,6 @@ function flawOfAddress(address: string): string | null {
   return null;
 }
 
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));
-}
-
 export function checkUserName(name: string): void {
   if (name === 'root') throw new InitError("root has a certificate already, in the operator's folder");
   if (USER_NAME.test(name)) return;

@@ -1,9 +1,18 @@
+import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { GATE_NAMES, inertGateWarnings } from '../../../src/cli/keel/flags/feature-gates.js';
 import { parseLine } from '../../../src/cli/keel/flags/flag-set.js';
 import { serverConfig } from '../../../src/cli/keel/server/server-config.js';
 import { serverFlags } from '../../../src/cli/keel/server/server-flags.js';
 
 const config = (...args: string[]) => serverConfig(parseLine(serverFlags, args)).member;
+
+test.each(GATE_NAMES.filter((name) => !name.startsWith('All')))('the gate %s either has an effect or warns', (name) => {
+  const flag = (isOn: boolean): string => `--feature-gates=LeaseCheckpoint=true,${name}=${isOn}`;
+  const isInert = isDeepStrictEqual(config(flag(true)), config(flag(false)));
+  const warnings = isInert ? [expect.stringContaining(`${name} has no effect here`)] : [];
+  for (const isOn of [true, false]) expect(inertGateWarnings(parseLine(serverFlags, [flag(isOn)]))).toEqual(warnings);
+});
 
 describe('flags of corruption checks, lease checkpoints and compaction', () => {
   test("have etcd's defaults", () => {

@@ -58,9 +58,6 @@ test('startMember drops no flag of keel server that has an effect', () => {
   expect(names.filter((name) => isDropped({ [name]: '1' }) || isDropped({ config: { [name]: '1' } }))).toEqual([
     'config-file',
     'version',
-    // Gates of etcd's internals, which change nothing here.
-    'experimental-txn-mode-write-with-shared-buffer',
-    'experimental-stop-grpc-service-on-defrag',
   ]);
 });
 

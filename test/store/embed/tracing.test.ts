@@ -64,10 +64,19 @@ test('a stop does not wait for the timeout of an export', async () => {
 test.each([
   [{ samplingRate: -1 }, 'tracing sampling rate must be positive'],
   [{ samplingRate: 1_000_001 }, 'tracing sampling rate must be less than 1000000'],
-  [{ address: '127.0.0.1:port' }, '--distributed-tracing-address=127.0.0.1:port: want host:port or unix:///path'],
 ])('tracing with %j is refused', async (distributedTracing, text) => {
   await expect(useMembers().start({ distributedTracing })).rejects.toThrow(text);
 });
+
+test.each(['', '127.0.0.1:port', 'unix:'])(
+  'with the tracing address %j, a member warns and starts',
+  async (address) => {
+    const members = useMembers();
+    await (await members.start({ distributedTracing: { address } })).ready;
+    const warning = members.log.find(({ msg }) => msg.startsWith('tracing is off'));
+    expect(warning?.fields.error).toContain('--distributed-tracing-address must be host:port');
+  },
+);
 
 test('without the optional packages a member starts, and the flag says what to install', extended, async () => {
   const hooks = `export const resolve = (name, context, next) => next(name.replace('@opentelemetry/', '@absent/'), context);`;

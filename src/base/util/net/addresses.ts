@@ -68,6 +68,11 @@ export function isEveryAddress(host: string): boolean {
   return ['', '0.0.0.0', '::'].includes(canonicalHost(host));
 }
 
+/** Whether the host is `localhost`, `::1` or in 127.0.0.0/8. */
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127(\.\d+){3}|::1)$/.test(canonicalHost(host));
+}
+
 /** Formats the remote end of a socket. A listener on both families sees IPv4 clients as `::ffff:10.0.0.1`. */
 export function remoteOf({ remoteAddress, remotePort }: Remote): string {
   if (remoteAddress === undefined) return '';

@@ -10,10 +10,16 @@ const GATES: ReadonlyMap<string, boolean> = new Map([
   ['LeaseCheckpointPersist', false],
   ['FastLeaseKeepAlive', true],
   ['PriorityRequest', false],
-  // Accepted without effect: these concern etcd's own store and sockets.
   ['StopGRPCServiceOnDefrag', false],
   ['TxnModeWriteWithSharedBuffer', true],
   ['SetMemberLocalAddr', false],
+]);
+
+/** Gates that are accepted without effect, each with the reason. */
+const INERT_GATES: ReadonlyMap<string, string> = new Map([
+  ['LeaseCheckpointPersist', 'lease checkpoints are stored if the cluster version is 3.6 or newer'],
+  ['StopGRPCServiceOnDefrag', 'a member keeps serving during a defragmentation'],
+  ['TxnModeWriteWithSharedBuffer', 'transactions copy no read buffer'],
 ]);
 
 /** Gates that set all others of one stage, unless those are given by name. */
@@ -67,6 +73,7 @@ export function olderFlags(flags: readonly Flag[], group: string): Flag[] {
       initial: String(GATES.get(gate)),
       group,
       help: `Deprecated: use --feature-gates=${gate}=true.`,
+      ...(INERT_GATES.has(gate) && { inert: INERT_GATES.get(gate)! }),
     }),
   );
   return [
@@ -103,12 +110,19 @@ export function byEitherName({ values, given }: Given, name: string): FlagValue 
   return values.get(given.has(older) ? older : name) as FlagValue;
 }
 
-/** @throws UsageError for an unknown gate, FlagValueError for an invalid combination */
-export function featureGates({ values, given }: Given): (gate: string) => boolean {
+/** Returns a warning for each gate without effect that --feature-gates names. */
+export function inertGateWarnings({ values }: Given): string[] {
+  const named = parseGates(values.get('feature-gates') as string);
+  return [...INERT_GATES]
+    .filter(([gate]) => named.has(gate))
+    .map(([gate, reason]) => `--feature-gates=${gate} has no effect here: ${reason}`);
+}
+
+/** @throws UsageError for an unknown gate, or a value that is no boolean */
+function parseGates(text: string): Map<string, boolean> {
   const on = new Map<string, boolean>();
   const bad = (text: string, why: string): Error =>
     new UsageError(`invalid value "${text}" for flag -feature-gates: ${why}`);
-  const text = values.get('feature-gates') as string;
   for (const part of text.split(',')) {
     if (part.trim() === '') continue;
     const [name = '', value] = part.split('=').map((word) => word.trim());
@@ -119,6 +133,13 @@ export function featureGates({ values, given }: Given): (gate: string) => boolea
     }
     on.set(name, /^[1tT]/.test(value));
   }
+  return on;
+}
+
+/** @throws UsageError for an unknown gate, FlagValueError for an invalid combination */
+export function featureGates({ values, given }: Given): (gate: string) => boolean {
+  const text = values.get('feature-gates') as string;
+  const on = parseGates(text);
   for (const [flag, gate] of OLD_GATES) {
     if (!given.has(flag)) continue;
     if (text.includes(`${gate}=`)) {

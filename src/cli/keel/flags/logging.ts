@@ -49,7 +49,7 @@ export const TRACING_FLAGS = group('Distributed tracing', [
     'distributed-tracing-address',
     'string',
     TRACING_DEFAULTS.address,
-    'Address of the collector, which takes OTLP over gRPC without TLS.',
+    'Address of the collector, which takes OTLP over gRPC: host:port, https://host:port or unix:///path.',
   ],
   [
     'distributed-tracing-service-name',

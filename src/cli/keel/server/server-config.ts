@@ -76,6 +76,7 @@ function memberConfig(parsed: Parsed, get: <T>(name: string) => T): Partial<Memb
     leaseCheckpoint: gate('LeaseCheckpoint'),
     fastLeaseKeepAlive: gate('FastLeaseKeepAlive'),
     priorityRequest: gate('PriorityRequest'),
+    setMemberLocalAddr: gate('SetMemberLocalAddr'),
     // etcd replaces a cost that bcrypt does not support with the default.
     bcryptCost: cost < 4 || cost > 31 ? defaults.bcryptCost : cost,
     onDiskDamage: oneOf('on-disk-damage', get('on-disk-damage'), ['repair', 'stop']) as 'repair' | 'stop',

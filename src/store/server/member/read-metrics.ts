@@ -63,6 +63,7 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
       InitialCorruptCheck: config.initialCorruptCheck,
       LeaseCheckpoint: config.leaseCheckpoint,
       PriorityRequest: config.priorityRequest,
+      SetMemberLocalAddr: config.setMemberLocalAddr === true,
     },
     learnersPromoted: changes.promoted,
     listMismatch: counting.reconciler.mismatch,
