@@ -1,7 +1,9 @@
+import type { DeleteRangeRequest } from '../../base/wire/index.js';
 import type { RequestOp, TxnRequest } from '../../base/wire/txn.js';
 import { OpKind } from '../../base/wire/txn.js';
 import type { CheckRefusal } from './check-range.js';
 import { checkDeleteRange, checkPut, checkRange } from './check-range.js';
+import { IntervalTree } from './watch/interval-tree.js';
 
 /**
  * Runs the checks of a transaction that need no store, in etcd's order (server/etcdserver/api/v3rpc/key.go).
@@ -45,68 +47,75 @@ function checkOp(op: RequestOp, maxOps: number): CheckRefusal | null {
   }
 }
 
-/** Keys that a list of operations may put, and intervals that it may delete. */
-interface Touched {
-  readonly puts: Set<string>;
-  readonly dels: Interval[];
-}
-
-/** key <= x < end. */
-interface Interval {
-  readonly key: string;
-  readonly end: string;
-}
-
 function hasDuplicates(ops: readonly RequestOp[]): boolean {
   // Most branches have one operation, which can conflict with itself only if it is a transaction.
-  return (ops.length > 1 || ops[0]?.kind === OpKind.TXN) && touchedBy(ops) === null;
+  if (ops.length <= 1 && ops[0]?.kind !== OpKind.TXN) return false;
+  return ops.some(({ kind }) => kind === OpKind.PUT || kind === OpKind.TXN) && !new WriteSet().tryAdd(ops);
+}
+
+/** The puts and deletes that can run together with the next operation. It finds a key that is put twice, or put and deleted. */
+class WriteSet {
+  readonly #puts = new Set<string>();
+  readonly #deletes = new IntervalTree<RequestOp>();
+  /** The results of `#sizeOf`. Only nested transactions need them. */
+  #sizes: Map<readonly RequestOp[], number> | undefined;
+
+  /**
+   * Adds a list of operations. As in etcd, the deletes of a nested transaction conflict with the puts of the list itself and of later
+   * nested transactions, but not with the puts of earlier nested transactions.
+   * @returns false if a key conflicts
+   */
+  tryAdd(ops: readonly RequestOp[]): boolean {
+    for (const op of ops) if (op.kind === OpKind.DELETE_RANGE) this.#update('add', op);
+    for (const { kind, request } of ops) {
+      if (kind !== OpKind.TXN) continue;
+      // The two branches exclude each other, so one is taken out while the other is checked. Taking out the smaller branch moves an
+      // operation at most log2(n) times, however deep the nesting is.
+      const { success, failure } = request;
+      const smaller = this.#sizeOf(success) < this.#sizeOf(failure) ? success : failure;
+      if (!this.tryAdd(smaller)) return false;
+      for (const op of smaller) this.#update('delete', op);
+      if (!this.tryAdd(smaller === success ? failure : success)) return false;
+      for (const op of smaller) this.#update('add', op);
+    }
+    for (const { kind, request } of ops) {
+      if (kind !== OpKind.PUT) continue;
+      if (this.#puts.has(request.key) || this.#deletes.covers(request.key)) return false;
+      this.#puts.add(request.key);
+    }
+    return true;
+  }
+
+  /** Adds or takes out all writes of an operation, without a check. */
+  #update(action: 'add' | 'delete', op: RequestOp): void {
+    if (op.kind === OpKind.PUT) this.#puts[action](op.request.key);
+    else if (op.kind === OpKind.DELETE_RANGE) this.#deletes[action](op.request.key, endOf(op.request), op);
+    else if (op.kind === OpKind.TXN) {
+      for (const nested of op.request.success) this.#update(action, nested);
+      for (const nested of op.request.failure) this.#update(action, nested);
+    }
+  }
+
+  /** Counts the operations, including nested ones. */
+  #sizeOf(ops: readonly RequestOp[]): number {
+    this.#sizes ??= new Map();
+    let size = this.#sizes.get(ops);
+    if (size !== undefined) return size;
+    size = ops.length;
+    for (const { kind, request } of ops) {
+      if (kind === OpKind.TXN) size += this.#sizeOf(request.success) + this.#sizeOf(request.failure);
+    }
+    this.#sizes.set(ops, size);
+    return size;
+  }
 }
 
 /**
- * Collects what a list of operations puts and deletes, to find a key that is put twice, or put and deleted. The two branches of a nested
- * transaction exclude each other. As in etcd, the deletes of a nested transaction conflict with the puts of the list itself and of later
- * nested transactions, but not with the puts of earlier nested transactions.
- * @returns null if a key conflicts
- */
-function touchedBy(ops: readonly RequestOp[]): Touched | null {
-  const puts = new Set<string>();
-  const dels: Interval[] = [];
-  for (const op of ops) if (op.kind === OpKind.DELETE_RANGE) dels.push(interval(op.request.key, op.request.rangeEnd));
-  for (const op of ops) {
-    if (op.kind !== OpKind.TXN) continue;
-    const then = touchedBy(op.request.success);
-    const otherwise = touchedBy(op.request.failure);
-    if (then === null || otherwise === null) return null;
-    for (const key of then.puts) {
-      if (puts.has(key) || covers(dels, key)) return null;
-      puts.add(key);
-    }
-    for (const key of otherwise.puts) {
-      if ((puts.has(key) && !then.puts.has(key)) || covers(dels, key)) return null;
-      puts.add(key);
-    }
-    dels.push(...then.dels, ...otherwise.dels);
-  }
-  for (const op of ops) {
-    if (op.kind !== OpKind.PUT) continue;
-    const key = op.request.key;
-    if (puts.has(key) || covers(dels, key)) return null;
-    puts.add(key);
-  }
-  return { puts, dels };
-}
-
-/**
- * Interval of a DeleteRange. An open end (`\0`) sorts below the key, so that the interval holds nothing: a delete
+ * The exclusive end of a DeleteRange. An open end (`\0`) sorts below the key, so that the interval holds nothing: a delete
  * from-key and a put of one of its keys are accepted together, as in etcd.
  */
-function interval(key: string, rangeEnd: string): Interval {
-  return { key, end: rangeEnd === '' ? `${key}\0` : rangeEnd };
-}
-
-function covers(dels: readonly Interval[], key: string): boolean {
-  for (const del of dels) if (del.key <= key && key < del.end) return true;
-  return false;
+function endOf({ key, rangeEnd }: DeleteRangeRequest): string {
+  return rangeEnd === '' ? `${key}\0` : rangeEnd;
 }
 
 /** Whether a transaction only reads, and so skips the log. A nested transaction never qualifies. */

@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { RequestOp } from '../../../src/base/wire/index.js';
 import { OpKind } from '../../../src/base/wire/index.js';
@@ -9,6 +10,7 @@ import {
   isTxnReadonly,
   isTxnSerializable,
 } from '../../../src/store/mvcc/index.js';
+import { check as checkProperty } from '../../support/vitest/fc.js';
 import { compare, del, opDel, opPut, opRange, opTxn, put, range, txn } from './support/requests.js';
 
 describe('checks of single requests without the store', () => {
@@ -83,6 +85,52 @@ describe('checks of a transaction without the store', () => {
       expect(checkTxn(txn({ failure: ops }), 128)).toBe(duplicate ? 'duplicate-key' : null);
     });
   }
+});
+
+describe('the search for duplicate keys', () => {
+  const leaves = (op: RequestOp): RequestOp[] =>
+    op.kind === OpKind.TXN ? [...op.request.success, ...op.request.failure].flatMap(leaves) : [op];
+
+  /** Compares each put with each other write that can run with it. */
+  function conflicts(ops: readonly RequestOp[]): boolean {
+    return ops.some((op, i) => {
+      if (op.kind === OpKind.TXN && (conflicts(op.request.success) || conflicts(op.request.failure))) return true;
+      const keys = leaves(op).flatMap(({ kind, request }) => (kind === OpKind.PUT ? [request.key] : []));
+      const others = ops.filter(
+        (other, j) => j < i || (j > i && (op.kind !== OpKind.TXN || other.kind !== OpKind.TXN)),
+      );
+      return others.flatMap(leaves).some(({ kind, request }) => {
+        if (kind === OpKind.PUT) return keys.includes(request.key);
+        if (kind !== OpKind.DELETE_RANGE) return false;
+        return keys.some((key) =>
+          request.rangeEnd === '' ? key === request.key : request.key <= key && key < request.rangeEnd,
+        );
+      });
+    });
+  }
+
+  it('agrees with a comparison of all pairs', () => {
+    const key = fc.constantFrom(...'abcdefgh');
+    const puts = key.map((name) => opPut(name));
+    const deletes = fc.tuple(key, fc.constantFrom('', '', '\0', 'c', 'f')).map(([name, end]) => opDel(name, end));
+    const branch = (depth: number): fc.Arbitrary<RequestOp[]> => {
+      const nested =
+        depth === 0 ? puts : fc.record({ success: branch(depth - 1), failure: branch(depth - 1) }).map(opTxn);
+      return fc.array(fc.oneof(puts, deletes, nested, nested), { maxLength: 3 });
+    };
+    checkProperty(
+      fc.property(fc.array(branch(2), { minLength: 10, maxLength: 10 }), (branches) => {
+        for (const success of branches)
+          expect(checkTxn(txn({ success }), 128)).toBe(conflicts(success) ? 'duplicate-key' : null);
+      }),
+    );
+  });
+
+  it('checks 20,000 deletes and as many puts in a deeply nested transaction', () => {
+    let success = Array.from({ length: 40_000 }, (_, i) => (i % 2 === 0 ? opPut(`k${i}`) : opDel(`k${i}`)));
+    for (let depth = 0; depth < 200; depth++) success = [opTxn({ success, failure: [opPut('k1')] })];
+    expect(checkTxn(txn({ success }), 1e6)).toBeNull();
+  });
 });
 
 describe('a transaction that skips the log', () => {
