@@ -49,7 +49,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: 'compaction-ignores-refusal',
     breaks: 'a large put keeps failing after a delete has made room for it',
     ...shownBy('writes resume after a delete in a full store'),
-    edits: [{ file: COMPACTOR, from: 'quota.takeRefusedCost()', to: '0' }],
+    edits: [{ file: COMPACTOR, from: 'liveBytes + write.cost >= quota.limit', to: 'true' }],
   },
   {
     name: 'compaction-waits-for-puts',

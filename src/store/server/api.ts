@@ -29,6 +29,7 @@ export interface MemberApi {
 
   /**
    * Checks the quota before a write is validated. If the write does not fit, `done` fails once NOSPACE is raised.
+   * With --adaptive-compaction and no alarm, every write is admitted here, and waits for room before it is proposed.
    * @param cost bytes that the write may add: putCost, txnCost, GRANT_COST
    * @returns whether to continue
    */

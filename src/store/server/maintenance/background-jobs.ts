@@ -5,6 +5,7 @@ import type { AlarmRequest as AlarmArgs, Completion, Refused } from '../api.js';
 import { quotaBytes, requestTimeoutMs } from '../config.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Successors } from '../replication/placement/successors.js';
+import type { QuotaQueue } from '../requests/quota-queue.js';
 import { AlarmAction, AlarmType } from '../state/alarms.js';
 import { Quota } from '../state/quota.js';
 import type { CompactorView } from './auto-compactor.js';
@@ -25,6 +26,9 @@ export interface BackgroundJobsParts
   readonly log: Logger;
   readonly successors: Successors;
   readonly proposer: { propose(kind: number, body: Buffer, done: Completion<never>): void };
+  /** Undefined without --adaptive-compaction. */
+  readonly quotaQueue: QuotaQueue | undefined;
+  readonly wake: () => void;
   /** Runs `go` after a round of ReadIndex. */
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
   /** Refuses all further requests, since the member is about to stop. */
@@ -45,13 +49,14 @@ export class BackgroundJobs {
 
   constructor(parts: BackgroundJobsParts) {
     this.#parts = parts;
-    const { config, raft, mvcc, backend, hub, memberId, env, alarms, log, reads } = parts;
+    const { config, raft, mvcc, backend, hub, memberId, env, alarms, log, reads, quotaQueue, wake } = parts;
     const autoDefrag = Boolean(config.autoDefrag || config.compactNearQuota);
     this.quota = new Quota(
       quotaBytes(config),
       {
         memberId,
         clearsAlarm: autoDefrag,
+        compactsEarly: quotaQueue !== undefined,
         get size() {
           return autoDefrag ? backend.sizeInUse : backend.size;
         },
@@ -117,9 +122,11 @@ export class BackgroundJobs {
       },
       compactTo: (revision, done) => this.#compactTo(revision, done),
     };
-    const { autoCompactionMode, autoCompactionRetention, compactNearQuota } = config;
+    const { autoCompactionMode, autoCompactionRetention } = config;
     this.#autoCompactor = new AutoCompactor(autoCompactionMode, autoCompactionRetention, env.clock.now(), view);
-    this.#earlyCompactor = compactNearQuota ? new EarlyCompactor(view, { quota: this.quota, mvcc, log }) : null;
+    this.#earlyCompactor = quotaQueue
+      ? new EarlyCompactor(view, { quota: this.quota, quotaQueue, mvcc, log, wake })
+      : null;
   }
 
   tick(now: number): void {
@@ -130,6 +137,10 @@ export class BackgroundJobs {
     this.#quotaWarning.tick(now);
     this.corruption.tick(now);
     this.divergence.tick(now);
+  }
+
+  turnEnded(now: number): void {
+    if (!this.#ending) this.#earlyCompactor?.turnEnded(now);
   }
 
   #compactTo(revision: number, done = (): void => {}): void {

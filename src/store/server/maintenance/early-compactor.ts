@@ -1,13 +1,17 @@
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { HistorySizes, MvccStore } from '../../mvcc/index.js';
+import { refusal } from '../errors.js';
+import type { QuotaQueue } from '../requests/quota-queue.js';
 import type { Quota } from '../state/quota.js';
 import { ROOM_BELOW } from '../state/quota.js';
 import type { CompactorView } from './auto-compactor.js';
 import { RECENT_MS, RecentWrites } from './recent-writes.js';
 
 export interface EarlyCompactorParts {
-  readonly quota: Pick<Quota, 'size' | 'limit' | 'hasRoom' | 'has' | 'takeRefusedCost'>;
-  readonly mvcc: Pick<MvccStore, 'measureHistory' | 'writtenBytes'>;
+  readonly quota: Quota;
+  readonly quotaQueue: QuotaQueue;
+  readonly mvcc: Pick<MvccStore, 'measureHistory' | 'writtenBytes' | 'compactRev' | 'onCompacted'>;
+  readonly wake: () => void;
   readonly log: Logger;
 }
 
@@ -30,8 +34,6 @@ const SLACK_SHARE = 0.05;
 const GROWTH_SHARE = 0.01;
 /** A full database gets no puts, but deletions turn its live data into history. So it is also measured at this interval. */
 const FULL_CHECK_MS = 5000;
-/** For this long, a deletion can still make room for a request that did not fit. */
-const REFUSAL_MS = 60_000;
 
 /**
  * --adaptive-compaction: drops the oldest history when writes need its room.
@@ -47,10 +49,10 @@ export class EarlyCompactor {
   /** The store's `writtenBytes` when the history was last measured, or needed no measuring. */
   #measuredAtBytes = 0;
   #nextFullCheck = 0;
-  /** The last request that this member has refused for lack of space. Its cost is 0 once it fits or is forgotten. */
-  #refusal = { cost: 0, until: 0 };
-  /** Whether the history is being measured, or a compaction is proposed. */
+  /** Whether the history is being measured, or a compaction is proposed or running. */
   #isBusy = false;
+  /** Whether a compaction has failed since the last tick. Otherwise waiting writes would repeat it in every turn. */
+  #hasFailed = false;
 
   constructor(view: CompactorView, parts: EarlyCompactorParts) {
     this.#view = view;
@@ -61,14 +63,26 @@ export class EarlyCompactor {
     const { quota, mvcc } = this.#parts;
     const { writtenBytes } = mvcc;
     this.#writes.sample(now, this.#view.revision, writtenBytes);
-    this.#noteRefusal(now);
+    this.#hasFailed = false;
     if (quota.size < this.#role.quotaShare * quota.limit) this.#measuredAtBytes = writtenBytes;
     const hasGrown = writtenBytes - this.#measuredAtBytes >= GROWTH_SHARE * quota.limit;
-    const isFull = !quota.hasRoom || this.#refusal.cost > 0;
+    const isFull = !quota.hasRoom;
     const isDue = hasGrown || (isFull && now >= this.#nextFullCheck);
     if (this.#isBusy || !isDue) return;
-    this.#measuredAtBytes = writtenBytes;
     if (isFull) this.#nextFullCheck = now + FULL_CHECK_MS;
+    this.#measure();
+  }
+
+  /** Releases the waiting writes that fit, and begins to make room for the others. */
+  turnEnded(now: number): void {
+    const { quota, quotaQueue } = this.#parts;
+    quotaQueue.release(now);
+    if (!this.#isBusy && !this.#hasFailed && (quota.wasExceeded || quotaQueue.needsRoom)) this.#measure();
+  }
+
+  #measure(): void {
+    const { mvcc } = this.#parts;
+    this.#measuredAtBytes = mvcc.writtenBytes;
     this.#isBusy = true;
     mvcc.measureHistory((history) => this.#compact(history));
   }
@@ -77,18 +91,26 @@ export class EarlyCompactor {
     return this.#view.isLeader ? LEADER : FOLLOWER;
   }
 
-  #noteRefusal(now: number): void {
-    const { quota } = this.#parts;
-    const cost = quota.takeRefusedCost();
-    if (cost > 0) this.#refusal = { cost, until: now + REFUSAL_MS };
-    if (now >= this.#refusal.until || quota.has(this.#refusal.cost)) this.#refusal.cost = 0;
+  /** Refuses the writes for which no compaction will make room. NOSPACE is raised only if the live data fills the store. */
+  #refuseUnfitting(liveBytes: number): void {
+    const { quota, quotaQueue } = this.#parts;
+    const isFull = liveBytes >= ROOM_BELOW * quota.limit;
+    if (isFull && quota.wasExceeded) quota.exceeded(null);
+    quota.wasExceeded = false;
+    for (const write of [...quotaQueue.waiting]) {
+      if (quota.has(write.cost)) continue;
+      if (isFull) quota.exceeded(quotaQueue.reject(write));
+      else if (liveBytes + write.cost >= quota.limit) quotaQueue.reject(write).fail(refusal('ERR_NO_SPACE'));
+    }
   }
 
   #compact(history: HistorySizes): void {
-    const { log, quota } = this.#parts;
+    const { log, quota, mvcc, wake } = this.#parts;
     const done = (): void => {
       this.#isBusy = false;
+      wake();
     };
+    this.#refuseUnfitting(history.databaseBytes - history.bytes);
     const { revision, keptBytes } = this.#choose(history);
     if (revision === 0) return done();
     log.warn('history is filling the quota; compacting early. To keep more history, raise --quota-backend-bytes', {
@@ -98,7 +120,10 @@ export class EarlyCompactor {
       'quota-size-bytes': quota.limit,
       'current-db-size-bytes': history.databaseBytes,
     });
-    this.#view.compactTo(revision, done);
+    this.#view.compactTo(revision, () => {
+      this.#hasFailed = mvcc.compactRev < revision;
+      mvcc.onCompacted(done);
+    });
   }
 
   /** Gives up the history from its oldest end, until the rest leaves enough room. The revision is 0 if no compaction is needed. */
@@ -110,10 +135,10 @@ export class EarlyCompactor {
     // No compaction would clear the alarm if the live data alone is too large.
     if (roomBytes <= 0) return chosen;
     const floorBytes = KEPT_SHARE * roomBytes;
-    const besideRefused = limit - liveBytes - this.#refusal.cost;
+    const besideWaiting = this.#besideWaiting(limit - liveBytes, floorBytes);
     for (const { revision, bytes } of history.oldestFirst()) {
       const besideReserve = Math.max(roomBytes - this.#reserveBytes(history, revision), floorBytes);
-      const allowedBytes = besideRefused > 0 ? Math.min(besideReserve, besideRefused) : besideReserve;
+      const allowedBytes = Math.min(besideReserve, besideWaiting);
       const keptBytes = chosen.keptBytes - bytes;
       const isNeeded = chosen.keptBytes >= allowedBytes;
       // Slack is never the reason to begin a compaction, or to go on from old history into recent history.
@@ -125,6 +150,19 @@ export class EarlyCompactor {
       chosen = { revision, keptBytes };
     }
     return chosen;
+  }
+
+  /**
+   * Returns the bytes of history that may stay beside the waiting writes. Only the first write can take the history below `floorBytes`,
+   * so a burst that needs more room gets it from several compactions.
+   * @param freeBytes the quota less the live data
+   */
+  #besideWaiting(freeBytes: number, floorBytes: number): number {
+    const { needsRoom, waiting } = this.#parts.quotaQueue;
+    if (!needsRoom) return Number.POSITIVE_INFINITY;
+    const costs = Array.from(waiting, ({ cost }) => cost);
+    const totalCost = costs.reduce((sum, cost) => sum + cost);
+    return Math.min(freeBytes - costs[0]!, Math.max(freeBytes - totalCost, floorBytes));
   }
 
   /** Returns the room for coming writes that is worth more than the history up to `revision`. */

@@ -43,6 +43,7 @@ import { LeaseExpiry } from '../requests/lease-expiry.js';
 import { LeaseLog } from '../requests/lease-log.js';
 import { PeerQuestions } from '../requests/peer-questions.js';
 import { Proposer } from '../requests/proposer.js';
+import { QuotaQueue } from '../requests/quota-queue.js';
 import { ReadTimes } from '../requests/read-times.js';
 import { ReadRequests } from '../requests/reads.js';
 import { Reconfiguration } from '../requests/reconfiguration.js';
@@ -100,8 +101,10 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   const limits = { ...tuning, maxRequestBytes: config.maxRequestBytes, requestTimeoutMs: timeoutMs, electionMs };
   const reads = new ReadRequests({ ...base, indexer, local: transfer }, limits);
   const agreement = new Agreement({ ...base, reads });
+  const quotaHas = (cost: number): boolean => jobs.quota.has(cost);
+  const quotaQueue = config.compactNearQuota ? new QuotaQueue({ ...base, proposals, agreement, quotaHas }) : undefined;
   const proposer = new Proposer(
-    { ...base, ids, proposals, gate, agreement, reads },
+    { ...base, ids, proposals, gate, agreement, reads, quotaQueue },
     { ...limits, priorityRequest: config.priorityRequest },
   );
   const refuseRequests = (): void => {
@@ -139,7 +142,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   const versions = new VersionMonitor({ ...base, ids, proposer }, config);
 
   // Background jobs, and the start of service
-  const jobs = new BackgroundJobs({ ...base, proposer, reads, refuseRequests });
+  const jobs = new BackgroundJobs({ ...base, proposer, reads, refuseRequests, quotaQueue });
   const initialAuth: InitialAuth = new InitialAuth({ ...base, ids });
   const publisher = new Publisher({ ...base, proposer }, () => {
     jobs.corruption.initial((why) => {
@@ -206,6 +209,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   const turnEnded = (now: number): void => {
     if (gate.isWaiting) gate.tick(now);
     compactor.check();
+    jobs.turnEnded(now);
     versions.turnEnded();
     transfer.turnEnded();
     kept.turnEnded();

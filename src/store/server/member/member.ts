@@ -60,6 +60,7 @@ import { AlarmAction } from '../state/alarms.js';
 import type { Applier } from '../state/applier.js';
 import { memberFromWire } from '../state/member-record.js';
 import type { Quota } from '../state/quota.js';
+import { GRANT_COST, putCost, txnCost } from '../state/quota.js';
 import type { Lifecycle } from './lifecycle.js';
 import type { CounterSources } from './read-metrics.js';
 import { readMemberMetrics } from './read-metrics.js';
@@ -213,7 +214,7 @@ export class Member implements MemberApi, MemberEvents {
 
   put(req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void {
     if (!this.#fitsLater(leaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
-    this.#proposer.propose(InternalKind.PUT, raw, done, ctx);
+    this.#proposer.propose(InternalKind.PUT, raw, done, ctx, this.config.compactNearQuota ? putCost(req) : 0);
   }
 
   deleteRange(req: DeleteRangeRequest, raw: Buffer, ctx: CallContext, done: Completion<DeleteRangeResult>): void {
@@ -224,7 +225,9 @@ export class Member implements MemberApi, MemberEvents {
   txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void {
     if (!this.#fits(txnBytes(req, this.inside.mvcc))) return done.fail(refusal('ERR_WRITE_TOO_LARGE'));
     if (!this.#fitsLater(txnLeaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
-    if (!isTxnReadonly(req)) return this.#proposer.propose(InternalKind.TXN, raw, done, ctx);
+    if (!isTxnReadonly(req)) {
+      return this.#proposer.propose(InternalKind.TXN, raw, done, ctx, this.config.compactNearQuota ? txnCost(req) : 0);
+    }
     const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
     this.#reads.read(new TxnRead(this.inside.mvcc, req, timed, ctx, this.#gate), {
       serializable: isTxnSerializable(req),
@@ -250,7 +253,7 @@ export class Member implements MemberApi, MemberEvents {
     // Choose the id before the proposal, so that every member applies the same id. It is positive, as in etcd.
     while (id === 0n) id = ids.full(ids.next()) & MAX_INT64;
     const body = LeaseGrantRequest.encode({ id, ttl: this.inside.lessor.raised(req.ttl) });
-    this.#gate.asUser(ctx, done, () => this.#proposer.propose(InternalKind.LEASE_GRANT, body, done, ctx));
+    this.#gate.asUser(ctx, done, () => this.#proposer.propose(InternalKind.LEASE_GRANT, body, done, ctx, GRANT_COST));
   }
 
   leaseRevoke(id: bigint, ctx: CallContext, done: Completion<void>): void {

@@ -104,10 +104,33 @@ export class Proposals {
     isUrgent = false,
     kind: number = InternalKind.NONE,
   ): void {
+    this.#enqueue(this.hold(id, data, done, now, ctx, isUrgent, kind), ctx, now);
+  }
+
+  /** Adds a proposal that is not submitted before `release`. It counts against the bounds, and expires like any other. */
+  hold(
+    id: number,
+    data: Buffer,
+    done: Completion<never>,
+    now: number,
+    ctx: CallContext | null,
+    isUrgent: boolean,
+    kind: number,
+  ): Queued {
     const queued = { id, data, until: Number.POSITIVE_INFINITY, isUrgent, term: 0 };
     this.#table.set(id, { done, ctx, start: now, kind, queued, submitted: false, term: 0 });
-    (isUrgent ? this.#urgent : this.#queue).push(queued);
     this.#pendingBytes += data.length;
+    return queued;
+  }
+
+  /** Queues a held proposal, which must still be pending. */
+  release(id: number, now: number): void {
+    const { queued, ctx } = this.#table.get(id) as Pending;
+    this.#enqueue(queued as Queued, ctx, now);
+  }
+
+  #enqueue(queued: Queued, ctx: CallContext | null, now: number): void {
+    (queued.isUrgent ? this.#urgent : this.#queue).push(queued);
     if (ctx?.phases !== undefined) ctx.phases.queuedAt = now;
   }
 

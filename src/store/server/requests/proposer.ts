@@ -1,5 +1,4 @@
 import type { Clock } from '../../../base/util/interfaces/env.js';
-import type { InternalRequest } from '../../../base/wire/index.js';
 import { decodeInternalRequest, encodeInternalRequest, InternalKind } from '../../../base/wire/index.js';
 import type { Identity } from '../../auth/index.js';
 import { NOBODY } from '../../auth/index.js';
@@ -14,6 +13,7 @@ import type { Proposals } from '../replication/proposals.js';
 import { isUrgentKind } from '../replication/proposals.js';
 import type { AuthGate } from './auth-gate.js';
 import { timeoutCause } from './connectivity.js';
+import type { QuotaQueue, QuotaQueueParts } from './quota-queue.js';
 
 export interface ProposerParts {
   readonly raft: Raft;
@@ -22,8 +22,9 @@ export interface ProposerParts {
   readonly ids: RequestIds;
   readonly proposals: Proposals;
   readonly gate: AuthGate;
-  /** Finds the requests that Keel refuses and some etcd would apply. */
-  readonly agreement: { screens(kind: number): boolean; refusalOf(request: InternalRequest): ServerError | null };
+  readonly agreement: QuotaQueueParts['agreement'];
+  /** Undefined without --adaptive-compaction. */
+  readonly quotaQueue: QuotaQueue | undefined;
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
   readonly wake: () => void;
 }
@@ -57,42 +58,68 @@ export class Proposer {
     return this.#open;
   }
 
-  /** @param ctx the caller (requests/auth-gate.ts); null for the member's own proposals, which are always permitted */
-  propose(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null = null): void {
+  /**
+   * @param ctx the caller (requests/auth-gate.ts); null for the member's own proposals, which are always permitted
+   * @param cost the room in the quota for which the request waits, in bytes
+   */
+  propose(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null = null, cost = 0): void {
     const { gate, agreement } = this.#parts;
-    if (ctx !== null && agreement.screens(kind)) return this.#screen(kind, body, done, ctx, false);
-    if (ctx === null || !gate.enabled) return this.#proposeAs(NOBODY, kind, body, done, ctx);
-    gate.identify(ctx, done, (who) => this.#proposeAs(who ?? NOBODY, kind, body, done, ctx));
+    if (ctx !== null && agreement.screens(kind)) return this.#screen(kind, body, done, ctx, cost, false);
+    if (ctx === null || !gate.enabled) return this.#proposeAs(NOBODY, kind, body, done, ctx, cost);
+    gate.identify(ctx, done, (who) => this.#proposeAs(who ?? NOBODY, kind, body, done, ctx, cost));
   }
 
   /**
    * Proposes a request unless it is disputed. Before it refuses, catches up and checks again, so that the refusal is based on the current
    * state, like a refusal at apply.
    */
-  #screen(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext, isCurrent: boolean): void {
+  #screen(
+    kind: number,
+    body: Buffer,
+    done: Completion<never>,
+    ctx: CallContext,
+    cost: number,
+    isCurrent: boolean,
+  ): void {
     const { gate, agreement, reads } = this.#parts;
     gate.identify(ctx, done, (named) => {
       const who = named ?? NOBODY;
       const refused = agreement.refusalOf({ id: 0n, username: who.username, authRevision: who.revision, kind, body });
-      if (refused === null) this.#proposeAs(who, kind, body, done, ctx);
+      if (refused === null) this.#proposeAs(who, kind, body, done, ctx, cost);
       else if (isCurrent) done.fail(refused);
-      else reads.whenCurrent(done, () => this.#screen(kind, body, done, ctx, true));
+      else reads.whenCurrent(done, () => this.#screen(kind, body, done, ctx, cost, true));
     });
   }
 
-  #proposeAs(who: Identity, kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null): void {
+  #proposeAs(
+    who: Identity,
+    kind: number,
+    body: Buffer,
+    done: Completion<never>,
+    ctx: CallContext | null,
+    cost: number,
+  ): void {
     if (!this.#open) return done.fail(refusal('ERR_STOPPED'));
-    const { raft, proposals, ids, clock, wake } = this.#parts;
+    const { raft, proposals, ids, clock, wake, quotaQueue } = this.#parts;
     const isUrgent = isUrgentKind(kind);
     const { maxApplyGap, priorityRequest } = this.#limits;
     const gapMax = priorityRequest === true && kind === InternalKind.LEASE_REVOKE ? 2 * maxApplyGap : maxApplyGap;
-    if (raft.commitIndex - raft.appliedIndex > gapMax || (ctx !== null && proposals.isFull(isUrgent))) {
+    // Writes that wait for room must not crowd out the deletes that make room.
+    const hasPriority = isUrgent || (quotaQueue !== undefined && cost === 0 && quotaQueue.waiting.size > 0);
+    if (raft.commitIndex - raft.appliedIndex > gapMax || (ctx !== null && proposals.isFull(hasPriority))) {
       return done.fail(refusal('ERR_TOO_MANY_REQUESTS'));
     }
     const id = ids.next();
     const data = encodeInternalRequest(ids.full(id), who.username, who.revision, kind, body);
     if (data.length > this.#limits.maxRequestBytes) return done.fail(refusal('ERR_REQUEST_TOO_LARGE'));
-    proposals.add(id, data, done, clock.now(), ctx, isUrgent, kind);
+    const now = clock.now();
+    if (quotaQueue === undefined || cost === 0) {
+      proposals.add(id, data, done, now, ctx, isUrgent, kind);
+    } else {
+      const write = { id, kind, data, cost, isInFlight: false };
+      proposals.hold(id, data, quotaQueue.track(write, done), now, ctx, isUrgent, kind);
+      quotaQueue.add(write, now);
+    }
     wake();
   }
 

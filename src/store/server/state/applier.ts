@@ -285,10 +285,10 @@ export class Applier {
 
   /**
    * Returns the response to an applied write. Above the quota the write still takes effect, but its client gets an error with the
-   * alarm.
+   * alarm, as in etcd, unless the quota tolerates the excess.
    */
   #responseWithinQuota(fits: boolean, outcome: unknown, pending: PendingProposal | undefined): unknown {
-    if (fits || outcome instanceof ServerError) return outcome;
+    if (fits || outcome instanceof ServerError || this.#quota.tolerateExcess()) return outcome;
     pending?.done.applied?.(outcome as never);
     this.#quota.exceeded(pending?.done ?? null);
     return LATER;

@@ -37,6 +37,8 @@ export interface QuotaView {
   readonly size: number;
   /** Whether this member clears its alarm as soon as it `hasRoom`. */
   readonly clearsAlarm?: boolean;
+  /** Whether the early compactor decides between a compaction and the alarm (--adaptive-compaction). */
+  readonly compactsEarly?: boolean;
   /** Proposes the alarm through the log. */
   proposeAlarm(request: AlarmRequest, done: Completion<unknown>): void;
 }
@@ -48,11 +50,12 @@ export interface QuotaView {
 export class Quota {
   /** The quota in bytes, or Infinity if there is none. */
   readonly limit: number;
+  /** Whether a write was tolerated above the quota. The early compactor resets it. */
+  wasExceeded = false;
   readonly #view: QuotaView;
   readonly #alarms: Alarms;
   /** The calls to refuse once the proposed alarm is raised. It is null while no alarm is proposed. */
   #waiting: Completion<never>[] | null = null;
-  #refusedCost = 0;
 
   constructor(limit: number, view: QuotaView, alarms: Alarms) {
     this.limit = limit;
@@ -75,23 +78,25 @@ export class Quota {
 
   /**
    * Checks a request before it is validated. If the request does not fit, `done` fails once NOSPACE is raised.
-   * @returns whether there is room
+   * @returns whether there is room, or the request may wait for room (requests/quota-queue.ts)
    */
   admits(cost: number, done: Completion<never>): boolean {
     if (this.has(cost)) return true;
-    this.#refusedCost = cost;
+    if (this.#view.compactsEarly && !this.#alarms.noSpace) return true;
     this.#raise(done);
     return false;
   }
 
-  /** Returns the cost of the last request that was not admitted since the previous call, or 0 if there was none. */
-  takeRefusedCost(): number {
-    const cost = this.#refusedCost;
-    this.#refusedCost = 0;
-    return cost;
+  /**
+   * Decides whether a write that was applied above the quota succeeds. With --adaptive-compaction it does: its member had room for it, but
+   * cannot count the writes in flight at other members, or know how far they have compacted.
+   */
+  tolerateExcess(): boolean {
+    this.wasExceeded = this.#view.compactsEarly === true;
+    return this.wasExceeded;
   }
 
-  /** Answers a write that was applied above the quota: as in etcd, it takes effect and its client gets the error. */
+  /** Raises NOSPACE unless it is raised already, and then fails `done`. */
   exceeded(done: Completion<never> | null): void {
     if (this.#alarms.noSpace) done?.fail(refusal('ERR_NO_SPACE'));
     else this.#raise(done);
