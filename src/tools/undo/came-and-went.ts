@@ -44,15 +44,16 @@ export async function markDeleted(
   return compactRevision;
 }
 
-/** Does the same for the deletes that a file has after a revision. The cluster may have compacted them since the file was saved. */
-export async function markDeletedInFile(past: Past, plan: Plan, revision: number): Promise<void> {
-  await past.read({
-    onEvent({ type, kv }) {
-      if (type === EventType.DELETE && kv.modRevision > revision) noteDelete(plan, kv.key);
-    },
-    isEnough: () => true,
+/**
+ * Does the same with a file, for revisions that the cluster has compacted.
+ * @returns the newest of those revisions that the file lacks too, or 0
+ */
+export async function markDeletedInFile(past: Past, plan: Plan, revisions: Revisions): Promise<number> {
+  const lacking = await past.readRevisions(revisions, ({ type, kv }) => {
+    if (type === EventType.DELETE && kv.modRevision > revisions.from) noteDelete(plan, kv.key);
   });
   await plan.save();
+  return lacking;
 }
 
 function noteDelete(plan: Plan, key: string): void {

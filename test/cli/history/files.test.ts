@@ -1,12 +1,12 @@
 // @module-tag extended
 /** The history that snapshot files and backups have. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { describeStores } from '../../support/servers/stores.js';
-import { until } from '../../support/time/until.js';
+import { until, untilPasses } from '../../support/time/until.js';
 import { Store } from './support/store.js';
 
 /** Names an endpoint at which nothing listens. */
@@ -112,5 +112,46 @@ describe('a backup with several snapshots and compactions', () => {
     ['undo /app/a --to', '--to or --time'],
   ])('answers "%s" of a future revision with the flags of that command', async (command, flags) => {
     expect((await store.ctl(`${command} 999 --backup ${url}`)).err).toContain(flags);
+  });
+});
+
+describe('a backup of keys that were deleted by mistake, written again, and deleted on purpose', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-history-'));
+  const urlOf = (name: string): string => pathToFileURL(join(dir, name)).href;
+  afterAll(() => rmSync(dir, { recursive: true, force: true }));
+  const store = new Store({ kind: 'keel', flags: [`--backup-url=${urlOf('current')}`] });
+  let mistake = 0;
+  const undo = (name: string) => store.json(`undo ${mistake - 1}..${mistake} --backup ${urlOf(name)} --dry-run`);
+  const keysWith = (...actions: string[]) => actions.map((action, i) => ({ key: btoa(`/app/${i}`), action }));
+
+  beforeAll(async () => {
+    const backUp = () => until(async () => (await store.ctl('backup now')).code === 0);
+    await backUp();
+    for (const key of ['/app/0', '/app/1', '/app/2']) await store.put(key, 'blue');
+    mistake = await store.deletePrefix('/app/');
+    for (const key of ['/app/1', '/app/2']) {
+      await store.put(key, 'green');
+      await store.deletePrefix(key);
+      const revision = await store.compact();
+      await until(
+        async () => (await store.ctl(`history ${key} --rev ${revision} --backup ${urlOf('current')}`)).code === 0,
+      );
+      await backUp();
+      // The member may rename a file while it is being copied.
+      if (key === '/app/1')
+        await untilPasses(async () => cpSync(join(dir, 'current'), join(dir, 'older'), { recursive: true }));
+    }
+  });
+
+  test('lets undo find the conflicts behind several snapshots and compactions', async () => {
+    const { keys, err } = await undo('current');
+    expect(keys).toMatchObject(keysWith('create', 'conflict', 'conflict'));
+    expect(err).not.toContain('Warning');
+  });
+
+  test('makes undo warn if it ends before the compacted history does', async () => {
+    const { keys, err } = await undo('older');
+    expect(keys).toMatchObject(keysWith('create', 'conflict', 'create'));
+    expect(err).toContain('counts as unchanged');
   });
 });

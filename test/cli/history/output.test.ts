@@ -23,6 +23,7 @@ test('a delete of 10,000 keys is one line until its revision is asked for', asyn
     `revision ${revision + 1}  created /many/new`,
     `revision ${revision}  deleted 10000 keys with the prefix /many/000 (--rev ${revision} lists them)`,
     `The history up to revision ${compacted} has been compacted.`,
+    'To list older changes, add --snapshot FILE or --backup URL.',
     '',
   ]);
   expect((await store.ctl(`history /many/ --prefix --rev ${revision}`)).out.match(/deleted/g)).toHaveLength(10_000);

@@ -89,5 +89,7 @@ function printText({ flags, io }: Context, selection: Selection, { entries, hasM
   }
   if (entries.length === 0) io.out(`No change of ${selection.label} was found${selection.hint}.\n`);
   if (hasMore) io.out('There are older changes, which --limit 0 lists.\n');
-  if (compactRevision > 0) io.out(`The history up to revision ${compactRevision} has been compacted.\n`);
+  if (compactRevision === 0) return;
+  io.out(`The history up to revision ${compactRevision} has been compacted.\n`);
+  if (!readsFile(flags)) io.out('To list older changes, add --snapshot FILE or --backup URL.\n');
 }

@@ -8,6 +8,7 @@ import type { OpenBackup } from '../../offline/open-backup.js';
 import { finish } from '../../offline/open-backup.js';
 import { Exit, Fail } from '../../terminal/fail.js';
 import type { Io } from '../../terminal/io.js';
+import type { Revisions } from '../selection.js';
 import type { Extent, Past, PastReader } from './past.js';
 import { eventOfRow } from './rows.js';
 import { SortedStore } from './sorted-store.js';
@@ -74,7 +75,7 @@ export class BackupReader implements Past {
 
   /** Each stretch is one snapshot with the log that follows it. */
   async read(reader: PastReader): Promise<Extent> {
-    const newest = await this.#readStretch(this.#target, reader);
+    const newest = await this.#readStretch(this.#target, reader.onEvent);
     const { revision } = newest;
     const wanted = this.#job.revision;
     if (wanted !== null && wanted <= newest.after) return { revision, compactRevision: newest.after };
@@ -84,15 +85,45 @@ export class BackupReader implements Past {
       if (reader.isEnough()) return { revision, compactRevision: 0 };
       const to = Math.min(after, range.to.revision);
       if (to < after) this.#io.err(`Warning: the backup lacks the revisions ${to + 1} to ${after}\n`);
-      const older = await this.#readStretch({ revision: to }, reader);
+      const older = await this.#readStretch({ revision: to }, reader.onEvent);
       // This happens if all older snapshots are damaged, of which the rebuild has warned.
       if (older.after === after) return { revision, compactRevision: after };
       after = older.after;
     }
   }
 
+  async readRevisions({ from, to }: Revisions, onEvent: PastReader['onEvent']): Promise<number> {
+    const { snapshots, ranges } = this.#catalog;
+    const stretchEnds = [...snapshots, ...ranges.map((range) => range.to)].map(({ revision }) => revision);
+    let lacking = 0;
+    for (let end = to; end > from; ) {
+      const after = await this.#maybeReadStretch(end, onEvent);
+      if (after < end) {
+        end = after;
+      } else {
+        lacking ||= end;
+        end = Math.max(0, ...stretchEnds.filter((revision) => revision < end));
+      }
+    }
+    return lacking;
+  }
+
+  /**
+   * A stretch that is damaged, or has another encryption key, counts as a gap. It must not keep the user from the older states.
+   * @returns the revision after which the stretch begins, which is `end` or more if the backup lacks that revision
+   */
+  async #maybeReadStretch(end: number, onEvent: PastReader['onEvent']): Promise<number> {
+    if (!this.#catalog.ranges.some(({ to }) => to.revision >= end)) return end;
+    try {
+      return (await this.#readStretch({ revision: end }, onEvent)).after;
+    } catch (err) {
+      this.#io.err(`Warning: the backup cannot be read up to revision ${end}: ${(err as Error).message}\n`);
+      return end;
+    }
+  }
+
   /** @returns the last revision of the stretch, and the revision after which it begins */
-  async #readStretch(target: Target, { onEvent }: PastReader): Promise<{ revision: number; after: number }> {
+  async #readStretch(target: Target, onEvent: PastReader['onEvent']): Promise<{ revision: number; after: number }> {
     const stretch = { revision: 0, after: 0 };
     const onRow = (rowKey: Buffer, row: Buffer): void => {
       const event = eventOfRow(this.#job.parts, rowKey, row);

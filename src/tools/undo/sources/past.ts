@@ -1,5 +1,6 @@
 import { EventType } from '../../../base/wire/index.js';
 import type { KeyEvent } from '../../keys/event-reader.js';
+import type { Revisions } from '../selection.js';
 
 /** The changes of the selected keys that a snapshot file or a backup has. */
 export interface Past {
@@ -9,6 +10,12 @@ export interface Past {
   readonly flag: string;
   /** Reads stretches of revisions, the newest stretch first. Within a stretch, the events are in order. */
   read(reader: PastReader): Promise<Extent>;
+  /**
+   * Reads what the file has of these revisions, even if they are newer than the state for which it was opened. The events are in no
+   * order, and may include some of other revisions.
+   * @returns the newest of these revisions that the file lacks, or 0
+   */
+  readRevisions(revisions: Revisions, onEvent: PastReader['onEvent']): Promise<number>;
 }
 
 export interface PastReader {

@@ -38,7 +38,12 @@ export function withSnapshot(job: SnapshotJob, work: (source: Required<Source>) 
         if (event.kv.modRevision > compactRevision) onEvent(event);
       return { revision: newest, compactRevision };
     };
-    const past = { label: 'the snapshot', flag: '--snapshot', read };
+    const readRevisions: Past['readRevisions'] = async ({ from, to }, onEvent) => {
+      if (newest > from) await read({ onEvent, isEnough: () => true });
+      if (newest < to) return to;
+      return compactRevision > from ? Math.min(compactRevision, to) : 0;
+    };
+    const past = { label: 'the snapshot', flag: '--snapshot', read, readRevisions };
     await work({ revision: newest, at, past }).finally(() => store.close());
   });
 }

@@ -98,10 +98,9 @@ class Undo {
       async () => `${revisions} left no key changed${live.isPartial ? ' that this user may read' : ''}${scope}${hint}`,
     );
     const compactRevision = await markDeleted(live, plan, { from: to, to: live.revision }, this.#progress);
-    if (compactRevision > 0 && source === live) throw compacted(revisions);
-    if (compactRevision > 0 && source.past !== undefined && source.revision > to)
-      await markDeletedInFile(source.past, plan, to);
-    this.#maybeWarnOfGap(compactRevision);
+    if (compactRevision === 0) return;
+    if (source.past === undefined) throw compacted(revisions);
+    this.#maybeWarnOfGap(await markDeletedInFile(source.past, plan, { from: to, to: compactRevision }));
   }
 
   async #savePlan(title: string, steps: AsyncIterable<Planned>, ifEmpty: () => Promise<string>): Promise<Plan> {
