@@ -57,11 +57,13 @@ function refuse(res: ServerResponse, status: number, code: string, message = 'Tr
 
 /** Puts a proxy in front of the server. Each request meets the next of `faults`. */
 async function proxy() {
-  const line = { faults: [] as Fault[], requests: [] as IncomingMessage[] };
+  const line = { faults: [] as Fault[], requests: [] as IncomingMessage[], completionMs: 0 };
   const url = await serve(async (req, res) => {
     line.requests.push(req);
     const fault = line.faults.shift();
     const body = await buffer(req);
+    if (req.method === 'POST' && req.url!.includes('uploadId'))
+      await new Promise((resolve) => setTimeout(resolve, line.completionMs));
     if (fault === 'silence') return;
     if (fault === 'lost request') return res.destroy();
     if (fault === 'slow down') return refuse(res, 503, 'SlowDown');
@@ -316,6 +318,16 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     line.faults = ['silence'];
     await open('silent', {}, 1000).put('a', Buffer.from('x'));
     expect(await open('silent').list('')).toMatchObject([{ name: 'a', size: 1 }]);
+  });
+
+  test('the completion of an upload may be silent for longer than other requests', async () => {
+    const line = await proxy();
+    vi.stubEnv('AWS_MAX_ATTEMPTS', '10');
+    line.completionMs = 3000;
+    const upload = open('slow-completion', {}, 2000).upload('a');
+    await upload.write(Buffer.alloc(8 * MIB));
+    await upload.finish();
+    expect(await open('slow-completion').list('')).toMatchObject([{ name: 'a', size: 8 * MIB }]);
   });
 
   test('a refusal is not retried, and names the object but no credentials', async () => {

@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompletedPart, S3Client, ServerSideEncryption } from '@aws-sdk/client-s3';
 import type { ObjectStoreOptions, StoredObject } from '../../../util/interfaces/object-store.js';
-import type { Sdk } from './client.js';
+import type { Clients, Sdk } from './client.js';
 
 /** The SDK retries a download only until its headers have come. */
 const DOWNLOAD_ATTEMPTS = 8;
@@ -37,6 +37,7 @@ export interface Multipart {
 export class S3Bucket {
   readonly #sdk: Sdk;
   readonly #client: S3Client;
+  readonly #completionClient: S3Client;
   readonly #name: string;
   readonly #closed = new AbortController();
   readonly #untilClosed = { abortSignal: this.#closed.signal };
@@ -48,11 +49,12 @@ export class S3Bucket {
   #completionAttempts = 0;
   #refreshed = { at: Number.NEGATIVE_INFINITY, done: Promise.resolve() };
 
-  constructor(name: string, sdk: Sdk, client: S3Client, options: ObjectStoreOptions) {
+  constructor(name: string, { sdk, client, completionClient }: Clients, options: ObjectStoreOptions) {
     this.#options = options;
     this.#name = name;
     this.#sdk = sdk;
     this.#client = client;
+    this.#completionClient = completionClient;
     setMaxListeners(0, this.#closed.signal);
   }
 
@@ -91,8 +93,11 @@ export class S3Bucket {
   /** Fails at a conflict, after which S3 wants a new upload with all its parts. Only the caller can produce those again. */
   async complete({ key, id, parts }: Multipart): Promise<void> {
     const whole = { ...this.#at(key), UploadId: id, MultipartUpload: { Parts: parts } };
-    await this.#create(++this.#completionAttempts, (client, condition) =>
-      client.send(new this.#sdk.CompleteMultipartUploadCommand({ ...whole, ...condition }), this.#untilClosed),
+    await this.#create(++this.#completionAttempts, (_client, condition) =>
+      this.#completionClient.send(
+        new this.#sdk.CompleteMultipartUploadCommand({ ...whole, ...condition }),
+        this.#untilClosed,
+      ),
     );
     this.#completionAttempts = 0;
   }

@@ -14,6 +14,16 @@ const DEFAULT_REGION = 'us-east-1';
 
 const SLICE_BYTES = 64 << 10;
 
+/** Many servers send nothing while they join the parts of an upload, and give that work up if their client leaves. */
+const COMPLETION_SILENCE_MS = 15 * 60_000;
+
+export interface Clients {
+  readonly sdk: Sdk;
+  readonly client: S3.S3Client;
+  /** Completes multipart uploads, since the SDK has one socket timeout for each client. It shares the other's credentials and sockets. */
+  readonly completionClient: S3.S3Client;
+}
+
 /** @throws Error that says what to install */
 export async function loadSdk(): Promise<{ sdk: Sdk; config: typeof Config }> {
   return {
@@ -23,10 +33,7 @@ export async function loadSdk(): Promise<{ sdk: Sdk; config: typeof Config }> {
 }
 
 /** @param silenceMs how long a connection may be silent before its request is tried again */
-export async function makeClient(
-  silenceMs: number,
-  warn: (text: string) => void,
-): Promise<{ sdk: Sdk; client: S3.S3Client }> {
+export async function makeClients(silenceMs: number, warn: (text: string) => void): Promise<Clients> {
   const { sdk, config } = await loadSdk();
   const { loadConfig, NODE_REGION_CONFIG_FILE_OPTIONS, NODE_REGION_CONFIG_OPTIONS } = config;
   /** Reads a setting that the command line has and the SDK lacks. */
@@ -55,7 +62,8 @@ export async function makeClient(
   const files = credentialFiles(process.env, await setting('web_identity_token_file'));
   const readsFiles = assumesRole || !process.env.AWS_ACCESS_KEY_ID;
   const sources = await credentialSources(process.env, setting);
-  const client = new sdk.S3Client({
+  const requestHandler = { connectionTimeout: silenceMs, socketTimeout: silenceMs, ...agents };
+  const settings: S3.S3ClientConfig = {
     region,
     ...(credentials && { credentials }),
     credentialDefaultProvider: (init) => {
@@ -78,10 +86,15 @@ export async function makeClient(
     responseChecksumValidation: 'WHEN_REQUIRED',
     // With agents of our own the SDK does not wait for 100 Continue, and the header makes http-proxy-agent send the request's head twice.
     expectContinueHeader: false,
-    requestHandler: { connectionTimeout: silenceMs, socketTimeout: silenceMs, ...agents },
-  });
+  };
+  const client = new sdk.S3Client({ ...settings, requestHandler });
   sendBodiesInSlices(client);
-  return { sdk, client };
+  const completionClient = new sdk.S3Client({
+    ...settings,
+    credentials: client.config.credentials,
+    requestHandler: { ...requestHandler, socketTimeout: COMPLETION_SILENCE_MS },
+  });
+  return { sdk, client, completionClient };
 }
 
 /** The command line prefers these keys to those of AWS_PROFILE, whereas the SDK would ignore them. */

@@ -9,7 +9,7 @@ import type {
 } from '../../../util/interfaces/object-store.js';
 import type { Multipart, S3Error } from './bucket.js';
 import { S3Bucket } from './bucket.js';
-import { makeClient } from './client.js';
+import { makeClients } from './client.js';
 import { NoCredentials } from './credential-sources.js';
 
 /** S3 wants parts of at least 5 MiB, and at most 10,000 of them. Some servers want all but the last of one size. */
@@ -53,9 +53,7 @@ class S3Store implements ObjectStore {
     this.#url = `s3://${bucket}/${prefix}`;
     this.#prefix = prefix;
     const { onWarning = () => {} } = options;
-    this.#bucket = makeClient(silenceMs, onWarning).then(
-      ({ sdk, client }) => new S3Bucket(bucket, sdk, client, options),
-    );
+    this.#bucket = makeClients(silenceMs, onWarning).then((clients) => new S3Bucket(bucket, clients, options));
     // Each call reports a failure to load the SDK.
     this.#bucket.catch(() => {});
   }
