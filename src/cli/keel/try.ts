@@ -99,7 +99,7 @@ export async function tryCommand(args: readonly string[]): Promise<never> {
       EXIT[
         await runTrial(
           optionsOf(flags),
-          new Etcd(context.client, context.endpoints, context.clientOptions().tls),
+          new Etcd(context.client, context.endpoints, context.clientOptions()),
           output,
           stop.signal,
         )

@@ -114,11 +114,7 @@ export class Comparisons {
   async #maybePrefetch(endpoint: string): Promise<void> {
     const readAt = this.#readAt.get(endpoint);
     if (readAt !== undefined && performance.now() - readAt < CACHED_FOR_MS) return;
-    const { signal } = this.#guard;
-    for await (const _chunk of this.#etcd.client.maintenance.snapshot(endpoint, { signal })) {
-      if (!this.#guard.seesQuota)
-        throw new Error("the snapshot was given up, since the trial cannot watch etcd's quota");
-    }
+    await this.#guard.drainSnapshot(endpoint);
     this.#readAt.set(endpoint, performance.now());
   }
 

@@ -1,5 +1,8 @@
-import type { KeelClient, StatusResult, TlsOptions } from '../../client/index.js';
+import type { KeelClientOptions, StatusResult, TlsOptions } from '../../client/index.js';
+import { KeelClient } from '../../client/index.js';
 import { memberPage, memberQuota, metricOf } from '../members/member-metrics.js';
+
+type ClientOptions = Omit<KeelClientOptions, 'tls'> & { readonly tls?: TlsOptions };
 
 export interface EndpointStatus extends StatusResult {
   readonly endpoint: string;
@@ -15,12 +18,13 @@ export function referenceAmong(statuses: readonly EndpointStatus[]): EndpointSta
 export class Etcd {
   readonly client: KeelClient;
   readonly endpoints: readonly string[];
-  readonly #tls: TlsOptions | undefined;
+  readonly #options: ClientOptions;
 
-  constructor(client: KeelClient, endpoints: readonly string[], tls: TlsOptions | undefined) {
+  /** @param options those of `client` */
+  constructor(client: KeelClient, endpoints: readonly string[], options: ClientOptions) {
     this.client = client;
     this.endpoints = endpoints;
-    this.#tls = tls;
+    this.#options = options;
   }
 
   async status(endpoint: string): Promise<EndpointStatus> {
@@ -42,9 +46,19 @@ export class Etcd {
     return referenceAmong(current);
   }
 
+  /** Reads a snapshot, and discards it. It has its own connection, since on a slow link other answers would wait behind its bytes. */
+  async drainSnapshot(endpoint: string, signal: AbortSignal): Promise<void> {
+    const client = new KeelClient({ ...this.#options, endpoints: [endpoint] });
+    try {
+      for await (const _chunk of client.maintenance.snapshot(endpoint, { signal }));
+    } finally {
+      await client.close();
+    }
+  }
+
   /** @returns a member's quota, which is Infinity if it is turned off, or null if the member does not tell it */
   quotaBytes(status: EndpointStatus): Promise<number | null> {
-    return memberQuota(status, status.endpoint, this.#tls);
+    return memberQuota(status, status.endpoint, this.#options.tls);
   }
 
   /** Reads a member's memory and CPU time from its metrics. Either is null if its client port does not serve them. */
@@ -58,6 +72,6 @@ export class Etcd {
 
   /** @returns the body of a page at the client port, or null if it cannot be had */
   page(endpoint: string, path: string): Promise<string | null> {
-    return memberPage(endpoint, path, this.#tls);
+    return memberPage(endpoint, path, this.#options.tls);
   }
 }

@@ -5,8 +5,10 @@ import type { EndpointStatus, Etcd } from './etcd.js';
 import { pause } from './pause.js';
 
 const POLL_MS = 500;
+const STALL_CHECK_MS = 100;
 /** Time that the trial allows for its own removal, during which a database keeps growing. */
 const LEAVE_MS = 5000;
+const SILENT_MS_MIN = 3 * POLL_MS;
 const SILENT_MS_MAX = 15_000;
 const SLOW_READS_MAX = 5;
 const READ_TIMEOUT_MS = 30_000;
@@ -19,6 +21,10 @@ export function delayLimitsOf(commandTimeoutMs: number): { hashMs: number; readM
   return { hashMs: timeoutMs / 2, readMs: timeoutMs / 10 };
 }
 
+function stallText(endpoint: string): string {
+  return `${endpoint} has stopped answering during its snapshot, for which a defragmentation may be waiting`;
+}
+
 /** Watches etcd's quota and latency, and says when the trial has to leave. It cannot tell whether the trial is the cause. */
 export class Guard {
   /** Why the trial has to leave, or null. */
@@ -29,6 +35,8 @@ export class Guard {
   readonly #stop = new AbortController();
   /** The first and the latest size of each member's database. */
   readonly #sizes = new Map<bigint, { first: number; latest: number; at: number }>();
+  /** The latest answer of each endpoint. */
+  readonly #answers = new Map<string, { memberId: bigint; at: number }>();
   #answeredAt = performance.now();
 
   constructor(etcd: Etcd, quotaBytes: number, commandTimeoutMs: number) {
@@ -67,6 +75,41 @@ export class Guard {
     );
   }
 
+  /** Leaves if the member that is sending its snapshot to the learner has stalled. */
+  checkSnapshotSender(sender: bigint): void {
+    for (const [endpoint, { memberId }] of this.#answers) {
+      if (memberId !== sender || !this.#hasStalled(endpoint)) continue;
+      this.#leave(`${stallText(endpoint)}. Try again later, or raise --command-timeout if such pauses are usual.`);
+    }
+  }
+
+  /** Reads the snapshot of a member that has just answered. @throws as soon as that member stalls, or the guard stops */
+  async drainSnapshot(endpoint: string): Promise<void> {
+    this.signal.throwIfAborted();
+    const began = performance.now();
+    const end = new AbortController();
+    const timer = setInterval(() => {
+      if (this.signal.aborted) end.abort(this.signal.reason);
+      else if (this.#hasStalled(endpoint, began)) end.abort(new Error(stallText(endpoint)));
+    }, STALL_CHECK_MS);
+    try {
+      await this.#etcd.drainSnapshot(endpoint, end.signal);
+    } catch (err) {
+      throw end.signal.reason ?? err;
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  /**
+   * etcd's defragmentation blocks a member's writes and its status, and then waits for every snapshot that the member is sending.
+   * So a snapshot may go on without a status only for as long as a hash may delay the writes.
+   */
+  #hasStalled(endpoint: string, since = 0): boolean {
+    const silentMs = performance.now() - Math.max(since, this.#answers.get(endpoint)?.at ?? 0);
+    return silentMs > Math.min(Math.max(this.#limits.hashMs, SILENT_MS_MIN), SILENT_MS_MAX);
+  }
+
   async #watchSize(endpoint: string, stop: AbortSignal): Promise<void> {
     for (; !stop.aborted; await pause(POLL_MS, stop)) {
       const status = await this.#etcd.status(endpoint).catch(() => null);
@@ -77,6 +120,7 @@ export class Guard {
   #checkSize({ header, endpoint, dbSize }: EndpointStatus): void {
     const now = performance.now();
     this.#answeredAt = now;
+    this.#answers.set(endpoint, { memberId: header.memberId, at: now });
     const { first, latest, at } = this.#sizes.get(header.memberId) ?? { first: dbSize, latest: dbSize, at: now };
     this.#sizes.set(header.memberId, { first, latest: dbSize, at: now });
     const growthWhileLeaving = (LEAVE_MS * (dbSize - latest)) / Math.max(POLL_MS, now - at);

@@ -34,6 +34,7 @@ export class Learner {
   readonly #parts: LearnerParts;
   #record: TrialRecord;
   #running: RunningMember | null = null;
+  #hasStoppedEarly = false;
 
   constructor(parts: LearnerParts, record: TrialRecord) {
     this.#parts = parts;
@@ -44,6 +45,13 @@ export class Learner {
   get votes(): boolean {
     const member = this.failure === null ? this.#running?.member : undefined;
     return member?.configuration.voters.includes(member.memberId) ?? false;
+  }
+
+  /** The ID of the member whose snapshot is arriving, or null. */
+  get snapshotSender(): bigint | null {
+    const member = this.failure === null && !this.isRemoved ? this.#running?.member : undefined;
+    const transfers = [...(member?.metrics().snapshotsReceived ?? [])];
+    return transfers.find(([, { running }]) => running > 0)?.[0] ?? null;
   }
 
   /** Adds the learner to the cluster. Call `leave` even if this fails. @returns its ID in hex */
@@ -90,7 +98,7 @@ export class Learner {
     });
     followBudgetOf(running);
     void running.ended.then(() => {
-      this.isRemoved = true;
+      this.isRemoved = !this.#hasStoppedEarly;
     });
     this.#running = running;
     return running;
@@ -101,6 +109,9 @@ export class Learner {
    * @throws TrialError if the member may still be listed. Its record and its data then stay for the next run
    */
   async leave(): Promise<void> {
+    // The removal may wait for a defragmentation, which waits for the snapshot. In that case the member has to stop first.
+    this.#hasStoppedEarly = this.snapshotSender !== null && !this.votes;
+    if (this.#hasStoppedEarly) await this.#running?.stop();
     const deadline = performance.now() + RETRY_FOR_MS;
     let reported = '';
     for (let error = await this.#tryToRemove(); error !== null && !this.isRemoved; error = await this.#tryToRemove()) {

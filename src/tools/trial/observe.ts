@@ -127,6 +127,8 @@ function snapshotsOf({ member }: RunningMember): number {
 function abortOf({ learner, guard }: ObserveParts): string | null {
   if (learner.isRemoved) return 'Somebody has removed the learner from the cluster.';
   if (learner.failure !== null) return `The learner has failed: ${learner.failure.message}`;
+  const { snapshotSender } = learner;
+  if (snapshotSender !== null) guard.checkSnapshotSender(snapshotSender);
   return guard.danger;
 }
 

@@ -14,7 +14,7 @@ test('a comparison with a learner that has stopped, as after its removal, is no 
   const endpoints = reference.clientUrls;
   const client = new KeelClient({ endpoints });
   onTestFinished(() => client.close());
-  const etcd = new Etcd(client, endpoints, undefined);
+  const etcd = new Etcd(client, endpoints, { endpoints });
   const comparisons = new Comparisons(etcd, learner.member, new Guard(etcd, 2 ** 30, 60_000));
   const compareOnce = () => comparisons.run(0, AbortSignal.abort(), () => {});
 

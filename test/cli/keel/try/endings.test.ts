@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../../../src/client/index.js';
+import { TcpProxy } from '../../../../src/testing/tcp-proxy.js';
 import { Etcd } from '../../../../src/tools/trial/etcd.js';
 import { Guard } from '../../../../src/tools/trial/guard.js';
 import { withCluster } from '../../../support/servers/cluster.js';
@@ -68,7 +69,7 @@ describe('keel try', { ...needs('etcd', 'etcd-3.7'), timeout: 240_000 }, () => {
     withCluster({ kind: 'etcd', size: 2, peerProxies: true }, async ({ endpoints, net }) => {
       const client = new KeelClient({ endpoints });
       onTestFinished(() => client.close());
-      const etcd = new Etcd(client, endpoints, undefined);
+      const etcd = new Etcd(client, endpoints, { endpoints });
       const [reads, hashes] = [new Guard(etcd, 2 ** 30, 1000), new Guard(etcd, 2 ** 30, 1000)];
       onTestFinished(() => reads.stop());
       net?.delay(150, 0);
@@ -79,6 +80,25 @@ describe('keel try', { ...needs('etcd', 'etcd-3.7'), timeout: 240_000 }, () => {
       expect(hashes.danger).toBeNull();
       hashes.checkHashTime('m1', 501);
       expect(hashes.danger).toContain('a hash has delayed the writes at m1');
+    }));
+
+  test('cancels the snapshot of a member that has stopped answering, although another member answers', () =>
+    withCluster({ kind: 'etcd', size: 2 }, async (cluster) => {
+      const link = await TcpProxy.start(cluster.member('m1').clientPort);
+      onTestFinished(() => link.close());
+      const silent = `http://127.0.0.1:${link.port}`;
+      const endpoints = [silent, cluster.member('m2').endpoint];
+      const client = new KeelClient({ endpoints });
+      onTestFinished(() => client.close());
+      const etcd = new Etcd(client, endpoints, { endpoints, dialTimeoutMs: 120_000 });
+      // Slow reads on a busy machine must not end the trial first.
+      etcd.revision = async () => 1;
+      const guard = new Guard(etcd, 2 ** 30, 3000);
+      onTestFinished(() => guard.stop());
+      guard.start();
+      link.spoil(null, { delayMs: 600_000 });
+      await expect(guard.drainSnapshot(silent)).rejects.toThrow(`${silent} has stopped answering`);
+      expect(guard.danger).toBeNull();
     }));
 
   test('has a client that logs in again when a maintenance call of etcd 3.5 refuses its token', async () => {
