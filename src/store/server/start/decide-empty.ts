@@ -55,10 +55,11 @@ export function incompatible(clusterVersion: string | null): string | null {
 
 function decideFounding({ peers }: DiscoveryState, answered: readonly RespondingPeer[], flags: Flags): Decision {
   const id = hex(foundingOf(flags).nodeId);
-  const wiped = answered
-    .flatMap(({ response, own }) => [own, response.members.find((one) => one.id === id)])
-    .find(hasRun);
-  if (wiped !== undefined) return refuse.wipedMember(wiped);
+  for (const peer of answered) {
+    const wiped = [peer.own, peer.response.members.find((one) => one.id === id)].find(hasRun);
+    if (wiped === undefined) continue;
+    return wiped.id === id ? refuse.wipedMember(wiped) : refuse.wipedMemberOrOldCluster(wiped, peer);
+  }
   return peers.some(({ isPending }) => isPending) ? { kind: 'ask' } : { kind: 'found', founders: [], term: 1 };
 }
 

@@ -166,6 +166,14 @@ export function wipedMember({ id }: ReportedMember): string {
   );
 }
 
+/** The flags give this member another ID than its peer lists. It may have been added later, or the token may be a new one. */
+export function wipedMemberOrOldCluster(member: ReportedMember, { urls }: Peer): string {
+  return (
+    `${wipedMember(member)}. To found a new cluster with a new --initial-cluster-token, ` +
+    `first stop all members of the old cluster, such as the one at ${urls.join()}`
+  );
+}
+
 export function incompatibleCluster(why: string): string {
   return `incompatible with current running cluster: ${why}; start a release that supports it`;
 }

@@ -44,6 +44,12 @@ describe('a member of a new cluster', () => {
     expect(refusal).toContain(wiped(listed('a', own).id));
     expect(refusal).toContain('keelctl member remove, member add');
   });
+
+  test('is told to stop the old cluster only if it has a new token', () => {
+    const peers = [answered('c', answerWith(HAS_RUN))];
+    expect(decideAfter(peers, { initialClusterToken: 'new' })).toMatch(/stop all members of the old cluster.*c:2380/);
+    expect(decideAfter(peers)).not.toContain('old cluster');
+  });
 });
 
 describe('an empty member with --force-new-cluster and peers', () => {
