@@ -11,6 +11,43 @@ stop_all() { on "$HOSTS" 'systemctl stop --no-block keel' && on "$HOSTS" 'system
 # set_aside HOSTS: stops the member of each host, and renames its data directory to before-TIME.
 set_aside() { on "$1" "systemctl stop keel && cd /var/lib/keel && if [ -e data ]; then mv data before-$(date +%s); fi"; }
 
+# check_files HOSTS: fails if the user keel cannot read a file of a current or an old data directory.
+check_files() {
+  on "$1" 'cd /var/lib/keel && for dir in data before-*; do
+    [ -e "$dir" ] || continue
+    unreadable=$(runuser -u keel -- find "$dir" -ignore_readdir_race ! -readable -print -quit) && [ -z "$unreadable" ] && continue
+    echo "$(hostname): the user keel cannot read ${unreadable:-$dir}; run chown -R keel: $PWD/$dir" >&2; exit 1
+  done'
+}
+
+# give_snapshot FILE: copies the file to /var/lib/keel/backup.db on each host, as the user keel.
+give_snapshot() { on "$HOSTS" 'cd /var/lib/keel && rm -f backup.db && umask 077 && runuser -u keel -- tee backup.db >/dev/null' "$1"; }
+
+# Rebuilds the state that restore.yaml names in a temporary folder of each host, as the user keel and with the member's variables for S3.
+check_source() {
+  for host in $HOSTS; do
+    echo "$host"
+    { cat restore.yaml; echo; ! grep -q ^restore-identity-file: restore.yaml || cat operator/backup.key; } | ssh "root@$host" '
+      set -e
+      input=$(cat)
+      unquote() { tr -d "\042\047\r"; }
+      setting() { printf "%s\n" "$input" | sed -n "s/ #.*//; s/ *$//; s/^restore-$1: *//p" | unquote; }
+      url=$(setting from) time=$(setting time) history=$(setting history) identity=$(setting identity-file)
+      while read -r variable; do [ -z "$variable" ] || export "$variable"; done <<VARIABLES
+$(grep -s "^[A-Za-z0-9_]*=" /etc/keel/s3.env | unquote)
+VARIABLES
+      cd /var/lib/keel
+      dir=$(runuser -u keel -- mktemp -d check-XXXXXX)
+      trap "rm -rf $dir" EXIT
+      if [ -f "${url#file://}" ]; then
+        runuser -u keel -- keelutl snapshot restore "${url#file://}" --data-dir "$dir/data"
+      else
+        printf "%s\n" "$input" | grep ^AGE-SECRET-KEY- | runuser -u keel -- keelutl backup export "$url" "$dir/backup.db" \
+          ${time:+"--time=$time"} ${history:+"--history=$history"} ${identity:+--identity=-}
+      fi' || return
+  done
+}
+
 # metrics PATTERN: prints each member's metrics whose names begin with the pattern.
 metrics() {
   for host in $HOSTS; do

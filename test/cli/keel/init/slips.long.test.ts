@@ -117,10 +117,15 @@ const EMERGENCIES: Readonly<Record<string, (site: Site) => Promise<Emergency>>> 
     }
     await site.put('spoilt');
     await site.cutPower(C);
-    const copy = (state: string, host: string): string => `cp ${state}.db ${site.machines.pathOn(host, 'backup.db')}`;
-    await site.run(...HOSTS.map((host) => copy('wanted', host)));
+    const copy = (state: string, host: string): string => `(HOSTS=${host}; give_snapshot ${state}.db)`;
     // Each member runs in its machine's folder, so this URL names another file on each machine.
     const steps = restoring('restore-from: file:///proc/self/cwd/backup.db');
+    for (const host of HOSTS)
+      await site.run(
+        steps[0]!,
+        copy('wanted', host),
+        `ln -s var/lib/keel/backup.db ${site.machines.pathOn(host, 'backup.db')}`,
+      );
     return { steps, lost: [C], spoilFile: (host) => copy('older', host) };
   },
 
