@@ -114,8 +114,11 @@ export interface HttpRequest {
   read(): void;
   /** Starts the response. Names are in lower case. Fields of a connection, like `transfer-encoding`, are left out. */
   respond(status: number, headers: Iterable<readonly [string, string]>): void;
-  /** Always takes the bytes. Returns false when full: then wait for `onDrain`. */
-  write(body: Buffer): boolean;
+  /**
+   * Always takes the bytes. Returns false when full: then wait for `onDrain`.
+   * @param beginsFrame keeps these bytes out of the DATA frame of earlier ones
+   */
+  write(body: Buffer, beginsFrame?: boolean): boolean;
   end(): void;
   /** Ends the stream at once. The client sees an error, not a short response. */
   cancel(): void;

@@ -7,7 +7,7 @@ import { Name } from './hpack/field.js';
 import type { RequestHead } from './request-head.js';
 import type { Socket } from './socket.js';
 import type { StreamOwner } from './stream.js';
-import { Stream } from './stream.js';
+import { Queued, Stream } from './stream.js';
 
 /** Fields that are not allowed in HTTP/2 (RFC 9113 section 8.2.2). */
 const NOT_SENT = /^(?:connection|proxy-connection|keep-alive|transfer-encoding|upgrade)$/;
@@ -95,11 +95,11 @@ export class HttpExchange extends Stream implements HttpRequest {
     this.connection.makeReady(this);
   }
 
-  write(body: Buffer): boolean {
+  write(body: Buffer, beginsFrame = false): boolean {
     if (this.finished || body.length === 0) return true;
     if (!this.#responded) this.respond(200, []);
     if (this.head.method === 'HEAD') return true;
-    this.enqueue(body);
+    this.enqueue(body, beginsFrame ? Queued.FIRST_PART : Queued.NEXT_PART);
     return this.hasRoom();
   }
 

@@ -316,7 +316,8 @@ export class Receiver implements FrameSink {
     const { sender } = connection;
     if (end - start !== 4) return this.#sizeError('WINDOW_UPDATE');
     const increment = uint31(buf, start);
-    connection.idleFrame('WINDOW_UPDATE');
+    if (sender.windowUpdatesDue > 0) sender.windowUpdatesDue--;
+    else connection.idleFrame('WINDOW_UPDATE');
     if (id === 0) {
       if (increment === 0) return this.#error('WINDOW_UPDATE by 0');
       if (sender.window + increment > SEND_WINDOW_MAX) {

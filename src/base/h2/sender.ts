@@ -25,6 +25,8 @@ const TURN_PART = 1 / 8;
 const THIN_TURN_BYTES = 32 << 10;
 /** Body bytes that a stream may send before the next stream's turn. */
 const QUANTUM_BYTES = FRAME_BYTES_DEFAULT;
+/** Some clients renew the windows of the stream and of the connection after every DATA frame. */
+const WINDOW_UPDATES_PER_FRAME = 2;
 const CONTROL_BYTES_FIRST = 256;
 /** Payload of the pings with which gRPC for Go estimates the bandwidth (bdp_estimator.go). Keepalive has zeros. */
 const BANDWIDTH_PROBE = [0x02041010, 0x090e0707] as const;
@@ -67,6 +69,8 @@ export class Sender {
   window = WINDOW_DEFAULT;
   /** The last DATA frame was part of a body for which the client's window matters. */
   isLastLarge = false;
+  /** WINDOW_UPDATE frames that cost the client nothing. A burst of small messages may call for more than `idleFrames` can hold. */
+  windowUpdatesDue = 0;
   /** Body bytes of the next write. */
   #turnBytes = TURN_BYTES;
   /** The pings that probe for `inFlight` and are not answered yet, oldest first, each with the bytes before it. */
@@ -232,7 +236,7 @@ export class Sender {
     if (stream.pendingBytes > 0) {
       const allowed = Math.min(stream.sendWindow, this.window, QUANTUM_BYTES, peer.frameBytes);
       if (allowed <= 0) return this.#wait(stream);
-      if (this.#data(slab, stream, Math.min(allowed, stream.pendingBytes))) return this.#ended(slab, stream);
+      if (this.#data(slab, stream, allowed)) return this.#ended(slab, stream);
       if (stream.pendingBytes > 0) {
         if (stream.sendWindow > 0 && this.window > 0) this.#ready.push(stream);
         else this.#wait(stream);
@@ -254,11 +258,39 @@ export class Sender {
     else stream.isQueued = false;
   }
 
-  /** Writes a DATA frame of `length` bytes from all the queued buffers needed. @returns whether it ends the stream */
-  #data(slab: WriteSlab, stream: Stream, length: number): boolean {
+  /**
+   * Writes DATA frames with up to `allowed` bytes in all. As in etcd, each message begins a frame, since some clients take only one
+   * message from a frame. @returns whether the last frame ends the stream
+   */
+  #data(slab: WriteSlab, stream: Stream, allowed: number): boolean {
+    const { pendingBytes } = stream;
+    const isLarge = stream.isPaced || stream.current!.length > QUANTUM_BYTES || pendingBytes > QUANTUM_BYTES;
+    let sent = 0;
+    let ends = false;
+    while (sent < pendingBytes) {
+      const length = stream.nextFrameBytes(allowed);
+      // A message that does not fit waits for the next quantum, so that it is not split without need.
+      if (sent + length > allowed) break;
+      if (sent > 0) this.windowUpdatesDue += WINDOW_UPDATES_PER_FRAME;
+      sent += length;
+      ends = stream.finished && sent === pendingBytes && stream.trailerBlockIsNone;
+      this.#frame(slab, stream, length, ends);
+    }
+    stream.countPending(-sent);
+    stream.sentBytes += sent;
+    stream.sendWindow -= sent;
+    this.window -= sent;
+    if (stream.isFull && stream.hasDrained) this.#connection.streamDrained(stream);
+    this.isLastLarge = isLarge;
+    if (stream.pendingBytes === 0) stream.answered = true;
+    if (stream.pendingBytes === 0 || allowed >= CREDITED_FRAME_BYTES_MIN)
+      this.#connection.idleFrames.give(CONTROL_FRAMES_PER_CALL);
+    return ends;
+  }
+
+  /** Writes a DATA frame of `length` bytes from all the queued buffers needed. */
+  #frame(slab: WriteSlab, stream: Stream, length: number, ends: boolean): void {
     const { prefixBytes } = stream;
-    const isLarge = stream.isPaced || stream.current!.length > QUANTUM_BYTES || stream.pendingBytes > QUANTUM_BYTES;
-    const ends = stream.finished && length === stream.pendingBytes && stream.trailerBlockIsNone;
     slab.ensure(FRAME_HEAD_BYTES + prefixBytes);
     slab.pos = putFrameHead(slab.buf, slab.pos, length, FrameType.DATA, ends ? Flag.END_STREAM : 0, stream.id);
     let rest = length;
@@ -282,16 +314,6 @@ export class Sender {
       if (pos === current.length + prefixBytes) stream.advance();
       else stream.currentPos = pos;
     }
-    stream.countPending(-length);
-    stream.sentBytes += length;
-    stream.sendWindow -= length;
-    this.window -= length;
-    if (stream.isFull && stream.hasDrained) this.#connection.streamDrained(stream);
-    this.isLastLarge = isLarge;
-    if (stream.pendingBytes === 0) stream.answered = true;
-    if (stream.pendingBytes === 0 || length >= CREDITED_FRAME_BYTES_MIN)
-      this.#connection.idleFrames.give(CONTROL_FRAMES_PER_CALL);
-    return ends;
   }
 
   #emptyEnd(slab: WriteSlab, stream: Stream): void {

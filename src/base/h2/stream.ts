@@ -12,6 +12,10 @@ import type { Socket } from './socket.js';
 /** Bytes of a gRPC message head: a flag and the length. */
 export const MESSAGE_HEAD_BYTES = 5;
 
+/** What a queued buffer is. The sender puts the stream's prefix before a whole message. Parts have none, and must not be empty. */
+export const Queued = { MESSAGE: 0, FIRST_PART: 1, NEXT_PART: 2 } as const;
+export type Queued = (typeof Queued)[keyof typeof Queued];
+
 /** Connection as its streams see it. */
 export interface StreamOwner {
   readonly limits: Limits;
@@ -82,8 +86,8 @@ export abstract class Stream implements Timed, SendQueue {
   current: Buffer | null = null;
   /** Sent bytes of the current buffer, including its prefix. */
   currentPos = 0;
-  /** Buffers after the current one, and the position at which each begins: behind its prefix if it has none. */
-  #more: { readonly buffers: RingBuffer<Buffer>; readonly starts: RingBuffer<number> } | null = null;
+  /** Buffers after the current one, and the kind of each. */
+  #more: { readonly buffers: RingBuffer<Buffer>; readonly kinds: RingBuffer<Queued> } | null = null;
   /** Queued bytes that were not sent, including prefixes; part of connection.pendingBytes. */
   pendingBytes = 0;
   sentBytes = 0;
@@ -148,21 +152,37 @@ export abstract class Stream implements Timed, SendQueue {
   onWake(): void {}
   onDrain(): void {}
 
-  /** Queues bytes after those that wait. @param hasPrefix false for a part of a message, which must not be empty */
-  protected enqueue(bytes: Buffer, hasPrefix = true): void {
+  /** Queues bytes after those that wait. */
+  protected enqueue(bytes: Buffer, kind: Queued = Queued.MESSAGE): void {
     if (this.isTruncated) bytes = bytes.subarray(-this.#droppedBytes);
     this.#droppedBytes = 0;
-    const start = hasPrefix ? 0 : this.prefixBytes;
+    const start = this.#startOf(kind);
     if (this.current === null) {
       this.current = bytes;
       this.currentPos = start;
     } else {
-      this.#more ??= { buffers: new RingBuffer(4), starts: new RingBuffer(4) };
+      this.#more ??= { buffers: new RingBuffer(4), kinds: new RingBuffer(4) };
       this.#more.buffers.push(bytes);
-      this.#more.starts.push(start);
+      this.#more.kinds.push(kind);
     }
     this.countPending(bytes.length + this.prefixBytes - start);
     this.connection.makeReady(this);
+  }
+
+  /** Returns the first `currentPos` of a buffer. */
+  #startOf(kind: Queued): number {
+    return kind === Queued.MESSAGE ? 0 : this.prefixBytes;
+  }
+
+  /** Returns the length of the next DATA frame: the queued bytes of the current message, up to `bytesMax`. */
+  nextFrameBytes(bytesMax: number): number {
+    let bytes = this.current!.length + this.prefixBytes - this.currentPos;
+    const more = this.#more;
+    for (let i = 0; more !== null && i < more.kinds.length && bytes < bytesMax; i++) {
+      if (more.kinds.at(i) !== Queued.NEXT_PART) break;
+      bytes += more.buffers.at(i).length;
+    }
+    return Math.min(bytes, bytesMax);
   }
 
   /** Counts bytes that were queued. Bytes that were sent or dropped are negative. */
@@ -177,7 +197,7 @@ export abstract class Stream implements Timed, SendQueue {
   /** Moves on to the next buffer after the current one was sent. */
   advance(): void {
     this.current = this.#more?.buffers.shift() ?? null;
-    this.currentPos = this.#more?.starts.shift() ?? 0;
+    this.currentPos = this.#startOf(this.#more?.kinds.shift() ?? Queued.MESSAGE);
   }
 
   get reader(): ClientReader {
@@ -205,7 +225,7 @@ export abstract class Stream implements Timed, SendQueue {
   truncate(): boolean {
     const more = this.#more?.buffers.length ? this.#more : null;
     const last = more?.buffers.last() ?? this.current;
-    const sent = (more?.starts.last() ?? this.currentPos) - this.prefixBytes;
+    const sent = (more === null ? this.currentPos : this.#startOf(more.kinds.last()!)) - this.prefixBytes;
     // The head of a message is made from the length of its buffer.
     if (last === null || sent < 0) return false;
     const kept = Buffer.from(last.subarray(sent, sent + TRUNCATED_BYTES));

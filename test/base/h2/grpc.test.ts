@@ -34,13 +34,13 @@ describe('gRPC answers', () => {
       [T.HEADERS, F.END_HEADERS | F.END_STREAM],
     ]);
     expect(client.log.fields(frames[0]!)).toEqual({ ':status': '200', 'content-type': 'application/grpc' });
-    expect(client.log.fields(frames[2]!)).toEqual({ 'grpc-status': '0' });
+    expect(client.log.fields(frames[2]!)).toEqual({ 'grpc-status': '0', 'grpc-message': '' });
     expect(frames[1]!.payload.equals(message('hi'))).toBe(true);
   });
 
   test('need only a few bytes of header blocks after the first response', () => {
     client.send(call(1), call(3));
-    expect(client.log.of(T.HEADERS, 3).map(({ payload }) => payload.length)).toEqual([2, 1]);
+    expect(client.log.of(T.HEADERS, 3).map(({ payload }) => payload.length)).toEqual([2, 2]);
   });
 
   test('with an error and no message are one frame', () => {
@@ -167,7 +167,7 @@ describe('gRPC refusals have the texts of gRPC for Go', () => {
   });
 
   test('stream: an incomplete head counts as the end', () => {
-    expect(refused(Buffer.alloc(4), ECHO_STREAM)).toEqual(['200', '0', undefined]);
+    expect(refused(Buffer.alloc(4), ECHO_STREAM)).toEqual(['200', '0', '']);
     expect(server.streams[0]!.events).toEqual(['half-close', 'close']);
   });
 

@@ -3,7 +3,7 @@ import { RingBuffer } from '../../util/collections/ring-buffer.js';
 import { ErrorCode } from '../error-code.js';
 import type { GrpcHandler, Status, StreamCall, StreamListener } from '../handlers.js';
 import type { RequestHead } from '../request-head.js';
-import { MESSAGE_HEAD_BYTES } from '../stream.js';
+import { MESSAGE_HEAD_BYTES, Queued } from '../stream.js';
 import type { GrpcStreamOwner } from './grpc-stream.js';
 import { GrpcStream } from './grpc-stream.js';
 import { deflate, inflate, isWorthDeflating } from './gzip.js';
@@ -27,7 +27,7 @@ export class MessageStream extends GrpcStream implements StreamCall {
   #inflating = false;
   #overNotified = false;
   /** Messages to compress, and parts that wait behind them, in order. The first is in progress. */
-  #packing: RingBuffer<{ readonly bytes: Buffer; readonly isPart: boolean }> | null = null;
+  #packing: RingBuffer<{ readonly bytes: Buffer; readonly kind: Queued }> | null = null;
   #packingBytes = 0;
   /** Status for `end`, which waits for the last of them. */
   #endStatus: Status | null = null;
@@ -53,7 +53,7 @@ export class MessageStream extends GrpcStream implements StreamCall {
 
   send(message: Buffer): boolean {
     if (this.finished || this.#endStatus !== null) return true;
-    if (this.usesGzip && isWorthDeflating(message)) this.#pack(message, false);
+    if (this.usesGzip && isWorthDeflating(message)) this.#pack(message, Queued.MESSAGE);
     else if (!this.usesGzip && !this.isChunkedResponse) this.enqueue(message);
     else {
       // The message brings its head along: the stream's own heads may say "compressed", and a chunk may be truncated.
@@ -71,13 +71,17 @@ export class MessageStream extends GrpcStream implements StreamCall {
     const head = Buffer.allocUnsafe(MESSAGE_HEAD_BYTES);
     head[0] = 0;
     head.writeUInt32BE(bytes, 1);
-    this.sendPart(head);
+    this.#sendPart(head, Queued.FIRST_PART);
   }
 
   sendPart(part: Buffer): boolean {
+    return this.#sendPart(part, Queued.NEXT_PART);
+  }
+
+  #sendPart(part: Buffer, kind: Queued): boolean {
     if (this.finished || this.#endStatus !== null || part.length === 0) return true;
-    if (this.#packing !== null && this.#packing.length > 0) this.#pack(part, true);
-    else this.enqueue(part, false);
+    if (this.#packing !== null && this.#packing.length > 0) this.#pack(part, kind);
+    else this.enqueue(part, kind);
     return this.hasRoom();
   }
 
@@ -210,19 +214,19 @@ export class MessageStream extends GrpcStream implements StreamCall {
     });
   }
 
-  #pack(bytes: Buffer, isPart: boolean): void {
+  #pack(bytes: Buffer, kind: Queued): void {
     this.#packing ??= new RingBuffer(4);
-    this.#packing.push({ bytes, isPart });
+    this.#packing.push({ bytes, kind });
     this.#packingBytes += bytes.length;
     if (this.#packing.length === 1) this.#packNext();
   }
 
   #packNext(): void {
     let next = this.#packing?.peek();
-    for (; next?.isPart === true; next = this.#packing?.peek()) {
+    for (; next !== undefined && next.kind !== Queued.MESSAGE; next = this.#packing?.peek()) {
       this.#packing?.shift();
       this.#packingBytes -= next.bytes.length;
-      this.enqueue(next.bytes, false);
+      this.enqueue(next.bytes, next.kind);
     }
     if (next === undefined) {
       if (this.#endStatus !== null) this.finishWith(this.#endStatus);

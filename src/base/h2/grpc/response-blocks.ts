@@ -7,7 +7,7 @@ const GRPC = 'application/grpc';
 
 /**
  * Header blocks of gRPC responses on one connection. Those of nearly every response (200 with the plain content type, and
- * grpc-status 0) enter the client's table the first time. From then on they are cached blocks of one or two bytes.
+ * grpc-status 0) enter the client's table the first time. From then on they are cached blocks of two bytes.
  */
 export class ResponseBlocks {
   readonly #encoder: HpackEncoder;
@@ -50,7 +50,7 @@ export class ResponseBlocks {
     if (this.#ok !== null && this.#okGeneration === encoder.generation) return this.#ok;
     const { generation } = encoder;
     encoder.begin();
-    encoder.add('grpc-status', '0', Indexing.ADD);
+    this.#putStatus({ code: 0, message: '' });
     const block = encoder.finish();
     this.#ok = encoder.generation === generation ? block : null;
     this.#okGeneration = generation;
@@ -73,6 +73,7 @@ export class ResponseBlocks {
 
   #putStatus({ code, message }: Status): void {
     this.#encoder.add('grpc-status', String(code), code === 0 ? Indexing.ADD : Indexing.NONE);
-    if (message !== '') this.#encoder.add('grpc-message', percentEncode(message), Indexing.NONE);
+    // gRPC for Go also sends an empty message, and Erlang's eetcd waits for exactly these two fields.
+    this.#encoder.add('grpc-message', percentEncode(message), message === '' ? Indexing.ADD : Indexing.NONE);
   }
 }

@@ -3,7 +3,7 @@ import { uint32 } from '../../util/bytes/uint32.js';
 import { ErrorCode } from '../error-code.js';
 import type { GrpcHandler, PartedReply, Status, UnaryCall } from '../handlers.js';
 import type { RequestHead } from '../request-head.js';
-import { MESSAGE_HEAD_BYTES } from '../stream.js';
+import { MESSAGE_HEAD_BYTES, Queued } from '../stream.js';
 import type { GrpcStreamOwner } from './grpc-stream.js';
 import { GrpcStream } from './grpc-stream.js';
 import { deflate, inflate, isWorthDeflating } from './gzip.js';
@@ -76,14 +76,13 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
       // The message's head is sent as a separate part, and the parts have no length prefix.
       const head = Buffer.alloc(MESSAGE_HEAD_BYTES);
       head.writeUInt32BE(bytes, 1);
-      this.prefixBytes = 0;
-      this.enqueue(head);
+      this.enqueue(head, Queued.FIRST_PART);
     }
     return {
       reader: this.reader,
       write: (part) => {
         if (this.finished || part.length === 0) return true;
-        if (whole === null) this.enqueue(part);
+        if (whole === null) this.enqueue(part, Queued.NEXT_PART);
         else written += part.copy(whole, written);
         return this.hasRoom();
       },
