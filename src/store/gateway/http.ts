@@ -48,8 +48,13 @@ export interface HttpExchange extends HttpRequest {
   /** Requests a chunk of the body: one `onData` or `onEnd` follows, never within this call. */
   read(): void;
   respond(status: number, headers: Readonly<Record<string, string>>): void;
-  /** Always accepts the bytes. Returns false when the queue is full: then wait for `onDrain`. */
+  /**
+   * Always accepts the bytes. A whole line becomes one HTTP chunk, or one WebSocket frame.
+   * @returns false when the queue is full: then wait for `onDrain`
+   */
   write(bytes: string | Buffer): boolean;
+  /** Like `write`, for the part at `offset` of a line of `lineBytes` bytes. The line is framed as if it were written whole. */
+  writePart(part: Buffer, offset: number, lineBytes: number): boolean;
   /** @param last the last chunk. If it is also the first, the response gets a Content-Length */
   end(last?: string | Buffer): void;
   /** Closes the connection after the response, without reading the rest of the body. */

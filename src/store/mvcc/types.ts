@@ -52,6 +52,8 @@ export interface LargeRows {
   makeReclaimable?(drop: () => void): void;
   /** Makes `next` return its last chunk again. */
   rewind?(): void;
+  /** Makes `next` begin with the first row again. */
+  restart?(): void;
   /** Releases the response's memory. The receiver must call it, even after the last row. Idempotent. */
   close(): void;
 }

@@ -241,8 +241,9 @@ export abstract class StreamCall implements CallContext {
    * that can send it without a copy overrides this method and the next two.
    * @param head all other fields
    * @param restBytes bytes of the parts that follow
+   * @param _measuredBytes sum of `measurePart` over these parts
    */
-  beginMessage(head: Buffer, restBytes: number): void {
+  beginMessage(head: Buffer, restBytes: number, _measuredBytes: number): void {
     this.#whole = Buffer.allocUnsafe(head.length + restBytes);
     this.#filled = head.copy(this.#whole);
   }
@@ -260,6 +261,9 @@ export abstract class StreamCall implements CallContext {
   get takesParts(): boolean {
     return false;
   }
+
+  /** Returns the size of a part in the transport's own encoding. Only a transport that must announce that size has this method. */
+  measurePart?(part: Buffer): number;
 
   /** Declares that the messages are chunks of one response, so that the transport queues one at a time. */
   beginChunks(): void {}

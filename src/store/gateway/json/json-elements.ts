@@ -10,20 +10,25 @@ export interface JsonElements {
   readonly elements: Buffer;
 }
 
-/** Cache of the parts that were converted in this turn. An event goes to all its watchers in one turn, so they share its JSON. */
-let converted = new WeakMap<Buffer, JsonElements>();
+/**
+ * Cache of the parts that were converted in this turn. An event goes to all its watchers in one turn, so they share its JSON. A part is
+ * found by its place in memory, since each watcher has its own view of a run of events.
+ */
+let converted = new WeakMap<ArrayBufferLike, Map<string, JsonElements>>();
 let isEmpty = true;
 
 /** Converts a part of a message (`StreamCall.sendPart`). */
 export function elementsAsJson(codec: AnyCodec, part: Buffer, timers: Timers): JsonElements {
-  const known = converted.get(part);
+  const place = `${part.byteOffset}+${part.length}`;
+  const parts = converted.get(part.buffer) ?? new Map<string, JsonElements>();
+  const known = parts.get(place);
   if (known !== undefined) return known;
   const json = escapeHtml(toJson(codec, codec.decode(part)));
   const at = json.indexOf('[') + 1;
   const result = { start: json.slice(1, at), elements: Buffer.from(json.slice(at, -2)) };
   if (isEmpty) timers.defer(forget);
   isEmpty = false;
-  converted.set(part, result);
+  converted.set(part.buffer, parts.set(place, result));
   return result;
 }
 

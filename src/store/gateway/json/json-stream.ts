@@ -13,6 +13,9 @@ import { httpStatusOf, streamErrorJson } from './json-status.js';
 import { DEADLINE, FROM_GRPC } from './json-unary.js';
 import { metadataOf } from './metadata.js';
 
+const COMMA = Buffer.from(',');
+const LINE_END = Buffer.from(']}}\n');
+
 /**
  * Streaming call as JSON: requests follow each other in the body, and each response is a line. An unreadable request only ends the
  * client's side, as in grpc-gateway. Lock and Campaign are streams only for the router: their one response has the unary format.
@@ -37,9 +40,12 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   #hasHead = false;
   #response: Buffer | null = null;
   #ended = false;
-  /** For a message that is sent in parts: the bytes still to come, and whether the next part is the first. */
+  /** For a message that is sent in parts: the bytes of protobuf still to come, and the JSON before the first part. */
   #restBytes = 0;
-  #isFirstPart = false;
+  #opening = '';
+  /** The length of that message's line, and how much of it is written. */
+  #lineBytes = 0;
+  #lineOffset = 0;
 
   constructor(call: JsonCall, route: StreamRoute) {
     super();
@@ -121,26 +127,37 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     return this.#call.exchange.write(`{"result":${escapeHtml(toJson(codec, codec.decode(message)))}}\n`);
   }
 
-  override beginMessage(head: Buffer, restBytes: number): void {
+  override measurePart(part: Buffer): number {
+    return COMMA.length + elementsAsJson(this.#route.rpc.response, part, this.#call.context.timers).elements.length;
+  }
+
+  override beginMessage(head: Buffer, restBytes: number, measuredBytes: number): void {
     if (this.#ended) return;
     this.#callMetrics.give(head.length + restBytes);
     this.trace?.sentInParts(head.length + restBytes);
     this.#head();
     const { response: codec } = this.#route.rpc;
-    this.#call.exchange.write(`{"result":${escapeHtml(toJson(codec, codec.decode(head))).slice(0, -1)}`);
+    this.#opening = `{"result":${escapeHtml(toJson(codec, codec.decode(head))).slice(0, -1)}`;
     this.#restBytes = restBytes;
-    this.#isFirstPart = true;
+    this.#lineBytes = Buffer.byteLength(this.#opening) + measuredBytes + LINE_END.length;
+    this.#lineOffset = 0;
   }
 
   override sendPart(part: Buffer): boolean {
     if (this.#ended) return true;
-    const { exchange, context } = this.#call;
-    const { start, elements } = elementsAsJson(this.#route.rpc.response, part, context.timers);
-    exchange.write(this.#isFirstPart ? `,${start}` : ',');
-    this.#isFirstPart = false;
+    const { start, elements } = elementsAsJson(this.#route.rpc.response, part, this.#call.context.timers);
+    const isFirst = this.#lineOffset === 0;
+    if (isFirst) this.#lineBytes += start.length;
+    this.#writePart(isFirst ? Buffer.from(`${this.#opening},${start}`) : COMMA);
     this.#restBytes -= part.length;
-    const hasRoom = exchange.write(elements);
-    return this.#restBytes > 0 ? hasRoom : exchange.write(']}}\n') && hasRoom;
+    const hasRoom = this.#writePart(elements);
+    return this.#restBytes > 0 ? hasRoom : this.#writePart(LINE_END) && hasRoom;
+  }
+
+  #writePart(json: Buffer): boolean {
+    const offset = this.#lineOffset;
+    this.#lineOffset += json.length;
+    return this.#call.exchange.writePart(json, offset, this.#lineBytes);
   }
 
   override reset(status: Status): void {
@@ -250,6 +267,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   }
 
   #hangUp(status: number, text: string): void {
+    if (this.#restBytes > 0) return this.reset(CLIENT_LEFT);
     if (!this.#finish(CLIENT_LEFT)) return;
     if (!this.#hasHead) hangUp(this.#call.exchange, this.#call.cors, status, text);
     else {

@@ -65,11 +65,15 @@ class H2Exchange implements HttpExchange, HttpListener {
 
   respond(status: number, headers: Readonly<Record<string, string>>): void {
     const lower = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value] as const);
-    this.#request.respond(status, lower);
+    this.#request.respond(status, [...lower, ['date', new Date().toUTCString()]]);
   }
 
   write(bytes: string | Buffer): boolean {
-    return this.#request.write(typeof bytes === 'string' ? Buffer.from(bytes) : bytes);
+    return this.#request.write(typeof bytes === 'string' ? Buffer.from(bytes) : bytes, true);
+  }
+
+  writePart(part: Buffer, offset: number): boolean {
+    return this.#request.write(part, offset === 0);
   }
 
   end(last?: string | Buffer): void {

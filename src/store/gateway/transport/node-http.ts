@@ -168,24 +168,26 @@ class NodeExchange extends NodeRequest implements HttpExchange {
   }
 
   write(bytes: string | Buffer): boolean {
-    return this.#gone || this.#enqueue(bytes);
+    if (this.#gone) return true;
+    if (!this.#isChunked || bytes.length === 0) return this.#queue.write(bytes);
+    return typeof bytes === 'string' ? this.#queue.write(httpChunkOf(bytes)) : this.writePart(bytes, 0, bytes.length);
   }
 
-  #enqueue(bytes: string | Buffer): boolean {
-    if (!this.#isChunked || bytes.length === 0) return this.#queue.write(bytes);
-    if (typeof bytes === 'string') return this.#queue.write(httpChunkOf(bytes));
+  writePart(part: Buffer, offset: number, lineBytes: number): boolean {
+    if (this.#gone) return true;
+    if (!this.#isChunked) return this.#queue.write(part);
+    if (offset === 0) this.#queue.write(`${lineBytes.toString(16)}\r\n`);
     // Many watchers may share a buffer, so it is not copied.
-    this.#queue.write(`${bytes.length.toString(16)}\r\n`);
-    this.#queue.write(bytes);
-    return this.#queue.write('\r\n');
+    const hasRoom = this.#queue.write(part);
+    return offset + part.length < lineBytes ? hasRoom : this.#queue.write('\r\n');
   }
 
   end(last?: string | Buffer): void {
     const out = this.#out;
     if (this.#gone) return;
+    if (last !== undefined) this.write(last);
     this.#ended = true;
     if (this.#listener === null) this.#in.resume();
-    if (last !== undefined) this.#enqueue(last);
     if (this.#isChunked) this.#queue.write('0\r\n\r\n');
     this.#queue.end(() => {
       // To hang up, close only the sending side. Node would close both, and a client that is still sending would see a broken pipe

@@ -1,26 +1,19 @@
 import type { IncomingMessage } from 'node:http';
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import type { ClientReader } from '../../../base/memory/index.js';
 import type { BodyRules, ExchangeListener, HttpExchange } from '../http.js';
+import { LineSocket, NEWLINE } from './line-socket.js';
 import type { Target } from './node-request.js';
 import { NodeRequest } from './node-request.js';
 import type { Output, ResponseQueue } from './response-queue.js';
 
-const NEWLINE = Buffer.from('\n');
 /** Codes of a close frame (RFC 6455 section 7.4, and IANA's registry). */
 const NORMAL = 1000;
 const TRY_AGAIN_LATER = 1013;
 /** Bytes before the payload of a client's ping or pong. */
 const CONTROL_HEAD_BYTES = 6;
-/**
- * Clients limit the fragments of a message: ws accepts 16,384. So each fragment but the last has a minimum size, which grows with the
- * message. A message of 4 GiB then has fewer than 14,000 fragments.
- */
-const FRAGMENT_BYTES_MIN = 8 << 10;
-const FRAGMENT_SHARE_MIN = 1 / 2048;
 
 interface Options {
   /**
@@ -39,16 +32,11 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
   readonly #socket: Socket;
   readonly #options: Options;
   readonly #queue: ResponseQueue;
-  #ws: WebSocket | null = null;
+  #ws: LineSocket | null = null;
   #listener: ExchangeListener | null = null;
   /** Messages that the listener has not asked for yet; null is the end of the body. */
   readonly #unread: (Buffer | null)[] = [];
   #wanted = false;
-  /** Bytes of the current message so far, including those of `#fragment`. */
-  #messageBytes = 0;
-  /** The pieces of a fragment that is still too small to send. */
-  readonly #fragment: Buffer[] = [];
-  #fragmentBytes = 0;
   #ended = false;
 
   /** @param head bytes that followed the request */
@@ -84,6 +72,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     if (socket.destroyed) queueMicrotask(this.#over);
     else socket.on('close', this.#over);
     const server = new WebSocketServer({
+      WebSocket: LineSocket,
       noServer: true,
       clientTracking: false,
       autoPong: false,
@@ -95,7 +84,7 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     this.#ended = this.#ws === null;
   }
 
-  #opened(ws: WebSocket, { isSingle, budget }: BodyRules): void {
+  #opened(ws: LineSocket, { isSingle, budget }: BodyRules): void {
     this.#ws = ws;
     // Bytes of the incomplete message that ws holds count towards the budget of all bodies.
     let held = 0;
@@ -124,12 +113,12 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     ws.on('ping', (data) => {
       release(CONTROL_HEAD_BYTES + data.length);
       // Pongs go one at a time, so that they do not pile up for a client that does not read.
-      if (!isPonging) ws.pong(data, false, () => (isPonging = false));
+      if (!isPonging) ws.betweenFrames(() => ws.pong(data, false, () => (isPonging = false)));
       isPonging = true;
     });
     ws.on('pong', (data) => release(CONTROL_HEAD_BYTES + data.length));
-    // On an error, such as a message that is too large, ws has already sent the reason to the client.
-    ws.on('error', this.#over);
+    // On an error, such as a message that is too large, ws has already sent the reason to the client. It cannot do so within a frame.
+    ws.on('error', () => (ws.isWithinFrame ? this.abort() : this.#over()));
   }
 
   read(): void {
@@ -151,24 +140,25 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     this.#socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n`);
   }
 
-  /** @param bytes a line, or a part of a line */
+  /** @param bytes a whole line, or a part of a response whose length is not known and which `end` completes */
   write(bytes: string | Buffer): boolean {
-    return this.#ended || this.#queue.write(bytes);
+    return this.#ended || this.#enqueue(typeof bytes === 'string' ? Buffer.from(bytes) : bytes);
   }
 
-  #sendPiece(buffer: Buffer): boolean {
-    const fin = buffer.at(-1) === NEWLINE[0];
-    const piece = fin ? buffer.subarray(0, -1) : buffer;
-    this.#messageBytes = fin ? 0 : this.#messageBytes + piece.length;
-    this.#fragmentBytes += piece.length;
-    if (fin || this.#fragmentBytes >= Math.max(FRAGMENT_BYTES_MIN, FRAGMENT_SHARE_MIN * this.#messageBytes)) {
-      const earlier = this.#fragment.splice(0);
-      this.#fragmentBytes = 0;
-      this.#ws?.send(earlier.length === 0 ? piece : Buffer.concat([...earlier, piece]), { binary: false, fin });
-    } else {
-      // Copy the piece: a subarray would keep its whole chunk in memory while the client stalls.
-      this.#fragment.push(Buffer.from(piece));
-    }
+  #enqueue(buffer: Buffer): boolean {
+    // After a truncation of the queue, the same line is written again.
+    if (buffer.at(-1) === NEWLINE[0] && !this.#queue.isTruncated) this.#ws?.announce(buffer.length);
+    return this.#queue.write(buffer);
+  }
+
+  writePart(part: Buffer, offset: number, lineBytes: number): boolean {
+    if (this.#ended) return true;
+    if (offset === 0) this.#ws?.announce(lineBytes);
+    return this.#queue.write(part);
+  }
+
+  #sendPiece(piece: Buffer): boolean {
+    this.#ws?.sendPiece(piece, this.#socket);
     return !this.#socket.writableNeedDrain;
   }
 
@@ -178,9 +168,9 @@ export class WebSocketExchange extends NodeRequest implements HttpExchange {
     this.#ended = true;
     if (ws === null) return void socket.resume().end(last, () => socket.destroy());
     const text = last.toString().replace(/\n$/, '');
-    if (text !== '') this.#queue.write(`${text}\n`);
+    if (text !== '') this.#enqueue(Buffer.from(`${text}\n`));
     this.#queue.end(() => {
-      if (this.#messageBytes > 0) this.#sendPiece(NEWLINE);
+      ws.endFragments();
       // Close only once the socket is flushed: the close has a timeout, which must not run while the response crosses a slow link.
       socket.write('', () => {
         ws.resume();

@@ -25,6 +25,7 @@ export class LargeRevision implements LargeRows {
   readonly sizes: readonly number[];
   readonly watcher: Watcher;
   readonly #owner: LargeRevisionOwner;
+  readonly #start: number;
   readonly #end: number;
   /** Next event of the plan. */
   #event: number;
@@ -39,6 +40,7 @@ export class LargeRevision implements LargeRows {
     this.watcher = watcher;
     this.#owner = owner;
     this.#event = revision.start;
+    this.#start = revision.start;
     this.#end = revision.end;
   }
 
@@ -51,6 +53,10 @@ export class LargeRevision implements LargeRows {
     assert(this.#onRows === null && this.#event < this.#end, 'watch: events are asked for out of turn');
     this.#onRows = cb;
     if (!this.#isClosed) this.#owner.asked(this);
+  }
+
+  restart(): void {
+    this.#event = this.#start;
   }
 
   close(): void {

@@ -42,10 +42,21 @@ export class ChunkedResponse<Chunk extends { readonly length: number } = Buffer>
     this.#encode = encode;
   }
 
-  start(sink: PartSink<Chunk>): void {
+  /** @param measure sees all chunks before the first is sent. The rows, which must be of one range, are then read twice. */
+  start(sink: PartSink<Chunk>, measure?: (chunk: Chunk) => void): void {
     if (this.#isClosed) return;
     this.#sink = sink;
-    this.#continue();
+    if (measure === undefined) this.#continue();
+    else this.#measureRest(measure, this.#rows.sizes[0]!);
+  }
+
+  #measureRest(measure: (chunk: Chunk) => void, restBytes: number): void {
+    this.#read(0, (chunk) => {
+      measure(chunk);
+      if (chunk.length < restBytes) return this.#measureRest(measure, restBytes - chunk.length);
+      this.#rows.restart!();
+      this.#continue();
+    });
   }
 
   onDrain(): void {
@@ -81,11 +92,15 @@ export class ChunkedResponse<Chunk extends { readonly length: number } = Buffer>
       this.onClose();
       return this.#sink!.end();
     }
+    this.#read(this.#range, (chunk) => this.#send(chunk));
+  }
+
+  #read(range: number, take: (chunk: Chunk) => void): void {
     this.#rows.next((err, rows) => {
       if (this.#isClosed) return;
       if (err !== null) return this.#abort(err.message);
       try {
-        this.#send(this.#encode(rows, this.#range));
+        take(this.#encode(rows, range));
       } catch (thrown) {
         this.#abort(this.#env.failed(thrown as Error, this.#remote).message);
       }

@@ -81,8 +81,15 @@ export class WatchSender implements WatchSink {
       this.#note(this.#call.send(this.#encode(part, events)));
       return;
     }
-    this.#call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
+    this.#call.beginMessage(this.#encode(part, NO_EVENTS), bytes, this.#measure(events));
     this.#sendParts(events);
+  }
+
+  #measure(events: readonly Buffer[]): number {
+    if (this.#call.measurePart === undefined) return 0;
+    let bytes = 0;
+    for (const buffer of partsOf(events)) bytes += this.#call.measurePart(buffer);
+    return bytes;
   }
 
   #sendParts(events: readonly Buffer[]): void {
@@ -93,10 +100,14 @@ export class WatchSender implements WatchSink {
   #sendLarge(part: WatchPart, large: LargeRows): void {
     const call = this.#call;
     const bytes = large.sizes[0] as number;
+    let measuredBytes = 0;
+    const measure = ({ events }: EventChunk): void => {
+      measuredBytes += this.#measure(events);
+    };
     const sink: PartSink<EventChunk> = {
       reader: call.reader,
       frame: (index) => {
-        if (index === 0 && !part.fragment) call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
+        if (index === 0 && !part.fragment) call.beginMessage(this.#encode(part, NO_EVENTS), bytes, measuredBytes);
       },
       rows: ({ events, length }, { isLast }) => {
         if (part.fragment) this.#sendWhole({ ...part, events, eventBytes: length, fragment: !isLast });
@@ -107,7 +118,7 @@ export class WatchSender implements WatchSink {
       abort: ({ message }) => call.reset({ code: Code.UNAVAILABLE, message }),
     };
     this.#large = new ChunkedResponse(this.#env, call.remote, large, chunkOf);
-    this.#large.start(sink);
+    this.#large.start(sink, part.fragment || call.measurePart === undefined ? undefined : measure);
   }
 
   #largeEnded(): void {

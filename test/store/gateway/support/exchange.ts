@@ -64,6 +64,10 @@ export class FakeExchange implements HttpExchange {
     return true;
   }
 
+  writePart(part: Buffer): boolean {
+    return this.write(part);
+  }
+
   end(last?: string | Buffer): void {
     if (last !== undefined) this.write(last);
     this.#finish({ status: this.#status, headers: this.#answered, body: this.body });
