@@ -21,7 +21,8 @@ test(
     const runs = await runClients(atHand, cache, 'keel', { full: 3, steady: 0, kill: 0 }, 1);
     expect(failuresOf(runs), table(runs)).toBe(0);
     for (const { program, stages } of runs) {
-      expect(stages.get('full')!.calls, program.name).toBeGreaterThan(20);
+      const hasFewWorkers = program.name === 'erlang' || program.name === 'python-json';
+      expect(stages.get('full')!.calls, program.name).toBeGreaterThan(hasFewWorkers ? 4 : 20);
     }
   },
 );

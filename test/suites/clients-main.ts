@@ -16,7 +16,7 @@ const USAGE = `usage: npm run suite -- clients [--clients A,B] [--full S] [--ste
   --full S        seconds at full speed, default 60; 0 leaves the stage out
   --steady S      seconds at a steady rate, default 60
   --kill S        seconds at that rate in which the leader is killed and started again, default 60, at least 40
-  --rate N        calls a second of each of a program's 15 workers, default 20
+  --rate N        calls a second of each of a program's workers, default 20
   --etcd PATH     does the same to a cluster of this real etcd, first, and prints both
   --cache FOLDER  where clients are installed, default KEEL_TEST_CLIENTS or ${cacheFolder()}
 `;

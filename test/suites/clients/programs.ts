@@ -9,7 +9,15 @@ type Command = readonly [program: string, ...args: string[]];
 
 /** A small program that a user of one client library would write; its sources lie in the folder of its name. */
 export interface ClientProgram {
-  readonly name: 'python' | 'go' | 'java' | 'rust' | 'node' | `kube-${'python' | 'go' | 'java' | 'fabric8' | 'node'}`;
+  readonly name:
+    | 'python'
+    | 'python-json'
+    | 'erlang'
+    | 'go'
+    | 'java'
+    | 'rust'
+    | 'node'
+    | `kube-${'python' | 'go' | 'java' | 'fabric8' | 'node'}`;
   /** The client library, for the table. */
   readonly library: string;
   /** Programs that must be on PATH to install the client. */
@@ -44,6 +52,20 @@ export const PROGRAMS: readonly ClientProgram[] = [
       [PROTOC, `--proto_path=${join(REPO_ROOT, 'proto')}`, '--python_out=.', '--grpc_python_out=.', ...PROTOS],
     ],
     run: (folder) => [join(folder, 'venv', 'bin', 'python'), join(folder, 'load.py')],
+  },
+  {
+    name: 'python-json',
+    library: 'etcd3gw',
+    tools: ['python3'],
+    install: () => [...PYTHON_PACKAGES],
+    run: (folder) => [join(folder, 'venv', 'bin', 'python'), join(folder, 'load.py')],
+  },
+  {
+    name: 'erlang',
+    library: 'eetcd',
+    tools: ['apt-get', 'dpkg-deb'],
+    install: () => [['sh', 'install.sh']],
+    run: (folder) => ['sh', join(folder, 'erl.sh'), '-run', 'load', 'main'],
   },
   {
     name: 'go',

@@ -41,7 +41,7 @@ process.once('exit', () => {
 
 /**
  * Programs side by side, each over plain TCP and over TLS, through all stages on a fresh cluster of three.
- * @param rate calls a second of each of a program's fifteen workers, where it does not run at full speed
+ * @param rate calls a second of each of a program's workers, where it does not run at full speed
  */
 export async function runClients(
   programs: readonly ClientProgram[],
