@@ -1,11 +1,13 @@
 /** `npm run suite -- etcd`: etcd's own end-to-end and robustness tests on `keel server`, see test/suites/README.md. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../support/programs/binaries.js';
+import { whyLeftOut } from './etcd/left-out.js';
 import type { Outcome } from './etcd/outcomes.js';
 import { readOutcomes } from './etcd/outcomes.js';
+import type { Suite } from './etcd/programs.js';
 import { buildSuite, RELEASE, SUITES } from './etcd/programs.js';
 import { suiteArgs } from './suite-args.js';
 
@@ -15,39 +17,63 @@ const USAGE = `usage: npm run suite -- etcd [options]
 
 Runs the tests of etcd ${RELEASE} on Keel. Needs Linux, Go, and \`npm run tools -- etcd-3.7\`.
 
-  --only SUITE        ${SUITES.join(' or ')}
+  --only SUITE        one of ${SUITES.join(', ')}
   --run PATTERN       only tests with such names, as for go test: 'TestKV', 'Regression/Issue13766'
-  --keelctl           the client of the common tests is keelctl, not etcd's etcdctl
+  --keelctl           the client of the common and e2e tests is keelctl, not etcd's etcdctl
   --etcd              the server is the real etcd, to compare. It has no failpoints, so most robustness tests are skipped
   --programs FOLDER   where the tests are built. Default: ${CACHE}
   --dir FOLDER        where logs and the reports of failures go. Default: a new temporary folder
 `;
 
 /**
- * Runs a command with loopback alone, as the tests use fixed ports and add members at made-up addresses. Members that a test
+ * Runs a command with loopback alone, as the tests use fixed ports, and name made-up and outside addresses. Members that a test
  * leaves behind end with the namespace.
  */
 const UNSHARE = ['--map-root-user', '--net', '--pid', '--kill-child', 'sh', '-c', 'ip link set lo up && "$@"', 'sh'];
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
-function writeScript(file: string, command: readonly string[]): void {
-  const words = command.map((word) => `'${word.replaceAll("'", `'\\''`)}'`);
-  writeFileSync(file, `#!/bin/sh\nexec ${words.join(' ')} "$@"\n`, { mode: 0o755 });
+const TIMEOUTS: Record<Suite, string> = { common: '1h', e2e: '10m', robustness: '1h' };
+/** These short tests wait for a line in the member's log, and have no deadline of their own. They get a minute. */
+const WITHOUT_DEADLINE =
+  /^Test(InPlaceRecovery|EtcdPeer\w+|BootstrapDefragFlag|EtcdDeprecatedFlags|V2DeprecationNotYet)$/;
+
+/** Writes the scripts that the tests start as etcd's three programs. */
+function writeScripts(bin: string, etcd: string, uses: { etcd: boolean; keelctl: boolean }): void {
+  const exec = (...words: string[]): string =>
+    `exec ${words.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ')} "$@"`;
+  const ofEtcd = (name: string): string => exec(join(dirname(etcd), name));
+  const ofKeel = (name: string): string => exec(process.execPath, join(dirname(KEEL_PROGRAM), `${name}.js`));
+  const server = uses.etcd ? exec(etcd) : exec(process.execPath, KEEL_PROGRAM, 'server');
+  const scripts = {
+    // Keel has no proxies, so etcd's own run in front of it.
+    etcd: `case $1 in gateway | grpc-proxy) ${exec(etcd)} ;; esac\n${server}`,
+    etcdctl: uses.keelctl ? ofKeel('keelctl') : ofEtcd('etcdctl'),
+    etcdutl: uses.etcd ? ofEtcd('etcdutl') : ofKeel('keelutl'),
+  };
+  mkdirSync(bin, { recursive: true });
+  for (const [name, script] of Object.entries(scripts))
+    writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
 }
 
 /** Runs one top-level test in a process of its own, so that a panic ends no other. */
-function runTest(program: string, test: string, subtests: readonly string[], dir: string): Outcome[] {
-  const log = join(dir, `${test}.log`);
+function runTest(suite: Suite, program: string, test: string, subtests: readonly string[], dir: string): Outcome[] {
+  const leftOut = whyLeftOut(test);
+  if (leftOut !== undefined) return [{ name: test, result: 'skipped', reason: leftOut }];
+  // Some tests leave a data directory or sockets in their working directory.
+  const cwd = mkdtempSync(`${dirname(program)}-`);
+  const log = join(dir, `${suite}-${test}.log`);
   const output = openSync(log, 'w');
   const pattern = [`^${test}$`, ...subtests].join('/');
-  const args = ['-test.v', '-test.timeout=1h', `-test.run=${pattern}`, `-bin-dir=${join(dir, 'bin')}`];
+  const timeout = WITHOUT_DEADLINE.test(test) ? '1m' : TIMEOUTS[suite];
+  const args = ['-test.v', `-test.timeout=${timeout}`, `-test.run=${pattern}`, `-bin-dir=${join(dir, 'bin')}`];
   const { status } = spawnSync('unshare', [...UNSHARE, program, ...args], {
-    cwd: dirname(program),
+    cwd,
     env: { PATH: process.env.PATH, TMPDIR: process.env.TMPDIR, RESULTS_DIR: dir, EXPECT_DEBUG: 'true' },
     stdio: ['ignore', output, output],
   });
   closeSync(output);
+  rmSync(cwd, { recursive: true, force: true });
   const outcomes = readOutcomes(readFileSync(log, 'utf8'));
   if (status !== 0 && count(outcomes, 'failed') === 0)
     outcomes.push({ name: test, result: 'failed', reason: undefined });
@@ -60,7 +86,7 @@ const count = (outcomes: readonly Outcome[], result: Outcome['result']): number 
 const isUnexpected = (outcome: Outcome): boolean => outcome.result !== 'passed' && outcome.reason === undefined;
 
 const row = (name: string, cells: readonly (string | number)[]): string =>
-  name.padEnd(48) + cells.map((cell) => `${cell}`.padStart(9)).join('');
+  name.padEnd(62) + cells.map((cell) => `${cell}`.padStart(9)).join('');
 
 const COLUMNS = ['passed', 'failed', 'skipped'] as const;
 const counts = (outcomes: readonly Outcome[]): number[] => COLUMNS.map((result) => count(outcomes, result));
@@ -75,7 +101,7 @@ function main(): boolean {
     dir: { type: 'string' },
   });
   const suites = SUITES.filter((suite) => suite === (args.only ?? suite));
-  if (suites.length === 0) throw new Error(`--only ${args.only}: the suites are ${SUITES.join(' and ')}`);
+  if (suites.length === 0) throw new Error(`--only ${args.only}: the suites are ${SUITES.join(', ')}`);
   const etcd = findProgram('etcd-3.7');
   if (etcd === undefined) throw new Error(missingProgram('etcd-3.7'));
   if (onPath('go') === undefined) throw new Error('the tests are built with Go: put go on PATH');
@@ -84,10 +110,7 @@ function main(): boolean {
   }
 
   const dir = resolve(args.dir ?? mkdtempSync(join(tmpdir(), 'keel-etcd-tests-')));
-  mkdirSync(join(dir, 'bin'), { recursive: true });
-  const keelctl = [process.execPath, join(dirname(KEEL_PROGRAM), 'keelctl.js')];
-  writeScript(join(dir, 'bin', 'etcd'), args.etcd ? [etcd] : [process.execPath, KEEL_PROGRAM, 'server']);
-  writeScript(join(dir, 'bin', 'etcdctl'), args.keelctl ? keelctl : [join(dirname(etcd), 'etcdctl')]);
+  writeScripts(join(dir, 'bin'), etcd, args);
   say(`${args.etcd ? 'etcd' : 'keel server'} with ${args.keelctl ? 'keelctl' : "etcd's etcdctl"}; logs are in ${dir}`);
 
   const [pattern, ...subtests] = args.run.split('/');
@@ -101,7 +124,7 @@ function main(): boolean {
     say(`\n${row(suite, [...COLUMNS, 'seconds'])}`);
     for (const test of tests) {
       const began = Date.now();
-      const outcomes = runTest(program, test, subtests, dir);
+      const outcomes = runTest(suite, program, test, subtests, dir);
       say(row(test, [...counts(outcomes), Math.round((Date.now() - began) / 1000)]));
       for (const { name, result } of outcomes.filter(isUnexpected)) say(`  UNEXPECTED: ${name} ${result}`);
       all.push(...outcomes);

@@ -1,4 +1,5 @@
 /** Reads the output of a Go test program, and knows which of etcd's tests cannot pass on Keel. */
+import { KNOWN } from './known.js';
 
 export interface Outcome {
   readonly name: string;
@@ -6,27 +7,6 @@ export interface Outcome {
   /** Set if the test is known not to pass, and its output shows the known cause. */
   readonly reason: string | undefined;
 }
-
-/** Tests that do not pass: the result, the name, a text of the output, and the reason. The manual repeats the reasons. */
-const KNOWN: readonly (readonly [Outcome['result'], RegExp, string, string])[] = [
-  [
-    'failed',
-    /^TestAuthority\//,
-    'AssertAuthority',
-    "waits for a debug line of Go's HTTP/2 library in the member's log",
-  ],
-  [
-    'failed',
-    /^TestVerifyHashKVAfterCompactAndDefrag\//,
-    'hashkv_test.go:188',
-    'Keel keeps no hash from before a compaction',
-  ],
-  ['skipped', /^Test(Downgrade|MoveLeader|Snapshot)With\w+Auth$/, '', 'empty in etcd'],
-  ['skipped', /^TestVerifyHashKV/, 'single-member cluster', 'etcd compares no hashes of a single member'],
-  ['skipped', /^TestKVGetStream\//, 'options not supported', "etcd's RangeStream neither sorts nor filters"],
-  ['skipped', /Failpoint\/\w+WritebackBuf/, 'not available', 'Keel has no write-back buffer'],
-  ['skipped', /Failpoint\/MemberDowngrade/, 'not available', "needs a member's folder that an older etcd can open"],
-];
 
 const RESULTS: Record<string, Outcome['result']> = { PASS: 'passed', FAIL: 'failed', SKIP: 'skipped' };
 

@@ -7,11 +7,11 @@ import { REPO_ROOT } from '../../support/programs/binaries.js';
 const MODULE = 'go.etcd.io/etcd/tests/v3';
 export const RELEASE = '3.7.4';
 
-export const SUITES = ['common', 'robustness'] as const;
+export const SUITES = ['common', 'e2e', 'robustness'] as const;
 export type Suite = (typeof SUITES)[number];
 
 /**
- * Builds `SUITE/test` in the folder, unless Go finds it up to date. It must run in `SUITE/`, as it reads `../fixtures`.
+ * Builds `SUITE/test` in the folder, unless Go finds it up to date. It must run beside `SUITE/`, as it reads `../fixtures`.
  * @throws if Go fails
  */
 export function buildSuite(folder: string, suite: Suite): string {
