@@ -158,6 +158,9 @@ describe('keel cluster', needsSystem('linux'), () => {
     }
     const before = filesIn(cluster.dir);
     expect(await cluster.refused('reset')).toMatch(/a\/member\/keel.*give --yes/s);
+    cluster.edit('a/backup', 'a/member/keel');
+    expect(await cluster.refused('reset --yes')).toContain('nothing was deleted, because the backup');
+    cluster.edit('a/member/keel', 'a/backup');
     expect(filesIn(cluster.dir)).toEqual(before);
     await cluster.ok('reset --yes');
     const backup = before.filter((name) => name.startsWith('a/backup/'));

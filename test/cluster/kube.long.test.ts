@@ -1,7 +1,7 @@
 // @module-tag extended
 
-import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
@@ -26,7 +26,7 @@ describe('keel cluster up --kube', skipFor(reason), () => {
     return { child, said };
   }
 
-  test('starts three members and an API on them, and stops all at Ctrl-C or after an unknown flag', async () => {
+  test('starts three members and an API on them, stops all at Ctrl-C or after an unknown flag, and leaves no file after reset', async () => {
     const ports = await freePorts(6);
     const members = ['n1', 'n2', 'n3'].map((name, i) => ({
       name,
@@ -46,5 +46,8 @@ describe('keel cluster up --kube', skipFor(reason), () => {
     const wrong = up('--kube-nope=1');
     await expect.poll(() => wrong.said.code).toBe(2);
     expect(wrong.said.text).toContain('Error: unknown flag: --kube-nope');
+
+    execFileSync(process.execPath, [KEEL_PROGRAM, 'cluster', 'reset', '--yes'], { cwd: dir });
+    expect(readdirSync(join(dir, 'data'), { recursive: true })).toEqual([]);
   }, 180_000);
 });
