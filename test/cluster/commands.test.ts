@@ -158,9 +158,10 @@ describe('keel cluster', needsSystem('linux'), () => {
     }
     const before = filesIn(cluster.dir);
     expect(await cluster.refused('reset')).toMatch(/a\/member\/keel.*give --yes/s);
-    cluster.edit('a/backup', 'a/member/keel');
+    const store = dirname(before.find((name) => name.startsWith('a/member/keel/db-'))!);
+    cluster.edit('a/backup', store);
     expect(await cluster.refused('reset --yes')).toContain('nothing was deleted, because the backup');
-    cluster.edit('a/member/keel', 'a/backup');
+    cluster.edit(store, 'a/backup');
     expect(filesIn(cluster.dir)).toEqual(before);
     await cluster.ok('reset --yes');
     const backup = before.filter((name) => name.startsWith('a/backup/'));
