@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { WebSocket } from 'ws';
 
-export const NEWLINE = Buffer.from('\n');
+export const NEWLINE: Buffer = Buffer.from('\n');
 /** First byte of a text frame that is a whole message, and the marks of its longer lengths (RFC 6455 section 5.2). */
 const FINAL_TEXT = 0x81;
 const LENGTH_16 = 126;
