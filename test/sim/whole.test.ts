@@ -48,6 +48,8 @@ describe('a whole simulated cluster under the faults that fast-check draws', { t
       kinds: ['wall-jump', 'break'],
       mutants: ['server-lease-wall-clock'],
       mayGoOn: ({ seeds }) => seeds < 200,
+      // Shrinking to the end takes minutes, so it stops once the run has become short.
+      mayShrink: () => sizes.at(-1)! > 3 || sizes.at(-1) === sizes[0],
       onShrink: ({ scenario }) => sizes.push(scenario.steps.length),
     });
     const { scenario, failure, replay } = finding!;
