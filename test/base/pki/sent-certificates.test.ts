@@ -1,14 +1,28 @@
 import { once } from 'node:events';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { SecureContext } from 'node:tls';
 import { connect, createSecureContext, TLSSocket } from 'node:tls';
+import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import type { KeyAndCertificate } from '../../../src/base/pki/certificate.js';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
-import { Trust } from '../../../src/base/pki/x509/trust.js';
+import type * as TrustModule from '../../../src/base/pki/x509/trust.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
+
+/** The test uses up the allowance of its process, which other test files share. So it loads a copy of the built code. */
+function importCopy(): Promise<typeof TrustModule> {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-trust-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  for (const path of ['package.json', 'dist/base']) cpSync(join(REPO_ROOT, path), join(dir, path), { recursive: true });
+  return import(pathToFileURL(join(dir, 'dist/base/pki/x509/trust.js')).href);
+}
 
 test('refused clients do not lock out clients with a cross-signed intermediate', async () => {
+  const { Trust } = await importCopy();
   const oldRoot = makeCertificate({ commonName: 'old', isCa: true });
   const newRoot = makeCertificate({ commonName: 'new', isCa: true });
   const issuer = makeCertificate({ commonName: 'issuer', isCa: true, issuer: oldRoot });
