@@ -94,5 +94,14 @@ describe('completion in bash', skipFor(missing), () => {
     const args = ['-c', script, 'bash', `keelctl get ${typed}`, replaced, key];
     expect(execFileSync('bash', args, { encoding: 'utf8' })).toBe(inserted);
   });
+  test.each(['%', '*'])('inserts no description with the kind of completion that readline calls %s', async (kind) => {
+    const script = `
+      ${(await runKeelctl({ args: ['completion', 'bash'] })).out}
+      keelctl() { printf 'a1\\t$(x)\\na2\\ty\\n:4\\n'; }
+      COMP_TYPE=${kind.charCodeAt(0)} COMP_LINE='keelctl move-leader a' COMP_POINT=21
+      _keelctl_complete
+      echo "\${COMPREPLY[@]}"`;
+    expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' })).toBe('a1 a2\n');
+  });
   test('offers nothing for arguments', () => expect(offered('keelctl get key ')).toEqual([]));
 });

@@ -28,8 +28,8 @@ _${program}_complete() {
         # A key can hold any text, which the shell must not run.
         name=\${name#"\${cur%"$tail"}"}
         [[ -n $name ]] && printf -v name %q "$name"
-        # A single candidate is inserted, so it has no description.
-        if [[ \${#candidates[@]} -gt 1 && $candidate == *$'\\t'* ]]; then
+        # What is inserted has no description: a single candidate, and those of menu-complete (37) and insert-completions (42).
+        if [[ \${#candidates[@]} -gt 1 && ! \${COMP_TYPE-} =~ ^(37|42)$ && $candidate == *$'\\t'* ]]; then
             printf -v name '%-*s  (%s)' "$width" "$name" "\${candidate#*$'\\t'}"
         fi
         COMPREPLY+=("$name")
