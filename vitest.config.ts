@@ -32,14 +32,8 @@ const shipped = {
 
 const isShipped = process.env.KEEL_TEST_SHIPPED === '1';
 
-/**
- * The slow tests wait for timers and other programs half of the time, so they get more processes than there are cores.
- * test:all gets fewer than the extended tests, because some of its long tests measure time.
- */
-function extraWorkers(): number {
-  if (all) return 1;
-  return tier === 'extended' ? 2 : 0;
-}
+/** The slow tests often wait for timers and other programs, so they get one more process than there are cores. */
+const extraWorkers = all || tier === 'extended' ? 1 : 0;
 
 export default defineConfig({
   // Vite's default leaves out .cts.
@@ -55,13 +49,13 @@ export default defineConfig({
     runner: './test/support/vitest/runner.ts',
     // Files share a process for each core, one behind the other: a quarter of the time went into loading the same modules again.
     isolate: false,
-    maxWorkers: Math.max(2, availableParallelism()) + extraWorkers(),
+    maxWorkers: Math.max(2, availableParallelism()) + extraWorkers,
     ...(tier !== 'quick' && { sequence: { sequencer: SlowFirst } }),
     // No core is free for the garbage collector's threads, and most objects of a test die young.
     execArgv: ['--single-threaded-gc', '--min-semi-space-size=32'],
     // Several times what any of them takes on a machine that has time for them.
-    testTimeout: 120_000,
-    hookTimeout: 120_000,
+    testTimeout: 240_000,
+    hookTimeout: 240_000,
     teardownTimeout: 10_000,
     // What is polled for may come late where the machine stood still for a moment; Vitest waits for a second.
     expect: { poll: { timeout: PATIENCE_MS } },

@@ -4,6 +4,7 @@ import type { Context } from '../../../src/cli/common/context.js';
 import { runCommandLine } from '../../../src/cli/keelctl/main.js';
 import { ROOT } from '../../../src/cli/keelctl/tree.js';
 import type { Io } from '../../../src/tools/terminal/io.js';
+import { LONG_TIMEOUTS } from '../servers/cluster/etcdctl.js';
 import { PATIENCE_MS } from '../time/until.js';
 import { etcdctlBinary, REPO_ROOT } from './binaries.js';
 import type { CtlResult, CtlRun } from './run-program.js';
@@ -73,9 +74,12 @@ function observed(command: Command, onRun: (context: Context) => void): Command 
 
 const KILLED = 128;
 
-/** The real etcdctl. */
+/** The real etcdctl. It gives a login only the 2 s of its dial timeout, in which a busy machine may not check a password. */
 export function runEtcdctl(run: CtlRun): Promise<CtlResult> {
-  return runProgram(etcdctlBinary()!, run);
+  const settings = [...run.args, ...Object.keys(run.env ?? {})].join(' ');
+  const needsTime = /--user|ETCDCTL_USER/.test(settings) && !/timeout/i.test(settings);
+  const args = needsTime ? [...LONG_TIMEOUTS, ...run.args] : run.args;
+  return runProgram(etcdctlBinary()!, { ...run, args });
 }
 
 /** The built program. */

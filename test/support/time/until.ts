@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Long enough for a busy machine, and half of a test's timeout, so that the error below is the one that is shown. */
+/** Long enough for a busy machine, and less than a test's timeout, so that the error below is the one that is shown. */
 export const PATIENCE_MS = 60_000;
 const PAUSE_MS = 20;
 

@@ -32,16 +32,24 @@ const SLOWEST = [
 ];
 
 /**
+ * This file starts 200 pods as processes, each in a session of its own. Linux's autogroup gives each session as much CPU
+ * time as all tests together, so it runs when the others have ended.
+ */
+const LAST = ['kube/node/like-a-kubelet'];
+
+/**
  * Starts slow files first, so that none of them runs alone at the end. Vitest's own order does not do that: it goes by the
  * last run, which in CI had only the quick tests.
  */
 export class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
-    return [...sorted.filter(isSlow), ...sorted.filter((file) => !isSlow(file))];
+    return sorted.toSorted((a, b) => rankOf(a) - rankOf(b));
   }
 }
 
-function isSlow({ moduleId }: TestSpecification): boolean {
-  return SLOWEST.some((name) => moduleId.endsWith(`/test/${name}.test.ts`));
+function rankOf({ moduleId }: TestSpecification): number {
+  const isFile = (name: string) => moduleId.endsWith(`/test/${name}.test.ts`);
+  if (SLOWEST.some(isFile)) return -1;
+  return LAST.some(isFile) ? 1 : 0;
 }
