@@ -5,8 +5,10 @@
  */
 import { writeFileSync } from 'node:fs';
 import { DefaultReporter } from 'vitest/node';
+import { isTimeout } from './timeouts.mjs';
 
 const SILENCE_MS = 5000;
+const REASON_LENGTH = 200;
 const TIER = process.env.KEEL_TEST_TIER;
 
 export default class SummaryReporter extends DefaultReporter {
@@ -52,23 +54,33 @@ export default class SummaryReporter extends DefaultReporter {
     clearInterval(this.#timer);
     const modules = all.filter((module) => !this.#outside.has(module));
     super.onTestRunEnd(modules, unhandledErrors, reason);
-    const summary = { passed: 0, failed: unhandledErrors.length, skipped: [] };
-    for (const module of modules) {
-      summary.failed += module.errors().length;
-      for (const suite of module.children.allSuites()) summary.failed += suite.errors().length;
-      for (const test of module.children.allTests()) {
-        if (!isInTier(test.task)) continue;
-        const { state, note } = test.result();
-        if (state === 'passed' || state === 'failed') summary[state]++;
-        else {
-          const why =
-            note ?? test.meta().skipReason ?? (state === 'pending' ? 'the run was cut short' : 'no reason given');
-          summary.skipped.push(`${module.relativeModuleId} > ${test.fullName}: ${why}`);
-        }
-      }
-    }
+    const summary = { errors: unhandledErrors.length, files: modules.map(resultOf) };
     writeFileSync(process.env.KEEL_TEST_SUMMARY, JSON.stringify(summary));
   }
+}
+
+function resultOf(module) {
+  const file = module.relativeModuleId;
+  const result = { file, passed: 0, failed: [], skipped: [] };
+  const fail = (name, error) => {
+    const reason = String(error.message).split('\n')[0].slice(0, REASON_LENGTH);
+    result.failed.push({ line: `${name}: ${reason}`, isTimeout: isTimeout(error) });
+  };
+  for (const test of module.children.allTests()) {
+    if (!isInTier(test.task)) continue;
+    const { state, note, errors } = test.result();
+    const name = `${file} > ${test.fullName}`;
+    if (state === 'passed') result.passed++;
+    else if (state === 'failed') fail(name, errors[0] ?? {});
+    else {
+      const why = note ?? test.meta().skipReason ?? (state === 'pending' ? 'the run was cut short' : 'no reason given');
+      result.skipped.push(`${name}: ${why}`);
+    }
+  }
+  for (const suite of [module, ...module.children.allSuites()]) {
+    for (const error of suite.errors()) fail(file, error);
+  }
+  return result;
 }
 
 function isInTier(test) {

@@ -5,18 +5,24 @@
  *   --all      both, and *.long.test.ts (npm run test:all)
  *   --quick    the quick tests alone, also of files that are named
  *   --strict   fails on a skipped test that .ci/expected-skips does not list
+ *   --repeat-timeouts  runs a file once more, alone, if its first failure was a timeout, and says so
  *   --rewrite  scripted tests write their actual output into test/testdata (npm run test:rewrite); read the diff
  * The last line is `N passed, N failed, N skipped`.
  */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled, root, say } from './ensure.mjs';
 
+/** If more files than these time out, a busy moment of the machine does not explain it. */
+const REPEATED_FILES_MAX = 4;
+
 const args = process.argv.slice(2);
 const env = { ...process.env };
 const isStrict = take('--strict');
+const repeatsTimeouts = take('--repeat-timeouts');
 if (take('--all')) env.KEEL_TEST_ALL = '1';
 if (take('--rewrite')) env.KEEL_TEST_REWRITE = '1';
 const tier = chooseTier();
@@ -42,33 +48,57 @@ env.KEEL_TEST_SUMMARY = join(folder, 'summary.json');
 if (tier !== undefined) env.NODE_COMPILE_CACHE = join(folder, 'compile-cache');
 const options = [`--reporter=${join(root, 'scripts', 'summary-reporter.mjs')}`];
 if (tier !== undefined) options.push(`--tagsFilter=${tier === 'quick' ? '!' : ''}extended`);
-say('running the tests (vitest) ...');
-const vitest = spawn(
-  process.execPath,
-  [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', ...options, ...args],
-  { cwd: root, env, stdio: 'inherit' },
-);
+let vitest;
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
   // In a terminal vitest gets the signal itself. This listener keeps us alive until vitest has cleaned up.
   process.on(signal, () => process.stdin.isTTY || vitest.kill(signal));
 }
-vitest.on('error', (error) => end(1, error.message));
-vitest.on('exit', (status, signal) => end(status ?? 128 + constants.signals[signal]));
-
-function end(status, problem) {
-  let summary;
-  try {
-    summary = JSON.parse(readFileSync(env.KEEL_TEST_SUMMARY, 'utf8'));
-  } catch {
-    say(problem ?? `vitest ended with status ${status} and no result`);
-  }
-  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+try {
+  say('running the tests (vitest) ...');
+  const first = await runVitest(args);
+  const { status, summary } = repeatsTimeouts ? await repeatTimeouts(first) : first;
   const isGood = summary !== undefined && report(summary);
   process.exitCode = status !== 0 ? status : isGood ? 0 : 1;
+} finally {
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 }
 
-/** Prints each skipped test and the counts. @returns whether the run is good */
-function report({ passed, failed, skipped }) {
+/** @returns vitest's exit status, and the summary if it has written one */
+async function runVitest(more) {
+  rmSync(env.KEEL_TEST_SUMMARY, { force: true });
+  const program = join(root, 'node_modules', 'vitest', 'vitest.mjs');
+  vitest = spawn(process.execPath, [program, 'run', ...options, ...more], { cwd: root, env, stdio: 'inherit' });
+  const [code, signal] = await once(vitest, 'exit');
+  const status = code ?? 128 + constants.signals[signal];
+  try {
+    return { status, summary: JSON.parse(readFileSync(env.KEEL_TEST_SUMMARY, 'utf8')) };
+  } catch {
+    say(`vitest ended with status ${status} and no result`);
+    return { status };
+  }
+}
+
+/** Only a file's first failure is judged, because later tests often build on the one that has timed out. */
+async function repeatTimeouts(run) {
+  if (run.status !== 1 || run.summary?.errors !== 0) return run;
+  const failing = run.summary.files.filter(({ failed }) => failed.length > 0);
+  const areTimeouts = failing.length > 0 && failing.every(({ failed }) => failed[0].isTimeout);
+  if (!areTimeouts || failing.length > REPEATED_FILES_MAX) return run;
+
+  say('running the files that timed out once more, one at a time ...');
+  const flags = args.filter((arg) => arg.startsWith('--') && arg.includes('='));
+  const second = await runVitest([...flags, '--maxWorkers=1', ...failing.map(({ file }) => file)]);
+  for (const { line } of failing.flatMap(({ failed }) => failed)) process.stdout.write(`REPEATED: ${line}\n`);
+  second.summary?.files.push(...run.summary.files.filter((file) => !failing.includes(file)));
+  return second;
+}
+
+/** Prints each skipped test, each failed one, and the counts. @returns whether the run is good */
+function report({ errors, files }) {
+  const passed = files.reduce((sum, file) => sum + file.passed, 0);
+  const skipped = files.flatMap((file) => file.skipped);
+  const failures = files.flatMap((file) => file.failed);
+  const failed = errors + failures.length;
   const listed = isStrict ? readFileSync(join(root, '.ci', 'expected-skips'), 'utf8').split('\n') : [];
   const expected = listed.filter((line) => line !== '' && !line.startsWith('#'));
   const unexpected = isStrict ? skipped.filter((line) => !expected.some((text) => line.includes(text))) : [];
@@ -78,6 +108,7 @@ function report({ passed, failed, skipped }) {
     process.stdout.write(`${unexpected.includes(line) ? 'UNEXPECTED SKIP' : 'skipped'}: ${line}\n`);
   }
   if (unexpected.length > 0) say('install what these tests need, or list their reason in .ci/expected-skips');
+  for (const { line } of failures) process.stdout.write(`failed: ${line}\n`);
   process.stdout.write(`${passed} passed, ${failed} failed, ${skipped.length} skipped\n`);
   return failed === 0 && unexpected.length === 0;
 }
