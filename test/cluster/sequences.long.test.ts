@@ -163,7 +163,8 @@ async function play(lines: readonly string[], setup: Setup): Promise<void> {
 }
 
 describe('drawn commands of keel cluster', needsSystem('linux'), () => {
-  test.for([false, true].flatMap((hasTls) => [false, true].map((hasAuth) => ({ hasTls, hasAuth }))))(
+  const setups = [false, true].flatMap((hasTls) => [false, true].map((hasAuth) => ({ hasTls, hasAuth })));
+  test.for(setups.filter(({ hasTls, hasAuth }) => TESTS_ALL || hasTls === hasAuth))(
     'lose no write, and the status stays true, with TLS $hasTls and authentication $hasAuth',
     { ...needs('etcdctl'), timeout: 1_800_000 },
     async (setup) => {

@@ -13,6 +13,7 @@ import { Cluster } from '../support/servers/cluster.js';
 import { ApiServer } from '../support/servers/kube-apiserver.js';
 import { ACCESS_KEY, BUCKET, SECRET_KEY, startSeaweedfs } from '../support/servers/seaweedfs.js';
 import { untilPasses } from '../support/time/until.js';
+import { TESTS_ALL } from '../support/vitest/slow.js';
 import { needs } from '../support/vitest/tiers.js';
 
 const URL = `s3://${BUCKET}/cluster`;
@@ -184,7 +185,7 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
 
 // The group above runs this file again in a network namespace, where this test need not be repeated.
 if (!isIsolated()) {
-  for (const release of ['keel-0.3.0', 'keel-0.4.0'] as const) {
+  for (const release of TESTS_ALL ? (['keel-0.3.0', 'keel-0.4.0'] as const) : (['keel-0.3.0'] as const)) {
     test(
       `a rolling upgrade from ${release} leaves no gap, and the old files give the same hash as before`,
       { ...needs(release), timeout: 400_000 },

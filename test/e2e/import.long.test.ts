@@ -33,7 +33,8 @@ async function fill(lone: Cluster, count: number): Promise<void> {
   }
 }
 
-describe.each(ETCD_RELEASES)('the import of %s', (release) => {
+// CI imports a killed member of each release in import.test.ts.
+describe.each(TESTS_ALL ? ETCD_RELEASES : (['etcd', 'etcd-3.7'] as const))('the import of %s', (release) => {
   const options = { ...skipFor(missingProgram(release)), timeout: 600_000 };
   beforeAll(() => void vi.stubEnv('KEEL_TEST_ETCD_BIN', findProgram(release)));
   afterAll(() => void vi.unstubAllEnvs());

@@ -24,7 +24,7 @@ const RARE_KINDS = [
 ];
 const KINDS = TESTS_ALL ? [...USUAL_KINDS, ...RARE_KINDS] : USUAL_KINDS;
 
-const { share, workloads } = TESTS_ALL ? { share: 0.1, workloads: 15 } : { share: 0.04, workloads: 6 };
+const { share, workloads } = TESTS_ALL ? { share: 0.1, workloads: 15 } : { share: 0.03, workloads: 6 };
 
 const options = { ...skipFor(noNamespace()), ...needs('kube-apiserver', 'etcd'), timeout: 1_800_000 };
 

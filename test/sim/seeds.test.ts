@@ -5,8 +5,8 @@ import { runSeed } from '../../src/sim/runner/seed.js';
 import { defaultSeed, TESTS_ALL } from '../support/vitest/slow.js';
 
 /** Fixed seeds, and fresh ones in `test:all`. KEEL_SIM_SEED runs a single seed. */
-const FIXED = TESTS_ALL ? [2, 3, 4, 5, 6, 7, 8, 9] : [4, 5, 6, 8];
-const FRESH_COUNT = 3;
+const FIXED = TESTS_ALL ? [2, 3, 4, 5, 6, 7, 8, 9] : [4, 5, 8];
+const FRESH_COUNT = TESTS_ALL ? 3 : 0;
 
 function seeds(): number[] {
   const one = process.env.KEEL_SIM_SEED;

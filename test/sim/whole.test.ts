@@ -7,11 +7,12 @@ import { AIMED_KINDS } from '../../src/sim/faults/aimed.js';
 import { FAULT_KINDS } from '../../src/sim/faults/registry.js';
 import { parseArguments } from '../../src/sim/runner/arguments.js';
 import { REPO_ROOT } from '../support/programs/binaries.js';
+import { TESTS_ALL } from '../support/vitest/slow.js';
 import { extended } from '../support/vitest/tiers.js';
 import { searchFaults } from './support/fault-property.js';
 import { describeFinding, describeStep } from './support/fault-report.js';
 
-const RUNS = 20;
+const RUNS = TESTS_ALL ? 20 : 10;
 
 describe('a whole simulated cluster under the faults that fast-check draws', { timeout: 1_200_000 }, () => {
   test('keeps its guarantees to clients, and makes progress', async () => {

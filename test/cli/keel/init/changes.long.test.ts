@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { takeAddresses } from '../../../support/network/fixed-addresses.js';
 import { etcdctlBinary, findProgram } from '../../../support/programs/binaries.js';
 import { until } from '../../../support/time/until.js';
+import { TESTS_ALL } from '../../../support/vitest/slow.js';
 import { needsSystem } from '../../../support/vitest/systems.js';
 import { needs } from '../../../support/vitest/tiers.js';
 import { commandsIn, Machines } from './machines.js';
@@ -116,27 +117,28 @@ describe('the machines of keel init', OPTIONS, () => {
   });
 });
 
-describe('a cluster that Keel 0.5.0 has written and grown', OPTIONS, () => {
-  useMachines();
+if (TESTS_ALL)
+  describe('a cluster that Keel 0.5.0 has written and grown', OPTIONS, () => {
+    useMachines();
 
-  test('keeps serving when a later run gives it the list', async () => {
-    machines.installKeel(findProgram('keel-0.5.0')!);
-    await init(`a=${host(1)}`);
-    await init(`b=${host(2)} c=${host(3)}`);
-    await expectMembers({ a: 1, b: 2, c: 3 });
-    machines.installKeel();
-    await init('');
-    await expectMembers({ a: 1, b: 2, c: 3 });
-  });
+    test('keeps serving when a later run gives it the list', async () => {
+      machines.installKeel(findProgram('keel-0.5.0')!);
+      await init(`a=${host(1)}`);
+      await init(`b=${host(2)} c=${host(3)}`);
+      await expectMembers({ a: 1, b: 2, c: 3 });
+      machines.installKeel();
+      await init('');
+      await expectMembers({ a: 1, b: 2, c: 3 });
+    });
 
-  test('then takes the first machine back after it was installed again', async () => {
-    await reinstallInIsolation();
-    await expectMembers({ a: 1, b: 2, c: 3 });
-  });
+    test('then takes the first machine back after it was installed again', async () => {
+      await reinstallInIsolation();
+      await expectMembers({ a: 1, b: 2, c: 3 });
+    });
 
-  test('then moves one machine, and replaces a running one', async () => {
-    machines.addAddress(host(2), host(6));
-    await init(`b=${host(6)} --remove c d=${host(4)}`);
-    await expectMembers({ a: 1, b: 6, d: 4 });
+    test('then moves one machine, and replaces a running one', async () => {
+      machines.addAddress(host(2), host(6));
+      await init(`b=${host(6)} --remove c d=${host(4)}`);
+      await expectMembers({ a: 1, b: 6, d: 4 });
+    });
   });
-});

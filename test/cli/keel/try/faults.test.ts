@@ -9,6 +9,7 @@ import { changeMembers, listMembers } from '../../../support/servers/cluster/mem
 import { until } from '../../../support/time/until.js';
 import { Authority } from '../../../support/tls/certificates.js';
 import { AGREED, busyCluster, startTrial, trialDir } from '../../../support/trial/fixture.js';
+import { TESTS_ALL } from '../../../support/vitest/slow.js';
 import { needs } from '../../../support/vitest/tiers.js';
 
 const STEPS = [
@@ -23,7 +24,7 @@ const STEPS = [
 describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_000 }, () => {
   test('removes what a run has left that was killed at any of its steps', async () => {
     const { trial, expectNoTrace } = await busyCluster('etcd', 3);
-    for (const step of STEPS) {
+    for (const step of STEPS.filter((_, i) => TESTS_ALL || i % 3 === 1)) {
       const killed = trial('--for=500ms');
       await killed.printed(step);
       await killed.stop('SIGKILL');
