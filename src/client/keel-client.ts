@@ -28,36 +28,36 @@ export interface KeelClientOptions {
   /** Client URLs of members: `http://host:port`, `https://host:port`, `unix:path` or `host:port`. At least one. */
   readonly endpoints: string | URL | readonly (string | URL)[];
   /** Timeout of a connection attempt, in ms. Default 2000. With several endpoints the next is tried after 250 ms. */
-  readonly dialTimeoutMs?: number;
+  readonly dialTimeoutMs?: number | undefined;
   /** Timeout of a call with all its retries, in ms; 0 is none. Default 10,000, a little more than the server's own. */
-  readonly requestTimeoutMs?: number;
+  readonly requestTimeoutMs?: number | undefined;
   /**
    * Idle time after which a connection with open calls is pinged, and one without is no longer used, in ms. Default 6000;
    * etcd refuses less than 5000.
    */
-  readonly keepaliveTimeMs?: number;
+  readonly keepaliveTimeMs?: number | undefined;
   /** Time after a ping, in ms, within which something must arrive, or the connection is dropped. Default 3000. */
-  readonly keepaliveTimeoutMs?: number;
+  readonly keepaliveTimeoutMs?: number | undefined;
   /** Largest request, in bytes. Default 2 MiB, as in etcd's client. */
-  readonly maxRequestBytes?: number;
+  readonly maxRequestBytes?: number | undefined;
   /** Largest response, in bytes. Default 2 GiB. */
-  readonly maxReceiveBytes?: number;
+  readonly maxReceiveBytes?: number | undefined;
   /** `round-robin` (default): each call to the next member. `pinned`: all to one until it fails. */
-  readonly balance?: Balance;
+  readonly balance?: Balance | undefined;
   /** User of the cluster, if authentication is enabled. A password that is a function is asked for at each login. */
-  readonly auth?: { readonly name: string; readonly password: string | (() => string | Promise<string>) };
+  readonly auth?: { readonly name: string; readonly password: string | (() => string | Promise<string>) } | undefined;
   /** Token that was issued elsewhere, such as a JWT, in place of `auth`. It is not renewed. */
-  readonly token?: string;
+  readonly token?: string | undefined;
   /** For https endpoints. A certificate that is a function is asked for at each new connection. */
-  readonly tls?: TlsOptions<PemSource>;
+  readonly tls?: TlsOptions<PemSource> | undefined;
   /**
    * Interval of progress requests, in ms, so that an idle watch can resume after a compaction.
    * Default 0: never.
    */
-  readonly watchProgressIntervalMs?: number;
+  readonly watchProgressIntervalMs?: number | undefined;
   /** For tests and simulation: another environment and other connections. */
-  readonly env?: ClientEnv;
-  readonly dialer?: Dialer;
+  readonly env?: ClientEnv | undefined;
+  readonly dialer?: Dialer | undefined;
 }
 
 const NAMES = {
@@ -153,7 +153,7 @@ export class KeelClient extends Namespace {
   }
 
   /** Drops the history of all keys below a revision. */
-  compact(revision: number, options?: CallOptions & { readonly physical?: boolean }): Promise<{ header: Header }> {
+  compact(revision: number, options?: CallOptions & { readonly physical?: boolean | undefined }): Promise<{ header: Header }> {
     return this.kv.compact(revision, options);
   }
 
@@ -208,7 +208,7 @@ function callerFor(given: KeelClientOptions): Caller {
       keepaliveTimeMs,
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 3000,
       requestBytesMax: options.maxRequestBytes ?? REQUEST_BYTES_MAX,
-      ...(options.maxReceiveBytes === undefined ? {} : { receiveBytesMax: options.maxReceiveBytes }),
+      receiveBytesMax: options.maxReceiveBytes,
       tls: options.tls ? readValues(options.tls, TLS_RULES) : (options.tls ?? null),
     });
   const core = new ClientCore(options.env ?? nodeEnv(), dialer, {

@@ -126,7 +126,7 @@ export class Namespace extends BasicClient {
   /** Yields an election's leader now and after each change, or undefined while nobody leads, until the signal. */
   async *observeLeader(
     name: Bytes,
-    options: { readonly signal?: AbortSignal } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<KeyValue | undefined> {
     options = readObserveOptions(options);
     yield* leadersOf(this, queuePrefix(name), options.signal);

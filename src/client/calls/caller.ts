@@ -15,11 +15,11 @@ import { Turns } from './turns.js';
 /** Settings of one call. */
 export interface CallOptions {
   /** Timeout of the whole call with its retries; 0 is none. Default: the client's requestTimeoutMs. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Cancels the call with ERR_CANCELED. A write that was sent may still be applied. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** A member that knows no leader refuses at once instead of waiting for one. */
-  readonly requireLeader?: boolean;
+  readonly requireLeader?: boolean | undefined;
 }
 
 const readOptions = optionsOf<CallOptions>('a call', CALL_NAMES, CALL_ALIASES);

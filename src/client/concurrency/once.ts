@@ -17,13 +17,13 @@ export interface OnceOptions {
    * Runs the tick again if this replica dies, or an outage aborts the function. The calls of the job then take
    * turns under a lock, and a tick may run more than once. Default false.
    */
-  readonly rerunAfterCrash?: boolean;
+  readonly rerunAfterCrash?: boolean | undefined;
   /** With `rerunAfterCrash`: seconds until another replica takes over from one that has died. Default 15. */
-  readonly ttl?: number;
+  readonly ttl?: number | undefined;
   /** How long to wait for a store that cannot be reached at the time of the call; 0 is no limit. Default: the client's requestTimeoutMs. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Ends the call with ERR_CANCELED; once the function runs, its own signal fires. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The run of a tick, as its function gets it. */

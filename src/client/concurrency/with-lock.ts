@@ -31,11 +31,11 @@ export interface HeldLock {
 /** Options of withLock, withLeadership and withSemaphore. */
 export interface LockOptions {
   /** Seconds until the lock is released if this process dies. Default 15. */
-  readonly ttl?: number;
+  readonly ttl?: number | undefined;
   /** Longest wait for the lock, after which the call fails with ERR_LOCKED; 0 takes only a free lock. Default: no limit. */
-  readonly waitMs?: number;
+  readonly waitMs?: number | undefined;
   /** Ends the wait for the lock with ERR_CANCELED; once it is held, the function's signal fires. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 const readOptions = optionsOf<LockOptions>(

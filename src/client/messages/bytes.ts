@@ -71,11 +71,11 @@ export function prefixEnd(prefix: Bytes): Bytes {
 /** Extends a key to a range. At most one of the three fields. */
 export interface KeyRange {
   /** key <= k < rangeEnd, bytewise. */
-  readonly rangeEnd?: Bytes;
+  readonly rangeEnd?: Bytes | undefined;
   /** All keys that begin with the key; the empty key means all. */
-  readonly prefix?: boolean;
+  readonly prefix?: boolean | undefined;
   /** All keys from the key on. */
-  readonly fromKey?: boolean;
+  readonly fromKey?: boolean | undefined;
 }
 
 /**

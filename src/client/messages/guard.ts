@@ -6,7 +6,7 @@ import { wrongType } from './encode.js';
 /** The option of `put`, `delete`, `update` and `stm` that makes their write depend on a condition. */
 export interface GuardOptions {
   /** A condition such as `lock.guard()`, or a list of them. Unless all hold, nothing is written, and the call fails with ERR_GUARD_FAILED. */
-  readonly guard?: Readonly<Compare> | readonly Readonly<Compare>[];
+  readonly guard?: Readonly<Compare> | readonly Readonly<Compare>[] | undefined;
 }
 
 /** Conditions as etcd v2, Redis, HTTP and other clients spell them. A write that ignored one would overwrite or delete a key that should stay. */

@@ -28,36 +28,36 @@ export type LeaseId = bigint;
 /** Options of `put` and `Op.put`. */
 export interface PutOptions {
   /** Attach the key to this lease; 0n detaches it. */
-  readonly lease?: LeaseId;
+  readonly lease?: LeaseId | undefined;
   /** Return the previous value. */
-  readonly prevKv?: boolean;
+  readonly prevKv?: boolean | undefined;
   /** Keep the current value: only the lease changes. The key must exist. */
-  readonly ignoreValue?: boolean;
+  readonly ignoreValue?: boolean | undefined;
   /** Keep the current lease. The key must exist. */
-  readonly ignoreLease?: boolean;
+  readonly ignoreLease?: boolean | undefined;
 }
 
 /** Options of `get` and `Op.get`: which keys to read, at which revision, and in which order. */
 export interface GetOptions extends KeyRange {
   /** Maximum number of keys; 0 is all. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** Read as of this revision; 0 is now. */
-  readonly revision?: number;
-  readonly sortOrder?: 'none' | 'ascend' | 'descend';
-  readonly sortTarget?: 'key' | 'version' | 'create' | 'mod' | 'value';
+  readonly revision?: number | undefined;
+  readonly sortOrder?: 'none' | 'ascend' | 'descend' | undefined;
+  readonly sortTarget?: 'key' | 'version' | 'create' | 'mod' | 'value' | undefined;
   /** Read one member's state, which may lag, without a quorum. Default false: linearizable. */
-  readonly serializable?: boolean;
-  readonly keysOnly?: boolean;
-  readonly countOnly?: boolean;
-  readonly minModRevision?: number;
-  readonly maxModRevision?: number;
-  readonly minCreateRevision?: number;
-  readonly maxCreateRevision?: number;
+  readonly serializable?: boolean | undefined;
+  readonly keysOnly?: boolean | undefined;
+  readonly countOnly?: boolean | undefined;
+  readonly minModRevision?: number | undefined;
+  readonly maxModRevision?: number | undefined;
+  readonly minCreateRevision?: number | undefined;
+  readonly maxCreateRevision?: number | undefined;
 }
 
 /** Options of `delete` and `Op.delete`. With `prevKv`, the result has the deleted keys and values. */
 export interface DeleteOptions extends KeyRange {
-  readonly prevKv?: boolean;
+  readonly prevKv?: boolean | undefined;
 }
 
 export const PUT_NAMES = { lease: true, prevKv: true, ignoreValue: true, ignoreLease: true } as const;
@@ -142,8 +142,10 @@ export interface TxnSpec {
 }
 
 /** A transaction as `txn` takes it. A condition may also be a list of conditions, as the option `guard` may. */
-export interface TxnInput extends Omit<TxnSpec, 'compare'> {
-  readonly compare?: readonly (Compare | readonly Compare[])[];
+export interface TxnInput {
+  readonly compare?: readonly (Compare | readonly Compare[])[] | undefined;
+  readonly success?: readonly Op[] | undefined;
+  readonly failure?: readonly Op[] | undefined;
 }
 
 /** Makes the operations of a transaction. */

@@ -9,12 +9,12 @@ import type { BasicClient } from '../services/basic-client.js';
 /** Options of scan and entries. `timeoutMs` holds for each page. */
 export interface ScanOptions extends CallOptions {
   /** Read as of this revision. Default: that of the first page. */
-  readonly revision?: number;
+  readonly revision?: number | undefined;
   /** Read up to this key, which is left out, in place of the keys with a prefix. */
-  readonly rangeEnd?: Bytes;
-  readonly keysOnly?: boolean;
+  readonly rangeEnd?: Bytes | undefined;
+  readonly keysOnly?: boolean | undefined;
   /** Keys in a page. Default: the server's chunks, or as many as make about 4 MiB, at most 10,000. */
-  readonly pageSize?: number;
+  readonly pageSize?: number | undefined;
 }
 
 const readOptions = optionsOf<ScanOptions>(

@@ -41,7 +41,7 @@ export class BasicClient {
   }
 
   /** Compares, then runs one of two lists of operations, all in one revision. */
-  txn(txn: TxnInput, options?: CallOptions & { readonly idempotent?: boolean }): Promise<TxnResult> {
+  txn(txn: TxnInput, options?: CallOptions & { readonly idempotent?: boolean | undefined }): Promise<TxnResult> {
     return this.kv.txn(txn, options);
   }
 

@@ -38,7 +38,7 @@ export class ClusterService {
    * Lists the members.
    * @param options.linearizable false: answer from one member's state, which may lag. Default true
    */
-  async memberList(options: CallOptions & { readonly linearizable?: boolean } = {}): Promise<MembersResult> {
+  async memberList(options: CallOptions & { readonly linearizable?: boolean | undefined } = {}): Promise<MembersResult> {
     options = readListOptions(options);
     const request = { linearizable: options.linearizable ?? true };
     return toMembers(await this.#caller.ask(Cluster.MemberList, request, 'read', callPart(options)));
@@ -47,7 +47,7 @@ export class ClusterService {
   /** Announces a new member, which you start afterwards. Unless it is a learner, it counts for the quorum at once. */
   async memberAdd(
     peerUrls: readonly string[],
-    options: CallOptions & { readonly isLearner?: boolean } = {},
+    options: CallOptions & { readonly isLearner?: boolean | undefined } = {},
   ): Promise<MembersResult & { readonly member: Member }> {
     options = readAddOptions(options);
     const request = { peerUrls, isLearner: options.isLearner ?? false };

@@ -32,7 +32,7 @@ const { KV } = wire;
 /** Options of `put`, for bytes, text and JSON. */
 export interface WriteOptions extends PutOptions, GuardOptions, CallOptions {
   /** Seconds after which the key is deleted. The key gets a new lease of its own, which nobody renews. Attach no other keys to it. */
-  readonly ttl?: number;
+  readonly ttl?: number | undefined;
 }
 
 const readPutOptions = callOptions(
@@ -173,7 +173,7 @@ export class KvService {
    * Runs a transaction atomically. `succeeded` tells whether all its conditions held.
    * @param options.idempotent running it twice has the same effect as once, so it is retried like a read
    */
-  async txn(txn: TxnInput, options: CallOptions & { readonly idempotent?: boolean } = {}): Promise<TxnResult> {
+  async txn(txn: TxnInput, options: CallOptions & { readonly idempotent?: boolean | undefined } = {}): Promise<TxnResult> {
     options = readTxnOptions(options);
     const { prefix } = this.#caller;
     const request = prefixedTxn(prefix, txnRequest(txn));
@@ -195,7 +195,7 @@ export class KvService {
    */
   async compact(
     revision: number,
-    options: CallOptions & { readonly physical?: boolean } = {},
+    options: CallOptions & { readonly physical?: boolean | undefined } = {},
   ): Promise<{ header: Header }> {
     options = readCompactOptions(options);
     const reply = await this.#caller.ask(

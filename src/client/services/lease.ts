@@ -71,7 +71,7 @@ export class LeaseService {
    * Creates a lease that expires after `ttl` seconds unless it is renewed.
    * @param options.id 0n (default): the server chooses
    */
-  async grant(ttl: number, options: CallOptions & { readonly id?: LeaseId } = {}): Promise<LeaseGrantResult> {
+  async grant(ttl: number, options: CallOptions & { readonly id?: LeaseId | undefined } = {}): Promise<LeaseGrantResult> {
     options = readGrantOptions(options);
     const reply = await this.#caller.ask(Lease.LeaseGrant, { ttl, id: options.id ?? 0n }, 'write', callPart(options));
     return withJson({ header: toHeader(reply.header), id: reply.id, ttl: reply.ttl });
@@ -86,7 +86,7 @@ export class LeaseService {
   /** Returns the seconds that a lease has left. With `keys`, it also returns the attached keys. */
   async timeToLive(
     id: LeaseId,
-    options: CallOptions & { readonly keys?: boolean } = {},
+    options: CallOptions & { readonly keys?: boolean | undefined } = {},
   ): Promise<LeaseTimeToLiveResult> {
     options = readTimeToLiveOptions(options);
     const { prefix } = this.#caller;
@@ -116,8 +116,8 @@ export class LeaseService {
     new KeyLeases(this.#caller).noteRenewal(id);
     // A stream of one request is a unary call on the wire. Renewals are idempotent.
     const reply = await this.#caller.ask(Lease.LeaseKeepAlive, { id }, 'read', {
-      requireLeader: true,
       ...options,
+      requireLeader: options?.requireLeader ?? true,
     });
     if (reply.ttl <= 0) throw leaseNotFound();
     return withJson({ header: toHeader(reply.header), id: reply.id, ttl: reply.ttl });
@@ -128,7 +128,7 @@ export class LeaseService {
    * @param options.ttl granted seconds, if known: the lease counts as lost if it is not renewed for so long
    * @throws KeelError if the id is not a bigint
    */
-  keepAlive(id: LeaseId, options: { readonly ttl?: number; readonly signal?: AbortSignal } = {}): KeepAlive {
+  keepAlive(id: LeaseId, options: { readonly ttl?: number | undefined; readonly signal?: AbortSignal | undefined } = {}): KeepAlive {
     options = readKeepAliveOptions(options);
     checked(wire.LeaseKeepAliveRequest, { id });
     return new KeepAlive(this.#caller.core.leases, id, options.ttl ?? 0, options.signal);

@@ -66,7 +66,7 @@ export class MaintenanceService {
   /** Hash of all keys and their history up to a revision (0: now). Equal on all healthy members. */
   async hashKv(
     endpoint?: string | URL,
-    options: CallOptions & { readonly revision?: number } = {},
+    options: CallOptions & { readonly revision?: number | undefined } = {},
   ): Promise<{ header: Header; hash: number; compactRevision: number; hashRevision: number }> {
     options = readHashOptions(options);
     const request = { revision: options.revision ?? 0 };
@@ -130,7 +130,7 @@ export class MaintenanceService {
    */
   async *snapshot(
     endpoint?: string | URL,
-    options: { readonly signal?: AbortSignal } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<SnapshotChunk> {
     options = readSnapshotOptions(options);
     const { path, request, response } = Maintenance.Snapshot;

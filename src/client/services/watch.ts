@@ -17,18 +17,18 @@ import { toEvent, toHeader } from '../messages/results.js';
 /** Options of `watch`: which keys to watch, and from which revision. */
 export interface WatchOptions extends KeyRange {
   /** First revision to watch; 0 (default): from now on. */
-  readonly startRevision?: number;
+  readonly startRevision?: number | undefined;
   /** Include the previous value in events. */
-  readonly prevKv?: boolean;
+  readonly prevKv?: boolean | undefined;
   /** Receive batches without events from time to time, which tell the revision that an idle watch has reached. */
-  readonly progressNotify?: boolean;
+  readonly progressNotify?: boolean | undefined;
   /** Leave out puts, or deletions. */
-  readonly filters?: readonly ('noput' | 'nodelete')[];
+  readonly filters?: readonly ('noput' | 'nodelete')[] | undefined;
   /** Let the server split large revisions into several messages, which are joined here. Default true. */
-  readonly fragment?: boolean;
+  readonly fragment?: boolean | undefined;
   /** Change the member if it loses its leader. Default true. */
-  readonly requireLeader?: boolean;
-  readonly signal?: AbortSignal;
+  readonly requireLeader?: boolean | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Complete revisions, in order. */

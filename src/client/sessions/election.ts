@@ -29,7 +29,7 @@ export class Election {
    * Resolves when this Election leads; if it leads already, only the value changes. An abort withdraws.
    * @throws KeelError ERR_SESSION_EXPIRED, ERR_CANCELED
    */
-  async campaign(value: Bytes, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+  async campaign(value: Bytes, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     options = readCampaignOptions(options);
     try {
       if (this.#place?.header && this.#session.alive) return await this.proclaim(value);
@@ -72,7 +72,7 @@ export class Election {
   }
 
   /** Yields the current leader, then each change of leader or value. It needs no living session. */
-  async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<KeyValue> {
+  async *observe(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<KeyValue> {
     options = readObserveOptions(options);
     for await (const leader of leadersOf(this.#session.client, this.#prefix, options.signal)) {
       if (leader !== undefined) yield leader;

@@ -37,7 +37,7 @@ export class Mutex {
   }
 
   /** Waits for the lock. An abort leaves the queue. @throws KeelError ERR_SESSION_EXPIRED, ERR_CANCELED */
-  async lock(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+  async lock(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     options = readLockOptions(options);
     await this.#take({ signal: options.signal });
   }

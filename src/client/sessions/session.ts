@@ -10,9 +10,9 @@ const TTL_DEFAULT = 60;
 /** Options of Session.open. */
 export interface SessionOptions {
   /** Seconds until locks are released if this process dies. Default 60. */
-  readonly ttl?: number;
+  readonly ttl?: number | undefined;
   /** An existing lease, in place of a new one. */
-  readonly lease?: LeaseId;
+  readonly lease?: LeaseId | undefined;
 }
 
 const readOptions = optionsOf<SessionOptions>(

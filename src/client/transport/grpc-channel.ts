@@ -34,7 +34,7 @@ export interface ChannelOptions {
   readonly names: Names;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  readonly receiveBytesMax?: number;
+  readonly receiveBytesMax?: number | undefined;
 }
 
 /**

@@ -38,7 +38,7 @@ export interface GrpcDialerOptions {
   readonly keepaliveTimeoutMs: number;
   readonly requestBytesMax: number;
   /** Largest accepted response. Default 2 GiB. */
-  readonly receiveBytesMax?: number;
+  readonly receiveBytesMax?: number | undefined;
   readonly tls: TlsOptions<PemSource> | null;
 }
 

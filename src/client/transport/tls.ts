@@ -6,22 +6,22 @@ import type { Trust } from '../../base/pki/x509/trust.js';
 import { utf8Of } from '../../base/util/files/text-file.js';
 
 /** The content of a PEM file, or a function that returns the current content. It is called for each new connection. */
-export type PemSource = Buffer | (() => Buffer | string | Promise<Buffer | string>);
+export type PemSource = Buffer | string | (() => Buffer | string | Promise<Buffer | string>);
 
-/** Certificates for TLS connections. They are the contents of PEM files, not paths. */
+/** Certificates for TLS connections. They are the contents of PEM files, not paths. A client takes any PemSource. */
 export interface TlsOptions<Pem extends PemSource = Buffer> {
   /**
    * PEM of the trusted authorities; an intermediate needs no root. Default: the system's, or those in SSL_CERT_FILE and
    * SSL_CERT_DIR.
    */
-  readonly ca?: Pem;
+  readonly ca?: Pem | undefined;
   /** PEM of the client's certificate and key, both or none. */
-  readonly cert?: Pem;
-  readonly key?: Pem;
+  readonly cert?: Pem | undefined;
+  readonly key?: Pem | undefined;
   /** The name that the server's certificate must have, which is also sent as SNI. Default: the endpoint's host. */
-  readonly servername?: string;
+  readonly servername?: string | undefined;
   /** Do not verify the server's certificate. */
-  readonly insecureSkipVerify?: boolean;
+  readonly insecureSkipVerify?: boolean | undefined;
 }
 
 /** What one connection needs. */
@@ -66,7 +66,7 @@ export function tlsSettings(options: TlsOptions<PemSource>): () => Promise<TlsSe
 }
 
 async function current(name: string, pem: PemSource | undefined): Promise<Buffer | undefined> {
-  if (typeof pem !== 'function') return pem && pemOf(name, pem);
+  if (typeof pem !== 'function') return pem === undefined ? undefined : pemOf(name, pem);
   try {
     return pemOf(name, await pem());
   } catch (cause) {

@@ -19,9 +19,9 @@ const RETRY_MS = 500;
 /** Options of register. */
 export interface RegisterOptions {
   /** Seconds that the key outlives a program that dies. Default 15. */
-  readonly ttl?: number;
+  readonly ttl?: number | undefined;
   /** Ends the call with ERR_CANCELED. Later it ends the registration, which deletes the key. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Events of a Registration. */

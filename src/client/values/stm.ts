@@ -24,7 +24,7 @@ export interface UpdateOptions extends CallOptions, GuardOptions {}
 /** Options of stm. */
 export interface StmOptions extends UpdateOptions {
   /** Default `serializable-snapshot`. */
-  readonly isolation?: Isolation;
+  readonly isolation?: Isolation | undefined;
 }
 
 /** Reads and writes of one attempt of `stm`. Writes are held back until its function returns. */

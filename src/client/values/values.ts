@@ -19,9 +19,9 @@ import { stm, update } from './stm.js';
 /** Options of Values.get. */
 export interface ValueOptions extends CallOptions {
   /** Read as of this revision; 0 is now. */
-  readonly revision?: number;
+  readonly revision?: number | undefined;
   /** Read one member's state, which may lag, without a quorum. */
-  readonly serializable?: boolean;
+  readonly serializable?: boolean | undefined;
 }
 
 const readGetOptions = optionsOf<ValueOptions>(
@@ -97,7 +97,7 @@ export class Values<Out, In = Out> {
   }
 
   /** Reads the keys with a prefix into a map that follows them until it is closed, or until the signal. */
-  async live(prefix: Bytes = '', options: { readonly signal?: AbortSignal } = {}): Promise<LiveMap<Out>> {
+  async live(prefix: Bytes = '', options: { readonly signal?: AbortSignal | undefined } = {}): Promise<LiveMap<Out>> {
     options = readLiveOptions(options);
     return await LiveMap.open<Out>(this.#client, this.#format, prefix, options.signal);
   }

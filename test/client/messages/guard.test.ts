@@ -7,7 +7,7 @@ import { codeOf } from '../one-member.js';
 test(
   'the option guard can be passed on as one condition of a transaction (L7)',
   simulated(async ({ other }) => {
-    const holds = async ({ guard }: Required<GuardOptions>) => {
+    const holds = async ({ guard }: { guard: NonNullable<GuardOptions['guard']> }) => {
       const built: TxnSpec = Txn.if(guard);
       const flat: readonly Compare[] = built.compare ?? [];
       return [(await other.txn({ compare: [guard] })).succeeded, (await other.txn({ compare: flat })).succeeded];
