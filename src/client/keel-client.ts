@@ -42,7 +42,7 @@ export interface KeelClientOptions {
   readonly maxRequestBytes?: number | undefined;
   /** Largest response, in bytes. Default 2 GiB. */
   readonly maxReceiveBytes?: number | undefined;
-  /** `round-robin` (default): each call to the next member. `pinned`: all to one until it fails. */
+  /** `round-robin` (default): each call to the next member, but in light use to one that is still connected. `pinned`: all to one until it fails. */
   readonly balance?: Balance | undefined;
   /** User of the cluster, if authentication is enabled. A password that is a function is asked for at each login. */
   readonly auth?: { readonly name: string; readonly password: string | (() => string | Promise<string>) } | undefined;
@@ -153,7 +153,10 @@ export class KeelClient extends Namespace {
   }
 
   /** Drops the history of all keys below a revision. */
-  compact(revision: number, options?: CallOptions & { readonly physical?: boolean | undefined }): Promise<{ header: Header }> {
+  compact(
+    revision: number,
+    options?: CallOptions & { readonly physical?: boolean | undefined },
+  ): Promise<{ header: Header }> {
     return this.kv.compact(revision, options);
   }
 

@@ -12,6 +12,8 @@ const BACKOFF_MAX_MS = 1000;
 const SILENT_MS = 500;
 /** Least time between two health checks of an endpoint. */
 const CHECK_EVERY_MS = 500;
+/** A client is in light use if it makes at most this many calls per endpoint in the time after which a connection is stale. */
+const LIGHT_USE_CALLS = 4;
 
 export type Balance = 'round-robin' | 'pinned';
 
@@ -26,6 +28,9 @@ export type Balance = 'round-robin' | 'pinned';
  * call only if no good one is left, and health checks find out when they answer again. Calls start these checks, so an idle
  * client sends none. A check that fails lets the endpoint's Redialer try another connection. The only endpoint of a client
  * is also checked while a call waits for it, since that call has nowhere else to go.
+ *
+ * In light use, round robin skips the good endpoints whose connections are stale. Otherwise each connection could be stale
+ * again at its next turn, and every call would pay for a handshake.
  */
 export class Endpoints {
   readonly #env: ClientEnv;
@@ -37,6 +42,9 @@ export class Endpoints {
   readonly #unlisted = new Map<string, Endpoint>();
   /** Index where the search for the next call starts. 0 <= #next < #list.length */
   #next = 0;
+  /** The number of picks since the clock time `#countedFrom`. */
+  #picks = 0;
+  #countedFrom = Number.NEGATIVE_INFINITY;
 
   constructor(env: ClientEnv, dialer: Dialer, urls: readonly string[], balance: Balance, redial: RedialOptions = {}) {
     this.#redial = redial;
@@ -75,8 +83,10 @@ export class Endpoints {
    */
   pick(avoid: ReadonlySet<Endpoint> | null): Endpoint | null {
     const now = this.#env.clock.now();
+    this.#countPick(now);
+    const prefersFresh = this.#balance === 'round-robin' && this.#picks <= LIGHT_USE_CALLS * this.#list.length;
     let best: Endpoint | null = null;
-    let bestRank = 4;
+    let bestRank = Number.POSITIVE_INFINITY;
     let bestAt = 0;
     for (let i = 0; i < this.#list.length; i++) {
       const at = (this.#next + i) % this.#list.length;
@@ -85,7 +95,8 @@ export class Endpoints {
       const isSilent = endpoint.isSilent(now);
       if (endpoint.isSuspect || isSilent) this.#check(endpoint, now);
       const isAvoided = endpoint.isSuspect || (isSilent && this.#balance === 'round-robin');
-      const rank = (avoid?.has(endpoint) ? 2 : 0) + (isAvoided ? 1 : 0);
+      const isSkipped = prefersFresh && !isAvoided && endpoint.redialer.isStale(now);
+      const rank = (avoid?.has(endpoint) ? 4 : 0) + (isAvoided ? 2 : 0) + (isSkipped ? 1 : 0);
       if (rank < bestRank) {
         best = endpoint;
         bestRank = rank;
@@ -132,6 +143,9 @@ export class Endpoints {
 
   /** Reports that a stream is opened again. */
   reconnecting(endpoint: Endpoint, reason: string): void {
+    // This counts as heavy use, or the stream would return to the member that ended it, whose connection is fresh.
+    this.#countedFrom = this.#env.clock.now();
+    this.#picks = Number.POSITIVE_INFINITY;
     this.#redial.onReconnect?.(endpoint.url, reason);
   }
 
@@ -169,6 +183,14 @@ export class Endpoints {
     this.#unlisted.clear();
     this.#list = [];
     this.#next = 0;
+  }
+
+  #countPick(now: number): void {
+    if (now - this.#countedFrom > (this.#redial.idleMs ?? NEVER)) {
+      this.#countedFrom = now;
+      this.#picks = 0;
+    }
+    this.#picks++;
   }
 
   #make(url: string): Endpoint {

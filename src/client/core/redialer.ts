@@ -61,14 +61,20 @@ export class Redialer {
   }
 
   /**
-   * Returns the connection for a call. No pings keep an unused connection alive, so a NAT or a firewall may have forgotten it.
-   * A write that is lost there could not be repeated, because nothing tells that it did not arrive.
+   * Whether the next call would replace the connection. No pings keep an unused connection alive, so a NAT or a firewall may
+   * have forgotten it. A write that is lost there could not be repeated, because nothing tells that it did not arrive.
    */
+  isStale(now: number): boolean {
+    const idleMs = this.#options.idleMs ?? Number.POSITIVE_INFINITY;
+    return this.#connection !== null && !this.isInUse && now - this.#usedAt > idleMs;
+  }
+
+  /** Returns the connection for a call. */
   connection(): Connection {
     if (!this.isInUse) {
       const now = this.#env.clock.now();
-      if (this.#connection !== null && now - this.#usedAt > (this.#options.idleMs ?? Number.POSITIVE_INFINITY)) {
-        this.#connection.close();
+      if (this.isStale(now)) {
+        this.#connection?.close();
         this.#connection = null;
         this.#options.onReconnect?.(this.#url, 'the connection was idle');
       }

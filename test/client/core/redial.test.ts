@@ -103,3 +103,59 @@ describe('a connection without calls (C11)', () => {
     expect(sentOn()).toEqual([0]);
   });
 });
+
+describe('a client with several endpoints in light use (C11)', () => {
+  function inLightUse(endpoints: string[], everyMs: number, burst: number) {
+    const { time, network, core, call, codes, renew } = setUp(works);
+    core.endpoints.update(endpoints);
+    for (const url of endpoints) network.answer.set(url, works);
+    const run = (rounds: number, pauseMs = everyMs) => {
+      for (let round = 0; round < rounds; round++) {
+        for (let i = 0; i < burst; i++) call('read');
+        time.advance(pauseMs);
+      }
+    };
+    run(20);
+    return { time, network, codes, run, renew };
+  }
+
+  it.each([2, 3, 5, 7])('connects only once to each of %i endpoints, and sends nothing but its calls', (size) => {
+    for (const everyMs of [500, 1300, 2500, 3000, 4000, 5900]) {
+      for (const burst of [1, 2, 4]) {
+        const { network } = inLightUse([...'abcdefg'.slice(0, size)], everyMs, burst);
+        expect([network.connections.length, network.calls.length], `${burst} in ${everyMs} ms`).toEqual([
+          size,
+          20 * burst,
+        ]);
+      }
+    }
+  });
+
+  it('opens one connection for a few calls after a long pause', () => {
+    expect(inLightUse(['a', 'b', 'c'], 7000, 3).network.connections).toHaveLength(3 + 19);
+  });
+
+  it('spreads its calls again when it gets busy', () => {
+    const { network, run } = inLightUse(['a', 'b', 'c'], 5000, 1);
+    run(30, 10);
+    expect(new Set(network.calls.slice(-3).map(({ url }) => url)).size).toBe(3);
+  });
+
+  it('opens a stream on the fresh connection, and on another one if that stream breaks', () => {
+    const { time, network, renew } = inLightUse(['a', 'b', 'c'], 5000, 1);
+    renew();
+    time.advance(10);
+    network.last.end(13, 'Received RST_STREAM');
+    time.advance(10);
+    expect(network.streams.map(({ url }) => url === network.calls.at(-1)?.url)).toEqual([true, false]);
+  });
+
+  it('leaves a fresh connection whose member is frozen', () => {
+    const { network, codes, run } = inLightUse(['a', 'b', 'c'], 5000, 1);
+    const frozen = network.calls.at(-1)!.url;
+    network.answer.set(frozen, isFrozen);
+    run(5);
+    expect(codes).toEqual(Array(25).fill(0));
+    expect(network.calls.slice(20).filter(({ url, path }) => url === frozen && path === '/svc/Rpc')).toHaveLength(1);
+  });
+});
