@@ -92,6 +92,25 @@ describe('a client in the same process as its member', () => {
     await other.stop();
   });
 
+  test('gets the answers to the calls that are open at stop(), and its later calls are not sent', async () => {
+    const other = await startTestMember();
+    const inside = clientOf(other, { requestTimeoutMs: 0 });
+    const write = () => Array.from({ length: 10 }, (_, i) => inside.json().put(`${i}`, i));
+    const received = write();
+    await new Promise(setImmediate);
+    const open = Promise.all([...received, ...write()]);
+    const stopped = other.keel.stop();
+    await new Promise(setImmediate);
+    const giveUp = new AbortController();
+    const late = inside.put('late', '', { signal: giveUp.signal }).catch((err) => err.code);
+    expect(new Set((await open).map(({ header }) => header.revision)).size).toBe(20);
+    await stopped;
+    giveUp.abort();
+    expect(await late).toBe('ERR_CANCELED');
+    await inside.close();
+    await other.stop();
+  });
+
   test('a member without ports serves its own process, and a call after its stop reports that it was not sent', async () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'keel-closed-'));
     const keel = await startMember({

@@ -1,5 +1,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
+import { writeSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { isMainThread } from 'node:worker_threads';
 import type { Clock, Env, SlowCrypto, TimerHandle, Timers } from '../util/interfaces/env.js';
 import type { Logger } from '../util/interfaces/log.js';
 import type { ObjectStore, ObjectStoreOptions } from '../util/interfaces/object-store.js';
@@ -21,7 +23,7 @@ import { RealNet } from './real-net.js';
 export interface RealEnvOptions {
   /** Default: JSON lines to stderr. */
   readonly log?: Logger;
-  /** Handles an unrecoverable error. Default: logs it and exits the process with 1. */
+  /** Handles an unrecoverable error. Default: logs it, also on stderr, and exits the process with 1. */
   readonly fatal?: (err: Error) => void;
   readonly level?: Partial<LevelOptions>;
   /** Default: whether KEEL_TEST_LOSSY_DISK is 1. */
@@ -94,12 +96,7 @@ export class RealEnv implements Env {
       log.warn(
         'KEEL_TEST_LOSSY_DISK is set: this is a test, and a killed process loses what it has not synced; unset it',
       );
-    this.#fatal =
-      options.fatal ??
-      ((err) => {
-        log.error('the member cannot go on; the process ends', { error: err.message, stack: err.stack });
-        process.exit(1);
-      });
+    this.#fatal = options.fatal ?? ((err) => exitWith(err, log));
   }
 
   openObjects(url: string, options: ObjectStoreOptions = {}): ObjectStore {
@@ -119,4 +116,19 @@ export class RealEnv implements Env {
     };
     this.#bcrypt.close(() => this.net.release(() => this.disk.stop(closed)));
   }
+}
+
+/** Ends the process. The reason always reaches stderr, since a program's logger may drop it, buffer it, or throw. */
+function exitWith(err: Error, log: Logger): never {
+  // In a worker thread, process.stderr is asynchronous, and may lose its last lines.
+  const reachesStderr = isMainThread && log instanceof JsonLogger && log.writesToStderr('error');
+  const stderr = new JsonLogger({ outputs: [(line) => writeSync(2, line)] });
+  for (const logger of reachesStderr ? [log] : [stderr, log]) {
+    try {
+      logger.error('the member cannot go on; the process ends', { error: err.message, stack: err.stack });
+    } catch {
+      // The output may be on the disk that has failed. The process must end all the same.
+    }
+  }
+  process.exit(1);
 }

@@ -32,6 +32,8 @@ export class LocalDialer implements Dialer, Connection {
   readonly #receiveBytesMax: number;
   readonly #monitor: ClientMonitor;
   readonly #open = new Set<LocalUnary>();
+  /** Set once the member stops. Called when no call is open any more. */
+  #onDrained: (() => void) | null = null;
   /** While false, calls are refused as never sent, and clients retry. */
   serving = false;
 
@@ -50,6 +52,27 @@ export class LocalDialer implements Dialer, Connection {
   /** Does nothing: there is no socket to close. */
   close(): void {}
 
+  /** Refuses new calls from the next turn on. Calls `done` when the open unary calls have ended, or after `graceMs`. */
+  drain(graceMs: number, done: () => void): void {
+    const { timers } = this.#env;
+    // A call that the program has just made may not be here yet: a typed put first awaits its schema.
+    timers.defer(() => {
+      const finish = (): void => {
+        timers.clear(timer);
+        this.#onDrained = () => {};
+        done();
+      };
+      const timer = timers.set(graceMs, finish);
+      this.#onDrained = finish;
+      if (this.#open.size === 0) finish();
+    });
+  }
+
+  readonly #ended = (call: LocalUnary): void => {
+    this.#open.delete(call);
+    if (this.#open.size === 0) this.#onDrained?.();
+  };
+
   /** Ends the calls that the stopped member has left unanswered, as the close of a socket would. */
   endOpenCalls(): void {
     for (const call of this.#open) call.refuse({ code: Code.UNAVAILABLE, message: 'etcdserver: server stopped' });
@@ -61,7 +84,15 @@ export class LocalDialer implements Dialer, Connection {
     const refusal = this.#refusal(path, request.length);
     if (refusal !== null || route?.kind !== 'unary') return this.#refuse((status) => done(status, null), refusal);
     const deadline = options.timeoutMs > 0 ? this.#env.clock.now() + options.timeoutMs : 0;
-    const call = new LocalUnary(this.#router.callMetrics(route), request, deadline, options.metadata, done, this.#open);
+    const call = new LocalUnary(
+      this.#router.callMetrics(route),
+      request,
+      deadline,
+      options.metadata,
+      done,
+      this.#ended,
+    );
+    this.#open.add(call);
     this.#env.timers.defer(() => call.start(this.#router, route));
     return call;
   }
@@ -93,7 +124,9 @@ export class LocalDialer implements Dialer, Connection {
   }
 
   #refusal(path: string, bytes: number): ClientStatus | null {
-    if (!this.serving) return { code: Code.UNAVAILABLE, message: 'the member serves no clients now', sent: false };
+    if (!this.serving || this.#onDrained !== null) {
+      return { code: Code.UNAVAILABLE, message: 'the member serves no clients now', sent: false };
+    }
     const route = this.#router.at(path);
     if (route === undefined) return toClient(this.#router.unknown(path));
     const max = this.#receiveBytesMax;
@@ -121,7 +154,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
   readonly deadline: number;
   readonly #metadata: Metadata | null;
   readonly #done: UnaryDone;
-  readonly #open: Set<LocalUnary>;
+  readonly #onEnd: (call: LocalUnary) => void;
   readonly #callMetrics: CallMetrics;
   /** When the member received the call, or -1 if it has not received it yet. */
   #startedAt = -1;
@@ -134,10 +167,10 @@ class LocalUnary extends UnaryCall implements TransportCall {
     deadline: number,
     metadata: Metadata | null,
     done: UnaryDone,
-    open: Set<LocalUnary>,
+    onEnd: (call: LocalUnary) => void,
   ) {
     super();
-    this.#open = open.add(this);
+    this.#onEnd = onEnd;
     this.#callMetrics = callMetrics;
     this.request = request;
     this.deadline = deadline;
@@ -183,7 +216,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
   #end(status: ClientStatus, response: Buffer | null): void {
     if (this.#over) return;
     this.#over = true;
-    this.#open.delete(this);
+    this.#onEnd(this);
     if (this.#startedAt >= 0) this.#callMetrics.endUnary(status, this.#startedAt, this, response?.length ?? 0);
     queueMicrotask(() => {
       if (!this.#cancelled) this.#done(status, response);

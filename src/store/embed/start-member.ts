@@ -382,8 +382,8 @@ class Running implements RunningMember {
     await Promise.all([
       ...this.#grpc.map((grpc) => new Promise<void>((done) => grpc.drain(DRAIN_MS, done))),
       new Promise<void>((done) => this.#site.drain(DRAIN_MS, done)),
+      new Promise<void>((done) => this.dialer.drain(DRAIN_MS, done)),
     ]);
-    this.dialer.serving = false;
     await new Promise<void>((done) => this.member.stop(done));
     this.dialer.endOpenCalls();
     for (const { port } of this.#ports) port.destroy();

@@ -85,7 +85,7 @@ export interface StartOptions {
   readonly rereadOptions?: () => Promise<StartOptions>;
   /**
    * Called after a failed fsync or a broken invariant. The member's state on disk is then safe, but its state in memory is not. The
-   * default logs the error and ends the process with code 1. Any other handler must stop using the member.
+   * default logs the error, also on stderr, and ends the process with code 1. Any other handler must stop using the member.
    */
   readonly onFatal?: (err: Error) => void;
 }

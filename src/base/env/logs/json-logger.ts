@@ -79,6 +79,11 @@ export class JsonLogger implements Logger {
     return this.#core.enabled(level);
   }
 
+  /** @internal whether lines of this level go to stderr */
+  writesToStderr(level: LogLevel): boolean {
+    return this.#core.hasStderr && this.enabled(level);
+  }
+
   get level(): LogLevel {
     return this.#core.level;
   }
@@ -102,6 +107,7 @@ interface LogFile {
 /** State shared by a logger and those made by `with`. */
 class Core {
   level: LogLevel;
+  hasStderr = false;
   readonly caller: string;
   readonly #console: boolean;
   readonly #outputs: ((line: string) => void)[];
@@ -139,6 +145,7 @@ class Core {
 
   close(): void {
     this.#outputs.length = 0;
+    this.hasStderr = false;
     for (const file of this.#files.splice(0)) file.close();
   }
 
@@ -160,7 +167,10 @@ class Core {
 
   #open(output: string | ((line: string) => void)): (line: string) => void {
     if (typeof output === 'function') return output;
-    if (output === 'default' || output === 'stderr') return toStream(process.stderr);
+    if (output === 'default' || output === 'stderr') {
+      this.hasStderr = true;
+      return toStream(process.stderr);
+    }
     if (output === 'stdout') return toStream(process.stdout);
     const file = this.#openFile(output);
     this.#files.push(file);
