@@ -70,5 +70,6 @@ export type { PemSource, TlsOptions } from './transport/tls.js';
 export type { StandardSchema } from './values/formats.js';
 export { LiveMap, type LiveMapEvents } from './values/live-map.js';
 export { type RegisterOptions, Registration, type RegistrationEvents } from './values/registration.js';
-export type { Isolation, StmOptions, Transaction, UpdateOptions } from './values/stm.js';
-export { type ValueOptions, Values } from './values/values.js';
+export type { Isolation, StmOptions, Transaction } from './values/stm.js';
+export type { UpdateOptions } from './values/update.js';
+export { type ValueOptions, type ValueResult, Values } from './values/values.js';

@@ -17,8 +17,10 @@ import type { StandardSchema } from './values/formats.js';
 import { BYTES, json, TEXT } from './values/formats.js';
 import type { RegisterOptions } from './values/registration.js';
 import { Registration } from './values/registration.js';
-import type { StmOptions, Transaction, UpdateOptions } from './values/stm.js';
-import { stm, update } from './values/stm.js';
+import type { StmOptions, Transaction } from './values/stm.js';
+import { stm } from './values/stm.js';
+import type { UpdateOptions } from './values/update.js';
+import { update } from './values/update.js';
 import { Values } from './values/values.js';
 
 const readLeaderOptions = callOptions('leader', {});
@@ -51,7 +53,7 @@ export class Namespace extends BasicClient {
 
   /**
    * Reads a value, changes it and writes it back, and does so again if another writer came between. The key keeps its
-   * lease. If `change` returns undefined, nothing is written.
+   * lease, unless you give a `ttl`. If `change` returns undefined, nothing is written.
    * @returns the value afterwards
    */
   update(

@@ -74,7 +74,7 @@ const CLEAR_SWITCH: Rule = { ...SWITCH, guess: (value) => (value ? REFUSED : fal
 /** A call that deletes a range, or grants rights to it, extends its key only for a clear yes. */
 export const CLEAR_RANGE: Rules = { prefix: CLEAR_SWITCH, fromKey: CLEAR_SWITCH };
 
-/** The `ttl` of `put`. By default, a key that was meant to expire would stay for ever. */
+/** The `ttl` of `put` and `update`. By default, a key that was meant to expire would stay for ever. */
 export const KEY_TTL: Rule = { ...COUNT, wanted: 'a whole number of seconds above 0', guess: refuse };
 
 /** An option has the same meaning wherever the client takes it. The encoder checks the other fields of requests. */

@@ -38,7 +38,9 @@ export class ClusterService {
    * Lists the members.
    * @param options.linearizable false: answer from one member's state, which may lag. Default true
    */
-  async memberList(options: CallOptions & { readonly linearizable?: boolean | undefined } = {}): Promise<MembersResult> {
+  async memberList(
+    options: CallOptions & { readonly linearizable?: boolean | undefined } = {},
+  ): Promise<MembersResult> {
     options = readListOptions(options);
     const request = { linearizable: options.linearizable ?? true };
     return toMembers(await this.#caller.ask(Cluster.MemberList, request, 'read', callPart(options)));

@@ -1,5 +1,5 @@
 /**
- * The leases that `put` grants for a `ttl`. Each holds one key, and every member keeps it in memory until it expires. So the
+ * The leases that `put` and `update` grant for a `ttl`. Each holds one key, and every member keeps it in memory until it expires. So the
  * client revokes it once its key has been written again or deleted.
  */
 import { createHash } from 'node:crypto';

@@ -173,7 +173,10 @@ export class KvService {
    * Runs a transaction atomically. `succeeded` tells whether all its conditions held.
    * @param options.idempotent running it twice has the same effect as once, so it is retried like a read
    */
-  async txn(txn: TxnInput, options: CallOptions & { readonly idempotent?: boolean | undefined } = {}): Promise<TxnResult> {
+  async txn(
+    txn: TxnInput,
+    options: CallOptions & { readonly idempotent?: boolean | undefined } = {},
+  ): Promise<TxnResult> {
     options = readTxnOptions(options);
     const { prefix } = this.#caller;
     const request = prefixedTxn(prefix, txnRequest(txn));

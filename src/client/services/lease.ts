@@ -71,7 +71,10 @@ export class LeaseService {
    * Creates a lease that expires after `ttl` seconds unless it is renewed.
    * @param options.id 0n (default): the server chooses
    */
-  async grant(ttl: number, options: CallOptions & { readonly id?: LeaseId | undefined } = {}): Promise<LeaseGrantResult> {
+  async grant(
+    ttl: number,
+    options: CallOptions & { readonly id?: LeaseId | undefined } = {},
+  ): Promise<LeaseGrantResult> {
     options = readGrantOptions(options);
     const reply = await this.#caller.ask(Lease.LeaseGrant, { ttl, id: options.id ?? 0n }, 'write', callPart(options));
     return withJson({ header: toHeader(reply.header), id: reply.id, ttl: reply.ttl });
@@ -128,7 +131,10 @@ export class LeaseService {
    * @param options.ttl granted seconds, if known: the lease counts as lost if it is not renewed for so long
    * @throws KeelError if the id is not a bigint
    */
-  keepAlive(id: LeaseId, options: { readonly ttl?: number | undefined; readonly signal?: AbortSignal | undefined } = {}): KeepAlive {
+  keepAlive(
+    id: LeaseId,
+    options: { readonly ttl?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
+  ): KeepAlive {
     options = readKeepAliveOptions(options);
     checked(wire.LeaseKeepAliveRequest, { id });
     return new KeepAlive(this.#caller.core.leases, id, options.ttl ?? 0, options.signal);

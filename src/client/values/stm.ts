@@ -18,11 +18,8 @@ const ISOLATIONS = ['serializable-snapshot', 'serializable', 'repeatable-reads',
 /** Isolation levels of etcd's STM, the strictest first. */
 export type Isolation = (typeof ISOLATIONS)[number];
 
-/** Options of update. `timeoutMs` holds for each call to the cluster; `signal` also ends the repetitions. */
-export interface UpdateOptions extends CallOptions, GuardOptions {}
-
-/** Options of stm. */
-export interface StmOptions extends UpdateOptions {
+/** Options of stm. `timeoutMs` holds for each call to the cluster; `signal` also ends the repetitions. */
+export interface StmOptions extends CallOptions, GuardOptions {
   /** Default `serializable-snapshot`. */
   readonly isolation?: Isolation | undefined;
 }
@@ -41,11 +38,6 @@ const readStmOptions = optionsOf<StmOptions>(
   'stm',
   { ...CALL_NAMES, guard: true, isolation: true },
   { ...CALL_ALIASES, ...GUARD_ALIASES, isolationLevel: 'isolation', level: 'isolation' },
-);
-const readUpdateOptions = optionsOf<UpdateOptions>(
-  'update',
-  { ...CALL_NAMES, guard: true },
-  { ...CALL_ALIASES, ...GUARD_ALIASES },
 );
 
 /** Longest random pause after a conflict. Without pauses, n contenders need n² attempts. */
@@ -92,22 +84,6 @@ function warnOfLostLease({ caller }: BasicClient, key: Buffer): void {
   );
 }
 
-export async function update<Out, In>(
-  client: BasicClient,
-  format: Format<Out, In>,
-  key: Bytes,
-  change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
-  options?: UpdateOptions,
-): Promise<Out | undefined> {
-  options = readUpdateOptions(options);
-  const work = async (tx: Attempt<Out, In>) => {
-    const value = await change(await tx.get(key));
-    if (value !== undefined) tx.put(key, value, { lease: (await tx.read(key))?.lease ?? 0n });
-    return await tx.get(key);
-  };
-  return await stm(client, format, work, { ...options, isolation: 'serializable' });
-}
-
 interface Write {
   readonly op: Op;
   /** Null for a deletion. */
@@ -117,7 +93,7 @@ interface Write {
 }
 
 /** A run of an STM function, by the rules of etcd's client/v3/concurrency/stm.go. */
-class Attempt<Out, In> implements Transaction<Out, In> {
+export class Attempt<Out, In> implements Transaction<Out, In> {
   /** Whether the revision of its reads was compacted under it. */
   isCompacted = false;
   /** A key that the function has read with a lease, and written without a word about that lease. */

@@ -3,7 +3,7 @@ import type { Bytes } from '../messages/bytes.js';
 import type { GuardOptions } from '../messages/guard.js';
 import { GUARD_ALIASES } from '../messages/guard.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf, signalOnly } from '../messages/option-names.js';
-import type { PutResult } from '../messages/results.js';
+import type { Header, PutResult } from '../messages/results.js';
 import type { ScanOptions } from '../recipe-parts/scan.js';
 import { scan } from '../recipe-parts/scan.js';
 import type { BasicClient } from '../services/basic-client.js';
@@ -13,8 +13,10 @@ import { roundTrip } from './formats.js';
 import { LiveMap } from './live-map.js';
 import type { RegisterOptions } from './registration.js';
 import { Registration } from './registration.js';
-import type { StmOptions, Transaction, UpdateOptions } from './stm.js';
-import { stm, update } from './stm.js';
+import type { StmOptions, Transaction } from './stm.js';
+import { stm } from './stm.js';
+import type { UpdateOptions } from './update.js';
+import { update } from './update.js';
 
 /** Options of Values.get. */
 export interface ValueOptions extends CallOptions {
@@ -22,6 +24,15 @@ export interface ValueOptions extends CallOptions {
   readonly revision?: number | undefined;
   /** Read one member's state, which may lag, without a quorum. */
   readonly serializable?: boolean | undefined;
+}
+
+/** Result of Values.getWithRevision. */
+export interface ValueResult<T> {
+  readonly header: Header;
+  /** Undefined for a missing key. */
+  readonly value: T | undefined;
+  /** Revision of the key's last change. It is 0 for a missing key, as in `Compare.modRevision`. */
+  readonly modRevision: number;
 }
 
 const readGetOptions = optionsOf<ValueOptions>(
@@ -58,9 +69,15 @@ export class Values<Out, In = Out> {
 
   /** Reads a value; undefined for a missing key. */
   async get(key: Bytes, options?: ValueOptions): Promise<Out | undefined> {
-    options = readGetOptions(options);
-    const [kv] = (await this.#client.get(key, options)).kvs;
-    return kv === undefined ? undefined : await this.#format.decode(key, kv.value);
+    return (await this.getWithRevision(key, options)).value;
+  }
+
+  /** Reads a value with its revision, which can guard a later write. */
+  async getWithRevision(key: Bytes, options?: ValueOptions): Promise<ValueResult<Out>> {
+    const { header, kvs } = await this.#client.get(key, readGetOptions(options));
+    const [kv] = kvs;
+    if (kv === undefined) return { header, value: undefined, modRevision: 0 };
+    return { header, value: await this.#format.decode(key, kv.value), modRevision: kv.modRevision };
   }
 
   /** Checks a value and writes it. */

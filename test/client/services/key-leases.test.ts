@@ -21,6 +21,16 @@ test.each<[string, (one: KeelClient, two: KeelClient) => Promise<unknown>, numbe
   ['is written again', (one) => one.put('k', '', { ttl }), 1],
   ['is written by two programs at once', (...both) => Promise.all(both.map((one) => one.put('k', '', { ttl }))), 1],
   ['is claimed in vain', (one) => codeOf(one.put('k', '', { ttl, guard: Compare.missing('k') })), 1],
+  ['is updated', (one) => one.namespace('n/').update('k', () => '', { ttl }), 1],
+  [
+    'is updated by two programs at once',
+    (...both) => Promise.all(both.map((one) => one.update('k', () => '', { ttl }))),
+    1,
+  ],
+  ['is updated in vain', (one) => codeOf(one.update('k', () => '', { ttl, guard: Compare.missing('k') })), 1],
+  ['is updated with an invalid value', (one) => codeOf(one.json().update('k', () => Number.NaN, { ttl })), 0],
+  ['is left alone by an update', (one) => one.update('k', () => undefined, { ttl }), 0],
+  ['is updated and deleted', (one) => one.update('k', () => '', { ttl }).then(() => one.delete('k')), 0],
   ['is deleted', (one) => one.put('k', '', { ttl }).then(() => one.delete('k')), 0],
   ['is written without a ttl', (one) => one.put('k', '', { ttl }).then(() => one.put('k', '')), 0],
 ])(

@@ -1,0 +1,62 @@
+import type { CallOptions } from '../calls/caller.js';
+import type { KeelError } from '../errors.js';
+import type { Bytes } from '../messages/bytes.js';
+import type { GuardOptions } from '../messages/guard.js';
+import { GUARD_ALIASES } from '../messages/guard.js';
+import type { LeaseId } from '../messages/ops.js';
+import { CALL_ALIASES, CALL_NAMES, callPart, optionsOf } from '../messages/option-names.js';
+import { KEY_TTL } from '../messages/option-values.js';
+import type { BasicClient } from '../services/basic-client.js';
+import { KeyLeases } from '../services/key-leases.js';
+import type { Format } from './formats.js';
+import type { Attempt } from './stm.js';
+import { stm } from './stm.js';
+
+/** Options of update. `timeoutMs` holds for each call to the cluster; `signal` also ends the repetitions. */
+export interface UpdateOptions extends CallOptions, GuardOptions {
+  /** Seconds from this write until the key is deleted, as in `put`. Default: the key keeps its lease. */
+  readonly ttl?: number | undefined;
+}
+
+const readOptions = optionsOf<UpdateOptions>(
+  'update',
+  { ...CALL_NAMES, guard: true, ttl: true },
+  { ...CALL_ALIASES, ...GUARD_ALIASES },
+  { ttl: KEY_TTL },
+);
+
+export async function update<Out, In>(
+  client: BasicClient,
+  format: Format<Out, In>,
+  key: Bytes,
+  change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
+  options?: UpdateOptions,
+): Promise<Out | undefined> {
+  const { ttl, ...rest } = readOptions(options);
+  const leases = new KeyLeases(client.caller);
+  let previous = 0n;
+  /** The lease of the latest attempt. Each attempt has its own, so that conflicts and a slow `change` do not shorten the ttl. */
+  let granted: LeaseId | undefined;
+  const work = async (tx: Attempt<Out, In>) => {
+    leases.release(granted);
+    granted = undefined;
+    const value = await change(await tx.get(key));
+    if (value !== undefined) {
+      previous = (await tx.read(key))?.lease ?? 0n;
+      if (ttl !== undefined) granted = await leases.grant(key, ttl, callPart(rest));
+      tx.put(key, value, { lease: granted ?? previous });
+    }
+    return await tx.get(key);
+  };
+  try {
+    const result = await stm(client, format, work, { ...rest, isolation: 'serializable' });
+    if (granted !== undefined) {
+      if (leases.isGrantedFor(key, previous)) leases.release(previous);
+      leases.remember(key, granted);
+    }
+    return result;
+  } catch (err) {
+    if (!(err as KeelError | undefined)?.mayHaveHappened) leases.release(granted);
+    throw err;
+  }
+}
