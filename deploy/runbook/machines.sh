@@ -36,10 +36,13 @@ check_source() {
       while read -r variable; do [ -z "$variable" ] || export "$variable"; done <<VARIABLES
 $(grep -s "^[A-Za-z0-9_]*=" /etc/keel/s3.env | unquote)
 VARIABLES
+      refuse() { echo "$1" >&2; exit 1; }
+      case $url in file://* | s3://*) ;; *) refuse "restore-from in restore.yaml must begin with file:/// or s3://"; esac
       cd /var/lib/keel
       dir=$(runuser -u keel -- mktemp -d check-XXXXXX)
       trap "rm -rf $dir" EXIT
       if [ -f "${url#file://}" ]; then
+        [ -z "$time$history" ] || refuse "a snapshot file has only one state; remove restore-time and restore-history from restore.yaml"
         runuser -u keel -- keelutl snapshot restore "${url#file://}" --data-dir "$dir/data"
       else
         printf "%s\n" "$input" | grep ^AGE-SECRET-KEY- | runuser -u keel -- keelutl backup export "$url" "$dir/backup.db" \

@@ -30,6 +30,8 @@ test(
 
     await expect(stopAfter('give_snapshot damaged.db')).rejects.toThrow('sha256');
     expect(await stopAfter('give_snapshot whole.db')).toContain('stopped');
+    await expect(stopAfter(`echo 'restore-history: a' >>restore.yaml`)).rejects.toThrow('has only one state');
+    await expect(stopAfter(`echo 'restore-from: ${home}/backup.db' >restore.yaml`)).rejects.toThrow('must begin with');
     expect(readdirSync(home)).toEqual(['backup.db']);
   },
 );
