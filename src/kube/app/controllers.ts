@@ -192,11 +192,12 @@ export function startControllers(options: ControllersOptions): RunningController
   const client = new HttpApiClient({ userAgent: 'kube-controller-manager', ...options.client });
   const clients = new Set([client]);
   const { leaseMs, renewDeadlineMs, retryMs } = options;
+  let stopping: Promise<void> | undefined;
   const election = new LeaderElection({
     ...given({ leaseMs, renewDeadlineMs, retryMs }),
     client,
     clock: REAL_CLOCK,
-    log,
+    log: warningUntil(() => stopping !== undefined, log),
     namespace: LEASE_NAMESPACE,
     name: options.lease ?? LEASE_NAME,
     identity,
@@ -206,7 +207,7 @@ export function startControllers(options: ControllersOptions): RunningController
   /** Uses a client of its own: closing it cancels the requests in flight of a deposed leader. */
   async function lead(own: HttpApiClient, signal: AbortSignal): Promise<void> {
     clients.add(own);
-    const context = controllerContext({ client: own, log });
+    const context = controllerContext({ client: own, log: warningUntil(() => signal.aborted, log) });
     const running: Controller[] = [];
     try {
       for (const [, start] of controllers) running.push(start(context));
@@ -223,7 +224,6 @@ export function startControllers(options: ControllersOptions): RunningController
   }
 
   election.start();
-  let stopping: Promise<void> | undefined;
   return {
     get leading() {
       return election.leading;
@@ -239,5 +239,16 @@ export function startControllers(options: ControllersOptions): RunningController
       });
       return stopping;
     },
+  };
+}
+
+/** Drops the warnings of work that has been ended, whose requests fail only because we have cancelled them. */
+function warningUntil(hasEnded: () => boolean, log: Logger): Logger {
+  return {
+    info: (text, fields) => log.info(text, fields),
+    warn(text, fields) {
+      if (!hasEnded()) log.warn(text, fields);
+    },
+    error: (text, fields) => log.error(text, fields),
   };
 }

@@ -104,10 +104,15 @@ export class LeaderElection {
     const ending = new AbortController();
     const onStop = () => ending.abort();
     stopping.addEventListener('abort', onStop, { once: true });
-    term.lost.signal.addEventListener('abort', () => ending.abort(LOST), { once: true });
+    let isWorking = true;
+    const onEnd = (): void => {
+      if (stopping.aborted || !isWorking) log.info('leads no more', fields);
+      else log.warn('lost the Lease, so this replica stops its work until it is elected again', fields);
+      ending.abort(LOST);
+    };
+    term.lost.signal.addEventListener('abort', onEnd, { once: true });
     this.#term = term;
     log.info('leads', fields);
-    let isWorking = true;
     const work = this.#work(ending.signal).then(() => {
       isWorking = false;
     });
@@ -119,7 +124,6 @@ export class LeaderElection {
     await this.#expire(term);
     stopping.removeEventListener('abort', onStop);
     this.#term = null;
-    log.info('leads no more', fields);
     await work;
   }
 

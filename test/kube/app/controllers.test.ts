@@ -1,6 +1,7 @@
 // @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/interfaces/log.js';
+import type { LogLine } from '../../../src/base/util/interfaces/log.js';
+import { memoryLogger, nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { memorySockets } from '../../../src/kube/apiserver/http/memory-socket.js';
 import type { RunningControllers } from '../../../src/kube/app/controllers.js';
 import { controllersFor, selectControllers, startControllers } from '../../../src/kube/app/controllers.js';
@@ -21,6 +22,7 @@ import { Plane } from '../support/plane.js';
 const idle: StartController = () => ({ name: 'idle', stop: async () => {} });
 const ALL = { 'a-controller': idle, 'b-controller': idle, c: idle };
 const names = (...selection: string[]) => selectControllers(selection, ALL).map(([name]) => name);
+const warningsIn = (lines: LogLine[]) => lines.filter(({ level }) => level !== 'info').map(({ msg }) => msg);
 
 describe('--controllers', () => {
   test.each([
@@ -91,12 +93,14 @@ describe("controllers in the server's process", () => {
     expect(await holder()).toMatch(/_[0-9a-f-]{36}$/);
   });
 
-  test('stop within seconds while the server does not respond', async () => {
+  test('stop within seconds and without a warning while the server does not respond', async () => {
     // Nobody reads the other end.
     const client = { server: 'https://127.0.0.1:1', connect: () => memorySockets()[0] };
-    const running = startControllers({ client, log: nullLogger, controllers: [['idle', idle]] });
+    const lines: LogLine[] = [];
+    const running = startControllers({ client, log: memoryLogger(lines), controllers: [['idle', idle]] });
     await new Promise((done) => setTimeout(done, 50));
     await withoutTimeouts(15_000, () => running.stop());
+    expect(warningsIn(lines)).toEqual([]);
   });
 
   test('run in one of two replicas, and the other takes over when it stops', async () => {
@@ -130,6 +134,38 @@ describe("controllers in the server's process", () => {
     await b.stop();
     expect(runs).toEqual(['a', 'b']);
     expect(running.size).toBe(0);
+  });
+
+  test.each([
+    ['warn once when they lose the Lease', 'taken', [expect.stringContaining('lost the Lease')]],
+    ['warn of nothing when they stop', 'kept', []],
+  ])('%s', async (_, lease, warnings) => {
+    const lines: LogLine[] = [];
+    let isSynced = false;
+    const watching: StartController = (context) => {
+      void context.informers
+        .of(PODS)
+        .whenSynced()
+        .then(() => (isSynced = true));
+      // The informer outlives its client for as long as a controller takes to stop.
+      return { name: 'watching', stop: () => new Promise((resolve) => setTimeout(resolve, 300)) };
+    };
+    const replica = startControllers({
+      client: fromKubeconfig(plane.kube.kubeconfig),
+      log: memoryLogger(lines),
+      lease,
+      retryMs: 50,
+      leaseMs: 120_000,
+      renewDeadlineMs: 100_000,
+      controllers: [['watching', watching]],
+    });
+    await until(() => isSynced);
+    if (lease === 'taken') {
+      await client.resource(LEASES).patch('kube-system', lease, 'merge', { spec: { holderIdentity: 'another' } });
+      await until(() => !replica.leading);
+    }
+    await replica.stop();
+    expect(warningsIn(lines)).toEqual(warnings);
   });
 
   test('write nothing after losing the Lease, not even requests in flight', async () => {
