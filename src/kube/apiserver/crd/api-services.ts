@@ -48,6 +48,9 @@ const LOCAL = {
   message: 'Local APIServices are always available',
 };
 
+/** The reason of the condition Available if only simulated pods are behind an APIService. This server answers in their place. */
+export const SIMULATED = 'Simulated';
+
 export interface ApiServicesOptions extends WatchedKindOptions {
   readonly resources: Resources;
   readonly kinds: Kinds;
@@ -110,7 +113,8 @@ export class ApiServices {
   /** Server that the group version is delegated to; undefined if this server serves it, or nobody does. */
   remote(group: string, version: string): RemoteService | undefined {
     const service = this.services.get('', `${version}.${group}`);
-    return service === undefined ? undefined : remoteOf(service);
+    if (service === undefined || conditionOf(service, 'Available')?.reason === SIMULATED) return undefined;
+    return remoteOf(service);
   }
 
   /** All group versions that are delegated to other servers, for discovery and probes. */
@@ -120,7 +124,7 @@ export class ApiServices {
 
   /**
    * Records the result of a probe as the condition Available, if it changed. Reasons: ServiceNotFound,
-   * ServicePortError, EndpointsNotFound, MissingEndpoints, FailedDiscoveryCheck, Passed (`all checks passed`).
+   * ServicePortError, EndpointsNotFound, MissingEndpoints, FailedDiscoveryCheck, Simulated, Passed (`all checks passed`).
    */
   async setAvailable(name: string, available: boolean, reason: string, message: string): Promise<void> {
     const condition = { type: 'Available', status: available ? 'True' : 'False', reason, message } as const;

@@ -2,7 +2,7 @@
 import type { Kind } from '../kinds/kind.js';
 import { definitionKind } from './definition-kind.js';
 
-export { ApiServices, type ApiServicesOptions, type RemoteService } from './api-services.js';
+export { ApiServices, type ApiServicesOptions, type RemoteService, SIMULATED } from './api-services.js';
 export { customKinds } from './custom-kind.js';
 export type { Definition } from './definition.js';
 export { DefinitionController, type DefinitionControllerOptions } from './definition-controller.js';

@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { PeerCertificate } from '../authn/index.js';
 import type { ApiServices } from '../crd/index.js';
 import type { VirtualHandler } from '../rest/virtual.js';
+import { WatchedKind } from '../rest/watched-kind.js';
 import { Aggregation } from './aggregation.js';
 import type { ApiServerOptions } from './api-server.js';
 import { ApiServer } from './api-server.js';
@@ -94,6 +95,7 @@ export function openServer(options: ServerOptions): OpenServer {
   const metrics = new ServerMetrics(parts.kinds, (kind) => parts.storeOf(kind).count());
   const prober = new RemoteProber({
     ...options,
+    slices: new WatchedKind(parts.resources.of(parts.kinds.findResource('discovery.k8s.io', 'endpointslices')!)),
     ...(options.probeMs === undefined ? {} : { roundMs: options.probeMs }),
   });
   const peers = new Peers({ ...options, agents });

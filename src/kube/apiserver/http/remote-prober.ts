@@ -2,8 +2,11 @@
 
 import { ApiError } from '../../api/api-error.js';
 import type { RemoteVersion } from '../../api/discovery/discovery.js';
+import type { KubeObject } from '../../api/object.js';
 import type { ApiServices, RemoteService } from '../crd/index.js';
+import { SIMULATED } from '../crd/index.js';
 import { SERVER_USER } from '../rest/server-user.js';
+import type { WatchedKind } from '../rest/watched-kind.js';
 import type { AggregationOptions } from './aggregation.js';
 import { remoteHeaders, remoteTarget } from './aggregation.js';
 import type { RemoteVersions } from './pages/discovery.js';
@@ -23,8 +26,17 @@ interface Finding {
   readonly served: Served | null;
 }
 
+const ONLY_SIMULATED: Finding = {
+  available: true,
+  reason: SIMULATED,
+  message: 'all endpoints are simulated pods, so they count as a server without resources',
+  served: { resources: [] },
+};
+
 export interface ProberOptions extends AggregationOptions {
   readonly services: ApiServices;
+  /** The EndpointSlices. The prober starts this watch once there is an aggregated server, and stops it. */
+  readonly slices: WatchedKind<KubeObject>;
   /** Interval of checks in ms. Default 30 s. */
   readonly roundMs?: number;
   readonly onError?: (error: unknown) => void;
@@ -34,7 +46,7 @@ export class RemoteProber implements RemoteVersions {
   readonly #options: ProberOptions;
   readonly #known = new Map<string, RemoteVersion>();
   generation = 0;
-  #timer: ReturnType<typeof setTimeout> | null = null;
+  #timer: ReturnType<typeof setInterval> | null = null;
   #running = false;
   #again = false;
   #stopped = false;
@@ -51,13 +63,19 @@ export class RemoteProber implements RemoteVersions {
       const after = JSON.stringify(object?.spec?.service ?? null);
       if (before !== after) void this.round();
     });
+    // A real pod that joins simulated ones may store objects, which the deletion of a namespace must then wait for.
+    this.#options.slices.onChange((slice, old) => {
+      if (this.#needsProbe(slice ?? old)) void this.round();
+    });
+    this.#timer = setInterval(() => void this.round(), this.#options.roundMs ?? ROUND_MS).unref();
     void this.round();
   }
 
   stop(): void {
     this.#stopped = true;
     this.#unfollow();
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#options.slices.stop();
+    if (this.#timer !== null) clearInterval(this.#timer);
   }
 
   list(): readonly RemoteVersion[] {
@@ -71,11 +89,11 @@ export class RemoteProber implements RemoteVersions {
       return;
     }
     this.#running = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
     do {
       this.#again = false;
       try {
         const remotes = this.#options.services.remotes();
+        if (remotes.length > 0) this.#options.slices.start();
         const names = new Set(remotes.map(({ name }) => name));
         for (const name of this.#known.keys()) if (!names.has(name) && this.#known.delete(name)) this.generation++;
         await Promise.all(remotes.map((remote) => this.#probeService(remote)));
@@ -84,9 +102,17 @@ export class RemoteProber implements RemoteVersions {
       }
     } while (this.#again && !this.#stopped);
     this.#running = false;
-    if (this.#stopped) return;
-    this.#timer = setTimeout(() => void this.round(), this.#options.roundMs ?? ROUND_MS);
-    this.#timer.unref();
+  }
+
+  /** Whether the slice belongs to a server that is simulated or unavailable. One that answers is left to the timer. */
+  #needsProbe(slice: KubeObject | null): boolean {
+    const { services } = this.#options;
+    const { namespace, labels } = slice?.metadata ?? {};
+    const name = labels?.['kubernetes.io/service-name'];
+    return services
+      .remotes()
+      .filter(({ service }) => service.namespace === namespace && service.name === name)
+      .some(({ group, version }) => !services.remote(group, version)?.available);
   }
 
   async #probeService(remote: RemoteService): Promise<void> {
@@ -115,6 +141,7 @@ export class RemoteProber implements RemoteVersions {
     });
     const path = `/apis/${remote.group}/${remote.version}`;
     try {
+      if (await this.#options.addresses.isSimulated(namespace, name, String(port))) return ONLY_SIMULATED;
       const target = await remoteTarget(this.#options, remote, path);
       const served = { resources: await resourcesOf(target), ...(await openapiOf(target)) };
       return { available: true, reason: 'Passed', message: 'all checks passed', served };

@@ -1,9 +1,18 @@
 /** Finds an address of a Service: one of its ready endpoints. */
 import type { Duplex } from 'node:stream';
 import { ApiError, notFound } from '../../../api/api-error.js';
-import type { EndpointSlice, Endpoints, ObjectReference, Pod, Service, ServicePort } from '../../../api/api-types.js';
+import type {
+  EndpointSlice,
+  Endpoints,
+  Node,
+  ObjectReference,
+  Pod,
+  Service,
+  ServicePort,
+} from '../../../api/api-types.js';
 import type { ObjectReader } from '../../kinds/kind.js';
 import type { TargetDialer } from './target-dialer.js';
+import { isSimulated } from './target-dialer.js';
 
 export interface Address {
   readonly host: string;
@@ -17,6 +26,7 @@ export interface Address {
 interface Backend {
   readonly ip: string;
   readonly port: number;
+  readonly isReady: boolean;
   /** Pod that the endpoint claims to be. */
   readonly pod?: ObjectReference;
 }
@@ -42,7 +52,7 @@ export class ServiceAddresses {
     const service = await this.#service(namespace, name);
     const wanted = mustHavePort(service, port);
     if (service.spec.type !== 'ExternalName') {
-      for (const endpoint of await this.#endpoints(namespace, name, wanted)) {
+      for (const endpoint of await this.#ready(namespace, name, wanted)) {
         const found = await this.#podAt(namespace, endpoint);
         if (found !== undefined) return { ...found, secure: isSecure(wanted) };
       }
@@ -60,9 +70,22 @@ export class ServiceAddresses {
     }
     const wanted = mustHavePort(service, port);
     const secure = isSecure(wanted);
-    const [first] = await this.#endpoints(namespace, name, wanted);
+    const [first] = await this.#ready(namespace, name, wanted);
     if (first === undefined) throw unavailable(`no endpoints available for service ${JSON.stringify(name)}`);
     return { ...((await this.#podAt(namespace, first)) ?? this.#outside(first.ip, first.port)), secure };
+  }
+
+  /** Whether the Service has a ready endpoint, and all its endpoints are simulated pods. @throws ApiError 404, 503 */
+  async isSimulated(namespace: string, name: string, port: string): Promise<boolean> {
+    const service = await this.#service(namespace, name);
+    if (service.spec.type === 'ExternalName') return false;
+    const endpoints = await this.#endpoints(namespace, name, mustHavePort(service, port));
+    for (const endpoint of endpoints) {
+      const nodeName = (await this.#podBehind(namespace, endpoint))?.spec.nodeName;
+      const node = nodeName ? ((await this.#objects.get('', 'nodes', '', nodeName)) as Node | null) : null;
+      if (node === null || !isSimulated(node)) return false;
+    }
+    return endpoints.some(({ isReady }) => isReady);
   }
 
   async #service(namespace: string, name: string): Promise<Service> {
@@ -72,12 +95,18 @@ export class ServiceAddresses {
   }
 
   /** Undefined if the endpoint names no pod of the namespace, or one with another address. */
-  async #podAt(namespace: string, { ip, port, pod: named }: Backend): Promise<Omit<Address, 'secure'> | undefined> {
+  async #podBehind(namespace: string, { ip, pod: named }: Backend): Promise<Pod | undefined> {
     if (named?.name === undefined || named.namespace !== namespace) return undefined;
     const pod = (await this.#objects.get('', 'pods', namespace, named.name)) as Pod | null;
     const { podIP, podIPs = [] } = pod?.status ?? {};
     if (pod === null || (podIP !== ip && !podIPs.some((one) => one.ip === ip))) return undefined;
-    return { host: ip, port, dial: () => this.#dialer.pod(pod, port) };
+    return pod;
+  }
+
+  async #podAt(namespace: string, endpoint: Backend): Promise<Omit<Address, 'secure'> | undefined> {
+    const { ip, port } = endpoint;
+    const pod = await this.#podBehind(namespace, endpoint);
+    return pod && { host: ip, port, dial: () => this.#dialer.pod(pod, port) };
   }
 
   #outside(host: string, port: number): Omit<Address, 'secure'> {
@@ -85,11 +114,17 @@ export class ServiceAddresses {
   }
 
   /** Ready endpoints, starting at a random one. */
-  async #endpoints(namespace: string, name: string, wanted: ServicePort): Promise<Backend[]> {
-    const found = await this.#fromSlices(namespace, name, wanted);
-    const all = found.length > 0 ? found : await this.#fromEndpoints(namespace, name, wanted);
+  async #ready(namespace: string, name: string, wanted: ServicePort): Promise<Backend[]> {
+    const all = (await this.#endpoints(namespace, name, wanted)).filter(({ isReady }) => isReady);
     const first = Math.floor(Math.random() * all.length);
     return [...all.slice(first), ...all.slice(0, first)];
+  }
+
+  /** Lists the endpoints, ready or not. The older Endpoints object counts only while no slice has a ready one. */
+  async #endpoints(namespace: string, name: string, wanted: ServicePort): Promise<Backend[]> {
+    const found = await this.#fromSlices(namespace, name, wanted);
+    if (found.some(({ isReady }) => isReady)) return found;
+    return [...found, ...(await this.#fromEndpoints(namespace, name, wanted))];
   }
 
   async #fromSlices(namespace: string, name: string, wanted: ServicePort): Promise<Backend[]> {
@@ -98,9 +133,10 @@ export class ServiceAddresses {
     for (const slice of slices) {
       if (slice.metadata.labels?.['kubernetes.io/service-name'] !== name) continue;
       const port = numberOf(slice.ports, wanted);
+      if (port === undefined) continue;
       for (const endpoint of slice.endpoints ?? []) {
-        if (endpoint.conditions.ready === false || port === undefined) continue;
-        for (const ip of endpoint.addresses ?? []) all.push({ ip, port, ...podOf(endpoint.targetRef) });
+        const isReady = endpoint.conditions.ready !== false;
+        for (const ip of endpoint.addresses ?? []) all.push({ ip, port, isReady, ...podOf(endpoint.targetRef) });
       }
     }
     return all;
@@ -112,7 +148,11 @@ export class ServiceAddresses {
     for (const subset of endpoints?.subsets ?? []) {
       const port = numberOf(subset.ports, wanted);
       if (port === undefined) continue;
-      for (const { ip, targetRef } of subset.addresses ?? []) all.push({ ip, port, ...podOf(targetRef) });
+      for (const { ip, targetRef } of subset.addresses ?? [])
+        all.push({ ip, port, isReady: true, ...podOf(targetRef) });
+      for (const { ip, targetRef } of subset.notReadyAddresses ?? []) {
+        all.push({ ip, port, isReady: false, ...podOf(targetRef) });
+      }
     }
     return all;
   }

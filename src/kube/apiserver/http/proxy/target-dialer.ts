@@ -139,10 +139,13 @@ export class TargetDialer {
   }
 }
 
+export function isSimulated(node: Node): boolean {
+  return node.status.nodeInfo.containerRuntimeVersion.startsWith('sim:');
+}
+
 /** @throws Error if the node is simulated */
 function mustBeReal(node: Node, what: string): void {
-  if (node.status.nodeInfo.containerRuntimeVersion.startsWith('sim:'))
-    throw new Error(`${what} is simulated: nothing runs at its address`);
+  if (isSimulated(node)) throw new Error(`${what} is simulated: nothing runs at its address`);
 }
 
 function connected(to: TcpNetConnectOpts): Promise<Duplex> {
