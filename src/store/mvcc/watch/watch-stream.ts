@@ -127,7 +127,9 @@ export class WatchStream implements WatcherStream {
 
   tick(now: number): void {
     if (now < this.nextProgress) return;
-    this.nextProgress = now + this.progressIntervalMs;
+    // The next time counts from the schedule. Counted from this tick, an interval of 105 ms would take two ticks of 100 ms.
+    const lateMs = (now - this.nextProgress) % this.progressIntervalMs;
+    this.nextProgress = now - lateMs + this.progressIntervalMs;
     this.#notifyProgress();
   }
 

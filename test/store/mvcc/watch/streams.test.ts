@@ -54,6 +54,13 @@ describe('a watch stream', () => {
     });
     expect(said).toEqual([[], ['0 @1'], [], ['0 @1']]);
   });
+
+  it('keeps the rate of its progress notifications if the interval is no multiple of the ticks (W8)', () => {
+    const subject = new WatchedStore();
+    const client = subject.open({}, { progressIntervalMs: 105 }).watch({ progressNotify: true });
+    for (let now = 100; now <= 2100; now += 100) subject.hub.tick(now);
+    expect(client.said()).toHaveLength(20);
+  });
 });
 
 describe('the hub', () => {
