@@ -52,7 +52,7 @@ export interface KeelClientOptions {
   readonly tls?: TlsOptions<PemSource> | undefined;
   /**
    * Interval of progress requests, in ms, so that an idle watch can resume after a compaction.
-   * Default 0: never.
+   * Watches get the answers as empty batches. 0 is never. Default: hidden requests every 5 s, where they are safe.
    */
   readonly watchProgressIntervalMs?: number | undefined;
   /** For tests and simulation: another environment and other connections. */
@@ -220,7 +220,7 @@ function callerFor(given: KeelClientOptions): Caller {
     credentials: options.auth === undefined ? null : credentialsOf(options.auth),
     ...(token === undefined ? {} : { token }),
     authTimeoutMs: Math.max(dialTimeoutMs + 3000, requestTimeoutMs || 10_000),
-    progressRequestMs: options.watchProgressIntervalMs ?? 0,
+    progressRequestMs: options.watchProgressIntervalMs ?? 'background',
     idleMs: keepaliveTimeMs || Number.POSITIVE_INFINITY,
     onReconnect: publishReconnect,
   });

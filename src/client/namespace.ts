@@ -1,4 +1,5 @@
 import type { CallOptions } from './calls/caller.js';
+import { abortable } from './calls/iterators.js';
 import { leaderOf, leadersOf } from './concurrency/leaders.js';
 import { locks, oneLock, semaphore } from './concurrency/lock-target.js';
 import type { CronCoordinator, OnceOptions, TickRun } from './concurrency/once.js';
@@ -48,7 +49,7 @@ export class Namespace extends BasicClient {
 
   /** Yields the keys with a prefix in order, read in pages at one revision. @throws KeelError ERR_COMPACTED */
   scan(prefix: Bytes = '', options?: ScanOptions): AsyncGenerator<KeyValue> {
-    return scan(this, prefix, options);
+    return scan(this, prefix, options, (kv) => kv);
   }
 
   /**
@@ -126,12 +127,15 @@ export class Namespace extends BasicClient {
   }
 
   /** Yields an election's leader now and after each change, or undefined while nobody leads, until the signal. */
-  async *observeLeader(
+  observeLeader(
     name: Bytes,
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<KeyValue | undefined> {
-    options = readObserveOptions(options);
-    yield* leadersOf(this, queuePrefix(name), options.signal);
+    return abortable(
+      'endless',
+      () => readObserveOptions(options),
+      (signal) => leadersOf(this, queuePrefix(name), signal),
+    );
   }
 
   /** Writes a key that is there while this program lives, or until the registration or the client is closed. */

@@ -29,7 +29,6 @@ export async function* serverStream(
   let queuedBytes = 0;
   let end = null as Status | null;
   let wake = (): void => {};
-  const wakeUp = (): void => wake();
   const url = endpoint === undefined || endpoint === null ? null : endpointText(endpoint);
   const observed = observeCall(path);
   let failure: KeelError | undefined;
@@ -45,7 +44,11 @@ export async function* serverStream(
       wake();
     },
   });
-  addAbortListener(signal, wakeUp);
+  const release = (): void => {
+    queue.length = 0;
+    stream.abort(CANCELED);
+  };
+  addAbortListener(signal, release);
   try {
     for (;;) {
       if (signal?.aborted) throw KeelError.canceled(signal.reason);
@@ -74,7 +77,7 @@ export async function* serverStream(
     throw err;
   } finally {
     observed?.ended(failure);
-    removeAbortListener(signal, wakeUp);
-    stream.abort(CANCELED);
+    removeAbortListener(signal, release);
+    release();
   }
 }

@@ -48,7 +48,7 @@ export class JobPlace extends Place {
   /** Reads the keys of the callers, the oldest first. */
   async #queue(revision: number, signal: AbortSignal): Promise<KeyValue[]> {
     const queue: KeyValue[] = [];
-    for await (const kv of scan(this.session.client, this.prefix, { revision, signal })) {
+    for await (const kv of scan(this.session.client, this.prefix, { revision, signal }, (kv) => kv)) {
       if (isQueueKey(this.prefix, kv)) queue.push(kv);
     }
     return queue.sort((a, b) => a.createRevision - b.createRevision);

@@ -13,19 +13,18 @@ export async function leaderOf(client: BasicClient, prefix: Buffer, options?: Ca
 export async function* leadersOf(
   client: BasicClient,
   prefix: Buffer,
-  signal: AbortSignal | undefined,
+  signal: AbortSignal,
 ): AsyncGenerator<KeyValue | undefined> {
-  const until = signal ? { signal } : {};
-  const read = () => client.get(prefix, { ...FIRST, ...until });
+  const read = () => client.get(prefix, { ...FIRST, signal });
   let { kvs, header } = await read();
   yield kvs[0];
   // Any change in the queue may change the leader.
-  while (await nextChange(client, prefix, header.revision, { prefix: true, ...until })) {
+  while (await nextChange(client, prefix, header.revision, { prefix: true, signal })) {
     const [before] = kvs;
     try {
       ({ kvs, header } = await persist(client.caller, signal, read));
     } catch (err) {
-      if (signal?.aborted) return;
+      if (signal.aborted) return;
       throw err;
     }
     if (!isSame(before, kvs[0])) yield kvs[0];

@@ -26,7 +26,7 @@ export interface CoreOptions extends RedialOptions {
   /** Timeout of the Authenticate call. */
   readonly authTimeoutMs: number;
   /** See WatchMuxOptions. */
-  readonly progressRequestMs: number;
+  readonly progressRequestMs: number | 'background';
 }
 
 export interface CallSettings {

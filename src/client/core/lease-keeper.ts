@@ -136,6 +136,7 @@ export class LeaseKeeper {
 
   #message(reply: Buffer): void {
     this.#keeper.good();
+    this.#keeper.authorized();
     const response = decodeKeepAlive(reply);
     const lease = this.#leases.get(response.id);
     if (lease === undefined) return;

@@ -1,9 +1,11 @@
+import type { TimerHandle } from '../../base/util/interfaces/env.js';
+import { AuthRetries } from './auth-retries.js';
 import type { Endpoint } from './endpoints.js';
 import type { ConnectionUser } from './redialer.js';
 import type { Status } from './status.js';
-import { CLOSED, isTokenStale } from './status.js';
+import { CLOSED, isLoginDelayed } from './status.js';
 import type { Link } from './token.js';
-import { callMetadata } from './token.js';
+import { callMetadata, LOGIN_WAIT_MS } from './token.js';
 import type { Call, Stream, StreamHandlers } from './transport.js';
 
 /** Refused connections until the stream fails. */
@@ -12,7 +14,7 @@ const ATTEMPTS_MAX = 10;
 const SLOW_MS = 200;
 const CONNECT_MS = 20_000;
 
-/** A server stream with one request. Retried only until a connection succeeds, and once for a stale token; never resumed. */
+/** A server stream with one request. It is retried until a member accepts it, and never resumed after its first reply. */
 export class OneStream implements Call, ConnectionUser {
   readonly #link: Link;
   readonly #path: string;
@@ -23,8 +25,9 @@ export class OneStream implements Call, ConnectionUser {
   #inUse: Endpoint | null = null;
   #attempts = 0;
   #connectingMs = 0;
-  /** False after the first reply, and after one new login. */
-  #mayLogIn = true;
+  readonly #authRetries: AuthRetries;
+  #timer: TimerHandle | null = null;
+  #hasReplied = false;
   #over = false;
   #staysOpen = false;
 
@@ -34,6 +37,7 @@ export class OneStream implements Call, ConnectionUser {
     this.#request = request;
     this.#endpoint = endpoint;
     this.#handlers = handlers;
+    this.#authRetries = new AuthRetries(link);
   }
 
   start(): this {
@@ -54,6 +58,8 @@ export class OneStream implements Call, ConnectionUser {
 
   cancel(): void {
     this.#over = true;
+    if (this.#timer !== null) this.#link.env.timers.clear(this.#timer);
+    this.#timer = null;
     this.#stream?.cancel();
     this.#release();
   }
@@ -81,6 +87,13 @@ export class OneStream implements Call, ConnectionUser {
     this.#inUse = null;
   }
 
+  #wait(ms: number): void {
+    this.#timer = this.#link.env.timers.set(ms, () => {
+      this.#timer = null;
+      this.#open();
+    });
+  }
+
   #open(): void {
     if (this.#over) return;
     const { endpoints, tokens, env } = this.#link;
@@ -89,13 +102,14 @@ export class OneStream implements Call, ConnectionUser {
       tokens.fetch((status) => {
         if (this.#over) return;
         if (status === null) this.#open();
+        else if (this.#authRetries.hasRetried && isLoginDelayed(status)) this.#wait(LOGIN_WAIT_MS);
         else this.#handlers.end(status);
       });
       return;
     }
     const endpoint = this.#endpoint === null ? endpoints.pick(null) : endpoints.named(this.#endpoint);
     if (endpoint === null) {
-      env.timers.set(endpoints.readyInMs(), () => this.#open());
+      this.#wait(endpoints.readyInMs());
       return;
     }
     const startedAt = env.clock.now();
@@ -106,17 +120,16 @@ export class OneStream implements Call, ConnectionUser {
       { timeoutMs: 0, metadata: callMetadata(tokens, false) },
       {
         message: (reply) => {
-          this.#mayLogIn = false;
+          this.#hasReplied = true;
           this.#handlers.message(reply);
         },
         end: (status) => {
           if (this.#over) return;
           this.#release();
-          if (this.#mayLogIn && tokens.used && isTokenStale(status.message)) {
-            this.#mayLogIn = false;
+          const waitMs = this.#hasReplied ? null : this.#authRetries.refused(status.message, generation);
+          if (waitMs !== null) {
             this.#stream = null;
-            tokens.stale(generation);
-            return this.#open();
+            return this.#wait(waitMs);
           }
           if (!status.sent) {
             this.#stream = null;
@@ -125,7 +138,7 @@ export class OneStream implements Call, ConnectionUser {
             if (tookMs < SLOW_MS) this.#attempts++;
             else this.#connectingMs += tookMs;
             if (this.#connectingMs < CONNECT_MS && this.#attempts < ATTEMPTS_MAX) {
-              env.timers.set(endpoints.readyInMs(), () => this.#open());
+              this.#wait(endpoints.readyInMs());
               return;
             }
           }

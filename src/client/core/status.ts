@@ -84,19 +84,21 @@ export function cannotServe(status: Status): boolean {
   return status.sent && (status.code === GrpcCode.UNAVAILABLE || status.message === NOT_FOR_LEARNERS);
 }
 
-/** Errors after which a call succeeds with a new token. */
-const TOKEN_STALE = new Set([
-  'etcdserver: invalid auth token',
-  'etcdserver: revision of auth store is old',
-  'etcdserver: user name is empty',
+type AuthRefusal = 'invalid token' | 'old revision' | 'no user';
+
+/** Refusals of the auth store that need not be final. `AuthRetries` decides that. */
+const AUTH_REFUSALS = new Map<string, AuthRefusal>([
+  ['etcdserver: invalid auth token', 'invalid token'],
+  ['etcdserver: revision of auth store is old', 'old revision'],
+  ['etcdserver: user name is empty', 'no user'],
   // The maintenance calls of etcd 3.5 pass on the texts of its auth store.
-  'auth: invalid auth token',
-  'auth: revision in header is old',
-  'auth: user name is empty',
+  ['auth: invalid auth token', 'invalid token'],
+  ['auth: revision in header is old', 'old revision'],
+  ['auth: user name is empty', 'no user'],
 ]);
 
-export function isTokenStale(message: string): boolean {
-  return TOKEN_STALE.has(message);
+export function authRefusalOf(message: string): AuthRefusal | undefined {
+  return AUTH_REFUSALS.get(message);
 }
 
 /**
@@ -108,7 +110,7 @@ export function isTokenStale(message: string): boolean {
 export function judge(status: Status, repeat: Repeat): Verdict {
   if (!status.sent) return 'retry';
   if (REFUSED_UNPROPOSED.has(status.message)) return 'retry';
-  if (TOKEN_STALE.has(status.message)) return 'authenticate';
+  if (AUTH_REFUSALS.has(status.message)) return 'authenticate';
   if (repeat === 'write') return 'final';
   return status.code === GrpcCode.UNAVAILABLE || isBrokenStream(status) ? 'retry' : 'final';
 }
@@ -118,7 +120,7 @@ export function judge(status: Status, repeat: Repeat): Verdict {
  * stopping member ends its watch streams with that code. Streams that we cancel ourselves are not judged.
  */
 export function judgeStream(status: Status): Verdict {
-  if (TOKEN_STALE.has(status.message)) return 'authenticate';
+  if (AUTH_REFUSALS.has(status.message)) return 'authenticate';
   if (!status.sent || REFUSED_UNPROPOSED.has(status.message)) return 'retry';
   switch (status.code) {
     case GrpcCode.OK:

@@ -1,4 +1,6 @@
 import type { TimerHandle } from '../../base/util/interfaces/env.js';
+import { AuthRetries } from './auth-retries.js';
+import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoints.js';
 import { checkHealth } from './health.js';
 import type { ConnectionUser } from './redialer.js';
@@ -6,17 +8,11 @@ import type { Status } from './status.js';
 import { cannotServe, isLoginDelayed, judgeStream } from './status.js';
 import type { Link } from './token.js';
 import { callMetadata, DOUBT_MS } from './token.js';
-import type { Call, Stream } from './transport.js';
-
-/** Wait before another attempt after the stream failed on all endpoints; doubles each round. */
-const REOPEN_MIN_MS = 25;
-const REOPEN_MAX_MS = 1000;
-/** Token refreshes in a row, none followed by an answer, after which the stream fails. */
-const TOKEN_REFRESH_MAX = 3;
+import type { Call, Connection, Stream } from './transport.js';
 
 export interface StreamOwner {
   /** Requests may be sent. Whether the endpoint accepts the stream is known with the first answer. */
-  opened(): void;
+  opened(connection: Connection): void;
   message(reply: Buffer): void;
   /** The stream ended and will be reopened, if possible on another endpoint. */
   lost(): void;
@@ -48,7 +44,7 @@ export class StreamKeeper implements ConnectionUser {
   /** Counts attempts to open, so that the token for an outdated attempt is ignored. */
   #opening = 0;
   #failures = 0;
-  #refreshes = 0;
+  readonly #authRetries: AuthRetries;
   #tokenGeneration = 0;
   #hasAnswered = false;
   /** Runs while the open stream has a token and waits for its first answer. */
@@ -61,6 +57,7 @@ export class StreamKeeper implements ConnectionUser {
     this.#path = path;
     this.#requireLeader = requireLeader;
     this.#owner = owner;
+    this.#authRetries = new AuthRetries(link);
   }
 
   get open(): boolean {
@@ -76,6 +73,7 @@ export class StreamKeeper implements ConnectionUser {
     if (this.#started || this.#link.closed) return;
     this.#started = true;
     this.#failures = 0;
+    this.#authRetries.reset();
     // Deferred: no callback may run before the owner's caller has its handle.
     this.#wait(0);
   }
@@ -91,14 +89,22 @@ export class StreamKeeper implements ConnectionUser {
   /** Records an answer: the endpoint is healthy. */
   good(): void {
     this.#failures = 0;
-    this.#refreshes = 0;
     if (this.#endpoint !== null) this.#link.endpoints.good(this.#endpoint);
   }
 
-  /** Reopens the stream with a new token, after `owner.lost`. */
-  restart(): void {
-    this.#link.tokens.stale(this.#tokenGeneration);
-    this.#reopen();
+  /** Records that the auth store has accepted the stream's requests. */
+  authorized(): void {
+    this.#authRetries.reset();
+  }
+
+  /**
+   * Reopens the stream, after `owner.lost`, if a request that was refused with this message may pass on a new one.
+   * @returns false if the refusal stands
+   */
+  maybeRestart(message: string): boolean {
+    const waitMs = this.#authRetries.refused(message, this.#tokenGeneration);
+    if (waitMs !== null) this.#reopen(waitMs);
+    return waitMs !== null;
   }
 
   /**
@@ -121,10 +127,10 @@ export class StreamKeeper implements ConnectionUser {
     this.#reopen();
   }
 
-  #reopen(): void {
+  #reopen(waitMs = 0): void {
     this.#drop();
     this.#owner.lost();
-    if (this.#started) this.#wait(0);
+    if (this.#started) this.#wait(waitMs);
   }
 
   /** Whether an abandoned stream may still answer. */
@@ -222,7 +228,8 @@ export class StreamKeeper implements ConnectionUser {
     }
     this.#tokenGeneration = tokens.generation;
     this.#hasAnswered = false;
-    const stream: Stream = endpoints.use(endpoint, this).stream(
+    const connection = endpoints.use(endpoint, this);
+    const stream: Stream = connection.stream(
       this.#path,
       { timeoutMs: 0, metadata: callMetadata(tokens, this.#requireLeader) },
       {
@@ -250,7 +257,7 @@ export class StreamKeeper implements ConnectionUser {
     );
     this.#stream = stream;
     this.#endpoint = endpoint;
-    this.#owner.opened();
+    this.#owner.opened(connection);
   }
 
   #ended(status: Status): void {
@@ -261,14 +268,11 @@ export class StreamKeeper implements ConnectionUser {
       if (!status.sent) this.#link.endpoints.lost(endpoint);
       else if (cannotServe(status)) this.#link.endpoints.suspect(endpoint);
     }
-    if (verdict === 'final') return this.#fail(status);
-    if (verdict === 'authenticate') {
-      if (!this.#link.tokens.used || this.#refreshes++ >= TOKEN_REFRESH_MAX) return this.#fail(status);
-      this.#link.tokens.stale(this.#tokenGeneration);
-    }
+    const authWaitMs = this.#authRetries.refused(status.message, this.#tokenGeneration);
+    if (verdict !== 'retry' && authWaitMs === null) return this.#fail(status);
     if (endpoint !== null) this.#link.endpoints.reconnecting(endpoint, status.message || 'the member ended the stream');
     this.#owner.lost();
-    if (this.#started) this.#wait(this.#backoff());
+    if (this.#started) this.#wait(authWaitMs ?? this.#backoff());
   }
 
   #fail(status: Status): void {
@@ -280,8 +284,6 @@ export class StreamKeeper implements ConnectionUser {
   /** 0 in the first round of endpoints, then growing. */
   #backoff(): number {
     const round = Math.floor(this.#failures++ / Math.max(1, this.#link.endpoints.size));
-    if (round === 0) return 0;
-    const base = Math.min(REOPEN_MAX_MS, REOPEN_MIN_MS * 2 ** Math.min(round, 10));
-    return base + this.#link.env.rng.below(Math.ceil(base / 4));
+    return round === 0 ? 0 : backoffMs(this.#link.env, round);
   }
 }

@@ -6,6 +6,8 @@ import type { Metadata } from './transport.js';
 
 /** A token with which no call was answered for this long may be the reason. */
 export const DOUBT_MS = 3000;
+/** Wait after a login that got no answer. */
+export const LOGIN_WAIT_MS = 250;
 
 /** Fetches a token with the client's name and password. */
 export type Authenticate = (done: (status: Status, token: string) => void) => void;

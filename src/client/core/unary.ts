@@ -1,5 +1,7 @@
 import { assert } from '../../base/util/assert.js';
 import type { TimerHandle } from '../../base/util/interfaces/env.js';
+import { AuthRetries } from './auth-retries.js';
+import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoints.js';
 import type { ConnectionUser } from './redialer.js';
 import type { Repeat, Status } from './status.js';
@@ -15,14 +17,9 @@ import {
   OK,
 } from './status.js';
 import type { Link } from './token.js';
-import { callMetadata } from './token.js';
+import { callMetadata, LOGIN_WAIT_MS } from './token.js';
 import type { Call, UnaryDone } from './transport.js';
 
-/** Wait after each round of endpoints; doubles, with a quarter of jitter. */
-const ROUND_WAIT_MIN_MS = 25;
-const ROUND_WAIT_MAX_MS = 1000;
-/** Token refreshes of one call before it fails. */
-const TOKEN_REFRESH_MAX = 3;
 /** With several endpoints, a read without an answer after this fraction (1/n) of its remaining time goes to the next too. */
 const READ_ATTEMPT_SHARE = 3;
 /** While the client closes, it does so after this long. */
@@ -60,7 +57,7 @@ export class UnaryCall implements Call, ConnectionUser {
   /** Attempts of a read that were too slow, the first at each endpoint. They may still be the first to answer. */
   #slow: Map<Endpoint, Call> | null = null;
   #attemptToken = 0;
-  #refreshes = 0;
+  #authRetries: AuthRetries | null = null;
   #rounds = 0;
   /** Endpoints tried in this round. */
   #tried: Set<Endpoint> | null = null;
@@ -138,7 +135,7 @@ export class UnaryCall implements Call, ConnectionUser {
         if (!isLoginDelayed(status)) return this.#finish(status, null);
         // The login has a timeout of its own, and may have begun long before this call.
         this.#lastFailure = status.cause ?? status;
-        this.#wait(ROUND_WAIT_MAX_MS / 4);
+        this.#wait(LOGIN_WAIT_MS);
       });
       return;
     }
@@ -183,7 +180,7 @@ export class UnaryCall implements Call, ConnectionUser {
 
   #answered(endpoint: Endpoint, status: Status, reply: Buffer | null): void {
     this.#endAttempt();
-    const { endpoints, tokens } = this.#link;
+    const { endpoints } = this.#link;
     if (status.code === GrpcCode.OK) {
       assert(reply !== null, 'a call that succeeded has a reply');
       endpoints.good(endpoint);
@@ -193,15 +190,12 @@ export class UnaryCall implements Call, ConnectionUser {
     const verdict = judge(status, this.#options.repeat);
     if (verdict === 'authenticate') {
       endpoints.good(endpoint);
-      if (this.#options.anonymous || !tokens.used || this.#refreshes++ >= TOKEN_REFRESH_MAX) {
-        this.#finish(status, null);
-        return;
-      }
-      tokens.stale(this.#attemptToken);
+      this.#authRetries ??= new AuthRetries(this.#link);
+      const waitMs = this.#options.anonymous ? null : this.#authRetries.refused(status.message, this.#attemptToken);
+      if (waitMs === null) return this.#finish(status, null);
       this.#lastFailure = status;
       this.#options.onRetry?.(endpoint.url, status.message);
-      this.#next();
-      return;
+      return waitMs === 0 ? this.#next() : this.#wait(waitMs);
     }
     if (!status.sent) endpoints.lost(endpoint);
     else if (cannotServe(status)) endpoints.suspect(endpoint);
@@ -231,8 +225,7 @@ export class UnaryCall implements Call, ConnectionUser {
       return;
     }
     this.#tried.clear();
-    const base = Math.min(ROUND_WAIT_MAX_MS, ROUND_WAIT_MIN_MS * 2 ** Math.min(this.#rounds++, 10));
-    this.#wait(base + this.#link.env.rng.below(Math.ceil(base / 4)));
+    this.#wait(backoffMs(this.#link.env, this.#rounds++));
   }
 
   #wait(ms: number): void {

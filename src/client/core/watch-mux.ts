@@ -1,22 +1,21 @@
 import type { TimerHandle } from '../../base/util/interfaces/env.js';
 import type { Event, WatchId, WatchResponse } from '../../base/wire/index.js';
+import { BACKGROUND_PROGRESS_MS, BackgroundProgress } from './background-progress.js';
 import { decodeWatch, encodeWatchCancel, encodeWatchCreate, WATCH_PROGRESS } from './codec.js';
 import type { Status } from './status.js';
-import { CLOSED, GrpcCode, isTokenStale } from './status.js';
+import { CLOSED, GrpcCode } from './status.js';
 import { StreamKeeper } from './stream-keeper.js';
 import type { Link } from './token.js';
+import type { Connection } from './transport.js';
 import type { WatchEnd, WatchSink, WatchSpec } from './watcher.js';
 import { Watcher } from './watcher.js';
 
 const WATCH_PATH = '/etcdserverpb.Watch/Watch';
 
-/** Token refreshes after refused creates before the watch ends. */
-const TOKEN_REFRESH_MAX = 3;
-
 export interface WatchMuxOptions {
   readonly requireLeader: boolean;
-  /** Interval of progress requests, which advance the resume revision of idle watches; 0 is never. */
-  readonly progressRequestMs: number;
+  /** Interval of progress requests, which advance the resume revision of idle watches; 0 is never. See also BackgroundProgress. */
+  readonly progressRequestMs: number | 'background';
 }
 
 /**
@@ -37,13 +36,14 @@ export class WatchMux {
   #progressTimer: TimerHandle | null = null;
   /** Unanswered progress requests on this stream. A member may ignore them. */
   #progressPending = 0;
-  #refreshes = 0;
+  /** Belongs to the open stream. */
+  #background: BackgroundProgress | null = null;
 
   constructor(link: Link, options: WatchMuxOptions) {
     this.#link = link;
     this.#options = options;
     this.#keeper = new StreamKeeper(link, WATCH_PATH, options.requireLeader, {
-      opened: () => this.#opened(),
+      opened: (connection) => this.#opened(connection),
       message: (reply) => this.#message(decodeWatch(reply)),
       lost: () => this.#lost(),
       failed: (status) => this.#failed(status),
@@ -97,12 +97,18 @@ export class WatchMux {
   /** Asks for a progress notification for all watches. A member does not answer while one of them lags. */
   requestProgress(): void {
     if (!this.#keeper.open || this.#byId.size === 0) return;
+    this.#background?.programAsked();
+    this.#sendProgressRequest();
+  }
+
+  #sendProgressRequest(): void {
     this.#progressPending++;
     this.#keeper.send(WATCH_PROGRESS);
   }
 
   close(): void {
     this.#keeper.stop();
+    this.#background?.stop();
     this.#stopProgress();
     for (const watcher of [...this.#watchers]) this.#end(watcher, endOf(CLOSED));
   }
@@ -110,6 +116,7 @@ export class WatchMux {
   #create(watcher: Watcher, isMemberCurrent = false): void {
     watcher.isMemberCurrent = isMemberCurrent;
     watcher.state = 'creating';
+    watcher.requestedRevision = watcher.nextRevision;
     this.#creating.push(watcher);
     this.#keeper.send(encodeWatchCreate(watcher.spec, watcher.nextRevision));
   }
@@ -134,7 +141,10 @@ export class WatchMux {
     this.#stopProgress();
   }
 
-  #opened(): void {
+  #opened(connection: Connection): void {
+    if (this.#options.progressRequestMs === 'background') {
+      this.#background = new BackgroundProgress(this.#link, connection, () => this.#sendProgressRequest());
+    }
     for (const watcher of this.#watchers) if (watcher.state === 'queued') this.#create(watcher);
   }
 
@@ -161,10 +171,13 @@ export class WatchMux {
     this.#creating = [];
     this.#byId.clear();
     this.#progressPending = 0;
+    this.#background?.stop();
+    this.#background = null;
   }
 
   #message(response: WatchResponse): void {
     this.#keeper.good();
+    if (response.header) this.#background?.saw(response.header);
     if (response.created) return this.#created(response);
     if (response.watchId === -1 && !response.canceled && response.events.length === 0)
       return this.#progressAll(response);
@@ -194,7 +207,7 @@ export class WatchMux {
     // Fixes the start of a watch "from now on", so that a new stream misses nothing.
     if (watcher.nextRevision === 0) watcher.nextRevision = revision + 1;
     this.#byId.set(watcher.id, watcher);
-    this.#refreshes = 0;
+    if (this.#creating.length === 0) this.#keeper.authorized();
     if (!watcher.announced) {
       watcher.announced = true;
       watcher.sink.created(revision);
@@ -204,14 +217,10 @@ export class WatchMux {
   /** Handles a response with both created and canceled set: the create was refused. */
   #refused(watcher: Watcher, response: WatchResponse): void {
     const reason = bareReason(response.cancelReason);
-    if (isTokenStale(reason.message) && this.#link.tokens.used && this.#refreshes++ < TOKEN_REFRESH_MAX) {
-      watcher.state = 'queued';
-      this.#keeper.restart();
-      return;
-    }
+    watcher.state = 'queued';
+    if (this.#keeper.maybeRestart(reason.message)) return;
     // A member checks a watch against its own copy of the permissions, which may lack a grant that was just made.
     if (reason.code === GrpcCode.PERMISSION_DENIED && !watcher.isMemberCurrent) {
-      watcher.state = 'queued';
       this.#keeper.catchUp(() => watcher.state === 'queued' && this.#create(watcher, true));
       return;
     }
@@ -246,18 +255,21 @@ export class WatchMux {
   #progressAll(response: WatchResponse): void {
     const revision = response.header?.revision ?? 0;
     if (this.#progressPending > 0) this.#progressPending--;
+    const isShown = this.#background?.answered(revision) ?? true;
     for (const watcher of [...this.#byId.values()]) {
       const isEarlier = watcher.earlierProgressRequests > 0;
       if (isEarlier) watcher.earlierProgressRequests--;
       const counts = !isEarlier || watcher.createdRevision < revision || watcher.nextRevision > revision;
-      if (counts) this.#progress(watcher, response);
+      if (counts) this.#progress(watcher, response, isShown);
     }
   }
 
-  #progress(watcher: Watcher, response: WatchResponse): void {
+  #progress(watcher: Watcher, response: WatchResponse, isShown = true): void {
+    // A listener of another watch may just have ended this one.
+    if (watcher.state === 'ended') return;
     const revision = response.header?.revision ?? 0;
     if (watcher.nextRevision <= revision) watcher.nextRevision = revision + 1;
-    this.#deliver(watcher, response, []);
+    if (isShown) this.#deliver(watcher, response, []);
   }
 
   #events(watcher: Watcher, response: WatchResponse): void {
@@ -306,12 +318,21 @@ export class WatchMux {
   }
 
   #armProgress(): void {
-    if (this.#options.progressRequestMs === 0 || this.#progressTimer !== null) return;
-    this.#progressTimer = this.#link.env.timers.set(this.#options.progressRequestMs, () => {
+    const { progressRequestMs } = this.#options;
+    if (progressRequestMs === 0 || this.#progressTimer !== null) return;
+    const isBackground = progressRequestMs === 'background';
+    this.#progressTimer = this.#link.env.timers.set(isBackground ? BACKGROUND_PROGRESS_MS : progressRequestMs, () => {
       this.#progressTimer = null;
-      this.requestProgress();
+      if (isBackground) this.#tickBackground();
+      else this.requestProgress();
       if (this.#watchers.size > 0) this.#armProgress();
     });
+  }
+
+  #tickBackground(): void {
+    const live = [...this.#byId.values()];
+    if (!live.some(({ resumes }) => resumes)) return;
+    this.#background?.tick(live.reduce((highest, { requestedRevision }) => Math.max(highest, requestedRevision), 0));
   }
 
   #stopProgress(): void {

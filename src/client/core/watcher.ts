@@ -64,6 +64,10 @@ export class Watcher {
    * notification. 0 for a watch "from now on" until it is created.
    */
   nextRevision: number;
+  /** Start revision of the create request on the current stream. */
+  requestedRevision = 0;
+  /** False if its owner cancels it at an interruption, so that it needs no background progress. */
+  resumes = true;
   /** Store revision when the watch was created on the current stream. */
   createdRevision = 0;
   /** Pending progress requests sent before the watch was created: their answers may not cover it. */

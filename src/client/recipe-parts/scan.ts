@@ -1,4 +1,5 @@
 import type { CallOptions } from '../calls/caller.js';
+import { abortable } from '../calls/iterators.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import { fromKey, resolveRange } from '../messages/bytes.js';
@@ -35,9 +36,9 @@ const PAGE_KEYS_MAX = 10_000;
 export async function* pages(
   client: BasicClient,
   prefix: Bytes,
-  options: ScanOptions = {},
+  options: Omit<ScanOptions, 'signal'>,
+  signal: AbortSignal,
 ): AsyncGenerator<Pick<RangeResult, 'header' | 'kvs'>> {
-  options = readOptions(options);
   const { pageSize, rangeEnd: end, ...rest } = options;
   const range = resolveRange(prefix, end === undefined ? { prefix: true } : { rangeEnd: end });
   const rangeEnd = fromKey(range.rangeEnd);
@@ -46,7 +47,7 @@ export async function* pages(
   let limit = pageSize ?? FIRST_PAGE_KEYS;
   let triesStream = pageSize === undefined;
   for (;;) {
-    const page = await client.get(from, { ...rest, rangeEnd, revision, limit });
+    const page = await client.get(from, { ...rest, rangeEnd, revision, limit, signal });
     const last = page.kvs.at(-1);
     const bytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
     if (last !== undefined) from = keyAfter(last);
@@ -57,7 +58,7 @@ export async function* pages(
     if (!triesStream) continue;
     triesStream = false;
     try {
-      for await (const { kvs } of client.kv.stream(from, { ...rest, rangeEnd, revision })) {
+      for await (const { kvs } of client.kv.stream(from, { ...rest, rangeEnd, revision, signal })) {
         if (kvs.length === 0) continue;
         from = keyAfter(kvs.at(-1) as KeyValue);
         yield { header: page.header, kvs };
@@ -74,6 +75,23 @@ function keyAfter({ key }: KeyValue): Buffer {
   return Buffer.concat([key, Buffer.alloc(1)]);
 }
 
-export async function* scan(client: BasicClient, prefix: Bytes, options?: ScanOptions): AsyncGenerator<KeyValue> {
-  for await (const page of pages(client, prefix, options)) yield* page.kvs;
+/** Yields what `read` makes of each key with a prefix. */
+export function scan<T>(
+  client: BasicClient,
+  prefix: Bytes,
+  given: ScanOptions | undefined,
+  read: (kv: KeyValue) => T | Promise<T>,
+): AsyncGenerator<T> {
+  return abortable(
+    'finite',
+    () => readOptions(given),
+    async function* (signal, options) {
+      for await (const { kvs } of pages(client, prefix, options, signal)) {
+        for (const kv of kvs) {
+          if (signal.aborted) return;
+          yield read(kv);
+        }
+      }
+    },
+  );
 }

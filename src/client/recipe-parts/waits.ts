@@ -100,7 +100,7 @@ export async function nextChange(
   const { clock, timers } = client.caller.core.env;
   const began = clock.now();
   const watch = client.watch(key, { ...options, startRevision: revision + 1 });
-  watch.once('interrupted', () => watch.cancel());
+  watch.cancelAtInterruption();
   watch.once('created', (createdAt) => {
     if (createdAt >= revision && clock.now() - began < SAME_STORE_MS) return;
     const timer = timers.set(READ_AGAIN_MS, () => watch.cancel());

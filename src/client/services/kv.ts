@@ -1,5 +1,6 @@
 import * as wire from '../../base/wire/index.js';
 import type { Caller, CallOptions } from '../calls/caller.js';
+import { abortable } from '../calls/iterators.js';
 import { serverStream } from '../calls/server-stream.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
@@ -134,10 +135,17 @@ export class KvService {
    * Yields the answer of `get` in chunks, in the order of keys. Only the last chunk has `header`, `more` and `count`.
    * `timeoutMs` holds for each chunk. Needs etcd 3.7 or Keel, and is not retried; `scan` works with all, and is.
    */
-  async *stream(key: Bytes, options: GetOptions & CallOptions = {}): AsyncGenerator<RangeResult> {
-    options = readStreamOptions(options);
+  stream(key: Bytes, options: GetOptions & CallOptions = {}): AsyncGenerator<RangeResult> {
+    return abortable(
+      'finite',
+      () => readStreamOptions(options),
+      (signal, read) => this.#chunks(key, read, signal),
+    );
+  }
+
+  async *#chunks(key: Bytes, options: GetOptions & CallOptions, signal: AbortSignal): AsyncGenerator<RangeResult> {
     const { prefix } = this.#caller;
-    const { signal, timeoutMs = this.#caller.timeoutMs } = options;
+    const { timeoutMs = this.#caller.timeoutMs } = options;
     const request = wire.encodeRangeRequest(prefixed(prefix, rangeRequest(key, options)));
     for await (const reply of serverStream(this.#caller, KV.RangeStream.path, request, { signal, timeoutMs })) {
       const { rangeResponse } = wire.RangeStreamResponse.decode(reply);

@@ -1,5 +1,6 @@
 import * as wire from '../../base/wire/index.js';
 import type { Caller, CallOptions } from '../calls/caller.js';
+import { abortable } from '../calls/iterators.js';
 import { serverStream } from '../calls/server-stream.js';
 import { callOptions, callPart, signalOnly } from '../messages/option-names.js';
 import type { Header } from '../messages/results.js';
@@ -128,13 +129,20 @@ export class MaintenanceService {
    * Yields the database of a member as a file in etcd's format; the last 32 bytes are its SHA-256.
    * Throws if the connection is lost: a snapshot cannot be resumed.
    */
-  async *snapshot(
+  snapshot(
     endpoint?: string | URL,
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<SnapshotChunk> {
-    options = readSnapshotOptions(options);
+    return abortable(
+      'finite',
+      () => readSnapshotOptions(options),
+      (signal) => this.#chunks(endpoint, signal),
+    );
+  }
+
+  async *#chunks(endpoint: string | URL | undefined, signal: AbortSignal): AsyncGenerator<SnapshotChunk> {
     const { path, request, response } = Maintenance.Snapshot;
-    const settings = { endpoint, signal: options.signal, timeoutMs: 0 };
+    const settings = { endpoint, signal, timeoutMs: 0 };
     for await (const reply of serverStream(this.#caller, path, request.encode({}), settings))
       yield response.decode(reply);
   }

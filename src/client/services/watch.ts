@@ -2,6 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
 import { FilterType, WatchCreateRequest } from '../../base/wire/index.js';
 import { addAbortListener, removeAbortListener } from '../calls/abort-listeners.js';
+import { onReturn } from '../calls/iterators.js';
 import { tell, tellStopped } from '../calls/listeners.js';
 import type { WatchMux } from '../core/watch-mux.js';
 import type { WatchBatch as CoreBatch, Watcher } from '../core/watcher.js';
@@ -93,12 +94,17 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   readonly #mux: WatchMux;
   readonly #watcher: Watcher;
   readonly #signal: AbortSignal | undefined;
-  readonly #onAbort = () => this.cancel();
+  readonly #onAbort = () => {
+    this.#dropQueue();
+    this.cancel();
+  };
   /** Listeners run in the async context of the call that made this watch, not in that of the stream, which all share. */
   readonly #context = new AsyncResource('KeelWatch');
   #queue: CoreBatch[] = [];
   #queuedEvents = 0;
   #queuedBytes = 0;
+  /** Revision of the first event that was dropped from the queue. */
+  #droppedRevision: number | undefined;
   /** Wakes the waiting iterator. */
   #wake: (() => void) | null = null;
   #iterated = false;
@@ -144,9 +150,10 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
     else addAbortListener(options.signal, this.#onAbort);
   }
 
-  /** Revision to resume from after an interruption; 0 for a watch "from now on" that is not created yet. */
+  /** Revision to resume from after an interruption; 0 for a watch "from now on" that is not created yet. It goes back to the first dropped batch. */
   get nextRevision(): number {
-    return this.#watcher.nextRevision;
+    this.#dropIfAborted();
+    return this.#droppedRevision ?? this.#watcher.nextRevision;
   }
 
   /** Resolves with the store's revision when the watch is created; rejects if it ends before. */
@@ -176,6 +183,12 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
     this.#mux.requestProgress();
   }
 
+  /** @internal for a helper that reads its keys again after the loss of a member, and so never resumes its watch */
+  cancelAtInterruption(): void {
+    this.#watcher.resumes = false;
+    this.once('interrupted', () => this.cancel());
+  }
+
   /** Ends the watch. An iterator first returns the queued batches. */
   cancel(): void {
     if (this.#over) return;
@@ -186,7 +199,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   /** Ends the watch, and drops the batches that are still queued. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#queue = [];
+    this.#dropQueue();
     this.cancel();
   }
 
@@ -194,24 +207,35 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
     this.cancel();
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<WatchBatch, void, undefined> {
+  [Symbol.asyncIterator](): AsyncGenerator<WatchBatch, void, undefined> {
+    return onReturn(this.#batches(), this.#onAbort);
+  }
+
+  async *#batches(): AsyncGenerator<WatchBatch, void, undefined> {
     this.#iterated = true;
-    try {
-      for (;;) {
-        const batch = this.#take();
-        if (batch !== undefined) {
-          yield batch;
-          continue;
-        }
-        if (this.#error !== null) throw this.#error;
-        if (this.#over) return;
-        await new Promise<void>((resolve) => {
-          this.#wake = resolve;
-        });
+    while (!this.#signal?.aborted) {
+      const batch = this.#take();
+      if (batch !== undefined) {
+        yield batch;
+        continue;
       }
-    } finally {
-      this.cancel();
+      if (this.#error !== null) throw this.#error;
+      if (this.#over) return;
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
     }
+    this.#onAbort();
+  }
+
+  #dropQueue(): void {
+    this.#droppedRevision ??= this.#queue.find(({ events }) => events.length > 0)?.events[0]?.kv?.modRevision;
+    this.#queue = [];
+  }
+
+  /** The signal's listener is not enough: the program's own listeners may run first, and a watch that has ended has none. */
+  #dropIfAborted(): void {
+    if (this.#signal?.aborted) this.#dropQueue();
   }
 
   get #listened(): boolean {
@@ -231,6 +255,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   }
 
   #take(): WatchBatch | undefined {
+    this.#dropIfAborted();
     const batch = this.#queue.shift();
     if (batch === undefined) return undefined;
     this.#queuedEvents -= batch.events.length;

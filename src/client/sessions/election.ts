@@ -1,3 +1,4 @@
+import { abortable } from '../calls/iterators.js';
 import { leaderOf, leadersOf } from '../concurrency/leaders.js';
 import { Place, queuePrefix } from '../concurrency/queue-place.js';
 import { GrpcCode } from '../core/status.js';
@@ -72,9 +73,16 @@ export class Election {
   }
 
   /** Yields the current leader, then each change of leader or value. It needs no living session. */
-  async *observe(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<KeyValue> {
-    options = readObserveOptions(options);
-    for await (const leader of leadersOf(this.#session.client, this.#prefix, options.signal)) {
+  observe(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<KeyValue> {
+    return abortable(
+      'endless',
+      () => readObserveOptions(options),
+      (signal) => this.#leaders(signal),
+    );
+  }
+
+  async *#leaders(signal: AbortSignal): AsyncGenerator<KeyValue> {
+    for await (const leader of leadersOf(this.#session.client, this.#prefix, signal)) {
       if (leader !== undefined) yield leader;
     }
   }

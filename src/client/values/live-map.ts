@@ -173,9 +173,9 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
     const options = { prefix: true, startRevision: this.#revision + 1, progressNotify: true, signal };
     const watch = this.#client.watch(this.#prefix, options);
     let isInterrupted = false;
+    watch.cancelAtInterruption();
     watch.once('interrupted', () => {
       isInterrupted = true;
-      watch.cancel();
       this.#setConnected(false);
     });
     const late = timers.set(SAME_STORE_MS, () => this.#setConnected(false));
@@ -227,10 +227,9 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
       const began = this.#client.caller.core.env.clock.now();
       const changes: Change<T>[] = [];
       const missing = new Set(this.#stamps.keys());
-      const options = { revision: at, signal: this.#stop.signal };
       let revision = at;
       try {
-        for await (const { kvs, header } of pages(this.#client, this.#prefix, options)) {
+        for await (const { kvs, header } of pages(this.#client, this.#prefix, { revision: at }, this.#stop.signal)) {
           revision ||= header.revision;
           for (const kv of kvs) {
             missing.delete(`${kv.key}`);

@@ -107,10 +107,11 @@ export class Values<Out, In = Out> {
   }
 
   /** Yields the keys with a prefix and their values, read in pages at one revision. */
-  async *entries(prefix: Bytes = '', options?: Omit<ScanOptions, 'keysOnly'>): AsyncGenerator<[string, Out]> {
-    for await (const { key, value } of scan(this.#client, prefix, options)) {
-      yield [`${key}`, await this.#format.decode(key, value)];
-    }
+  entries(prefix: Bytes = '', options?: Omit<ScanOptions, 'keysOnly'>): AsyncGenerator<[string, Out]> {
+    return scan<[string, Out]>(this.#client, prefix, options, async ({ key, value }) => [
+      `${key}`,
+      await this.#format.decode(key, value),
+    ]);
   }
 
   /** Reads the keys with a prefix into a map that follows them until it is closed, or until the signal. */

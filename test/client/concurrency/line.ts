@@ -57,6 +57,8 @@ export class Line implements Dialer {
   lastTxn: TxnRequest | undefined;
   /** The size of all messages that streams have received. */
   streamedBytes = 0;
+  /** Whether the client is kept from seeing that the member has ended a stream. */
+  hidesEnds = false;
   readonly #real: Dialer;
   readonly #next = new Map<string, Fault[]>();
   readonly #always = new Map<string, Fault>();
@@ -67,6 +69,11 @@ export class Line implements Dialer {
 
   constructor(real: Dialer) {
     this.#real = real;
+  }
+
+  /** Counts the streams that were neither cancelled nor cut. */
+  get openStreams(): number {
+    return this.#breakers.size;
   }
 
   /** Gives one fault to each of the next calls of this name. */
@@ -123,7 +130,7 @@ export class Line implements Dialer {
             this.streamedBytes += reply.length;
             handlers.message(reply);
           },
-          end: (why) => handlers.end(why),
+          end: (why) => this.hidesEnds || handlers.end(why),
         });
         const cancel = () => {
           this.#breakers.delete(breakIfCut);

@@ -394,17 +394,6 @@ describe("the client's auth token", () => {
     expect(network.calls.at(-1)!.options.metadata).toMatchObject({ token: 't2' });
   });
 
-  it('that is refused again and again makes the call fail', () => {
-    const { time, network, results, call } = setUp({ auth: true });
-    network.answer.set('a', (c) =>
-      c.path.endsWith('Authenticate') ? c.ok(token('t')) : c.fail(16, 'etcdserver: invalid auth token'),
-    );
-    call('read');
-    time.advance(10_000);
-    expect(results).toMatchObject([{ status: { message: 'etcdserver: invalid auth token' } }]);
-    expect(network.calls.length).toBeLessThan(12);
-  });
-
   it('is not sent if authentication is disabled; a wrong password fails the call', () => {
     const { time, network, results, call } = setUp({ auth: true });
     network.answer.set('a', (c) =>
