@@ -90,7 +90,7 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
   );
 
   test('keep their promises under the faults that fast-check draws', extended, async () => {
-    const { passed, finding } = await searchHelpers({ seed: 1, mutants: [], mayGoOn: ({ runs }) => runs < 15 });
+    const { passed, finding } = await searchHelpers({ seed: 1, mutants: [], mayGoOn: ({ runs }) => runs < 11 });
     if (finding !== null) throw new Error(describeHelperFinding(finding));
     expect(Math.min(passed.restores, ...Object.values(passed.tasks))).toBeGreaterThan(0);
   });

@@ -4,8 +4,12 @@ import type { Mutant } from './mutant.js';
 export interface ClientMutant extends Mutant {
   /** Numbers of the promises in test/client/promises.md that it breaks. */
   readonly promises: readonly string[];
-  /** The programs and kinds of faults under which one of a few runs shows it. */
-  readonly aim: { readonly programs: readonly string[]; readonly faults: readonly string[] };
+  /** The programs, kinds of faults and logins (default: all) under which one of a few runs shows it. */
+  readonly aim: {
+    readonly programs: readonly string[];
+    readonly faults: readonly string[];
+    readonly logins?: readonly string[];
+  };
 }
 
 const WITH_LOCK = 'client/concurrency/with-lock.js';
@@ -13,6 +17,9 @@ const ACQUIRE = 'client/concurrency/acquire.js';
 const PLACE = 'client/concurrency/queue-place.js';
 const REDIALER = 'client/core/redialer.js';
 const LIVE_MAP = 'client/values/live-map.js';
+const AUTH_RETRIES = 'client/core/auth-retries.js';
+const WATCH = 'client/services/watch.js';
+const ITERATORS = 'client/calls/iterators.js';
 const NAMESPACE = 'client/namespace.js';
 
 /** Edits that put a user's natural attempt in the place of a call. */
@@ -32,14 +39,14 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     name: 'client-login-timeout-is-final',
     breaks: 'a login that times out during an outage ends every watch',
     promises: ['M2', 'L9', 'R2'],
-    aim: { programs: ['settings', 'leader'], faults: ['no-quorum'] },
+    aim: { programs: ['settings', 'leader'], faults: ['no-quorum'], logins: ['simple', 'jwt'] },
     edits: [{ file: 'client/core/stream-keeper.js', from: 'isLoginDelayed(status) ||', to: '' }],
   },
   {
     name: 'client-keeps-token-after-restore',
     breaks: 'a client keeps a token for whose index a restored store waits, so that all its calls time out',
     promises: ['C2'],
-    aim: { programs: ['update'], faults: ['restore'] },
+    aim: { programs: ['update'], faults: ['restore'], logins: ['simple'] },
     edits: [{ file: 'client/core/token.js', from: 'this.fetch(() => { });', to: ';' }],
   },
   {
@@ -54,6 +61,62 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
         to: "verdict === 'final' || alone || (this.attempts = (this.attempts ?? 0) + 1) >= 100",
       },
     ],
+  },
+  {
+    name: 'client-certificate-is-not-retried',
+    breaks: 'a new user fails the calls of a client that logs in by certificate',
+    promises: ['C16', 'C4'],
+    aim: { programs: ['patient'], faults: ['users'], logins: ['certificate'] },
+    edits: [{ file: AUTH_RETRIES, from: '|| tokens.token === null', to: '' }],
+  },
+  {
+    name: 'client-three-logins-at-most',
+    breaks: 'a script that adds roles ends calls, watches and renewals after three new tokens',
+    promises: ['C16', 'C4'],
+    aim: { programs: ['patient'], faults: ['users'], logins: ['jwt'] },
+    edits: [
+      {
+        file: AUTH_RETRIES,
+        from: '!this.#mayPassLater(message)',
+        to: '!this.#mayPassLater(message) || this.#retries >= 3',
+      },
+    ],
+  },
+  {
+    name: 'client-watch-drains-after-signal',
+    breaks: 'a watch delivers its queued batches after its signal',
+    promises: ['C17'],
+    aim: { programs: ['patient'], faults: ['abort'], logins: ['none'] },
+    edits: [
+      {
+        file: WATCH,
+        from: 'this.#signal = options.signal;',
+        to: "options.signal?.addEventListener('abort', () => this.cancel()); options = { ...options, signal: undefined };",
+      },
+    ],
+  },
+  {
+    name: 'client-watch-skips-dropped-batches',
+    breaks: 'a watch that is resumed from nextRevision misses the batches that were queued',
+    promises: ['C17'],
+    aim: { programs: ['patient'], faults: ['abort'], logins: ['none'] },
+    edits: [{ file: WATCH, from: 'this.#droppedRevision ?? this.#watcher', to: 'this.#watcher' }],
+  },
+  {
+    name: 'client-return-waits-for-event',
+    breaks: 'return() ends an iterator only at its next item',
+    promises: ['C17'],
+    aim: { programs: ['patient'], faults: ['abort'], logins: ['none'] },
+    edits: [
+      { file: ITERATORS, from: 'stop(); return end(value);', to: 'return Promise.resolve(end(value)).finally(stop);' },
+    ],
+  },
+  {
+    name: 'client-quiet-watch-falls-behind',
+    breaks: 'a quiet watch fails when it resumes after a compaction',
+    promises: ['W5'],
+    aim: { programs: ['patient'], faults: ['quiet-watch'], logins: ['none'] },
+    edits: [{ file: 'client/keel-client.js', from: "?? 'background'", to: '?? 0' }],
   },
   {
     name: 'client-busy-holder-succeeds',
@@ -154,7 +217,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     name: 'client-map-stops-silently',
     breaks: 'a live map emits no error after a revoked permission',
     promises: ['M6'],
-    aim: { programs: ['revoked'], faults: ['reset'] },
+    aim: { programs: ['revoked'], faults: ['reset'], logins: ['simple', 'jwt'] },
     edits: [{ file: LIVE_MAP, from: "tellStopped(this, 'a live map', 'WARN_LIVE_MAP_STOPPED', failure);", to: ';' }],
   },
   {

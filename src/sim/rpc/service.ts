@@ -10,14 +10,21 @@ import { decodeFrame, encodeFrame } from './frames.js';
 
 /**
  * Opens a member's client port in the simulator: the production router behind simulated connections.
- * @param certificateName user of calls without a token; '' for none, so that clients must log in with a password
+ * @param certificateName user of calls without a token, or a function of the client's address that returns it;
+ *   '' for none, so that clients must log in with a password
  */
-export function serveClients(member: Member, env: Env, address: string, certificateName = ROOT_NAME): void {
+export function serveClients(
+  member: Member,
+  env: Env,
+  address: string,
+  certificateName: string | ((remote: string) => string) = ROOT_NAME,
+): void {
+  const nameOf = typeof certificateName === 'string' ? () => certificateName : certificateName;
   const router = new Router(member, env, { watchProgressMs: 2000 });
   const admission = new Admission(env.clock, env.timers, member.memory.admission);
   env.net.listen(
     address,
-    (conn) => void new ServedConnection(router, env, conn, admission, certificateName),
+    (conn) => void new ServedConnection(router, env, conn, admission, nameOf(conn.remote)),
     (err) => {
       if (err !== null) env.fatal(err);
     },

@@ -33,6 +33,8 @@ export class ClientStage {
   readonly recorder: Recorder | null;
   protected readonly holds = new Holds();
   protected readonly lives = new Map<string, Incarnation>();
+  /** The user of each host that logs in by certificate. */
+  protected readonly certificates = new Map<string, string>();
   /** Each of these functions ends the wait of one fault. */
   readonly #faultEnds = new Set<() => void>();
   #isHealed = false;
@@ -48,7 +50,8 @@ export class ClientStage {
 
   protected prepare(node: SimNode): void {
     node.onFailure = (err) => this.fail(err);
-    node.serveClients((member, env) => serveClients(member, env, `${node.name}:2379`, ''));
+    const userOf = (remote: string) => this.certificates.get(remote) ?? '';
+    node.serveClients((member, env) => serveClients(member, env, `${node.name}:2379`, userOf));
   }
 
   get endpoints(): string[] {

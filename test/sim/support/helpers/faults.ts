@@ -1,4 +1,5 @@
 /** The faults that a client can tell apart, and how the simulator makes them. */
+import { abortIterators, changeUsers, interruptQuietWatch } from './ending-faults.js';
 import { cutOffBehindBalancer, shutDown, writeThroughNat } from './production-faults.js';
 import type { Run } from './run.js';
 import type { SimStage } from './sim-stage.js';
@@ -112,6 +113,21 @@ export const HELPER_FAULTS = {
     phrase: 'a process with locks, a registration and a live map runs FOR at most, and closes its client',
     durations: [15, 60, 2000],
     make: (stage, { at, forMs, who }, run) => shutDown(run, stage, at % forMs, who),
+  },
+  users: {
+    phrase: 'an operator changes other users and roles FOR',
+    durations: [200, 1500],
+    make: (stage, { forMs }, run) => changeUsers(run, stage, forMs),
+  },
+  abort: {
+    phrase: 'a process reads a watch, a scan and an election FOR at most, and ends them',
+    durations: [10, 150, 600],
+    make: (stage, { at, forMs, who }, run) => abortIterators(run, stage, at % forMs, who > 0),
+  },
+  'quiet-watch': {
+    phrase: 'a process watches a key that does not change, and loses its connections after a compaction',
+    durations: [0],
+    make: (stage, _, run) => interruptQuietWatch(run, stage),
   },
 } as const satisfies Record<string, Fault>;
 

@@ -26,6 +26,7 @@ export const PROGRAM_NAMES = (Object.keys(PROGRAMS) as ProgramName[]).sort();
 /** Stands for the number of a promise if a run fails in another way. */
 export const UNEXPECTED = 'run';
 
+const LOGINS: Login[] = ['none', 'simple', 'jwt', 'certificate'];
 const FAULTS_MAX = 5;
 /** Latest start of a fault, and the time that the programs go on after the last one has ended. */
 const START_MS_MAX = 12_000;
@@ -78,11 +79,12 @@ export async function searchHelpers(search: HelperSearch): Promise<{ passed: Tot
   let finding = null as HelperFinding | null;
   let shrinkRuns = 0;
   const aims = CLIENT_MUTANTS.filter(({ name }) => !search.isPlain && mutants.includes(name)).map(({ aim }) => aim);
-  const aimed = <T extends string>(all: T[], part: 'programs' | 'faults') =>
-    all.filter((name) => aims.length === 0 || aims.some((aim) => aim[part].includes(name)));
+  const aimed = <T extends string>(all: T[], part: 'programs' | 'faults' | 'logins') =>
+    all.filter((name) => aims.length === 0 || aims.some((aim) => aim[part]?.includes(name) ?? true));
   const drawn = scenarios(
     aimed(PROGRAM_NAMES, 'programs'),
     aimed(Object.keys(HELPER_FAULTS) as HelperFault[], 'faults'),
+    aimed(LOGINS, 'logins'),
   );
   const property = fc.asyncProperty(drawn, async (scenario) => {
     const mayShrink = () => shrinkRuns++ < SHRINK_RUNS_MAX && (search.mayShrink?.() ?? true);
@@ -159,7 +161,8 @@ export async function explainHelperFinding(
 }
 
 export function describeHelperFinding({ scenario: { login, programs, steps }, violation }: HelperFinding): string {
-  const user = login === 'none' ? 'without a user' : `with a user and ${login} tokens`;
+  const proof = login === 'certificate' ? 'a certificate' : `${login} tokens`;
+  const user = login === 'none' ? 'without a user' : `with a user and ${proof}`;
   return [
     `${violation.promise}: ${violation.message}`,
     `in the programs ${programs.join(', ')}, ${user}${steps.length === 0 ? ', without any fault' : ':'}`,
@@ -167,7 +170,7 @@ export function describeHelperFinding({ scenario: { login, programs, steps }, vi
   ].join('\n');
 }
 
-function scenarios(programs: ProgramName[], kinds: HelperFault[]): fc.Arbitrary<Scenario> {
+function scenarios(programs: ProgramName[], kinds: HelperFault[], logins: Login[]): fc.Arbitrary<Scenario> {
   const step = (kind: HelperFault): fc.Arbitrary<Step> =>
     fc.record({
       kind: fc.constant(kind),
@@ -180,7 +183,7 @@ function scenarios(programs: ProgramName[], kinds: HelperFault[]): fc.Arbitrary<
     steps: fc
       .array(fc.oneof(...kinds.map(step)), { maxLength: FAULTS_MAX, size: 'max' })
       .map((steps) => [...steps].sort((a, b) => a.at - b.at)),
-    login: fc.constantFrom<Login>('none', 'simple', 'jwt'),
+    login: fc.constantFrom(...logins),
     seed: fc.noShrink(fc.nat(999_999)),
   });
 }

@@ -161,6 +161,8 @@ export class Run {
       // Tokens then name an index of the log that a restored store has not reached.
       () => Promise.all(Array.from({ length: 30 }, () => this.admin.put('filler', ''))),
       () => auth.enable(),
+      // A member that has not applied this yet ignores certificates, so the writes that it proposes are refused.
+      () => this.stage.sleep(250),
     ];
     for (const step of steps) {
       await this.insist(() => step().catch((err) => (/_EXIST$/.test(err.code) ? null : Promise.reject(err))));

@@ -8,8 +8,8 @@ import { behindBalancer, behindNat } from './balancer.js';
 import type { Actor, Api, Stage } from './stage.js';
 import { PASSWORD, PROCESSES } from './stage.js';
 
-/** The clients have no user, or one with a token of this kind that expires after a few seconds. */
-export type Login = 'none' | 'simple' | 'jwt';
+/** The clients have no user, one with a certificate, or one with a token of this kind that expires after a few seconds. */
+export type Login = 'none' | 'simple' | 'jwt' | 'certificate';
 
 const TOKEN_TTL_MS = 4000;
 const KEY_FILE = '/jwt.key';
@@ -30,12 +30,13 @@ export class SimStage extends ClientStage implements Stage {
   /** How far the wall clock of each process is ahead, in ms. */
   readonly #skews = new Map<string, number>();
   readonly #operator: KeelClient;
+  readonly #login: Login;
   readonly #hasBalancer: boolean;
   /** The member to which the load balancer has sent the last connection of each process. */
   readonly #routes = new Map<string, number>();
   #lastRoute = 0;
   #names = 0;
-  /** Time at which the last crash or freeze of a member ends. */
+  /** Time at which the last crash or freeze of a member, or the last change of users, ends. */
   #troubledUntil = Number.NEGATIVE_INFINITY;
   /** Time at which the last member that was cut off from the others came back; Infinity while one is cut off. */
   #isolatedUntil = Number.NEGATIVE_INFINITY;
@@ -44,7 +45,9 @@ export class SimStage extends ClientStage implements Stage {
   /** @param hasBalancer whether the processes know only one address, that of a load balancer */
   constructor(api: Api, seed: number, login: Login, hasBalancer = false, isRecorded = false) {
     const jwt = `jwt,sign-method=HS256,priv-key=${KEY_FILE},ttl=${TOKEN_TTL_MS}ms`;
-    super({ seed, config: { authTokenTtlMs: TOKEN_TTL_MS, authToken: login === 'jwt' ? jwt : 'simple' } }, isRecorded);
+    const config = { authTokenTtlMs: TOKEN_TTL_MS, authToken: login === 'jwt' ? jwt : 'simple' };
+    super({ seed, config }, isRecorded);
+    this.#login = login;
     this.api = api;
     this.#hasBalancer = hasBalancer;
     this.#rng = new Rng(seed);
@@ -59,11 +62,12 @@ export class SimStage extends ClientStage implements Stage {
     if (isBalanced) way = behindBalancer(way, () => this.#route(name));
     // Only this process has no streams. The real transport keeps a connection with streams alive by its pings.
     if (name.startsWith('nat')) way = behindNat(way, clock.now, timers.defer);
+    if (user !== null && this.#login === 'certificate') this.certificates.set(name, user);
     const client = new this.api.KeelClient({
       endpoints: isBalanced ? 'http://balancer:2379' : this.endpoints,
       dialer: this.dialer(name, way, timers),
       env: { clock, timers, rng: this.#rng.split(name) },
-      ...(user === null ? {} : { auth: { name: user, password: PASSWORD } }),
+      ...(user === null || this.certificates.has(name) ? {} : { auth: { name: user, password: PASSWORD } }),
     });
     return {
       name,
@@ -161,6 +165,25 @@ export class SimStage extends ClientStage implements Stage {
   async blockNext(ms: number): Promise<void> {
     this.#blockMs = ms;
     await this.sleep(ms);
+  }
+
+  /** Runs an operator's script that adds and removes other tenants. Another fault may fail any of its calls. */
+  async changeUsers(ms: number): Promise<void> {
+    const { auth } = this.#operator;
+    const until = this.now() + ms;
+    this.#troubledUntil = Math.max(this.#troubledUntil, until);
+    while (this.now() < until) {
+      const name = this.newName('other');
+      try {
+        await auth.roleAdd(name);
+        await auth.userAdd(name, null);
+        await auth.userGrantRole(name, name);
+        await auth.userDelete(name);
+        await auth.roleDelete(name);
+      } catch {
+        await this.sleep(100);
+      }
+    }
   }
 
   async compact(): Promise<void> {
