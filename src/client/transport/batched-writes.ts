@@ -15,6 +15,7 @@ interface InnerCall {
 
 interface InnerChannel {
   createLoadBalancingCall?(config: unknown, path: string, ...more: unknown[]): InnerCall;
+  createRetryingCall?(config: unknown, path: string, ...more: unknown[]): InnerCall;
 }
 
 /** Lets the messages that wait behind a write leave together. A grpc-js with other internals is left as it is. */
@@ -27,6 +28,8 @@ export function batchStreamWrites(client: Client): void {
     if (SHARED_STREAMS.includes(path)) batchWrites(call);
     return call;
   };
+  // The channel's retries are off, so the layer above this call would only copy its metadata and buffer its messages.
+  internalChannel.createRetryingCall = internalChannel.createLoadBalancingCall;
 }
 
 function batchWrites(call: InnerCall): void {

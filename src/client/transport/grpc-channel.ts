@@ -1,7 +1,13 @@
 import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
 import { isIP } from 'node:net';
-import type { ChannelCredentials, ClientOptions, experimental, Client as GrpcClient } from '@grpc/grpc-js';
+import type {
+  ChannelCredentials,
+  ChannelInterface,
+  ClientOptions,
+  experimental,
+  Client as GrpcClient,
+} from '@grpc/grpc-js';
 import type { Names } from '../../base/dns/name-lookup.js';
 import { connectTls } from '../../base/pki/x509/connect.js';
 import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '../../base/util/time/real-timers.js';
@@ -10,6 +16,7 @@ import { batchStreamWrites } from './batched-writes.js';
 import type { TlsSettings } from './tls.js';
 
 export type Grpc = typeof import('@grpc/grpc-js');
+export type GrpcCall = ReturnType<ChannelInterface['createCall']>;
 
 const INT32_MAX = 2147483647;
 /** HTTP/2 window in bytes: a round trip carries at most this much. grpc-go's window grows to the same size. */
@@ -79,6 +86,11 @@ export class Channel {
     let sum = 0;
     for (const socket of this.#sockets) sum += socket.bytesRead;
     return sum;
+  }
+
+  /** Bypasses the methods of grpc-js' Client, which give each call a stack trace, interceptors, and an emitter or a Node stream. */
+  createCall(path: string, deadline = Number.POSITIVE_INFINITY): GrpcCall {
+    return this.client.getChannel().createCall(path, deadline, null, null, null);
   }
 
   callStarted(requestBytes: number): void {
@@ -218,6 +230,7 @@ function clientOptions(options: ChannelOptions): ClientOptions {
     'grpc.max_reconnect_backoff_ms': 1000,
     'grpc.use_local_subchannel_pool': 1,
     'grpc.enable_http_proxy': 0,
+    'grpc.enable_channelz': 0,
     // The core retries; the channel does not know which calls are idempotent.
     'grpc.enable_retries': 0,
     'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW,

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
-import type { ClientDuplexStream, Metadata as GrpcMetadata, StatusObject } from '@grpc/grpc-js';
+import type { Metadata as GrpcMetadata } from '@grpc/grpc-js';
 import { Names } from '../../base/dns/name-lookup.js';
+import { RingBuffer } from '../../base/util/collections/ring-buffer.js';
 import { clearImmediate, performance, setImmediate } from '../../base/util/time/real-timers.js';
 import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
 import type { Status } from '../core/status.js';
@@ -17,8 +18,9 @@ import type {
 } from '../core/transport.js';
 import { connectError } from './connect-error.js';
 import { parseEndpoint, withoutUser } from './endpoint.js';
-import type { ChannelOptions, Grpc } from './grpc-channel.js';
+import type { ChannelOptions, Grpc, GrpcCall } from './grpc-channel.js';
 import { Channel } from './grpc-channel.js';
+import { sendUnary } from './grpc-unary.js';
 import loader from './load-grpc.cjs';
 import type { PemSource, TlsOptions } from './tls.js';
 import { checkTls, tlsSettings } from './tls.js';
@@ -295,8 +297,6 @@ const CLOSING = 'grpc: the client connection is closing';
 
 const NO_CALL: Call = { cancel() {} };
 
-const identity = (bytes: Buffer): Buffer => bytes;
-
 class GrpcUnary implements Call, Waiting {
   readonly #connection: GrpcConnection;
   readonly #path: string;
@@ -321,22 +321,20 @@ class GrpcUnary implements Call, Waiting {
   start(): void {
     const { timeoutMs, metadata } = this.#options;
     const { channel } = this.#connection;
-    const headers = this.#connection.metadata(metadata);
-    const options = timeoutMs > 0 ? { deadline: this.#startedAt + timeoutMs } : {};
-    const done = (err: Pick<StatusObject, 'code' | 'details'> | null, reply?: Buffer): void => {
-      channel.callEnded(this.#request.length);
-      if (this.#over) return;
-      this.#over = true;
-      if (err === null) this.#done(OK, reply ?? EMPTY);
-      else this.#done(this.#connection.status(err), null);
-    };
-    const { client } = channel;
-    const call: Call & NodeJS.EventEmitter =
-      this.#path === KEEP_ALIVE
-        ? askOnce(client.makeBidiStreamRequest(this.#path, identity, identity, headers, options), this.#request, done)
-        : client.makeUnaryRequest(this.#path, identity, identity, this.#request, headers, options, done);
+    this.#call = sendUnary(channel, {
+      path: this.#path,
+      message: this.#request,
+      metadata: this.#connection.metadata(metadata),
+      deadline: timeoutMs > 0 ? this.#startedAt + timeoutMs : Number.POSITIVE_INFINITY,
+      onHeaders: () => (this.#answeredBy = channel),
+      onEnd: (status, reply) => {
+        channel.callEnded(this.#request.length);
+        if (this.#over) return;
+        this.#over = true;
+        this.#done(this.#connection.status(status), reply);
+      },
+    });
     channel.callStarted(this.#request.length);
-    this.#call = call.on('metadata', () => (this.#answeredBy = channel));
   }
 
   isReceiving(): boolean {
@@ -359,35 +357,17 @@ class GrpcUnary implements Call, Waiting {
   }
 }
 
-const KEEP_ALIVE = '/etcdserverpb.Lease/LeaseKeepAlive';
-
-/** Sends one request on a stream, and ends it only after the answer: etcd's grpc-proxy drops the answers of an ended stream. */
-function askOnce(
-  stream: ClientDuplexStream<Buffer, Buffer>,
-  request: Buffer,
-  done: (err: StatusObject | null, reply?: Buffer) => void,
-): ClientDuplexStream<Buffer, Buffer> {
-  let reply: Buffer | undefined;
-  stream.write(request);
-  return stream
-    .on('data', (message: Buffer) => {
-      if (reply !== undefined) return;
-      reply = message;
-      stream.end();
-      done(null, reply);
-    })
-    .on('error', () => {})
-    .on('status', (status: StatusObject) => reply === undefined && done(status));
-}
-
 class GrpcStream implements Stream, Waiting {
   readonly #connection: GrpcConnection;
   readonly #path: string;
   readonly #options: CallOptions;
   readonly #handlers: StreamHandlers;
-  #call: ClientDuplexStream<Buffer, Buffer> | null = null;
-  /** Requests sent before the connection was ready. */
-  #early: Buffer[] = [];
+  #call: GrpcCall | null = null;
+  /** Requests that wait for the connection, or for the previous write: grpc-js takes one at a time. */
+  readonly #requests = new RingBuffer<Buffer>(4);
+  #isWriting = false;
+  #isReading = false;
+  #isPaused = false;
   #finished = false;
   #over = false;
 
@@ -400,30 +380,23 @@ class GrpcStream implements Stream, Waiting {
 
   start(): void {
     const { channel } = this.#connection;
-    const call = channel.client.makeBidiStreamRequest(
-      this.#path,
-      identity,
-      identity,
-      this.#connection.metadata(this.#options.metadata),
-      {},
-    );
-    this.#call = call;
-    call.on('data', (reply: Buffer) => {
-      if (!this.#over) this.#handlers.message(reply);
-    });
-    // An 'error' without a listener would be thrown. The status event reports it.
-    call.on('error', () => {});
+    this.#call = channel.createCall(this.#path);
     channel.callStarted(0);
-    call.on('status', (given: StatusObject) => {
-      channel.callEnded(0);
-      const status = this.#connection.status(given);
-      // A paused stream still holds its last messages.
-      if (status === OK && call.readableLength > 0) call.once('end', () => this.refuse(status));
-      else this.refuse(status);
+    this.#call.start(this.#connection.metadata(this.#options.metadata), {
+      onReceiveMetadata() {},
+      onReceiveMessage: (reply: Buffer) => {
+        this.#isReading = false;
+        if (!this.#over) this.#handlers.message(reply);
+        this.#read();
+      },
+      // grpc-js holds back an OK until all messages have been read.
+      onReceiveStatus: (status) => {
+        channel.callEnded(0);
+        this.refuse(this.#connection.status(status));
+      },
     });
-    for (const request of this.#early) call.write(request);
-    this.#early = [];
-    if (this.#finished) call.end();
+    this.#read();
+    this.#write();
   }
 
   refuse(status: Status): void {
@@ -434,32 +407,52 @@ class GrpcStream implements Stream, Waiting {
 
   send(request: Buffer): void {
     if (this.#over || this.#finished) return;
-    if (this.#call === null) this.#early.push(request);
-    else this.#call.write(request);
+    this.#requests.push(request);
+    this.#write();
   }
 
   finish(): void {
+    if (this.#finished) return;
     this.#finished = true;
-    this.#call?.end();
+    this.#write();
   }
 
   cancel(): void {
     if (this.#over) return;
     this.#over = true;
     this.#connection.forget(this);
-    this.#call?.cancel();
+    this.#call?.cancelWithStatus(GrpcCode.CANCELLED, 'Cancelled on client');
   }
 
   pause(): void {
-    this.#call?.pause();
+    this.#isPaused = true;
   }
 
   resume(): void {
-    this.#call?.resume();
+    this.#isPaused = false;
+    this.#read();
   }
-}
 
-const EMPTY = Buffer.alloc(0);
+  #read(): void {
+    if (this.#call === null || this.#over || this.#isReading || this.#isPaused) return;
+    this.#isReading = true;
+    this.#call.startRead();
+  }
+
+  #write(): void {
+    if (this.#call === null || this.#over || this.#isWriting) return;
+    const request = this.#requests.shift();
+    if (request !== undefined) {
+      this.#isWriting = true;
+      this.#call.sendMessageWithContext({ callback: this.#written }, request);
+    } else if (this.#finished) this.#call.halfClose();
+  }
+
+  readonly #written = (): void => {
+    this.#isWriting = false;
+    this.#write();
+  };
+}
 
 const NEVER_SENT =
   /^(?:No connection established|Name resolution failed|Channel closed before call started$|Stream refused by server$)/;
