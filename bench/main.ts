@@ -7,6 +7,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findProgram, KEEL_PROGRAM, missing, missingProgram, REPO_ROOT } from '../test/support/programs/binaries.js';
+import { measureClients } from './client.js';
 import { connectionStage } from './connections.js';
 import { publishedTable, readDocs, writeDocs, writeJson } from './docs.js';
 import { fullStages } from './full.js';
@@ -33,6 +34,12 @@ import { rowNamesOf, rowsOf } from './summary.js';
 import { storeStage } from './system.js';
 import { toolStages } from './tool.js';
 
+/** The groups that compare no stores, and so print tables of their own. */
+const OWN_TABLES = [
+  ['hops', measureHops],
+  ['client', measureClients],
+] as const;
+
 async function main(): Promise<number> {
   let options: BenchOptions | 'help' | 'page';
   try {
@@ -54,12 +61,14 @@ async function main(): Promise<number> {
   process.once('exit', () => rmSync(dir, { recursive: true, force: true, maxRetries: 5 }));
   options.dir = dir;
   if (!options.isTable && !options.isPart) firstFigures(options);
-  const hasHops = options.groups.has('hops') && !options.isTable && !options.match;
-  if (hasHops) console.log(`${await measureHops(options)}\n`);
+  const { groups, isTable, match } = options;
+  const ownTables = OWN_TABLES.filter(([group]) => groups.has(group) && !isTable && !match);
+  for (const [, measureTable] of ownTables) console.log(`${await measureTable(options)}\n`);
   const stages = chosenStages(options);
   if (stages.length === 0) {
-    if (!hasHops) console.error('bench: no round matches');
-    return hasHops ? 0 : 2;
+    if (ownTables.length > 0) return 0;
+    console.error('bench: no round matches');
+    return 2;
   }
   const report = await measure(stages, options);
   console.log(table(report, labelsOf(options)));

@@ -33,6 +33,7 @@ export const GROUPS = [
   'kube',
   'kube-schedule',
   'hops',
+  'client',
 ] as const;
 
 export type Group = (typeof GROUPS)[number];
