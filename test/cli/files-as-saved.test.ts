@@ -11,7 +11,7 @@ import { readConfigFile } from '../../src/cli/keel/server/config-file.js';
 import { serverFlags } from '../../src/cli/keel/server/server-flags.js';
 import { loadClusterConfig } from '../../src/cluster/cluster-config.js';
 import { fromKubeconfig } from '../../src/kube/kit/index.js';
-import { Images } from '../../src/kube/node/process/images.js';
+import { Images } from '../../src/kube/node/runtime/images.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-saved-'));
 const path = join(folder, 'file');

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { IGNORED_ON_ALL_NODES } from '../../../src/kube/node/ignored-fields.js';
 import { ignoredByProcesses } from '../../../src/kube/node/process/ignored-fields.js';
+import { IGNORED_ON_ALL_NODES } from '../../../src/kube/node/runtime/ignored-fields.js';
 import { REPO_ROOT } from '../../support/programs/binaries.js';
 
 test("the manual's table has each field that the event FieldsIgnored names even as root", () => {

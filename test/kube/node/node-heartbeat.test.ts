@@ -3,7 +3,7 @@ import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ApiClient, Gvr } from '../../../src/kube/kit/index.js';
 import { LEASES, REAL_CLOCK } from '../../../src/kube/kit/index.js';
-import { NodeHeartbeat } from '../../../src/kube/node/node-heartbeat.js';
+import { NodeHeartbeat } from '../../../src/kube/node/kubelet/node-heartbeat.js';
 import { untilPasses } from '../../support/time/until.js';
 import { HandWorld } from '../support/hand-world.js';
 

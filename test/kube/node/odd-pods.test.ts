@@ -5,11 +5,11 @@ import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import type { Pod } from '../../../src/kube/api/api-types.js';
 import type { ApiClient } from '../../../src/kube/kit/index.js';
 import { controllerContext, REAL_CLOCK } from '../../../src/kube/kit/index.js';
-import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
-import { PodWorker } from '../../../src/kube/node/pod-worker.js';
-import { expand, expandAll } from '../../../src/kube/node/process/environment.js';
+import { RESTART_BACKOFF } from '../../../src/kube/node/pod/pod-container.js';
+import { PodWorker } from '../../../src/kube/node/pod/pod-worker.js';
 import { stepsOf } from '../../../src/kube/node/sim/sim-command.js';
 import { SimRuntime } from '../../../src/kube/node/sim/sim-runtime.js';
+import { expand, expandAll } from '../../../src/kube/node/spec/environment.js';
 import { untilPasses } from '../../support/time/until.js';
 
 test('an exception in a timer of a controller or node is logged', async () => {

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import { PodIps, SimRuntime } from '../../../src/kube/node/index.js';
-import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
-import { PodWorker } from '../../../src/kube/node/pod-worker.js';
+import { RESTART_BACKOFF } from '../../../src/kube/node/pod/pod-container.js';
+import { PodWorker } from '../../../src/kube/node/pod/pod-worker.js';
 import { untilPasses } from '../../support/time/until.js';
 import { podOf } from './pod-of.js';
 

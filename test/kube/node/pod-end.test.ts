@@ -3,8 +3,8 @@ import type { PodStatus } from '../../../src/kube/api/api-types.js';
 import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import type { RunningContainer, Runtime } from '../../../src/kube/node/index.js';
 import { PodIps } from '../../../src/kube/node/index.js';
-import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
-import { PodWorker } from '../../../src/kube/node/pod-worker.js';
+import { RESTART_BACKOFF } from '../../../src/kube/node/pod/pod-container.js';
+import { PodWorker } from '../../../src/kube/node/pod/pod-worker.js';
 import { podOf } from './pod-of.js';
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

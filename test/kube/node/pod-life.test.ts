@@ -3,8 +3,8 @@ import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { PodStatus } from '../../../src/kube/api/api-types.js';
 import type { Exit, Runtime, StartRequest } from '../../../src/kube/node/index.js';
 import { PodIps } from '../../../src/kube/node/index.js';
-import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
-import { PodWorker } from '../../../src/kube/node/pod-worker.js';
+import { RESTART_BACKOFF } from '../../../src/kube/node/pod/pod-container.js';
+import { PodWorker } from '../../../src/kube/node/pod/pod-worker.js';
 import { HandClock } from '../support/hand-clock.js';
 import { podOf } from './pod-of.js';
 

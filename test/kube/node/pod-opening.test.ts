@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Runtime } from '../../../src/kube/node/index.js';
 import { PodIps, RuntimeError } from '../../../src/kube/node/index.js';
-import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
-import { PodWorker } from '../../../src/kube/node/pod-worker.js';
+import { RESTART_BACKOFF } from '../../../src/kube/node/pod/pod-container.js';
+import { PodWorker } from '../../../src/kube/node/pod/pod-worker.js';
 import { HandClock } from '../support/hand-clock.js';
 import { podOf } from './pod-of.js';
 

@@ -5,9 +5,9 @@ import type { ApiClient } from '../../../src/kube/kit/index.js';
 import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import type { Runtime } from '../../../src/kube/node/index.js';
 import { PodIps } from '../../../src/kube/node/index.js';
-import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
-import { PodWorker } from '../../../src/kube/node/pod-worker.js';
-import { StatusWriter } from '../../../src/kube/node/status-writer.js';
+import { RESTART_BACKOFF } from '../../../src/kube/node/pod/pod-container.js';
+import { PodWorker } from '../../../src/kube/node/pod/pod-worker.js';
+import { StatusWriter } from '../../../src/kube/node/pod/status-writer.js';
 import { until } from '../../support/time/until.js';
 import { podOf } from './pod-of.js';
 

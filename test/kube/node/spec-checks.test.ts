@@ -8,8 +8,8 @@ import type { Pod, PodStatus } from '../../../src/kube/api/api-types.js';
 import { imageNameError } from '../../../src/kube/node/checks/image-name.js';
 import { admissionFindings } from '../../../src/kube/node/checks/pod-checks.js';
 import { PodIps, SimRuntime, sysctlPatternError } from '../../../src/kube/node/index.js';
-import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
-import { PodWorker } from '../../../src/kube/node/pod-worker.js';
+import { RESTART_BACKOFF } from '../../../src/kube/node/pod/pod-container.js';
+import { PodWorker } from '../../../src/kube/node/pod/pod-worker.js';
 import { HandClock } from '../support/hand-clock.js';
 import { podOf } from './pod-of.js';
 

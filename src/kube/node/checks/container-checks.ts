@@ -2,8 +2,8 @@
 import { posix } from 'node:path';
 import type { Container, EnvVar, Pod, VolumeMount } from '../../api/api-types.js';
 import { amountsOf } from '../../api/resource-amounts.js';
-import { fieldValue } from '../process/downward.js';
-import type { Finding } from './finding.js';
+import type { Finding } from '../runtime/finding.js';
+import { fieldValue } from '../spec/downward.js';
 import { imageNameError } from './image-name.js';
 import { isTooLittleMemory, TOO_LITTLE_MEMORY } from './pod-checks.js';
 

@@ -3,9 +3,9 @@ import type { Pod, Volume } from '../../api/api-types.js';
 import { podLimits, podRequests } from '../../api/pod-resources.js';
 import type { Quantity } from '../../api/quantity.js';
 import { parseQuantity, quantityValue } from '../../api/quantity.js';
-import { hostnameOf } from '../process/environment.js';
 import { mountError, mountedVolumes } from '../process/volumes/pod-volumes.js';
-import type { Finding } from './finding.js';
+import type { Finding } from '../runtime/finding.js';
+import { hostnameOf } from '../spec/environment.js';
 import { dottedSysctl, isSysctlAllowed, SAFE_SYSCTLS } from './sysctls.js';
 
 const FQDN_CHARS_MAX = 64;

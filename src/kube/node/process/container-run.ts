@@ -6,15 +6,15 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
-import type { Exit, RunningContainer } from '../runtime.js';
-import { RuntimeError } from '../runtime.js';
+import { isAlive, pidsWithEnv, startTimeOf } from '../host/processes.js';
+import type { Exit, RunningContainer } from '../runtime/runtime.js';
+import { RuntimeError } from '../runtime/runtime.js';
 import { CONTAINER_MARK, toolsDir, toolsEnv } from './command.js';
 import { openInput, reopenInput } from './input.js';
 import type { Launch } from './launch-script.js';
 import { launchScript, TERMINAL_SCRIPT } from './launch-script.js';
 import { LogFile, lastOf } from './log-file.js';
 import type { Namespaces } from './machine.js';
-import { isAlive, pidsWithEnv, startTimeOf } from './processes.js';
 import type { User } from './user.js';
 import { ROOT_FD } from './view-script.js';
 

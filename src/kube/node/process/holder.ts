@@ -1,8 +1,8 @@
 /** Processes that only keep namespaces alive. Like containers, they go on when this process is killed. */
 import { spawn } from 'node:child_process';
 import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { isAlive, startTimeOf } from '../host/processes.js';
 import { nsenterArgs, TOOLS_PATH } from './machine.js';
-import { isAlive, startTimeOf } from './processes.js';
 
 interface HolderRecord {
   readonly pid: number;

@@ -1,5 +1,5 @@
 /** Fields of a pod that processes of this machine cannot honour. */
-import type { FieldPaths } from '../ignored-fields.js';
+import type { FieldPaths } from '../runtime/ignored-fields.js';
 import type { ContainerOptions } from './start-container.js';
 
 const CONTEXT = 'containers.securityContext';

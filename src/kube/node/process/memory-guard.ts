@@ -1,5 +1,5 @@
+import { allProcesses, familyOf, memoryOf } from '../host/processes.js';
 import type { ContainerRun } from './container-run.js';
-import { allProcesses, familyOf, memoryOf } from './processes.js';
 
 const CHECK_MS = 1000;
 

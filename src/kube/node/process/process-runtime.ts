@@ -9,10 +9,13 @@ import type {
   AgentSession,
   AgentUsage,
 } from '../../apiserver/http/index.js';
-import type { Finding } from '../checks/finding.js';
-import type { FieldPaths } from '../ignored-fields.js';
-import type { PodIps } from '../pod-ips.js';
-import { isFinal } from '../pod-status.js';
+import { isAlive } from '../host/processes.js';
+import { isFinal } from '../pod/pod-status.js';
+import type { Finding } from '../runtime/finding.js';
+import type { FieldPaths } from '../runtime/ignored-fields.js';
+import type { Image, Images } from '../runtime/images.js';
+import { imageId } from '../runtime/images.js';
+import type { PodIps } from '../runtime/pod-ips.js';
 import type {
   ContainerUsage,
   ProbeKind,
@@ -21,23 +24,20 @@ import type {
   RunningContainer,
   Runtime,
   StartRequest,
-} from '../runtime.js';
-import { neverPullError, RuntimeError } from '../runtime.js';
+} from '../runtime/runtime.js';
+import { neverPullError, RuntimeError } from '../runtime/runtime.js';
 import type { ContainerAccess } from './container-access.js';
 import { namedPorts } from './container-access.js';
 import { ContainerRun, recordOf } from './container-run.js';
 import { Holder } from './holder.js';
 import { runHook } from './hook.js';
 import { ignoredByProcesses } from './ignored-fields.js';
-import type { Image, Images } from './images.js';
-import { imageId } from './images.js';
 import { LogFile } from './log-file.js';
 import { MemoryGuard } from './memory-guard.js';
 import { dialInside } from './network/dial.js';
 import type { PodNetwork } from './network/pod-network.js';
 import { PodPorts } from './network/pod-ports.js';
 import { probe as probeContainer } from './probe.js';
-import { isAlive } from './processes.js';
 import { RunFolders } from './run-folders.js';
 import { attachTo, execIn, outcomeOf } from './session.js';
 import { quote } from './shell.js';

@@ -1,7 +1,7 @@
 /** Kernel settings that a pod has for itself. Source: core/v1 Sysctl. */
 import type { Pod } from '../../api/api-types.js';
 import { SAFE_SYSCTLS } from '../checks/sysctls.js';
-import { RuntimeError } from '../runtime.js';
+import { RuntimeError } from '../runtime/runtime.js';
 import { quote } from './shell.js';
 
 /**

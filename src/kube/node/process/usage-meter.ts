@@ -1,8 +1,8 @@
 /** Resource usage for `kubectl top`: CPU since the last measurement, memory now. */
 import { cpus, freemem, totalmem, uptime } from 'node:os';
 import type { AgentUsage } from '../../apiserver/http/index.js';
-import type { ProcessFacts } from './processes.js';
-import { allProcesses, familyOf, memoryOf } from './processes.js';
+import type { ProcessFacts } from '../host/processes.js';
+import { allProcesses, familyOf, memoryOf } from '../host/processes.js';
 
 /** Measurements within this interval share one result. */
 const FRESH_MS = 1000;

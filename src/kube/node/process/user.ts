@@ -1,7 +1,7 @@
 /** User of a container and what it may do. Sources: core/v1 SecurityContext, PodSecurityContext. */
 import { spawnSync } from 'node:child_process';
 import type { Container, Pod } from '../../api/api-types.js';
-import { RuntimeError } from '../runtime.js';
+import { RuntimeError } from '../runtime/runtime.js';
 
 export interface User {
   /** Absent, as the group, if they are this process's. */

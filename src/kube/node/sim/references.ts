@@ -3,10 +3,10 @@ import type { Pod, Volume } from '../../api/api-types.js';
 import { claimNameOf } from '../../api/pod-claims.js';
 import type { ControllerContext } from '../../kit/index.js';
 import { CONFIG_MAPS, orNull, PERSISTENT_VOLUME_CLAIMS, SECRETS } from '../../kit/index.js';
-import { ConfigObjects } from '../process/config-objects.js';
-import { configFiles } from '../process/volumes/config-files.js';
 import { mountError, mountedVolumes } from '../process/volumes/pod-volumes.js';
 import { sourcesOf } from '../process/volumes/text-volume.js';
+import { configFiles } from '../spec/config-files.js';
+import { ConfigObjects } from '../spec/config-objects.js';
 
 /** Admission mounts this ConfigMap in every pod. Not waiting for it lets nodes run without its controller. */
 const ROOT_CA = 'kube-root-ca.crt';

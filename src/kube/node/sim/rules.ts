@@ -4,8 +4,8 @@
  */
 import type { Container, Pod } from '../../api/api-types.js';
 import { parseQuantity, quantityMillis, quantityValue } from '../../api/quantity.js';
-import { variablesOf } from '../process/environment.js';
-import type { ContainerRole } from '../runtime.js';
+import type { ContainerRole } from '../runtime/runtime.js';
+import { variablesOf } from '../spec/environment.js';
 import type { SimStep, Surroundings } from './sim-command.js';
 import { durationMs, stepsOf } from './sim-command.js';
 

@@ -1,6 +1,6 @@
 import type { KubeClock } from '../../kit/index.js';
-import { LogBuffer } from '../log-book.js';
-import type { Exit, RunningContainer } from '../runtime.js';
+import type { Exit, RunningContainer } from '../runtime/runtime.js';
+import { LogBuffer } from './log-book.js';
 import type { SimRules } from './rules.js';
 import { playSteps } from './sim-command.js';
 

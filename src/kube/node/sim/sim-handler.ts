@@ -1,7 +1,7 @@
 /** Runs the command of a probe or a hook in a simulated container. A command that is not understood succeeds. */
 import type { Container } from '../../api/api-types.js';
 import type { KubeClock } from '../../kit/index.js';
-import { variablesOf } from '../process/environment.js';
+import { variablesOf } from '../spec/environment.js';
 import { playSteps, stepsOf } from './sim-command.js';
 
 /**

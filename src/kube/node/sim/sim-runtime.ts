@@ -4,11 +4,9 @@ import { secondsToMs } from '../../api/encoding/whole-json.js';
 import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession } from '../../apiserver/http/index.js';
 import type { ControllerContext, KubeClock } from '../../kit/index.js';
 import { sleep } from '../../kit/index.js';
-import type { LogBuffer } from '../log-book.js';
-import type { PodIps } from '../pod-ips.js';
-import { ownVariables } from '../process/environment.js';
-import { Images } from '../process/images.js';
 import { checkNonRoot } from '../process/user.js';
+import { Images } from '../runtime/images.js';
+import type { PodIps } from '../runtime/pod-ips.js';
 import type {
   ContainerUsage,
   ProbeKind,
@@ -17,8 +15,10 @@ import type {
   RunningContainer,
   Runtime,
   StartRequest,
-} from '../runtime.js';
-import { neverPullError, RuntimeError } from '../runtime.js';
+} from '../runtime/runtime.js';
+import { neverPullError, RuntimeError } from '../runtime/runtime.js';
+import { ownVariables } from '../spec/environment.js';
+import type { LogBuffer } from './log-book.js';
 import { checkVolumes } from './references.js';
 import type { SimRules } from './rules.js';
 import { rulesOf, setsReadiness } from './rules.js';

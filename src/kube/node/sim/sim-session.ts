@@ -2,7 +2,7 @@
 import { PassThrough } from 'node:stream';
 import type { AgentCommand, AgentSession } from '../../apiserver/http/index.js';
 import type { KubeClock } from '../../kit/index.js';
-import type { LogBuffer } from '../log-book.js';
+import type { LogBuffer } from './log-book.js';
 import { playSteps, stepsOf } from './sim-command.js';
 
 /** Exit code of a shell for an unknown command. */

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { hostsFile, imageMounts, ownFolders, programMount } from '../../../../src/kube/node/process/container-plan.js';
-import { parseImages } from '../../../../src/kube/node/process/images.js';
+import { parseImages } from '../../../../src/kube/node/runtime/images.js';
 import { podOf } from '../pod-of.js';
 
 test('files of an image at the root lie beside those of the machine', () => {

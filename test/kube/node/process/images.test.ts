@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { commandOf, Images, parseImages } from '../../../../src/kube/node/process/images.js';
+import { commandOf, Images, parseImages } from '../../../../src/kube/node/runtime/images.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-images-'));
 const file = join(dir, 'images.yaml');

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { fromKubeconfig, HttpApiClient, PODS } from '../../../../src/kube/kit/index.js';
-import { isAlive } from '../../../../src/kube/node/process/processes.js';
+import { isAlive } from '../../../../src/kube/node/host/processes.js';
 import { KEEL_PROGRAM, missing } from '../../../support/programs/binaries.js';
 import { PATIENCE_MS } from '../../../support/time/until.js';
 import { skipFor } from '../../../support/vitest/tiers.js';

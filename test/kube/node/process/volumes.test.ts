@@ -28,10 +28,10 @@ import {
   SERVICES,
   STORAGE_CLASSES,
 } from '../../../../src/kube/kit/index.js';
-import { reachedAt } from '../../../../src/kube/node/low-ports.js';
-import { environmentOf } from '../../../../src/kube/node/process/environment.js';
+import { reachedAt } from '../../../../src/kube/node/host/low-ports.js';
 import { offerFolders } from '../../../../src/kube/node/process/volumes/claimed-folders.js';
 import { PodVolumes } from '../../../../src/kube/node/process/volumes/pod-volumes.js';
+import { environmentOf } from '../../../../src/kube/node/spec/environment.js';
 import { skipFor } from '../../../support/vitest/tiers.js';
 import { KubeWorld } from '../../support/kube-world.js';
 

@@ -1,6 +1,6 @@
 import type { KubeClock } from '../../../kit/index.js';
-import { reachedAt } from '../../low-ports.js';
-import { holderOf } from '../../sockets.js';
+import { reachedAt } from '../../host/low-ports.js';
+import { holderOf } from '../../host/sockets.js';
 import type { Frontend } from './frontends.js';
 import type { OpenListener } from './route.js';
 

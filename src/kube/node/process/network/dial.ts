@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
 import { IGNORE_USER_SIGNALS } from '../../../../base/util/runtime/user-signals.js';
-import { socketsAt } from '../../sockets.js';
+import { socketsAt } from '../../host/sockets.js';
 
 const LOCALHOST = '127.0.0.1';
 

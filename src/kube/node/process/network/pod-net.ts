@@ -3,9 +3,9 @@
 import { fileURLToPath } from 'node:url';
 import { usesTrick } from '../../../../base/util/runtime/tricks.js';
 import type { Pod } from '../../../api/api-types.js';
-import { lowestPort } from '../../low-ports.js';
+import { lowestPort } from '../../host/low-ports.js';
 import { clusterSearches } from '../../network/dns/resolv-conf.js';
-import { hostnameOf } from '../environment.js';
+import { hostnameOf } from '../../spec/environment.js';
 
 const PRELOAD = fileURLToPath(new URL('./pod-net.cjs', import.meta.url));
 

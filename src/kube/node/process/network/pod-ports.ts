@@ -1,10 +1,10 @@
 /** Connects to ports of a pod's own programs. All pods share the machine's addresses, so the owner is checked. */
 import { existsSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
-import { socketsAt, socketsOf } from '../../sockets.js';
+import { allProcesses, familyOf, pidsWithEnv } from '../../host/processes.js';
+import { socketsAt, socketsOf } from '../../host/sockets.js';
 import { CONTAINER_MARK } from '../command.js';
 import type { ContainerRun } from '../container-run.js';
-import { allProcesses, familyOf, pidsWithEnv } from '../processes.js';
 import { dial } from './dial.js';
 
 const LOCALHOST = '127.0.0.1';

@@ -6,7 +6,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ControllerContext } from '../../../kit/index.js';
 import { PERSISTENT_VOLUMES } from '../../../kit/index.js';
-import { offerStorageClass } from '../../storage-class.js';
+import { offerStorageClass } from '../../runtime/storage-class.js';
 
 /** @param folder absolute path, for these volumes only @returns a function that ends it */
 export function offerFolders(context: ControllerContext, folder: string): () => void {

@@ -5,7 +5,7 @@ import { claimNameOf } from '../../../api/pod-claims.js';
 import { parseQuantity, quantityValue } from '../../../api/quantity.js';
 import { volumeSources } from '../../../apiserver/kinds/index.js';
 import type { ControllerContext } from '../../../kit/index.js';
-import { RuntimeError } from '../../runtime.js';
+import { RuntimeError } from '../../runtime/runtime.js';
 import { openClaim, unknownKind } from './claim.js';
 import { openHostPath } from './host-path.js';
 import type { Ownership } from './ownership.js';

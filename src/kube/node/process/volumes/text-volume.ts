@@ -7,12 +7,12 @@ import type {
 } from '../../../api/api-types.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { CONFIG_MAPS, SECRETS } from '../../../kit/index.js';
-import { ConfigObjects } from '../config-objects.js';
-import { fieldValue, resourceOf } from '../downward.js';
+import { configFiles } from '../../spec/config-files.js';
+import { ConfigObjects } from '../../spec/config-objects.js';
+import { fieldValue, resourceOf } from '../../spec/downward.js';
 import { AccountToken } from './account-token.js';
 import type { VolumeFile } from './atomic-folder.js';
 import { AtomicFolder } from './atomic-folder.js';
-import { configFiles } from './config-files.js';
 import type { Ownership } from './ownership.js';
 import { secretMode, tokenMode } from './ownership.js';
 

@@ -1,5 +1,5 @@
 /** Log of one run of a container, in memory: its last lines and its followers. */
-import type { AgentLogLine } from '../apiserver/http/index.js';
+import type { AgentLogLine } from '../../apiserver/http/index.js';
 
 const LINES_MAX = 10_000;
 

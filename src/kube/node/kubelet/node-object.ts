@@ -1,9 +1,9 @@
 /** The Node that a kubelet registers and keeps up to date. Source: core/v1 Node. */
 
-import { getOwn } from '../../base/util/objects/own.js';
-import type { Node, NodeCondition, NodeStatus } from '../api/api-types.js';
-import { NODE_SERVER, RUNTIME_LABEL } from '../api/own-nodes.js';
-import { timeText } from '../api/time-text.js';
+import { getOwn } from '../../../base/util/objects/own.js';
+import type { Node, NodeCondition, NodeStatus } from '../../api/api-types.js';
+import { NODE_SERVER, RUNTIME_LABEL } from '../../api/own-nodes.js';
+import { timeText } from '../../api/time-text.js';
 
 export interface NodeFacts {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** Variables by which containers find Services. Source: Kubernetes documentation, Service, environment variables. */
 import type { Service } from '../../api/api-types.js';
-import { reachedAt } from '../low-ports.js';
+import { reachedAt } from '../host/low-ports.js';
 
 /**
  * `WEB_SERVICE_HOST`, `WEB_SERVICE_PORT`, `WEB_PORT_80_TCP_ADDR` ...; none for Services without an address. Ports are

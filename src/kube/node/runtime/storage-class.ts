@@ -1,9 +1,9 @@
 /** Default StorageClass, as small clusters have it: claims that name no class get a folder on a node. */
 
-import { DEFAULT_STORAGE_CLASS } from '../api/default-class.js';
-import { OWN_PROVISIONER } from '../api/own-nodes.js';
-import type { ControllerContext } from '../kit/index.js';
-import { isAlreadyExists, STORAGE_CLASSES } from '../kit/index.js';
+import { DEFAULT_STORAGE_CLASS } from '../../api/default-class.js';
+import { OWN_PROVISIONER } from '../../api/own-nodes.js';
+import type { ControllerContext } from '../../kit/index.js';
+import { isAlreadyExists, STORAGE_CLASSES } from '../../kit/index.js';
 
 const NAME = 'standard';
 const RETRY_MS = 5000;

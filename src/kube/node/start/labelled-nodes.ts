@@ -1,10 +1,10 @@
 /** Simulates the Nodes that others create with a label, for as long as they have it. */
-import type { Node } from '../api/api-types.js';
-import type { ControllerContext } from '../kit/index.js';
-import { keyOf, ListWatchInformer, NODES } from '../kit/index.js';
-import { Kubelet } from './kubelet.js';
-import { PodIps } from './pod-ips.js';
-import { SimRuntime } from './sim/sim-runtime.js';
+import type { Node } from '../../api/api-types.js';
+import type { ControllerContext } from '../../kit/index.js';
+import { keyOf, ListWatchInformer, NODES } from '../../kit/index.js';
+import { Kubelet } from '../kubelet/kubelet.js';
+import { PodIps } from '../runtime/pod-ips.js';
+import { SimRuntime } from '../sim/sim-runtime.js';
 import type { RunningNodes, SimNodesOptions } from './sim-nodes.js';
 import { simFacts } from './sim-nodes.js';
 

@@ -6,16 +6,16 @@ import { given } from '../../../base/util/objects/given.js';
 import { trimEnd } from '../../../base/util/text/trim-end.js';
 import type { Pod } from '../../api/api-types.js';
 import type { ControllerContext } from '../../kit/index.js';
-import type { NodeOptions } from '../kubelet.js';
-import { Kubelet } from '../kubelet.js';
-import type { NodeFacts } from '../node-object.js';
-import { PodIps } from '../pod-ips.js';
-import { Images } from './images.js';
-import { findNamespaces } from './machine.js';
-import type { PodNetwork } from './network/pod-network.js';
-import { ProcessRuntime } from './process-runtime.js';
-import { canLimit } from './user.js';
-import { offerFolders } from './volumes/claimed-folders.js';
+import type { NodeOptions } from '../kubelet/kubelet.js';
+import { Kubelet } from '../kubelet/kubelet.js';
+import type { NodeFacts } from '../kubelet/node-object.js';
+import { findNamespaces } from '../process/machine.js';
+import type { PodNetwork } from '../process/network/pod-network.js';
+import { ProcessRuntime } from '../process/process-runtime.js';
+import { canLimit } from '../process/user.js';
+import { offerFolders } from '../process/volumes/claimed-folders.js';
+import { Images } from '../runtime/images.js';
+import { PodIps } from '../runtime/pod-ips.js';
 
 export interface ProcessNodeOptions extends NodeOptions {
   /** Default: the machine's. */

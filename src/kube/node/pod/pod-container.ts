@@ -1,17 +1,17 @@
 /** Starts one container of a pod, restarts it with back-off, probes it, and stops it. */
-import { formatDurationMs } from '../../base/go/duration.js';
-import type { Container, ContainerState, ContainerStatus, LifecycleHandler, Pod, Probe } from '../api/api-types.js';
-import { secondsToMs } from '../api/encoding/whole-json.js';
-import { timeText } from '../api/time-text.js';
-import type { EventRecorder, KubeClock } from '../kit/index.js';
-import { imageFindings, START_ERROR, startFindings } from './checks/container-checks.js';
-import type { Finding } from './checks/finding.js';
-import { firstRefusal } from './checks/finding.js';
-import { hookFindings, portError, withoutPassedHandlers } from './checks/handler-checks.js';
+import { formatDurationMs } from '../../../base/go/duration.js';
+import type { Container, ContainerState, ContainerStatus, LifecycleHandler, Pod, Probe } from '../../api/api-types.js';
+import { secondsToMs } from '../../api/encoding/whole-json.js';
+import { timeText } from '../../api/time-text.js';
+import type { EventRecorder, KubeClock } from '../../kit/index.js';
+import { imageFindings, START_ERROR, startFindings } from '../checks/container-checks.js';
+import { hookFindings, portError, withoutPassedHandlers } from '../checks/handler-checks.js';
+import type { Finding } from '../runtime/finding.js';
+import { firstRefusal } from '../runtime/finding.js';
+import type { ContainerRole, Exit, ProbeKind, ProbeOutcome, RunningContainer, Runtime } from '../runtime/runtime.js';
+import { RuntimeError } from '../runtime/runtime.js';
+import { expandAll, variablesOf } from '../spec/environment.js';
 import { ContainerProbes, PROOF_MS } from './container-probes.js';
-import { expandAll, variablesOf } from './process/environment.js';
-import type { ContainerRole, Exit, ProbeKind, ProbeOutcome, RunningContainer, Runtime } from './runtime.js';
-import { RuntimeError } from './runtime.js';
 
 export interface RestartBackoff {
   readonly firstMs: number;

@@ -1,8 +1,8 @@
 /** Runs the probes of one container: startup before the others, each with its own period. Source: core/v1 Probe. */
 
-import type { Container, Probe } from '../api/api-types.js';
-import type { KubeClock } from '../kit/index.js';
-import type { ProbeKind, ProbeOutcome } from './runtime.js';
+import type { Container, Probe } from '../../api/api-types.js';
+import type { KubeClock } from '../../kit/index.js';
+import type { ProbeKind, ProbeOutcome } from '../runtime/runtime.js';
 
 export interface ProbeListener {
   /** Called when the startup probe has passed, or if there is none. */

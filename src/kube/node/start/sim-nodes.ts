@@ -1,8 +1,8 @@
-import type { ControllerContext } from '../kit/index.js';
-import type { NodeOptions } from './kubelet.js';
-import { Kubelet } from './kubelet.js';
-import type { NodeFacts } from './node-object.js';
-import { SimRuntime } from './sim/sim-runtime.js';
+import type { ControllerContext } from '../../kit/index.js';
+import type { NodeOptions } from '../kubelet/kubelet.js';
+import { Kubelet } from '../kubelet/kubelet.js';
+import type { NodeFacts } from '../kubelet/node-object.js';
+import { SimRuntime } from '../sim/sim-runtime.js';
 
 export interface SimNodesOptions extends NodeOptions {
   readonly count: number;

@@ -1,5 +1,5 @@
 /** Fields of a pod that a node stores and does not act on. An event names them, so that nobody relies on them. */
-import type { Pod } from '../api/api-types.js';
+import type { Pod } from '../../api/api-types.js';
 
 /**
  * Paths from a pod's spec. `containers` stands for init containers too, and a list for each of its items. A field counts

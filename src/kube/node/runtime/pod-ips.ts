@@ -1,5 +1,5 @@
 /** Allocates the addresses of one node's pods from its range. A released one is reused only after all others. */
-import { numberToIpv4, parseIpv4Range } from '../apiserver/kinds/ip.js';
+import { numberToIpv4, parseIpv4Range } from '../../apiserver/kinds/ip.js';
 
 export interface PodIpsOptions {
   /** Gives the addresses that the range has no room for. */

@@ -3,9 +3,15 @@
  * stopped and restarted, and reports their status. Times are ms since the epoch.
  */
 import type { Duplex } from 'node:stream';
-import type { Container, LifecycleHandler, Pod, Probe } from '../api/api-types.js';
-import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession, AgentUsage } from '../apiserver/http/index.js';
-import type { Finding } from './checks/finding.js';
+import type { Container, LifecycleHandler, Pod, Probe } from '../../api/api-types.js';
+import type {
+  AgentCommand,
+  AgentLogLine,
+  AgentLogQuery,
+  AgentSession,
+  AgentUsage,
+} from '../../apiserver/http/index.js';
+import type { Finding } from './finding.js';
 import type { FieldPaths } from './ignored-fields.js';
 import type { PodIps } from './pod-ips.js';
 

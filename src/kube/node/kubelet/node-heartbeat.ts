@@ -3,12 +3,12 @@
  * few minutes.
  */
 
-import type { Lease, Node } from '../api/api-types.js';
-import { hasCondition } from '../api/conditions.js';
-import type { JsonObject } from '../api/object.js';
-import { NODE_SERVER } from '../apiserver/http/index.js';
-import type { ApiClient, KubeClock, Logger } from '../kit/index.js';
-import { isAlreadyExists, LEASES, microTime, NODES, orNull } from '../kit/index.js';
+import type { Lease, Node } from '../../api/api-types.js';
+import { hasCondition } from '../../api/conditions.js';
+import type { JsonObject } from '../../api/object.js';
+import { NODE_SERVER } from '../../apiserver/http/index.js';
+import type { ApiClient, KubeClock, Logger } from '../../kit/index.js';
+import { isAlreadyExists, LEASES, microTime, NODES, orNull } from '../../kit/index.js';
 import { HOLDER, NodeClaim } from './node-claim.js';
 import type { NodeFacts } from './node-object.js';
 import { addedResources, newNode, nodeLabelsAndAnnotations, nodeStatus } from './node-object.js';

@@ -2,13 +2,13 @@
  * Lets one node at a time use a volume that serves only one. A pod enters itself in an annotation of the volume before
  * it starts. That write depends on the volume's resourceVersion, so only one of two nodes that try at once succeeds.
  */
-import type { PersistentVolume, Pod } from '../api/api-types.js';
-import { claimsOf } from '../api/pod-claims.js';
-import type { ControllerContext } from '../kit/index.js';
-import { isConflict, orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS } from '../kit/index.js';
-import { hasItsVolumes, servesOneNode } from '../kit/own-volumes.js';
-import { isFinal } from './pod-status.js';
-import { RuntimeError } from './runtime.js';
+import type { PersistentVolume, Pod } from '../../api/api-types.js';
+import { claimsOf } from '../../api/pod-claims.js';
+import type { ControllerContext } from '../../kit/index.js';
+import { isConflict, orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS } from '../../kit/index.js';
+import { hasItsVolumes, servesOneNode } from '../../kit/own-volumes.js';
+import { isFinal } from '../pod/pod-status.js';
+import { RuntimeError } from '../runtime/runtime.js';
 
 /** Pods that were given the volume, as `name/uid,name/uid`. The next pod removes those that have ended. */
 const USED_BY = 'node.keel/used-by';

@@ -7,19 +7,19 @@
  * `sync` checks everything and starts what is due. It runs again whenever a start, a container or a timer ends.
  */
 
-import type { Container, Pod, PodCondition } from '../api/api-types.js';
-import { secondsToMs } from '../api/encoding/whole-json.js';
-import type { EventRecorder, KubeClock, Logger } from '../kit/index.js';
-import { firstRefusal } from './checks/finding.js';
-import { sandboxFindings } from './checks/pod-checks.js';
-import { fieldsSet, IGNORED_ON_ALL_NODES } from './ignored-fields.js';
+import type { Container, Pod, PodCondition } from '../../api/api-types.js';
+import { secondsToMs } from '../../api/encoding/whole-json.js';
+import type { EventRecorder, KubeClock, Logger } from '../../kit/index.js';
+import { sandboxFindings } from '../checks/pod-checks.js';
+import { firstRefusal } from '../runtime/finding.js';
+import { fieldsSet, IGNORED_ON_ALL_NODES } from '../runtime/ignored-fields.js';
+import type { PodIps } from '../runtime/pod-ips.js';
+import type { ContainerRole, Runtime } from '../runtime/runtime.js';
+import { RuntimeError } from '../runtime/runtime.js';
 import type { ContainerHost, RestartBackoff } from './pod-container.js';
 import { graceOf, PodContainer } from './pod-container.js';
-import type { PodIps } from './pod-ips.js';
 import type { PodFailure } from './pod-status.js';
 import { isFinal, podStatus, refusedStatus } from './pod-status.js';
-import type { ContainerRole, Runtime } from './runtime.js';
-import { RuntimeError } from './runtime.js';
 import type { StatusWriter } from './status-writer.js';
 
 /** First wait for a missing volume or address, which mostly appears soon. Doubles up to the maximum. */

@@ -1,7 +1,7 @@
 /** The resources that a node has granted to a pod. They differ from the pod's spec while a resize waits for room. */
 
-import type { Container, Pod, ResourceRequirements } from '../api/api-types.js';
-import { podRequests } from '../api/pod-resources.js';
+import type { Container, Pod, ResourceRequirements } from '../../api/api-types.js';
+import { podRequests } from '../../api/pod-resources.js';
 
 export const RESIZE_PENDING = 'PodResizePending';
 

@@ -4,8 +4,8 @@
  * the Lease changes.
  */
 import { hostname } from 'node:os';
-import type { Lease } from '../api/api-types.js';
-import { isAlive } from './process/processes.js';
+import type { Lease } from '../../api/api-types.js';
+import { isAlive } from '../host/processes.js';
 
 export const HOLDER = 'node.keel/process';
 

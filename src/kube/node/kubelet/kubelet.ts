@@ -1,22 +1,22 @@
 /** Node agent: registers its node, and runs the pods that are bound to it. */
 
-import type { Node, Pod } from '../api/api-types.js';
-import { hasCondition } from '../api/conditions.js';
-import type { ApiClient, ControllerContext, EventRecorder } from '../kit/index.js';
-import { ApiEventRecorder, ApiStatusError, isNotFound, NODES, PODS } from '../kit/index.js';
-import { firstRefusal } from './checks/finding.js';
-import { admissionFindings } from './checks/pod-checks.js';
+import type { Node, Pod } from '../../api/api-types.js';
+import { hasCondition } from '../../api/conditions.js';
+import type { ApiClient, ControllerContext, EventRecorder } from '../../kit/index.js';
+import { ApiEventRecorder, ApiStatusError, isNotFound, NODES, PODS } from '../../kit/index.js';
+import { admissionFindings } from '../checks/pod-checks.js';
+import type { RestartBackoff } from '../pod/pod-container.js';
+import { RESTART_BACKOFF } from '../pod/pod-container.js';
+import type { PodFailure } from '../pod/pod-status.js';
+import { isFinal } from '../pod/pod-status.js';
+import { PodWorker } from '../pod/pod-worker.js';
+import { hasGrown, RESIZE_PENDING, sizedAs, sizedAsReported } from '../pod/resize.js';
+import { StatusWriter } from '../pod/status-writer.js';
+import { firstRefusal } from '../runtime/finding.js';
+import { PodIps } from '../runtime/pod-ips.js';
+import type { Runtime } from '../runtime/runtime.js';
 import { NodeHeartbeat } from './node-heartbeat.js';
 import type { NodeFacts } from './node-object.js';
-import type { RestartBackoff } from './pod-container.js';
-import { RESTART_BACKOFF } from './pod-container.js';
-import { PodIps } from './pod-ips.js';
-import type { PodFailure } from './pod-status.js';
-import { isFinal } from './pod-status.js';
-import { PodWorker } from './pod-worker.js';
-import { hasGrown, RESIZE_PENDING, sizedAs, sizedAsReported } from './resize.js';
-import type { Runtime } from './runtime.js';
-import { StatusWriter } from './status-writer.js';
 import { VolumeAttacher } from './volume-attacher.js';
 
 export interface NodeOptions {

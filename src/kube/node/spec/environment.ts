@@ -5,7 +5,7 @@ import type { Container, EnvVar, Pod } from '../../api/api-types.js';
 import type { ControllerContext, Gvr } from '../../kit/index.js';
 import { CONFIG_MAPS, orNull, SECRETS, SERVICES } from '../../kit/index.js';
 
-import { RuntimeError } from '../runtime.js';
+import { RuntimeError } from '../runtime/runtime.js';
 import { ConfigObjects } from './config-objects.js';
 import type { PodAddresses } from './downward.js';
 import { fieldValue, resourceOf } from './downward.js';

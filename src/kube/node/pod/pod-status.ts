@@ -1,8 +1,8 @@
 /** Derives a pod's status from the states of its containers. Pure. Source: Kubernetes pod lifecycle. */
 
-import type { Pod, PodCondition, PodStatus } from '../api/api-types.js';
-import { hasCondition } from '../api/conditions.js';
-import { timeText } from '../api/time-text.js';
+import type { Pod, PodCondition, PodStatus } from '../../api/api-types.js';
+import { hasCondition } from '../../api/conditions.js';
+import { timeText } from '../../api/time-text.js';
 import type { PodContainer } from './pod-container.js';
 import { RESIZE_PENDING } from './resize.js';
 

@@ -1,4 +1,4 @@
-import type { AgentPodUsage, NodeAgent } from '../apiserver/http/index.js';
+import type { AgentPodUsage, NodeAgent } from '../../apiserver/http/index.js';
 import type { Kubelet } from './kubelet.js';
 
 /** Usage of a simulated node itself, without its pods. */

@@ -1,6 +1,6 @@
 /** Files from a ConfigMap or a Secret. Sources: core/v1 ConfigMapVolumeSource, SecretVolumeSource. */
-import type { ConfigMap, ConfigMapProjection, KeyToPath, Secret } from '../../../api/api-types.js';
-import type { VolumeFile } from './atomic-folder.js';
+import type { ConfigMap, ConfigMapProjection, KeyToPath, Secret } from '../../api/api-types.js';
+import type { VolumeFile } from '../process/volumes/atomic-folder.js';
 
 /** @throws Error for an item whose key is missing */
 export function configFiles(

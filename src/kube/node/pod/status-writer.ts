@@ -1,10 +1,10 @@
 /** Sends the status of pods to the API: only the latest of each, one request at a time, and nothing twice. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Pod, PodStatus } from '../api/api-types.js';
-import type { JsonObject } from '../api/object.js';
-import type { ControllerContext } from '../kit/index.js';
-import { ApiStatusError, isNotFound, PODS, sleep } from '../kit/index.js';
+import type { Pod, PodStatus } from '../../api/api-types.js';
+import type { JsonObject } from '../../api/object.js';
+import type { ControllerContext } from '../../kit/index.js';
+import { ApiStatusError, isNotFound, PODS, sleep } from '../../kit/index.js';
 import { RESIZE_PENDING } from './resize.js';
 
 const RETRY_MS = 1000;
