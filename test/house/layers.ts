@@ -54,6 +54,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   ],
   'store/server/backup': ['backup index missed-restore', 'ownership peers', 'history', 'read write', 'plan', 'layout'],
   kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
+  'kube/node': ['index', 'start', 'kubelet', 'pod process sim', 'checks network', 'spec', 'runtime', 'host'],
   'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],
   'kube/api': ['cel', '*'],
   client: [

@@ -1,7 +1,7 @@
 /** Probes and hooks that a kubelet cannot run, whatever the container does. */
 import type { Container, ContainerStatus, LifecycleHandler, Pod, Probe } from '../../api/api-types.js';
-import { namedPorts, portOf } from '../process/container-access.js';
 import type { Finding } from '../runtime/finding.js';
+import { namedPorts, portOf } from '../spec/ports.js';
 
 /** @returns why the handler's port cannot be resolved, or null */
 export function portError(

@@ -3,10 +3,10 @@ import type { Pod, Volume } from '../../api/api-types.js';
 import { podLimits, podRequests } from '../../api/pod-resources.js';
 import type { Quantity } from '../../api/quantity.js';
 import { parseQuantity, quantityValue } from '../../api/quantity.js';
-import { mountError, mountedVolumes } from '../process/volumes/pod-volumes.js';
 import type { Finding } from '../runtime/finding.js';
 import { hostnameOf } from '../spec/environment.js';
-import { dottedSysctl, isSysctlAllowed, SAFE_SYSCTLS } from './sysctls.js';
+import { mountError, mountedVolumes } from '../spec/volumes.js';
+import { forbiddenSysctls, isInvalidSysctlValue, sysctlPath } from './sysctls.js';
 
 const FQDN_CHARS_MAX = 64;
 const PAGE_BYTES = 4096;
@@ -19,15 +19,7 @@ export const TOO_LITTLE_MEMORY = 'container init was OOM-killed (memory limit to
  * @param unsafeSysctls patterns of --allowed-unsafe-sysctls
  */
 export function* admissionFindings({ metadata, spec }: Pod, unsafeSysctls: readonly string[]): Iterable<Finding> {
-  for (const sysctl of spec.securityContext?.sysctls ?? []) {
-    const name = dottedSysctl(sysctl.name);
-    const forbidden = (why: string): Finding => {
-      return { reason: 'SysctlForbidden', message: `forbidden sysctl: "${name}" ${why}`, about: 'unsafe sysctl' };
-    };
-    if (!isSysctlAllowed(name, unsafeSysctls)) yield forbidden('not allowlisted');
-    else if (name.startsWith('user.') && spec.hostUsers !== false)
-      yield forbidden('not allowed with host User enabled');
-  }
+  yield* forbiddenSysctls(spec, unsafeSysctls);
   if ((metadata.labels?.['kubernetes.io/os'] ?? 'linux') !== 'linux') {
     const message = "Failed to admit pod as the `kubernetes.io/os` label doesn't match node label";
     yield { reason: 'PodOSSelectorNodeLabelDoesNotMatch', message };
@@ -59,8 +51,8 @@ export function* sandboxFindings(pod: Pod): Iterable<Finding> {
   }
   if (isTooLittleMemory(memory)) yield noSandbox(TOO_LITTLE_MEMORY);
   for (const { name, value } of sysctls) {
-    if (!SAFE_SYSCTLS.has(dottedSysctl(name)) || /^[-,\s\d]*$|^0x[\da-f]+$/i.test(value)) continue;
-    yield { ...noSandbox(`write /proc/sys/${name.replaceAll('.', '/')}: invalid argument`), about: 'sysctl value' };
+    if (!isInvalidSysctlValue(name, value)) continue;
+    yield { ...noSandbox(`write ${sysctlPath(name)}: invalid argument`), about: 'sysctl value' };
   }
 }
 

@@ -7,8 +7,8 @@ import { claimsOf } from '../../api/pod-claims.js';
 import type { ControllerContext } from '../../kit/index.js';
 import { isConflict, orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS } from '../../kit/index.js';
 import { hasItsVolumes, servesOneNode } from '../../kit/own-volumes.js';
-import { isFinal } from '../pod/pod-status.js';
 import { RuntimeError } from '../runtime/runtime.js';
+import { isFinal } from '../spec/phase.js';
 
 /** Pods that were given the volume, as `name/uid,name/uid`. The next pod removes those that have ended. */
 const USED_BY = 'node.keel/used-by';

@@ -3,6 +3,7 @@
 import type { Pod, PodCondition, PodStatus } from '../../api/api-types.js';
 import { hasCondition } from '../../api/conditions.js';
 import { timeText } from '../../api/time-text.js';
+import { isFinal } from '../spec/phase.js';
 import type { PodContainer } from './pod-container.js';
 import { RESIZE_PENDING } from './resize.js';
 
@@ -33,10 +34,6 @@ export interface PodFacts {
 }
 
 type Condition = Pick<PodCondition, 'type' | 'status' | 'reason' | 'message'>;
-
-export function isFinal(phase: string | undefined): boolean {
-  return phase === 'Succeeded' || phase === 'Failed';
-}
 
 export function podStatus(facts: PodFacts): PodStatus {
   const { pod, inits, mains, ephemerals, podIp, hostIp, failure, now, sent } = facts;

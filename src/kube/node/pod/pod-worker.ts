@@ -16,10 +16,11 @@ import { fieldsSet, IGNORED_ON_ALL_NODES } from '../runtime/ignored-fields.js';
 import type { PodIps } from '../runtime/pod-ips.js';
 import type { ContainerRole, Runtime } from '../runtime/runtime.js';
 import { RuntimeError } from '../runtime/runtime.js';
+import { isFinal } from '../spec/phase.js';
 import type { ContainerHost, RestartBackoff } from './pod-container.js';
 import { graceOf, PodContainer } from './pod-container.js';
 import type { PodFailure } from './pod-status.js';
-import { isFinal, podStatus, refusedStatus } from './pod-status.js';
+import { podStatus, refusedStatus } from './pod-status.js';
 import type { StatusWriter } from './status-writer.js';
 
 /** First wait for a missing volume or address, which mostly appears soon. Doubles up to the maximum. */

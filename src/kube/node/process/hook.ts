@@ -4,8 +4,8 @@ import type { LifecycleHandler } from '../../api/api-types.js';
 import { secondsToMs } from '../../api/encoding/whole-json.js';
 import type { KubeClock } from '../../kit/index.js';
 import { sleep } from '../../kit/index.js';
+import { portOf } from '../spec/ports.js';
 import type { ContainerAccess } from './container-access.js';
-import { portOf } from './container-access.js';
 import { httpGet } from './http-get.js';
 import { dial } from './network/dial.js';
 

@@ -4,8 +4,8 @@ import { request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import type { HTTPGetAction } from '../../api/api-types.js';
 import { KUBERNETES_VERSION } from '../../apiserver/http/index.js';
+import { portOf } from '../spec/ports.js';
 import type { ContainerAccess } from './container-access.js';
-import { portOf } from './container-access.js';
 import { dialError } from './network/dial.js';
 
 const BODY_BYTES_MAX = 10 * 1024;

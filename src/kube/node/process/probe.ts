@@ -1,8 +1,8 @@
 /** Probes a container once, with the kubelet's texts. Source: core/v1 Probe. */
 import type { Probe } from '../../api/api-types.js';
 import type { ProbeOutcome } from '../runtime/runtime.js';
+import { portOf } from '../spec/ports.js';
 import type { ContainerAccess } from './container-access.js';
-import { portOf } from './container-access.js';
 import { grpcHealth } from './grpc-health.js';
 import { httpGet } from './http-get.js';
 import { dial } from './network/dial.js';

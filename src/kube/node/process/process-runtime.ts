@@ -10,7 +10,6 @@ import type {
   AgentUsage,
 } from '../../apiserver/http/index.js';
 import { isAlive } from '../host/processes.js';
-import { isFinal } from '../pod/pod-status.js';
 import type { Finding } from '../runtime/finding.js';
 import type { FieldPaths } from '../runtime/ignored-fields.js';
 import type { Image, Images } from '../runtime/images.js';
@@ -26,8 +25,9 @@ import type {
   StartRequest,
 } from '../runtime/runtime.js';
 import { neverPullError, RuntimeError } from '../runtime/runtime.js';
+import { isFinal } from '../spec/phase.js';
+import { namedPorts } from '../spec/ports.js';
 import type { ContainerAccess } from './container-access.js';
-import { namedPorts } from './container-access.js';
 import { ContainerRun, recordOf } from './container-run.js';
 import { Holder } from './holder.js';
 import { runHook } from './hook.js';

@@ -1,6 +1,6 @@
 /** Kernel settings that a pod has for itself. Source: core/v1 Sysctl. */
 import type { Pod } from '../../api/api-types.js';
-import { SAFE_SYSCTLS } from '../checks/sysctls.js';
+import { forbiddenSysctls, sysctlPath } from '../checks/sysctls.js';
 import { RuntimeError } from '../runtime/runtime.js';
 import { quote } from './shell.js';
 
@@ -10,12 +10,13 @@ import { quote } from './shell.js';
  * @throws RuntimeError SysctlForbidden
  */
 export function sysctlScript({ spec }: Pod, hasNetwork: boolean): string {
+  // The script runs as root, and a pod whose status has a start time skips admission.
+  const [forbidden] = forbiddenSysctls(spec, []);
+  if (forbidden !== undefined) throw new RuntimeError(forbidden.reason, forbidden.message);
   const lines = (spec.securityContext?.sysctls ?? []).map(({ name, value }) => {
-    const dotted = name.replaceAll('/', '.');
-    if (!SAFE_SYSCTLS.has(dotted))
-      throw new RuntimeError('SysctlForbidden', `forbidden sysctl: ${JSON.stringify(name)}`);
-    const isOwn = hasNetwork || !dotted.startsWith('net.');
-    return isOwn ? `printf %s ${quote(value)} >/proc/sys/${dotted.replaceAll('.', '/')}\n` : '';
+    const path = sysctlPath(name);
+    const isOwn = hasNetwork || !path.startsWith('/proc/sys/net/');
+    return isOwn ? `printf %s ${quote(value)} >${path}\n` : '';
   });
   return lines.join('');
 }

@@ -1,6 +1,7 @@
 /** User of a container and what it may do. Sources: core/v1 SecurityContext, PodSecurityContext. */
 import { spawnSync } from 'node:child_process';
 import type { Container, Pod } from '../../api/api-types.js';
+import { checkNonRoot } from '../checks/non-root.js';
 import { RuntimeError } from '../runtime/runtime.js';
 
 export interface User {
@@ -37,7 +38,10 @@ export function userOf(
   const isOther = runAsUser !== self.uid || gid !== self.gid;
   if (isOther && self.uid !== 0) {
     const field = runAsUser === self.uid ? `runAsGroup: ${gid}` : `runAsUser: ${runAsUser}`;
-    throw wrong(`securityContext.${field} needs a keel kube that root has started; this one runs as user ${self.uid}`);
+    throw new RuntimeError(
+      'CreateContainerConfigError',
+      `securityContext.${field} needs a keel kube that root has started; this one runs as user ${self.uid}`,
+    );
   }
   const groups = self.uid === 0 ? groupsOf(pod) : [];
   return {
@@ -45,17 +49,6 @@ export function userOf(
     ...(groups.length > 0 ? { groups } : {}),
     ...(limits ? limitsOf(container) : {}),
   };
-}
-
-/** @param imageUser undefined if it is not known @throws RuntimeError CreateContainerConfigError */
-export function checkNonRoot({ metadata, spec }: Pod, container: Container, imageUser?: number): void {
-  const { runAsNonRoot, runAsUser } = { ...spec.securityContext, ...container.securityContext };
-  if (runAsNonRoot !== true || (runAsUser ?? imageUser) !== 0) return;
-  const what =
-    runAsUser === 0
-      ? "container's runAsUser breaks non-root policy"
-      : 'container has runAsNonRoot and image will run as root';
-  throw wrong(`${what} (pod: "${metadata.name}_${metadata.namespace}(${metadata.uid})", container: ${container.name})`);
 }
 
 function groupsOf({ spec }: Pod): number[] {
@@ -93,8 +86,4 @@ export function setprivArgs({ uid, gid, groups, capabilities, isConfined }: User
 /** Whether the tools of this machine can take capabilities away: setpriv of util-linux can. */
 export function canLimit(): boolean {
   return spawnSync('setpriv', [`--bounding-set=${USUAL}`, '--no-new-privs', 'true'], { stdio: 'ignore' }).status === 0;
-}
-
-function wrong(message: string): RuntimeError {
-  return new RuntimeError('CreateContainerConfigError', message);
 }

@@ -3,10 +3,9 @@ import type { Pod, Volume } from '../../api/api-types.js';
 import { claimNameOf } from '../../api/pod-claims.js';
 import type { ControllerContext } from '../../kit/index.js';
 import { CONFIG_MAPS, orNull, PERSISTENT_VOLUME_CLAIMS, SECRETS } from '../../kit/index.js';
-import { mountError, mountedVolumes } from '../process/volumes/pod-volumes.js';
-import { sourcesOf } from '../process/volumes/text-volume.js';
 import { configFiles } from '../spec/config-files.js';
 import { ConfigObjects } from '../spec/config-objects.js';
+import { mountError, mountedVolumes, sourcesOf } from '../spec/volumes.js';
 
 /** Admission mounts this ConfigMap in every pod. Not waiting for it lets nodes run without its controller. */
 const ROOT_CA = 'kube-root-ca.crt';

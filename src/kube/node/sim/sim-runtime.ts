@@ -4,7 +4,7 @@ import { secondsToMs } from '../../api/encoding/whole-json.js';
 import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession } from '../../apiserver/http/index.js';
 import type { ControllerContext, KubeClock } from '../../kit/index.js';
 import { sleep } from '../../kit/index.js';
-import { checkNonRoot } from '../process/user.js';
+import { checkNonRoot } from '../checks/non-root.js';
 import { Images } from '../runtime/images.js';
 import type { PodIps } from '../runtime/pod-ips.js';
 import type {

@@ -1,6 +1,11 @@
 /** Files from a ConfigMap or a Secret. Sources: core/v1 ConfigMapVolumeSource, SecretVolumeSource. */
 import type { ConfigMap, ConfigMapProjection, KeyToPath, Secret } from '../../api/api-types.js';
-import type { VolumeFile } from '../process/volumes/atomic-folder.js';
+
+export interface VolumeFile {
+  readonly content: Buffer;
+  /** Permission bits: 0o644. */
+  readonly mode: number;
+}
 
 /** @throws Error for an item whose key is missing */
 export function configFiles(

@@ -3,7 +3,7 @@
 import type { Pod } from '../../../api/api-types.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { PODS } from '../../../kit/index.js';
-import { isFinal } from '../../pod/pod-status.js';
+import { isFinal } from '../../spec/phase.js';
 import type { PolicyGate } from '../policy/policy-gate.js';
 import type { Backend } from '../service-table.js';
 import type { LocalNode } from './frontends.js';

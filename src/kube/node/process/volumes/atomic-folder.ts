@@ -1,13 +1,9 @@
 import { chmod, chown, lstat, mkdir, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import type { VolumeFile } from '../../spec/config-files.js';
 import type { Ownership } from './ownership.js';
 
-export interface VolumeFile {
-  readonly content: Buffer;
-  /** Permission bits: 0o644. */
-  readonly mode: number;
-}
 /** Files by their path below the volume. */
 export type VolumeFiles = ReadonlyMap<string, VolumeFile>;
 

@@ -1,11 +1,11 @@
 import { chmod, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Pod, Volume, VolumeMount } from '../../../api/api-types.js';
+import type { Pod, Volume } from '../../../api/api-types.js';
 import { claimNameOf } from '../../../api/pod-claims.js';
 import { parseQuantity, quantityValue } from '../../../api/quantity.js';
 import { volumeSources } from '../../../apiserver/kinds/index.js';
 import type { ControllerContext } from '../../../kit/index.js';
-import { RuntimeError } from '../../runtime/runtime.js';
+import { allMounts, mountError, mountedVolumes } from '../../spec/volumes.js';
 import { openClaim, unknownKind } from './claim.js';
 import { openHostPath } from './host-path.js';
 import type { Ownership } from './ownership.js';
@@ -116,18 +116,4 @@ export class PodVolumes {
       await this.#mountMemory(path, [...mode, ...size]);
     } else if (group !== undefined) await giveToGroup(path, group);
   }
-}
-
-export function mountError({ name }: Volume, { message }: Error): RuntimeError {
-  return new RuntimeError('FailedMount', `MountVolume.SetUp failed for volume ${JSON.stringify(name)} : ${message}`);
-}
-
-/** Volumes that a container mounts. A kubelet sets up no others. */
-export function mountedVolumes(pod: Pod): Volume[] {
-  const mounted = new Set(allMounts(pod).map(({ name }) => name));
-  return (pod.spec.volumes ?? []).filter(({ name }) => mounted.has(name));
-}
-
-function allMounts({ spec }: Pod): VolumeMount[] {
-  return [...(spec.initContainers ?? []), ...spec.containers].flatMap(({ volumeMounts = [] }) => volumeMounts);
 }

@@ -7,11 +7,12 @@ import type {
 } from '../../../api/api-types.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { CONFIG_MAPS, SECRETS } from '../../../kit/index.js';
+import type { VolumeFile } from '../../spec/config-files.js';
 import { configFiles } from '../../spec/config-files.js';
 import { ConfigObjects } from '../../spec/config-objects.js';
 import { fieldValue, resourceOf } from '../../spec/downward.js';
+import { sourcesOf } from '../../spec/volumes.js';
 import { AccountToken } from './account-token.js';
-import type { VolumeFile } from './atomic-folder.js';
 import { AtomicFolder } from './atomic-folder.js';
 import type { Ownership } from './ownership.js';
 import { secretMode, tokenMode } from './ownership.js';
@@ -26,13 +27,6 @@ export interface TextVolumeOptions {
   readonly volume: Volume;
   readonly owner: Ownership;
   readonly context: ControllerContext;
-}
-
-/** Sources of a volume's files, in the form that a projected volume has. */
-export function sourcesOf({ configMap, secret, downwardAPI, projected }: Volume): readonly VolumeProjection[] {
-  if (projected) return projected.sources ?? [];
-  if (secret) return [{ secret: { ...secret, name: secret.secretName ?? '' } }];
-  return [{ ...(configMap && { configMap }), ...(downwardAPI && { downwardAPI }) }];
 }
 
 /** Volume that is made from API objects and follows them: configMap, secret, downwardAPI, projected. */
