@@ -20,11 +20,6 @@
   pods: [sidecar-ends-with-task]
   simulated: Succeeded, not ready; sidecar ended with 0 (Completed); c ended with 0 (Completed); events Created Killing Pulled Started
 
-- manual: a container's `restartPolicyRules` and its `restartPolicy`
-  pods: [always-in-container]
-  simulated: Failed, not ready; c ended with 1 (Error); events Created Pulled Started
-  process: Failed, not ready; c ended with 1 (Error); events Created Pulled Started
-
 - manual: only warns of a sysctl that it ignores
   pods: [sysctl-safe-with-a-word]
   process: Running, ready; c is ready; events Created Pulled Started

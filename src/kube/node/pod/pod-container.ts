@@ -1,4 +1,4 @@
-/** Starts one container of a pod, restarts it with back-off, probes it, and stops it. */
+/** Starts, probes and stops one container of a pod, and keeps its status and back-off. pod-actions.ts decides when. */
 import { formatDurationMs } from '../../../base/go/duration.js';
 import type { Container, ContainerState, ContainerStatus, LifecycleHandler, Pod, Probe } from '../../api/api-types.js';
 import { secondsToMs } from '../../api/encoding/whole-json.js';
@@ -12,6 +12,7 @@ import type { ContainerRole, Exit, ProbeKind, ProbeOutcome, RunningContainer, Ru
 import { RuntimeError } from '../runtime/runtime.js';
 import { expandAll, variablesOf } from '../spec/environment.js';
 import { ContainerProbes, PROOF_MS } from './container-probes.js';
+import type { ContainerFacts } from './pod-actions.js';
 
 export interface RestartBackoff {
   readonly firstMs: number;
@@ -59,13 +60,15 @@ export interface ContainerHost {
   readonly sync: () => void;
 }
 
-export class PodContainer {
+export class PodContainer implements ContainerFacts {
   readonly role: ContainerRole;
   spec: Container;
   state: ContainerState;
   ready = false;
   /** Passed its startup probe, and its postStart hook. */
   started = false;
+  hasBegun = false;
+  isReplaced = false;
   readonly #host: ContainerHost;
   #lastState: ContainerState = {};
   /** Status from before the present start, which is shown until the container has proved that it runs. */
@@ -77,8 +80,6 @@ export class PodContainer {
   #image: string | undefined;
   /** Image to which the back-offs belong. */
   #triedImage: string | undefined;
-  /** The last run was stopped for a new image, so another follows whatever the restart policy says. */
-  #isReplaced = false;
   /** How far a simulated container had come when this kubelet took it over. */
   #found = { started: false, ready: false };
   #running: RunningContainer | null = null;
@@ -113,16 +114,16 @@ export class PodContainer {
   }
 
   get hasRun(): boolean {
-    return (this.state.waiting === undefined && this.#before === null) || this.#lastState.terminated !== undefined;
+    const { state, lastState } = this.#before ?? { state: this.state, lastState: this.#lastState };
+    return state.waiting === undefined || lastState?.terminated !== undefined;
   }
 
-  get hasSucceeded(): boolean {
-    return this.state.terminated?.exitCode === 0;
+  get isOutdated(): boolean {
+    return this.#running !== null && this.#image !== this.spec.image;
   }
 
-  get isDone(): boolean {
-    const { terminated } = this.state;
-    return terminated !== undefined && (this.#endsBy !== null || !this.#restartsAfter(terminated.exitCode));
+  get exitCode(): number | undefined {
+    return this.isActive ? undefined : (this.state.terminated ?? this.#lastState.terminated)?.exitCode;
   }
 
   get status(): ContainerStatus {
@@ -134,16 +135,14 @@ export class PodContainer {
       imageID: this.#imageId,
       ...(this.#id === '' ? {} : { containerID: this.#id }),
       // An init container is ready once it has done its work, and an ephemeral one never is.
-      ready: this.role === 'init' ? this.hasSucceeded : this.ready && this.role !== 'ephemeral',
+      ready: this.role === 'init' ? this.state.terminated?.exitCode === 0 : this.ready && this.role !== 'ephemeral',
       started: this.started,
       restartCount: this.#restarts,
       // A resize takes effect as soon as the kubelet grants it.
       ...(requests && { allocatedResources: requests }),
       resources: { ...(requests && { requests }), ...(limits && { limits }) },
-      // The API server lets no container leave the state `terminated` against its restart policy.
-      ...(this.#isReplaced && this.state.terminated && !this.isDone
-        ? { state: { waiting: { reason: 'ContainerCreating' } }, lastState: this.state }
-        : { state: this.state, lastState: this.#lastState }),
+      state: this.state,
+      lastState: this.#lastState,
     };
   }
 
@@ -163,6 +162,7 @@ export class PodContainer {
       this.state = { terminated: state.terminated };
       this.#exitedAt = Date.parse(state.terminated.finishedAt ?? '') || 0;
     }
+    this.hasBegun = this.hasRun;
     if (state.running === undefined || !adopt) return;
     // Keep it ready until a probe says otherwise: a running server must not lose its clients.
     this.ready = status.ready === true;
@@ -174,14 +174,8 @@ export class PodContainer {
     else this.#onExit({ exitCode: 137, startedAt, finishedAt: clock.now() });
   }
 
-  /**
-   * Starts the container unless it runs or is done, or sets a timer for the end of its back-off. A container that runs
-   * another image than its spec names is stopped first.
-   */
-  ensure(): void {
-    if (this.#endsBy !== null) return;
-    if (this.#needsReplacing && !this.#timers.has('replace')) this.#after('replace', REPLACE_MS, () => this.#replace());
-    if (this.isActive || this.isDone) return;
+  /** Starts the container, or sets a timer for the end of its back-off. */
+  start(): void {
     if (this.#triedImage !== this.spec.image) {
       this.#triedImage = this.spec.image;
       this.#backoffMs = this.#pullBackoffMs = this.#notBefore = 0;
@@ -202,10 +196,16 @@ export class PodContainer {
       this.#backoffMs = this.#backoffMs <= 1 ? backoff.firstMs : Math.min(backoff.maxMs, this.#backoffMs * 2);
     }
     this.#before = before;
+    this.isReplaced = false;
     this.#starting = this.#start().finally(() => {
       this.#starting = null;
       this.#host.sync();
     });
+  }
+
+  /** Stops the container soon, unless its spec names the running image again by then. */
+  replace(): void {
+    if (!this.#timers.has('replace')) this.#after('replace', REPLACE_MS, () => this.#replace());
   }
 
   /**
@@ -220,10 +220,12 @@ export class PodContainer {
 
   /** Ends the wait of a container that will not be started any more. */
   giveUp(): void {
+    this.#before = null;
     if (this.state.waiting === undefined) return;
     const message = 'The container could not be located when the pod was terminated';
     const unknown = { exitCode: 137, reason: 'ContainerStatusUnknown', message };
     this.state = { terminated: this.#lastState.terminated ?? unknown };
+    if (this.#restarts === 0) this.#lastState = {};
   }
 
   /** Resolves when the container neither runs nor is being started. */
@@ -239,16 +241,10 @@ export class PodContainer {
     this.#probes?.stop();
   }
 
-  /** An init container finishes with the image that it began with. */
-  get #needsReplacing(): boolean {
-    if (this.role === 'init' || this.#isReplaced || this.#endsBy !== null) return false;
-    return this.#running !== null && this.#image !== this.spec.image;
-  }
-
   #replace(): void {
     this.#timers.delete('replace');
-    if (!this.#needsReplacing) return;
-    this.#isReplaced = true;
+    if (!this.isOutdated || this.#endsBy !== null) return;
+    this.isReplaced = true;
     const message =
       this.role === 'sidecar'
         ? `Init container ${this.name} definition changed`
@@ -256,20 +252,12 @@ export class PodContainer {
     this.#stop(graceOf(this.#host.pod()), message);
   }
 
-  #restartsAfter(exitCode: number): boolean {
-    if (this.role === 'sidecar' || this.#isReplaced) return true;
-    if (this.role === 'ephemeral') return false;
-    const { restartPolicy = 'Always' } = this.#host.pod().spec;
-    // An init container that succeeded is done, whatever the policy.
-    if (this.role === 'init') return exitCode !== 0 && restartPolicy !== 'Never';
-    return restartPolicy === 'Always' || (restartPolicy === 'OnFailure' && exitCode !== 0);
-  }
-
   #crashed(wait: number): void {
     const { name = '', namespace = '', uid = '' } = this.#host.pod().metadata;
     const pod = `${name}_${namespace}(${uid})`;
     const backoff = formatDurationMs(this.#backoffMs);
     const message = `back-off ${backoff} restarting failed container=${this.name} pod=${pod}`;
+    this.#before = null;
     this.state = { waiting: { reason: 'CrashLoopBackOff', message } };
     this.#notBefore = this.#host.clock.elapsed() + wait;
     this.#warn('BackOff', `Back-off restarting failed container ${this.name} in pod ${pod}`);
@@ -363,7 +351,7 @@ export class PodContainer {
     const { pod, sync } = this.#host;
     this.#running = running;
     this.#isStopping = false;
-    this.#isReplaced = false;
+    this.hasBegun = true;
     this.#id = running.id;
     this.#notBefore = 0;
     this.state = { running: { startedAt: timeText(running.startedAt) } };
@@ -443,8 +431,12 @@ export class PodContainer {
   }
 
   #onExit({ exitCode, signal, reason, message, startedAt, finishedAt }: Exit): void {
+    // A kubelet reports nothing between an old image and a new one, unless a readiness probe fails. The API server would
+    // also let no container leave the state `terminated` against its restart policy.
+    this.#before = this.isReplaced ? { ...this.status, ready: this.ready && !this.spec.readinessProbe } : null;
+    this.#host.clock.clearTimeout(this.#timers.get('proof'));
     this.#running = null;
-    this.#before = null;
+    this.hasBegun = true;
     this.#probes?.stop();
     this.ready = false;
     this.started = false;

@@ -4,6 +4,7 @@ import type { Pod, PodCondition, PodStatus } from '../../api/api-types.js';
 import { hasCondition } from '../../api/conditions.js';
 import { timeText } from '../../api/time-text.js';
 import { isFinal } from '../spec/phase.js';
+import type { PodActions } from './pod-actions.js';
 import type { PodContainer } from './pod-container.js';
 import { RESIZE_PENDING } from './resize.js';
 
@@ -13,7 +14,7 @@ export interface PodFailure {
   readonly message: string;
 }
 
-export interface PodFacts {
+export interface PodFacts extends Pick<PodActions<PodContainer>, 'awaited' | 'result'> {
   readonly pod: Pod;
   /** Init containers and sidecars. */
   readonly inits: readonly PodContainer[];
@@ -64,19 +65,19 @@ export function refusedStatus({ reason, message }: PodFailure, at: number): PodS
   return { phase: 'Failed', reason, message: `Pod was rejected: ${message}`, startTime: timeText(at) };
 }
 
-function phaseOf({ inits, mains, failure, isIdle }: PodFacts): string {
-  if (isIdle) {
-    if (failure !== null || inits.some((one) => one.role === 'init' && one.isDone && !one.hasSucceeded))
-      return 'Failed';
-    if (mains.every((one) => one.isDone)) return mains.every((one) => one.hasSucceeded) ? 'Succeeded' : 'Failed';
-  }
+function phaseOf({ mains, result, failure, isIdle }: PodFacts): string {
+  if (isIdle && failure !== null) return 'Failed';
+  if (isIdle && result !== null) return result;
   return mains.every((one) => one.hasRun) ? 'Running' : 'Pending';
 }
 
-function conditionsOf({ pod, inits, mains, podIp, resizeDeferred }: PodFacts, phase: string): Condition[] {
+function conditionsOf(
+  { pod, inits, mains, awaited, sent, podIp, resizeDeferred }: PodFacts,
+  phase: string,
+): Condition[] {
   const sidecars = inits.filter((one) => one.role === 'sidecar');
-  const incomplete = inits.filter((one) => !(one.role === 'sidecar' ? one.started : one.hasSucceeded));
-  const unready = [...mains, ...sidecars].filter((one) => !one.ready);
+  const wasInitialized = sent.some(({ type, status }) => type === 'Initialized' && status === 'True');
+  const unready = [...mains, ...sidecars].filter((one) => !one.status.ready);
   const names = (containers: readonly PodContainer[]): string => containers.map((one) => one.name).join(' ');
   const condition = (type: string, failure: Omit<Condition, 'type' | 'status'> | null): Condition => ({
     type,
@@ -86,18 +87,18 @@ function conditionsOf({ pod, inits, mains, podIp, resizeDeferred }: PodFacts, ph
   let notReady = null;
   if (phase === 'Succeeded') notReady = { reason: 'PodCompleted' };
   else if (phase === 'Failed') notReady = { reason: 'PodFailed' };
-  else if (incomplete.length + unready.length > 0) {
+  else if (unready.length > 0) {
     notReady = { reason: 'ContainersNotReady', message: `containers with unready status: [${names(unready)}]` };
   }
   const notInitialized = {
     reason: 'ContainersNotInitialized',
-    message: `containers with incomplete status: [${names(incomplete)}]`,
+    message: `containers with incomplete status: [${names(awaited)}]`,
   };
   return [
     condition('PodReadyToStartContainers', podIp !== '' && !isFinal(phase) ? null : {}),
     phase === 'Succeeded'
       ? { type: 'Initialized', status: 'True', reason: 'PodCompleted' }
-      : condition('Initialized', incomplete.length === 0 ? null : notInitialized),
+      : condition('Initialized', wasInitialized || awaited.length === 0 ? null : notInitialized),
     condition('Ready', notReady ?? missingGates(pod)),
     condition('ContainersReady', notReady),
     condition('PodScheduled', null),

@@ -4,7 +4,7 @@
  *   opened --init containers, one by one--> containers --all ended for good--> over
  *      `---------- deletionTimestamp at any time: all told to end --> ended --> deleted for good
  *
- * `sync` checks everything and starts what is due. It runs again whenever a start, a container or a timer ends.
+ * `sync` does what `podActions` decides. It runs again whenever a start, a container or a timer ends.
  */
 
 import type { Container, Pod, PodCondition } from '../../api/api-types.js';
@@ -17,6 +17,8 @@ import type { PodIps } from '../runtime/pod-ips.js';
 import type { ContainerRole, Runtime } from '../runtime/runtime.js';
 import { RuntimeError } from '../runtime/runtime.js';
 import { isFinal } from '../spec/phase.js';
+import type { PodActions, PodStage } from './pod-actions.js';
+import { podActions } from './pod-actions.js';
 import type { ContainerHost, RestartBackoff } from './pod-container.js';
 import { graceOf, PodContainer } from './pod-container.js';
 import type { PodFailure } from './pod-status.js';
@@ -177,15 +179,33 @@ export class PodWorker {
   #sync(): void {
     const isDeleted = this.#pod.metadata.deletionTimestamp !== undefined;
     if (isDeleted) this.#terminate();
-    else if (this.#endsBy === null && !isFinal(this.#pod.status.phase)) this.#advance();
-    if (this.#endsBy !== null) this.#endContainers(this.#endsBy);
-    if (isDeleted && this.#isIdle()) this.#giveUp();
+    if (this.#isLive()) this.#checkDeadline();
+    if (this.#isLive() && this.#actions().result !== null) this.#end(graceOf(this.#pod));
+    if (this.#isLive() && !this.#isOpen) this.#open();
+    const { start, replace, stop, giveUp } = this.#actions();
+    for (const container of start) container.start();
+    for (const container of replace) container.replace();
+    for (const container of stop) container.end(this.#deadlineOf(container));
+    for (const container of giveUp) container.giveUp();
     // A final phase never changes.
     if (!isFinal(this.#pod.status.phase)) this.#report();
     if (isDeleted && !this.#isRemoving && this.#isIdle()) {
       this.#isRemoving = true;
       void this.#remove();
     }
+  }
+
+  #isLive(): boolean {
+    return this.#endsBy === null && !isFinal(this.#pod.status.phase);
+  }
+
+  #actions(): PodActions<PodContainer> {
+    return podActions(this.#pod, this.#stage(), this.#all());
+  }
+
+  #stage(): PodStage {
+    if (this.#endsBy !== null) return this.#options.clock.elapsed() < this.#endsBy ? 'ending' : 'overdue';
+    return this.#isOpen && this.#isLive() ? 'open' : 'closed';
   }
 
   #all(): PodContainer[] {
@@ -206,28 +226,15 @@ export class PodWorker {
     return (spec.ephemeralContainers ?? []).map((one) => named.get(one.name) ?? this.#container(one, 'ephemeral'));
   }
 
-  #advance(): void {
+  #checkDeadline(): void {
     const { activeDeadlineSeconds } = this.#pod.spec;
-    if (activeDeadlineSeconds !== undefined) {
-      const left = this.#startedAt + secondsToMs(activeDeadlineSeconds) - this.#options.clock.now();
-      if (left <= 0) {
-        const message = 'Pod was active on the node longer than the specified deadline';
-        this.#failure = { reason: 'DeadlineExceeded', message };
-        this.#options.events.event(this.#pod, 'Normal', this.#failure.reason, message);
-        return this.#end(graceOf(this.#pod));
-      }
-      this.#after('deadline', left, () => this.sync());
-    }
-    if (!this.#isOpen) return this.#open();
-    for (const container of this.#inits) {
-      if (container.hasSucceeded && container.role === 'init') continue;
-      // Later containers wait until this one has succeeded, or a sidecar has started.
-      container.ensure();
-      if (container.role === 'init') return container.isDone ? this.#end(graceOf(this.#pod)) : undefined;
-      if (!container.started) return;
-    }
-    for (const container of [...this.#mains, ...this.#ephemerals]) container.ensure();
-    if (this.#mains.every((one) => one.isDone)) this.#end(graceOf(this.#pod));
+    if (activeDeadlineSeconds === undefined) return;
+    const left = this.#startedAt + secondsToMs(activeDeadlineSeconds) - this.#options.clock.now();
+    if (left > 0) return this.#after('deadline', left, () => this.sync());
+    const message = 'Pod was active on the node longer than the specified deadline';
+    this.#failure = { reason: 'DeadlineExceeded', message };
+    this.#options.events.event(this.#pod, 'Normal', this.#failure.reason, message);
+    this.#end(graceOf(this.#pod));
   }
 
   #open(): void {
@@ -241,6 +248,8 @@ export class PodWorker {
       ({ ip }) => {
         this.#podIp = isOnHost ? hostIp : ip;
         this.#isOpen = true;
+        // If no container has survived the last kubelet, the sandbox is a new one, and sidecars start first again.
+        if (!this.#all().some((one) => one.isActive)) for (const one of this.#all()) one.hasBegun = false;
         this.#reportIgnored();
       },
       (err: Error) => {
@@ -288,26 +297,13 @@ export class PodWorker {
     const now = this.#options.clock.elapsed();
     this.#endsBy = now + graceMs;
     if (graceMs === 0) for (const container of this.#all()) container.end(now);
-    this.#endContainers(this.#endsBy);
   }
 
-  /** Ends the containers whose turn it is: sidecars after all others, one by one, the last one first. */
-  #endContainers(by: number): void {
+  /** Time at which a container that is stopped now is killed, on the monotonic clock. */
+  #deadlineOf({ role }: PodContainer): number {
     const now = this.#options.clock.elapsed();
-    const sidecars = this.#inits.filter((one) => one.role === 'sidecar').reverse();
-    const others = this.#all().filter((one) => one.role !== 'sidecar');
-    for (const container of others) container.end(by);
-    if (now < by && others.some((one) => one.isActive)) return;
-    for (const sidecar of sidecars) {
-      sidecar.end(Math.max(by, now + SIDECAR_GRACE_MS));
-      if (now < by && sidecar.isActive) return;
-    }
-  }
-
-  /** Gives a deleted pod a final phase, by ending the containers whose turn it was. */
-  #giveUp(): void {
-    const init = this.#inits.find((one) => one.role === 'init' && !one.hasSucceeded);
-    for (const container of init === undefined ? this.#mains : [init]) container.giveUp();
+    const by = this.#endsBy ?? now;
+    return role === 'sidecar' ? Math.max(by, now + SIDECAR_GRACE_MS) : by;
   }
 
   #isIdle(): boolean {
@@ -345,7 +341,10 @@ export class PodWorker {
     if (this.#refusal !== null) {
       return this.#options.status.set(this.#pod, refusedStatus(this.#refusal, this.#startedAt));
     }
+    const { awaited, result } = this.#actions();
     const status = podStatus({
+      awaited,
+      result,
       pod: this.#pod,
       inits: this.#inits,
       mains: this.#mains,

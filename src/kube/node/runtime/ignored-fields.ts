@@ -13,7 +13,6 @@ export const IGNORED_ON_ALL_NODES: FieldPaths = [
   'resourceClaims',
   'runtimeClassName',
   'containers.restartPolicyRules',
-  'containers.restartPolicy=Never|OnFailure',
 ];
 
 /** @returns paths of the fields that the pod sets: `spec.containers[0].securityContext.seccompProfile` */

@@ -65,7 +65,7 @@ export function rulesOf(pod: Pod, container: Container, role: ContainerRole): Si
     parsed.set(container, stepsOf([...command, ...args], surroundingsOf(pod, container, role)));
   const steps = parsed.get(container) ?? null;
   const run = ms('run-for') ?? (crashes ? CRASH_RUN_MS : exitCode !== undefined ? CRASH_RUN_MS : undefined);
-  const usual = steps !== null ? null : usualRun(pod, role);
+  const usual = steps !== null ? null : usualRun(pod, container, role);
   return {
     pullDelayMs: ms('pull-delay') ?? 0,
     pullError: text('pull-error') ?? (tag === 'missing' ? `${container.image}: not found` : null),
@@ -98,12 +98,13 @@ export function setsReadiness(pod: Pod, container: Container): boolean {
 }
 
 function surroundingsOf(pod: Pod, container: Container, role: ContainerRole): Surroundings {
-  return { variables: variablesOf(container), unknownMs: usualRun(pod, role) ?? Number.POSITIVE_INFINITY };
+  return { variables: variablesOf(container), unknownMs: usualRun(pod, container, role) ?? Number.POSITIVE_INFINITY };
 }
 
-/** Default run time: containers that are not to be restarted end, all others run on. */
-function usualRun({ spec }: Pod, role: ContainerRole): number | null {
+/** Default run time: init containers end, and so do those of a pod that is meant to end. All others run on. */
+function usualRun({ spec }: Pod, container: Container, role: ContainerRole): number | null {
   if (role === 'init') return INIT_RUN_MS;
+  if (container.restartPolicy === 'Always') return null;
   return role === 'main' && (spec.restartPolicy ?? 'Always') !== 'Always' ? MAIN_RUN_MS : null;
 }
 
