@@ -8,14 +8,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
-import { HttpApiClient } from '../../src/kube/kit/index.js';
+import { memoryLogger } from '../../src/base/util/interfaces/log.js';
+import { controllerContext, HttpApiClient } from '../../src/kube/kit/index.js';
 import { findProgram, missingProgram } from '../support/programs/binaries.js';
 import { untilPasses } from '../support/time/until.js';
 import { skipFor } from '../support/vitest/tiers.js';
 import type { Host } from './support/hosts/host.js';
 import { clusterProblem, HostCluster, IMAGE, joinAs, PATIENT, program } from './support/hosts/host-cluster.js';
 import { buildImage, withBusybox } from './support/hosts/images.js';
-import { LOADED_IMAGES, PUSHED_IMAGES, readCases, WEB_IMAGE } from './support/kubelet-judge/cases.js';
+import { LOADED_IMAGES, ONLY_FILE, PUSHED_IMAGES, readCases, WEB_IMAGE } from './support/kubelet-judge/cases.js';
 import type { Outcomes } from './support/kubelet-judge/play.js';
 import { Play, RECORD, readRecord } from './support/kubelet-judge/play.js';
 
@@ -63,11 +64,15 @@ async function clientOf({ control, dir }: HostCluster): Promise<HttpApiClient> {
 async function settled(play: Play): Promise<Outcomes> {
   let last: Outcomes = {};
   for (let since = Date.now(); Date.now() - since < QUIET_MS; await sleep(3000)) {
-    const outcomes = await play.outcomes();
+    const outcomes = play.outcomes();
     if (!isDeepStrictEqual(outcomes, last)) since = Date.now();
     last = outcomes;
   }
   return last;
+}
+
+function sortedByName(outcomes: Outcomes): Outcomes {
+  return Object.fromEntries(Object.entries(outcomes).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 const OPTIONS = { ...skipFor(clusterProblem() ?? missingProgram('docker-registry')), timeout: 1_200_000 };
@@ -80,12 +85,15 @@ test('a real kubelet does with each pod what the record says', OPTIONS, async ()
   await startNode(cluster, cluster.nodes[0] as Host);
   const client = await clientOf(cluster);
   onTestFinished(() => client.close());
+  const context = controllerContext({ client, log: memoryLogger([]) });
+  onTestFinished(() => context.informers.stop());
 
-  const play = new Play(client, ['real'], readCases(PORTS));
+  const kept = ONLY_FILE ? readRecord() : undefined;
+  const play = new Play(context, ['real'], readCases(PORTS), BATCH_SIZE);
   await play.begin();
-  const before = await settled(play);
-  await play.goOn(BATCH_SIZE);
-  const after = await settled(play);
+  const before = sortedByName({ ...kept?.before, ...(await settled(play)) });
+  await play.goOn();
+  const after = sortedByName({ ...kept?.after, ...(await settled(play)) });
 
   if (process.env.KEEL_TEST_REWRITE === '1') {
     const version = await cluster.kubectl('get node real -o jsonpath={.status.nodeInfo.kubeletVersion}');

@@ -28,7 +28,7 @@ const DIFFERENCES: Difference[] = parse(readFileSync(new URL('differences.yaml',
 const PATIENT = { timeout: 240_000, interval: 1000 };
 /** The nodes run in the API server's process. On a busy machine, the start of all pods at once would delay its responses for too long. */
 const BATCH_PODS = 15;
-const LONG = { timeout: 600_000 };
+const LONG = { timeout: 900_000 };
 
 /** Writes the file of `--images`, with the images that the real node had or could pull. */
 function imagesFile(): string {
@@ -58,16 +58,16 @@ async function compare(kind: Kind, cases: readonly Case[], options: Partial<Kube
     const names = (await world.list(NODES)).filter(({ spec }) => spec.podCIDR).map(({ metadata }) => metadata.name!);
     return names.length === 2 && names;
   });
-  const play = new Play(world.client, nodes, cases);
+  const play = new Play(world.context, nodes, cases, BATCH_PODS);
   // All pods must agree at the same time, so one that only passes through its outcome does not count.
-  const differing = async (expected: Outcomes) =>
-    Object.entries(await play.outcomes())
+  const differing = (expected: Outcomes) =>
+    Object.entries(play.outcomes())
       .filter(([name, actual]) => actual !== expected[name])
       .map(([name, actual]) => ({ name, expected: expected[name], actual }));
 
   await play.begin();
   await expect.poll(() => differing(RECORD.before), PATIENT).toEqual([]);
-  await play.goOn(BATCH_PODS);
+  await play.goOn();
   await expect.poll(() => differing({ ...RECORD.after, ...knownOutcomes(kind) }), PATIENT).toEqual([]);
 }
 

@@ -1,14 +1,24 @@
 # What the kubelet v1.37.2 did. test/kube/kubelet-record.long.test.ts writes this file.
 before:
+  between-images: Running, ready; c is ready; events Created Pulled Started
+  between-images-during-pre-stop: Running, ready; c is ready; events Created Pulled Started
+  between-images-in-task: Running, ready; c is ready; events Created Pulled Started
+  between-images-of-sidecar: Running, ready; sidecar is ready; c is ready; events Created Pulled Started
+  between-images-without-pull: Running, ready; c is ready; events Created Pulled Started
+  between-images-without-pull-in-task: Running, ready; c is ready; events Created Pulled Started
   deadline-after-success: Succeeded, not ready; c ended with 0 (Completed); events Created Pulled Started
   deadline-during-init: Pending, not ready; init runs; c waits (PodInitializing); events Created Pulled Started
   deadline-set: Running, ready; c is ready; events Created Pulled Started
   deadline-set-far-away: Running, ready; c is ready; events Created Pulled Started
+  debugger-beside-invalid-init: Pending, not ready; init waits (InvalidImageName); c waits (PodInitializing); events Failed InspectFailed
+  debugger-beside-running-init: Pending, not ready; init runs; c waits (PodInitializing); events Created Pulled Started
+  debugger-beside-starting-sidecar: Pending, not ready; sidecar runs; c waits (PodInitializing); events Created Pulled Started
   debugger-fails: Running, ready; c is ready; events Created Pulled Started
   debugger-runs: Running, ready; c is ready; events Created Pulled Started
   debugger-with-invalid-image: Running, ready; c is ready; events Created Pulled Started
   deleted: Running, ready; c is ready; events Created Pulled Started
   deleted-before-its-start: Pending, not ready; c waits (CreateContainerConfigError); events Failed Pulled
+  deleted-during-init: Pending, not ready; init runs; c waits (PodInitializing); events Created Pulled Started
   deleted-with-failing-pre-stop: Running, ready; c is ready; events Created Pulled Started
   deleted-with-pre-stop: Running, ready; c is ready; events Created Pulled Started
   gate-one-of-two-opens: Running, not ready; c is ready; events Created Pulled Started
@@ -18,17 +28,37 @@ before:
   late-config-map-in-volume: Pending, not ready; c waits (ContainerCreating); events FailedMount
   new-image: Running, ready; c is ready; events Created Pulled Started
   new-image-after-success: Succeeded, not ready; c ended with 0 (Completed); events Created Pulled Started
+  new-image-before-its-turn: Pending, not ready; init runs; c waits (PodInitializing); events Created Pulled Started
   new-image-for-finished-init: Running, ready; init ended with 0 (Completed); c is ready; events Created Pulled Started
   new-image-for-one-of-two: Running, ready; c is ready; second is ready; events Created Pulled Started
+  new-image-for-running-init: Pending, not ready; init runs; c waits (PodInitializing); events Created Pulled Started
   new-image-for-sidecar: Running, ready; sidecar is ready; c is ready; events Created Pulled Started
+  new-image-for-sidecar-during-init: Pending, not ready; sidecar is ready; init runs; c waits (PodInitializing); events Created Pulled Started
+  new-image-for-starting-sidecar: Pending, not ready; sidecar runs; c waits (PodInitializing); events Created Pulled Started
   new-image-in-task: Running, ready; c is ready; events Created Pulled Started
   new-image-invalid: Running, ready; c is ready; events Created Pulled Started
+  new-image-mends-init: Pending, not ready; init waits (InvalidImageName); c waits (PodInitializing); events Failed InspectFailed
   new-image-mends-invalid: Pending, not ready; c waits (InvalidImageName); events Failed InspectFailed
   new-image-mends-missing: Pending, not ready; c waits (ImagePullBackOff); events BackOff Failed
+  new-image-mends-sidecar: Pending, not ready; sidecar waits (InvalidImageName); c waits (PodInitializing); events Failed InspectFailed
   new-image-missing: Running, ready; c is ready; events Created Pulled Started
   new-image-runs-pre-stop: Running, ready; c is ready; events Created Pulled Started
   new-label: Running, ready; c is ready; events Created Pulled Started
   new-os-label: Running, ready; c is ready; events Created Pulled Started
+  own-always-gets-missing-image: Running, ready; c is ready; events Created Pulled Started
+  own-never-beside-new-image: Running, not ready; c is ready; once ended with 1 (Error); events Created Pulled Started
+  own-never-ended-gets-new-image: Running, not ready; c ended with 1 (Error); second is ready; events Created Pulled Started
+  own-never-fails-the-pod: Failed, not ready; c ended with 1 (Error); events Created Pulled Started
+  own-never-gets-missing-image: Running, ready; c is ready; second is ready; events Created Pulled Started
+  own-never-in-failing-init: Pending, not ready; init waits (CreateContainerConfigError); c waits (PodInitializing); events Failed Pulled
+  own-never-running-gets-new-image: Running, ready; c is ready; events Created Pulled Started
+  own-on-failure-beside-new-image: Running, not ready; c is ready; once ended with 0 (Completed); events Created Pulled Started
+  own-on-failure-completes-the-pod: Succeeded, not ready; c ended with 0 (Completed); events Created Pulled Started
+  sidecar-down-and-debugger: Running, initialized, not ready; sidecar waits for its restart; c is ready; events BackOff Created Failed Killing Pulled Started
+  sidecar-down-and-mended: Running, initialized, not ready; sidecar waits for its restart; c is ready; events BackOff Created Failed Killing Pulled Started
+  sidecar-down-and-new-image: Running, initialized, not ready; sidecar waits for its restart; c is ready; events BackOff Created Failed Killing Pulled Started
+  sidecar-down-and-new-second-sidecar: Running, initialized, not ready; sidecar waits for its restart; second is ready; c is ready; events BackOff Created Failed Killing Pulled Started
+  sidecar-down-in-task: Running, initialized, not ready; sidecar waits for its restart; c is ready; events BackOff Created Failed Killing Pulled Started
 after:
   affinity-differs: Failed (NodeAffinity), not ready; events NodeAffinity
   affinity-matches: Running, ready; c is ready; events Created Pulled Started
@@ -36,6 +66,12 @@ after:
   always-false: Running; c restarts again and again; events BackOff Created Pulled Started
   always-in-container: Running; c restarts again and again; events BackOff Created Pulled Started
   always-true: Running; c restarts again and again; events BackOff Created Pulled Started
+  between-images: Running, ready; c is ready, restarted once; events Created Killing Pulled Started; steps is ready (old image, pod ready) > is ready (new image, pod ready)
+  between-images-during-pre-stop: Running, ready; c is ready; events Created Killing Pulled Started; steps is ready (old image, pod ready)
+  between-images-in-task: Running, ready; c is ready, restarted once; events Created Killing Pulled Started; steps is ready (old image, pod ready) > is ready (new image, pod ready)
+  between-images-of-sidecar: Running, ready; sidecar is ready, restarted once; c is ready; events Created Killing Pulled Started; steps is ready (old image, pod ready) > is ready (new image, pod ready)
+  between-images-without-pull: Running, not ready; c waits for its restart; events BackOff Created Failed Killing Pulled Started; steps is ready (old image, pod ready) > waits for its restart (old image, pod not ready)
+  between-images-without-pull-in-task: Failed, not ready; c ended with a signal (Error); events Created Failed Killing Pulled Started
   bound-against-selector: Failed (NodeAffinity), not ready; events NodeAffinity
   bound-and-fits: Running, ready; c is ready; events Created Pulled Started
   bound-and-too-large: Failed (OutOfcpu), not ready; events OutOfcpu
@@ -46,11 +82,15 @@ after:
   deadline-far-away: Running, ready; c is ready; events Created Pulled Started
   deadline-set: Failed (DeadlineExceeded), not ready; c ended with a signal (Error); events Created DeadlineExceeded Killing Pulled Started
   deadline-set-far-away: Running, ready; c is ready; events Created Pulled Started
+  debugger-beside-invalid-init: Pending, not ready; init waits (InvalidImageName); c waits (PodInitializing); debugger runs; events Created Failed InspectFailed Pulled Started
+  debugger-beside-running-init: Pending, not ready; init runs; c waits (PodInitializing); debugger runs; events Created Pulled Started
+  debugger-beside-starting-sidecar: Pending, not ready; sidecar runs; c waits (PodInitializing); debugger runs; events Created Pulled Started
   debugger-fails: Running, ready; c is ready; debugger ended with 1 (Error); events Created Pulled Started
   debugger-runs: Running, ready; c is ready; debugger runs; events Created Pulled Started
   debugger-with-invalid-image: Running, ready; c is ready; debugger waits (InvalidImageName); events Created Failed InspectFailed Pulled Started
   deleted: Failed, not ready; c ended with a signal (Error); events Created Killing Pulled Started
   deleted-before-its-start: Failed, not ready; c ended with a signal (ContainerStatusUnknown); events Failed Pulled
+  deleted-during-init: Failed, not ready; init ended with a signal (Error); c waits (PodInitializing); events Created Killing Pulled Started
   deleted-with-failing-pre-stop: Failed, not ready; c ended with a signal (Error); events Created FailedPreStopHook Killing Pulled Started
   deleted-with-pre-stop: Failed, not ready; c ended with a signal (Error); events Created Killing Pulled Started
   env-config-map-absent: Pending, not ready; c waits (CreateContainerConfigError); events Failed Pulled
@@ -117,13 +157,19 @@ after:
   never-true: Succeeded, not ready; c ended with 0 (Completed); events Created Pulled Started
   new-image: Running, ready; c is ready, restarted once; events Created Killing Pulled Started
   new-image-after-success: Succeeded, not ready; c ended with 0 (Completed); events Created Pulled Started
+  new-image-before-its-turn: Pending, not ready; init runs; c waits (PodInitializing); events Created Pulled Started
   new-image-for-finished-init: Running, ready; init ended with 0 (Completed); c is ready; events Created Pulled Started
   new-image-for-one-of-two: Running, ready; c is ready; second is ready, restarted once; events Created Killing Pulled Started
+  new-image-for-running-init: Pending, not ready; init runs; c waits (PodInitializing); events Created Pulled Started
   new-image-for-sidecar: Running, ready; sidecar is ready, restarted once; c is ready; events Created Killing Pulled Started
+  new-image-for-sidecar-during-init: Pending, not ready; sidecar is ready, restarted once; init runs; c waits (PodInitializing); events Created Killing Pulled Started
+  new-image-for-starting-sidecar: Pending, not ready; sidecar runs; c waits (PodInitializing); events Created Pulled Started
   new-image-in-task: Running, ready; c is ready, restarted once; events Created Killing Pulled Started
   new-image-invalid: Running, not ready; c waits for its restart; events Created Failed InspectFailed Killing Pulled Started
+  new-image-mends-init: Running, ready; init ended with 0 (Completed); c is ready; events Created Failed InspectFailed Pulled Started
   new-image-mends-invalid: Running, ready; c is ready; events Created Failed InspectFailed Pulled Started
   new-image-mends-missing: Running, ready; c is ready; events BackOff Created Failed Pulled Started
+  new-image-mends-sidecar: Running, ready; sidecar is ready; c is ready; events Created Failed InspectFailed Pulled Started
   new-image-missing: Running, not ready; c waits for its restart; events BackOff Created Failed Killing Pulled Started
   new-image-runs-pre-stop: Running, ready; c is ready, restarted once; events Created FailedPreStopHook Killing Pulled Started
   new-label: Running, ready; c is ready; events Created Pulled Started
@@ -138,6 +184,15 @@ after:
   os-label-windows: Failed (PodOSSelectorNodeLabelDoesNotMatch), not ready; events PodOSSelectorNodeLabelDoesNotMatch
   os-linux: Running, ready; c is ready; events Created Pulled Started
   os-windows: Failed (PodOSNotSupported), not ready; events PodOSNotSupported
+  own-always-gets-missing-image: Running, not ready; c waits for its restart; events BackOff Created Failed Killing Pulled Started
+  own-never-beside-new-image: Running, not ready; c is ready, restarted once; once ended with 1 (Error); events Created Killing Pulled Started
+  own-never-ended-gets-new-image: Running, not ready; c ended with 1 (Error); second is ready; events Created Pulled Started
+  own-never-fails-the-pod: Failed, not ready; c ended with 1 (Error); events Created Pulled Started
+  own-never-gets-missing-image: Running, not ready; c ended with a signal (Error); second is ready; events Created Failed Killing Pulled Started
+  own-never-in-failing-init: Failed, not ready; init ended with 1 (Error); c waits (PodInitializing); events Created Failed Pulled Started
+  own-never-running-gets-new-image: Running, ready; c is ready, restarted once; events Created Killing Pulled Started
+  own-on-failure-beside-new-image: Running, not ready; c is ready, restarted once; once ended with 0 (Completed); events Created Killing Pulled Started
+  own-on-failure-completes-the-pod: Succeeded, not ready; c ended with 0 (Completed); events Created Pulled Started
   port-absent-in-http-readiness: Running, not ready; c runs; events Created Pulled Started Unhealthy
   port-absent-in-liveness: Running, ready; c is ready; events Created Pulled Started Unhealthy
   port-absent-in-sidecar: Pending, not ready; sidecar runs; c waits (PodInitializing); events Created Pulled Started Unhealthy
@@ -173,6 +228,11 @@ after:
   resource-that-the-node-lacks: Running, ready; c is ready; events Created Pulled Started
   selector-differs: Failed (NodeAffinity), not ready; events NodeAffinity
   selector-matches: Running, ready; c is ready; events Created Pulled Started
+  sidecar-down-and-debugger: Running, initialized, not ready; sidecar waits for its restart; c is ready; debugger runs; events BackOff Created Failed Killing Pulled Started
+  sidecar-down-and-mended: Running, initialized, ready; sidecar is ready, restarted once; c is ready; events BackOff Created Failed Killing Pulled Started
+  sidecar-down-and-new-image: Running, initialized, not ready; sidecar waits for its restart; c is ready, restarted once; events BackOff Created Failed Killing Pulled Started
+  sidecar-down-and-new-second-sidecar: Running, initialized, not ready; sidecar waits for its restart; second is ready, restarted once; c is ready; events BackOff Created Failed Killing Pulled Started
+  sidecar-down-in-task: Running, initialized, not ready; sidecar waits for its restart; c is ready, restarted once; events BackOff Created Failed Killing Pulled Started
   sidecar-ends-with-task: Succeeded, not ready; sidecar ended with a signal (Error); c ended with 0 (Completed); events Created Killing Pulled Started
   sidecar-not-ready: Running, not ready; sidecar runs; c is ready; events Created Pulled Started Unhealthy
   sidecar-runs: Running, ready; sidecar is ready; c is ready; events Created Pulled Started

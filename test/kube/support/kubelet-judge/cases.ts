@@ -16,7 +16,11 @@ export interface Case {
   readonly neighbour?: Pick<Case, 'container'>;
   /** Reasons of events that come or not, depending on timing. */
   readonly ignoredEvents?: readonly string[];
+  /** A change in the first round, as soon as the pod is ready. The outcome then says whether the pod is initialized. */
+  readonly firstChange?: Change;
   readonly change?: Change;
+  /** The outcome lists every status of the pod's first container since the change. That container begins with WEB_IMAGE. */
+  readonly showsSteps?: boolean;
 }
 
 export interface Change {
@@ -49,8 +53,11 @@ export const LOADED_IMAGES = [
 /** Names under which a real node can pull an image, from a registry on its own host. */
 export const PUSHED_IMAGES = ['localhost:5000/app:1', 'localhost:5000/tool:latest'];
 
+/** KEEL_TEST_PODS=later-life.yaml selects the cases of one file. */
+export const ONLY_FILE = process.env.KEEL_TEST_PODS;
+
 export function readCases(ports: Ports): Case[] {
-  return ['pods.yaml', 'changes.yaml'].flatMap((file) => {
+  return (ONLY_FILE ? [ONLY_FILE] : ['pods.yaml', 'changes.yaml', 'later-life.yaml']).flatMap((file) => {
     const text = readFileSync(new URL(file, DATA), 'utf8');
     const subjects: Record<string, Record<string, Case>> = parse(
       text.replace(/\b[A-Z]+_PORT\b/g, (word) => String(ports[word as keyof Ports])),

@@ -1,26 +1,48 @@
 /** What has become of a pod, as one line that leaves out whatever depends on timing. */
 import type { ContainerStatus, Event, Pod } from '../../../../src/kube/api/api-types.js';
+import type { Case } from './cases.js';
+import { WEB_IMAGE } from './cases.js';
 
 /** From this count on, a container is in a crash loop, where its state and its readiness come and go. */
 const LOOP_RESTARTS = 2;
 /** Only the first pod that needs an image pulls it. The other two are Keel's own. */
 const IGNORED_EVENTS = ['Pulling', 'FieldsIgnored', 'KubeletWouldRefuse'];
 
-export function outcomeOf(pod: Pod, events: readonly Event[], ignoredEvents: readonly string[] = []): string {
-  const { phase, reason, conditions = [] } = pod.status;
+/** @param events those of this pod */
+export function outcomeOf(
+  pod: Pod,
+  events: readonly Event[],
+  { ignoredEvents = [], firstChange }: Partial<Case> = {},
+): string {
+  const { phase, reason } = pod.status;
   const { initContainerStatuses = [], containerStatuses = [], ephemeralContainerStatuses = [] } = pod.status;
   const containers = [...initContainerStatuses, ...containerStatuses, ...ephemeralContainerStatuses];
-  const isReady = conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
-  const readiness = containers.some(isInLoop) ? '' : isReady ? ', ready' : ', not ready';
+  const readiness = containers.some(isInLoop) ? '' : `, ${describeCondition(pod, 'Ready')}`;
+  const initialization = firstChange ? `, ${describeCondition(pod, 'Initialized')}` : '';
   const reasons = events
-    .filter(({ involvedObject }) => involvedObject.uid === pod.metadata.uid)
     .map((event) => event.reason ?? '')
     .filter((one) => !IGNORED_EVENTS.includes(one) && !ignoredEvents.includes(one));
   return [
-    `${phase}${reason ? ` (${reason})` : ''}${readiness}`,
+    `${phase}${reason ? ` (${reason})` : ''}${initialization}${readiness}`,
     ...containers.map((container) => `${container.name} ${describeContainer(container)}`),
     `events ${[...new Set(reasons)].sort().join(' ') || 'none'}`,
   ].join('; ');
+}
+
+/** Describes one status of a case with `showsSteps`. */
+export function stepOf(pod: Pod): string {
+  const container = pod.status.initContainerStatuses?.[0] ?? pod.status.containerStatuses?.[0];
+  if (container === undefined) return 'has no status';
+  const image = container.image === WEB_IMAGE ? 'old' : 'new';
+  return `${describeState(container)} (${image} image, pod ${describeCondition(pod, 'Ready')})`;
+}
+
+export function isTrue(pod: Pod | undefined, condition: string): boolean {
+  return pod?.status.conditions?.some(({ type, status }) => type === condition && status === 'True') ?? false;
+}
+
+function describeCondition(pod: Pod, condition: string): string {
+  return `${isTrue(pod, condition) ? '' : 'not '}${condition.toLowerCase()}`;
 }
 
 function isInLoop({ restartCount = 0 }: ContainerStatus): boolean {

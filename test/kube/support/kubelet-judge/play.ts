@@ -1,13 +1,14 @@
 /** Gives the cases to the nodes of a cluster, and reads what becomes of them. */
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
-import type { ApiClient } from '../../../../src/kube/kit/api.js';
+import type { Event, Pod } from '../../../../src/kube/api/api-types.js';
+import type { ApiClient, ControllerContext } from '../../../../src/kube/kit/api.js';
 import { CONFIG_MAPS, EVENTS, NODES, PODS, SECRETS } from '../../../../src/kube/kit/index.js';
 import { until } from '../../../support/time/until.js';
 import { PATIENT } from '../hosts/host-cluster.js';
 import type { Case, Change } from './cases.js';
 import { DATA, podOf } from './cases.js';
-import { outcomeOf } from './outcome.js';
+import { isTrue, outcomeOf, stepOf } from './outcome.js';
 
 /** Outcomes by the name of the pod. */
 export type Outcomes = Record<string, string>;
@@ -18,15 +19,34 @@ export const RECORD = new URL('outcomes.yaml', DATA);
 export const readRecord = (): Record<Round, Outcomes> => parse(readFileSync(RECORD, 'utf8'));
 
 const NAMESPACE = 'default';
+const POLL_MS = 200;
+
+/** For as long as such a pod exists, a process node forks for its exec probe, or scans /proc for its memory limit. */
+const isCostly = (one: Case): boolean => /Probe":\{"exec"|"limits"/.test(JSON.stringify(one));
 
 export class Play {
   readonly #client: ApiClient;
   readonly #nodes: readonly string[];
   readonly #cases: readonly Case[];
+  /** Pods and events are watched: a watch misses no status, and costs the server less than repeated lists. */
+  readonly #informers: ControllerContext['informers'];
+  readonly #batchSize: number;
+  readonly #steps = new Map<string, string[]>();
 
-  /** @param nodes are of one kind, and share the pods */
-  constructor(client: ApiClient, nodes: readonly string[], cases: readonly Case[]) {
+  /**
+   * @param nodes are of one kind, and share the pods
+   * @param batchSize pods that are created together. The next ones wait until each has started or has a warning.
+   */
+  constructor(
+    { client, informers }: ControllerContext,
+    nodes: readonly string[],
+    cases: readonly Case[],
+    batchSize: number,
+  ) {
     this.#client = client;
+    this.#informers = informers;
+    this.#batchSize = batchSize;
+    informers.of(PODS).onChange({ update: (_, pod) => this.#noteStep(pod) });
     this.#nodes = nodes;
     this.#cases = cases;
   }
@@ -42,43 +62,76 @@ export class Play {
     await this.#createConfigMap('settings');
     const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'password' }, stringData: { word: 'a' } };
     await this.#client.resource(SECRETS).create(NAMESPACE, secret);
-    await Promise.all(
-      this.#cases.map(async (one) => {
-        if (one.change) await this.#create(one, this.#nodeOf(one));
-        if (one.neighbour) await this.#create({ ...one.neighbour, name: `${one.name}-neighbour` }, this.#nodeOf(one));
-      }),
-    );
-  }
-
-  /**
-   * Starts the round `after`.
-   * @param batchSize new pods that are created together. The next ones wait until each has an event.
-   */
-  async goOn(batchSize = this.#cases.length): Promise<void> {
-    await Promise.all(this.#cases.map(({ name, change }) => change && this.#change(name, change)));
-    const waiting = this.#cases.filter((one) => !one.change);
-    while (waiting.length > 0) {
-      const batch = waiting.splice(0, batchSize);
-      await Promise.all(batch.map((one) => this.#create(one, this.#nodeOf(one))));
-      if (waiting.length > 0)
-        await until(() => this.#haveEvents(batch), 'the events', PATIENT.timeout, PATIENT.interval);
+    const neighbours = this.#cases.filter((one) => one.neighbour);
+    for (const one of neighbours)
+      await this.#create({ ...one.neighbour, name: `${one.name}-neighbour` }, this.#nodeOf(one));
+    await this.#createInBatches(this.#cases.filter((one) => one.change));
+    for (const { name, firstChange } of this.#cases) {
+      if (firstChange === undefined) continue;
+      const isReady = () => isTrue(this.#informers.of(PODS).get(NAMESPACE, name), 'Ready');
+      await until(isReady, `${name} to be ready`, PATIENT.timeout, POLL_MS);
+      await this.#change(name, firstChange);
     }
   }
 
-  async outcomes(): Promise<Outcomes> {
-    const pods = await this.#client.resource(PODS).list(NAMESPACE);
-    const events = await this.#client.resource(EVENTS).list(NAMESPACE);
-    return Object.fromEntries(
-      pods.items.map((pod) => {
-        const { name = '' } = pod.metadata;
-        return [name, outcomeOf(pod, events.items, this.#cases.find((one) => one.name === name)?.ignoredEvents)];
-      }),
-    );
+  /** Starts the round `after`. */
+  async goOn(): Promise<void> {
+    for (const { name, change, showsSteps } of this.#cases) {
+      if (showsSteps) this.#steps.set(name, []);
+      if (change) await this.#change(name, change);
+    }
+    const rest = this.#cases.filter((one) => !one.change);
+    await this.#createInBatches([...rest.filter((one) => !isCostly(one)), ...rest.filter(isCostly)]);
   }
 
-  async #haveEvents(cases: readonly Case[]): Promise<boolean> {
-    const { items } = await this.#client.resource(EVENTS).list(NAMESPACE);
-    return cases.every(({ name }) => items.some(({ involvedObject }) => involvedObject.name === name));
+  outcomes(): Outcomes {
+    const events = this.#eventsByPod();
+    const outcomes: Outcomes = {};
+    for (const pod of this.#informers.of(PODS).list(NAMESPACE)) {
+      const { name = '' } = pod.metadata;
+      const outcome = outcomeOf(
+        pod,
+        events.get(name) ?? [],
+        this.#cases.find((one) => one.name === name),
+      );
+      const steps = this.#steps.get(name);
+      outcomes[name] = steps ? `${outcome}; steps ${steps.join(' > ')}` : outcome;
+    }
+    return outcomes;
+  }
+
+  #noteStep(pod: Pod): void {
+    const steps = this.#steps.get(pod.metadata.name ?? '');
+    if (steps !== undefined && steps.at(-1) !== stepOf(pod)) steps.push(stepOf(pod));
+  }
+
+  #eventsByPod(): Map<string, Event[]> {
+    const events = new Map<string, Event[]>();
+    for (const event of this.#informers.of(EVENTS).list(NAMESPACE)) {
+      const { kind, name = '' } = event.involvedObject;
+      if (kind === 'Pod') events.set(name, [...(events.get(name) ?? []), event]);
+    }
+    return events;
+  }
+
+  async #createInBatches(cases: readonly Case[]): Promise<void> {
+    for (let at = 0; at < cases.length; at += this.#batchSize) {
+      const batch = cases.slice(at, at + this.#batchSize);
+      await Promise.all(batch.map((one) => this.#create(one, this.#nodeOf(one))));
+      await until(
+        () => this.#wereTried(batch),
+        `the start of ${batch.map(({ name }) => name)}`,
+        PATIENT.timeout,
+        POLL_MS,
+      );
+    }
+  }
+
+  #wereTried(cases: readonly Case[]): boolean {
+    const events = this.#eventsByPod();
+    return cases.every(({ name }) =>
+      events.get(name)?.some(({ type, reason }) => type === 'Warning' || reason === 'Started'),
+    );
   }
 
   #nodeOf(one: Case): string {
