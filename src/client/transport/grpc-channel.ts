@@ -54,6 +54,7 @@ export class Channel {
   readonly #options: ChannelOptions;
   readonly #sockets = new Set<Socket>();
   readonly #dials = new AbortController();
+  #isClosed = false;
   /** Calls in flight, and the size of their requests. */
   #calls = 0;
   #requestBytes = 0;
@@ -63,14 +64,18 @@ export class Channel {
     this.#options = options;
     const [, bare, name, port = 443] = /^dns:(?:\[(.*)\]|([^:]*))(?::(\d+))?$/.exec(options.target) ?? [];
     const host = bare ?? name ?? 'localhost';
-    const { signal } = this.#dials;
-    setMaxListeners(0, signal);
+    setMaxListeners(0, this.#dials.signal);
+    // A channel that is closed during its back-off dials once more. That dial needs a signal that fires after it has begun:
+    // with one that has already fired, net.connect reports an error, and then opens a connection that nobody closes.
+    const dialSignal = () => (this.#isClosed ? AbortSignal.timeout(0) : this.#dials.signal);
     // grpc-js passes each address to net.connect, which takes the signal.
     const find = async () =>
       rotated(await options.names.lookup(host), options.firstAddress).map((host) => ({
         host,
         port: Number(port),
-        signal,
+        get signal() {
+          return dialSignal();
+        },
       }));
     const lookup: Lookup = { grpc, find, isFixed: isIP(host) !== 0 };
     grpc.experimental.registerResolver(SCHEME, NameResolver);
@@ -106,6 +111,7 @@ export class Channel {
   /** Calls in flight run to their end. An unfinished dial is given up: it would keep the process alive for minutes. */
   close(): void {
     const isReady = this.client.getChannel().getConnectivityState(false) === this.#grpc.connectivityState.READY;
+    this.#isClosed = true;
     this.client.close();
     if (!isReady && this.#calls === 0) this.#dials.abort();
   }
