@@ -30,6 +30,7 @@ export function abortable<O extends { readonly signal?: AbortSignal | undefined 
 ): AsyncGenerator<T> {
   const stop = new AbortController();
   const { signal } = stop;
+  let isComplete = false;
   async function* run(): AsyncGenerator<T> {
     const options = readOptions();
     const given = options.signal;
@@ -48,6 +49,15 @@ export function abortable<O extends { readonly signal?: AbortSignal | undefined 
       removeAbortListener(given, follow);
     }
     if (signal.aborted && kind === 'finite') throw KeelError.canceled(signal.reason);
+    isComplete = true;
   }
-  return onReturn(run(), () => stop.abort());
+  const generator = run();
+  const next = generator.next.bind(generator);
+  // After `return()`, a generator would report a normal end to a loop whose body was busy.
+  let isCutShort = false;
+  generator.next = () => (isCutShort ? Promise.reject(KeelError.canceled(signal.reason)) : next());
+  return onReturn(generator, () => {
+    isCutShort = kind === 'finite' && !isComplete;
+    stop.abort();
+  });
 }

@@ -105,6 +105,8 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   #queuedBytes = 0;
   /** Revision of the first event that was dropped from the queue. */
   #droppedRevision: number | undefined;
+  /** Revision of the event that the listeners get next, while they are given a batch. */
+  #untoldRevision: number | undefined;
   /** Wakes the waiting iterator. */
   #wake: (() => void) | null = null;
   #iterated = false;
@@ -199,6 +201,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   /** Ends the watch, and drops the batches that are still queued. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#droppedRevision = this.#untoldRevision ?? this.#droppedRevision;
     this.#dropQueue();
     this.cancel();
   }
@@ -273,9 +276,14 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   }
 
   #tell(batch: WatchBatch): void {
+    const { events } = batch;
+    if (this.listenerCount('event') > 0) this.#untoldRevision = events[0]?.kv.modRevision;
     this.#emit('batch', batch);
-    if (this.listenerCount('event') === 0) return;
-    for (const event of batch.events) if (!this.#isClosed) this.#emit('event', event);
+    for (let i = 0; i < events.length && !this.#isClosed && this.listenerCount('event') > 0; i++) {
+      this.#untoldRevision = events[i + 1]?.kv.modRevision;
+      this.#emit('event', events[i]!);
+    }
+    this.#untoldRevision = undefined;
   }
 
   #emit<K extends keyof WatchEvents>(name: K, ...args: WatchEvents[K]): void {

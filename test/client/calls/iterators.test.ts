@@ -66,7 +66,7 @@ describe.each(ITERATORS)('the iterator of %s (C17)', (_, end, open) => {
       await world.sleep();
       endBy(way);
       await expectFreed();
-      expect(await nextOf(iterator)).toBe(way === 'its signal' ? end : 'done');
+      expect(await nextOf(iterator)).toBe(end);
     }),
   );
 
@@ -137,5 +137,21 @@ test(
     readable.destroy();
     await world.sleep();
     expect([line.openStreams, readable.closed]).toEqual([0, true]);
+  }),
+);
+
+test(
+  'a watch that a listener closes within a batch can be resumed without a gap (C17)',
+  simulated(async (world) => {
+    for (let i = 0; i < 5; i++) await world.other.put('a', '');
+    const watch = world.other.watch('a', { startRevision: 2 });
+    const resumeAt = await new Promise((resolve) => {
+      watch.on('event', ({ kv }) => {
+        if (kv.modRevision < 3) return;
+        void watch.close();
+        resolve(watch.nextRevision);
+      });
+    });
+    expect([resumeAt, watch.nextRevision]).toEqual([4, 4]);
   }),
 );
