@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Rng } from '../../src/base/util/rng.js';
 import { missing } from '../support/programs/binaries.js';
+import { convergedHashes } from '../support/servers/cluster/contents.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
 import { PATIENCE_MS } from '../support/time/until.js';
@@ -131,9 +132,7 @@ async function wholeState(): Promise<void> {
 }
 
 async function equal(): Promise<void> {
-  const revision = await cluster.converged();
-  const hashes = await Promise.all(cluster.names.map((name) => cluster.client(name).hashKv(revision)));
-  expect(new Set(hashes.map((result) => (result.ok ? result.value.hash : result.error.message))).size).toBe(1);
+  expect(await convergedHashes(cluster)).toHaveLength(1);
 }
 
 interface Case {

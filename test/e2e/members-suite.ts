@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { KeelError } from '../../src/client/index.js';
 import { KeelClient } from '../../src/client/index.js';
 import { kindUnderTest, missing } from '../support/programs/binaries.js';
+import { convergedHashes } from '../support/servers/cluster/contents.js';
 import type { Cluster, Member } from '../support/servers/cluster.js';
 import { withCluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
@@ -104,9 +105,7 @@ export function membersTest({ rounds, snapshotCount, timeoutMs }: MembersTestOpt
         // The time limit is the subject here: a read waits for one election (500 to 1000 ms, twice that where votes
         // are split), and for the client's move to another member.
         expect(load.slowestReadMs).toBeLessThan(5000);
-        const revision = await cluster.converged();
-        const hashes = await Promise.all(cluster.names.map((name) => cluster.client(name).hashKv(revision)));
-        expect(new Set(hashes.map((hash) => (hash.ok ? hash.value.hash : hash.error.message))).size).toBe(1);
+        expect(await convergedHashes(cluster)).toHaveLength(1);
       },
     );
   });

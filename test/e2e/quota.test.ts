@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { kindUnderTest, missing } from '../support/programs/binaries.js';
+import { convergedHashes } from '../support/servers/cluster/contents.js';
 import { withCluster } from '../support/servers/cluster.js';
 import { skipFor } from '../support/vitest/tiers.js';
 
@@ -58,9 +59,7 @@ it('a NOSPACE alarm of one member stops writes on all, and disarming it resumes 
         expect(await alarmsOf(client)).toEqual([]);
         await client.put('small', 'x');
       }
-      const revision = await cluster.converged();
-      const hashes = await Promise.all(cluster.names.map((name) => cluster.client(name).hashKv(revision)));
-      expect(new Set(hashes.map((hash) => (hash.ok ? hash.value.hash : hash.error.message))).size).toBe(1);
+      expect(await convergedHashes(cluster)).toHaveLength(1);
     } finally {
       await Promise.all(clients.map((client) => client.close()));
     }

@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { connect } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Row } from '../store/storage/bbolt/support.js';
 import { readAll } from '../store/storage/bbolt/support.js';
 import type { StoreKind } from '../support/programs/binaries.js';
@@ -257,15 +259,21 @@ function snapshotTests(withKeelAlone: boolean): void {
         await Promise.all(Array.from({ length: 10 }, () => put(written++)));
       }
     })();
-    const atStart = written;
     await ctl(keel, 'snapshot', 'save', at('load.db'));
-    const during = written - atStart;
     stop = true;
     await load;
-    expect(during).toBeGreaterThan(0);
     const { revision } = JSON.parse(await ok(runEtcdutl(['snapshot', 'status', at('load.db'), '-w', 'json'])));
     const live = await client.hashKv(revision);
     const { hash } = JSON.parse(await ok(runKeelutl(['hashkv', at('load.db'), '-w', 'json'])));
     expect(live).toMatchObject({ ok: true, value: { hash } });
+
+    // Nobody reads this snapshot, and it is larger than its stream's window, so it stays in progress during the put.
+    const session = connect(keel.member('m1').clientUrl);
+    onTestFinished(() => session.destroy());
+    const path = '/etcdserverpb.Maintenance/Snapshot';
+    const unread = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' });
+    await once(unread.end(Buffer.alloc(5)), 'readable');
+    expect(await ctl(keel, 'put', 'during', 'a snapshot')).toBe('OK\n');
+    expect([unread.readableLength > 0, unread.state.remoteClose]).toEqual([true, 0]);
   });
 }

@@ -5,6 +5,7 @@ import http from 'node:http';
 import https from 'node:https';
 import { json } from 'node:stream/consumers';
 import type { RawClient } from '../../clients/raw-client.js';
+import { PATIENCE_MS } from '../../time/until.js';
 import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import { tryCtl } from './etcdctl.js';
@@ -73,4 +74,15 @@ export async function hashesUnderLoad(cluster: Cluster): Promise<string[]> {
   } finally {
     for (const client of clients) client.close();
   }
+}
+
+/** Waits until the members have one revision, and returns their distinct hashes. @throws Error if a member gives no hash */
+export async function convergedHashes(cluster: Cluster): Promise<number[]> {
+  const revision = await cluster.converged();
+  const hashes = cluster.names.map(async (name) => {
+    const result = await cluster.client(name).hashKv(revision, PATIENCE_MS);
+    if (!result.ok) throw new Error(`${name} has no hash at ${revision}: ${result.error.message}`);
+    return result.value.hash;
+  });
+  return [...new Set(await Promise.all(hashes))];
 }
