@@ -46,6 +46,7 @@ async function clientTables() {
 
 export async function errorsPage() {
   const errors = await importBuilt('src/store/rpc/errors.ts');
+  const { tooLarge } = await importBuilt('src/base/h2/grpc/texts.ts');
   const names = new Map(Object.entries(errors.Code).map(([name, number]) => [number, name]));
   const row = ([subject, status]) => [
     subject,
@@ -60,7 +61,7 @@ export async function errorsPage() {
     ['no message', errors.NO_MESSAGE],
     ['an invalid message', errors.undecodable('unexpected EOF')],
     ['an invalid message in a stream', errors.undecodableInStream('unexpected EOF')],
-    ['a message above `--max-request-bytes` + 512 KiB', errors.messageTooLarge(2_200_010, 2_097_152)],
+    ['a message above `--max-request-bytes` + 512 KiB', tooLarge(2_200_010, 2_097_152)],
     ['an unknown service', errors.unknownPath('/a.B/C', () => false)],
     ['an unknown method', errors.unknownPath('/etcdserverpb.KV/Nope', () => true)],
   ];

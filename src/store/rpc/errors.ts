@@ -204,13 +204,6 @@ export const NO_REQUEST: Status = {
 /** Status of a unary call that was half-closed without a message. */
 export const NO_MESSAGE: Status = { code: Code.UNKNOWN, message: 'EOF' };
 
-export function messageTooLarge(bytes: number, bytesMax: number): Status {
-  return {
-    code: Code.RESOURCE_EXHAUSTED,
-    message: `grpc: received message larger than max (${bytes} vs. ${bytesMax})`,
-  };
-}
-
 /** @param path `/package.Service/Method` as the client sent it */
 export function unknownPath(path: string, isService: (name: string) => boolean): Status {
   const slash = path.lastIndexOf('/');

@@ -42,11 +42,6 @@ export function conform(schema: Schema, value: JsonValue, options: ConformOption
   return { value: fitted ?? {}, unknown: walk.unknown };
 }
 
-/** Removes fields that the schema does not have. Otherwise only normalises quantities and times. */
-export function prune(schema: Schema, value: JsonObject): JsonObject {
-  return conform(schema, value, { keepEmpty: true }).value as JsonObject;
-}
-
 const TYPE_META: ReadonlyMap<string, Schema> = new Map<string, Schema>([
   ['apiVersion', { type: 'string' }],
   ['kind', { type: 'string' }],
