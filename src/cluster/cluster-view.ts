@@ -1,3 +1,4 @@
+import { majority } from '../base/util/majority.js';
 import type { ClusterMember } from './cluster-config.js';
 import type { Faults } from './faults.js';
 import type { ListedMember, MemberReport } from './member-channel.js';
@@ -34,7 +35,7 @@ export class ClusterView {
     };
     const voters = this.#newestListWith(report).filter(({ isLearner }) => !isLearner);
     const votes = voters.length > 0 ? voters.map(hasVote) : this.members.map(reaches);
-    return isRunning(state) && votes.filter(Boolean).length > votes.length / 2;
+    return isRunning(state) && votes.filter(Boolean).length >= majority(votes.length);
   }
 
   /** A member that was down may have an old list of members, and one that joins has none. */

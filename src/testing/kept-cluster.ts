@@ -3,6 +3,7 @@ import { get } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { majority } from '../base/util/majority.js';
 import { Faults } from '../cluster/faults.js';
 import type { Flags, MemberInfo } from './keeper-api.js';
 import { KeptProcess, poll } from './kept-process.js';
@@ -115,7 +116,8 @@ export class KeptCluster {
   }
 
   #reachesQuorum(member: Member): boolean {
-    return this.#running().filter(({ name }) => !this.faults.isCut(member.name, name)).length > this.#members.size / 2;
+    const reached = this.#running().filter(({ name }) => !this.faults.isCut(member.name, name));
+    return reached.length >= majority(this.#members.size);
   }
 
   #describe(): string {

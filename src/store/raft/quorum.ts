@@ -1,7 +1,4 @@
-/** Size of a majority of `n` voters. */
-export function majority(n: number): number {
-  return (n >> 1) + 1;
-}
+import { majority } from '../../base/util/majority.js';
 
 /**
  * Highest value that a majority of `values[0..n)` has reached. For match indexes, this is the highest index that a quorum has.

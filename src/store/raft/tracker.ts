@@ -1,9 +1,10 @@
 import { assert } from '../../base/util/assert.js';
+import { majority } from '../../base/util/majority.js';
 import type { ConfChange } from './entry.js';
 import { ConfChangeType } from './entry.js';
 import { Progress, Vote } from './progress.js';
 import type { VoteResult } from './quorum.js';
-import { majority, quorumValue, voteResult } from './quorum.js';
+import { quorumValue, voteResult } from './quorum.js';
 import type { ConfState, NodeId } from './types.js';
 
 /** Current configuration, with the progress of each member, ourselves included. */

@@ -1,5 +1,6 @@
 /** What `keel init` prints: sentences at the margin, and commands for a POSIX shell indented by four spaces. */
 
+import { majority } from '../../base/util/majority.js';
 import { shellWord } from '../../base/util/text/shell-word.js';
 import { BACKUP_KEY_FILE, secretKeys } from './backup-key.js';
 import { caRound, nextRound } from './ca-steps.js';
@@ -82,7 +83,8 @@ function newList(leaving: readonly Member[], staying: readonly Member[]): string
 
 function moveWarning({ cluster, added, moved }: Plan): string[] {
   if (moved.length === 0) return [];
-  const keepsQuorum = 2 * moved.length < cluster.members.length - added.length;
+  const sizeBefore = cluster.members.length - added.length;
+  const keepsQuorum = sizeBefore - moved.length >= majority(sizeBefore);
   const data = keepsQuorum
     ? 'The new machine gets the data from the other members.'
     : 'Then copy /etc/keel and /var/lib/keel to the new machine, owned by the user keel: the cluster needs that data.';

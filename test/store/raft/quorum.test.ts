@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { majority, quorumValue, VoteResult, voteResult } from '../../../src/store/raft/quorum.js';
+import { majority } from '../../../src/base/util/majority.js';
+import { quorumValue, VoteResult, voteResult } from '../../../src/store/raft/quorum.js';
 import { check } from '../../support/vitest/fc.js';
 
 /** All subsets of the members that are a majority, by counting one by one. */

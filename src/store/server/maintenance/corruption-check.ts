@@ -1,5 +1,6 @@
 import { hex } from '../../../base/util/bytes/hex.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
+import { majority } from '../../../base/util/majority.js';
 import type { HashKvResult } from '../../mvcc/index.js';
 import type { PeerHub, PeerResponder, RequestOf } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
@@ -152,7 +153,7 @@ export class CorruptionCheck {
           return;
         }
         this.#checked = revision;
-        const quorum = Math.floor(raft.confState.voters.length / 2) + 1;
+        const quorum = majority(raft.confState.voters.length);
         const right = [...hashes].find((hash) => all.filter(([, other]) => other === hash).length >= quorum);
         if (right === undefined) return this.#raise(0n, revision);
         for (const [id, hash] of all) if (hash !== right) this.#raise(id, revision);

@@ -1,3 +1,5 @@
+import { majority } from '../../../base/util/majority.js';
+
 /** Hash of the replicated state (storage/backend/state-hash.ts) after the entry at `index`. */
 export type HashPoint = readonly [index: number, hash: number];
 
@@ -66,7 +68,7 @@ export interface Verdict {
  * @returns null if no difference was found
  */
 export function judge(trails: ReadonlyMap<bigint, readonly HashPoint[]>, voters: readonly bigint[]): Verdict | null {
-  const quorum = Math.floor(voters.length / 2) + 1;
+  const quorum = majority(voters.length);
   const byIndex = new Map<number, Map<bigint, number>>();
   for (const [id, points] of trails) {
     for (const [index, hash] of points) {

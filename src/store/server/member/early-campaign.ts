@@ -1,3 +1,4 @@
+import { majority } from '../../../base/util/majority.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 
@@ -27,7 +28,7 @@ export class EarlyCampaign {
     const { voters } = raft.confState;
     if (!voters.includes(raft.id)) return;
     const reachable = voters.filter((id) => id === raft.id || this.#hub.activeSince(id) >= 0).length;
-    if (reachable * 2 <= voters.length) return;
+    if (reachable < majority(voters.length)) return;
     this.#ticks--;
     if (this.#ticks > 0 && voters.length > 1) return;
     this.#ticks = null;

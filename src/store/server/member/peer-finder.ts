@@ -1,10 +1,10 @@
 import { hex, parseHex } from '../../../base/util/bytes/hex.js';
+import { majority } from '../../../base/util/majority.js';
 import type { MembersResponse, OwnView } from '../../peer/index.js';
 import { isMembersResponse, recordCounts } from '../../peer/index.js';
 import { joinTimeoutMs } from '../config.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { PeerList, RecordedPeer } from '../replication/peer-list.js';
-import { quorum } from '../requests/strict-reconfig.js';
 
 export interface PeerFinderParts extends MemberParts {
   readonly publisher: { readonly isDone: boolean };
@@ -71,7 +71,7 @@ export class PeerFinder {
       listed: peers.listed ?? [],
       givenUrls: peers.givenUrls(),
       // A repaired founder may have replayed its log only to the time when it was the only voter.
-      isQuorumConnected: connected.length >= quorum(voters.length) && connected.some((id) => id !== memberId),
+      isQuorumConnected: connected.length >= majority(voters.length) && connected.some((id) => id !== memberId),
     };
   }
 }

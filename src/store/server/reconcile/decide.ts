@@ -1,10 +1,10 @@
 /** Decides the changes that a cluster makes to its own members. The functions are pure, and DESIGN.md has their rules as a table. */
 import { hex } from '../../../base/util/bytes/hex.js';
+import { majority } from '../../../base/util/majority.js';
 import type { InitialMember } from '../config.js';
 import { awaitsPromotion } from '../ids.js';
 import type { Mismatch } from '../metrics.js';
 import { urlsKey } from '../requests/peer-urls.js';
-import { quorum } from '../requests/strict-reconfig.js';
 import type { Admission, Change, Decision, Facts, MemberFacts, Seat, Wait } from './facts.js';
 import { stateOf } from './facts.js';
 import type { MemberList } from './members-file.js';
@@ -147,7 +147,9 @@ function explain(facts: Facts, comparison: Comparison): Wait {
 /** Says why a member finds no leader after its start, if the cause is a list that is too short for a quorum. */
 export function explainStranded({ list, members }: Facts): Wait | null {
   const voters = members.filter(({ isLearner }) => !isLearner);
-  return list !== null && list.entries.length < quorum(voters.length) && !isQuorumConnected(members) ? NO_QUORUM : null;
+  return list !== null && list.entries.length < majority(voters.length) && !isQuorumConnected(members)
+    ? NO_QUORUM
+    : null;
 }
 
 /**
@@ -241,7 +243,7 @@ function hasQuorumThatStays(members: readonly MemberFacts[]): boolean {
 
 function isQuorumConnected(members: readonly MemberFacts[]): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner);
-  return voters.filter(({ isConnected }) => isConnected).length >= quorum(voters.length);
+  return voters.filter(({ isConnected }) => isConnected).length >= majority(voters.length);
 }
 
 /**
@@ -252,7 +254,7 @@ function hasQuorum(voters: readonly MemberFacts[], size = voters.length): boolea
   const serving = voters.filter(serves);
   const reaches = (a: MemberFacts, b: MemberFacts): boolean =>
     a === b || (a.report?.list?.connected.includes(hex(b.id)) ?? true);
-  return serving.some((leader) => serving.filter((other) => reaches(leader, other)).length >= quorum(size));
+  return serving.some((leader) => serving.filter((other) => reaches(leader, other)).length >= majority(size));
 }
 
 function wait(reason: Mismatch, text: string): Wait {

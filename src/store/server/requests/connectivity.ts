@@ -1,3 +1,4 @@
+import { majority } from '../../../base/util/majority.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import type { ServerError } from '../errors.js';
@@ -22,7 +23,7 @@ export function timeoutCause(
   };
   if (raft.leader === raft.id) {
     const { voters } = raft.confState;
-    if (voters.filter(connected).length * 2 <= voters.length) return refusal('ERR_TIMEOUT_CONNECTION_LOST');
+    if (voters.filter(connected).length < majority(voters.length)) return refusal('ERR_TIMEOUT_CONNECTION_LOST');
   } else if (raft.leader !== 0n && !connected(raft.leader)) {
     return refusal('ERR_TIMEOUT_CONNECTION_LOST');
   }

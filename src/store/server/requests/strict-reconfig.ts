@@ -1,3 +1,4 @@
+import { majority } from '../../../base/util/majority.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
 import type { Membership } from '../state/membership.js';
@@ -38,14 +39,14 @@ function mayAdd(view: ClusterHealth, isLearner: boolean, before: number): Server
   const voters = voterIds(view);
   if (!isLearner && !canGrow(voters.length, started(view, voters))) return refusal('ERR_NOT_ENOUGH_STARTED');
   if (voters.length === 1) return null;
-  return connected(view, voters, before) < quorum(voters.length + 1) ? refusal('ERR_UNHEALTHY') : null;
+  return connected(view, voters, before) < majority(voters.length + 1) ? refusal('ERR_UNHEALTHY') : null;
 }
 
 function mayRemove(view: ClusterHealth, id: bigint, before: number): ServerError | null {
   if (view.membership.get(id)?.isLearner === true) return null;
   const voters = voterIds(view);
   const left = voters.filter((voter) => voter !== id);
-  if (started(view, left) < quorum(left.length)) return refusal('ERR_NOT_ENOUGH_STARTED');
+  if (started(view, left) < majority(left.length)) return refusal('ERR_NOT_ENOUGH_STARTED');
   // Removing a disconnected voter leaves the number of connected voters unchanged.
   if (id !== view.memberId && view.activeSince(id) < 0) return null;
   const needed = 1 + Math.floor((voters.length - 1) / 2);
@@ -55,16 +56,12 @@ function mayRemove(view: ClusterHealth, id: bigint, before: number): ServerError
 /** The learner counts as started: it has caught up. */
 function mayPromote(view: ClusterHealth): ServerError | null {
   const voters = voterIds(view);
-  return started(view, voters) + 1 < quorum(voters.length + 1) ? refusal('ERR_NOT_ENOUGH_STARTED') : null;
+  return started(view, voters) + 1 < majority(voters.length + 1) ? refusal('ERR_NOT_ENOUGH_STARTED') : null;
 }
 
 function canGrow(voters: number, running: number): boolean {
   // A cluster of one member must be able to grow.
-  return (voters === 1 && running === 1) || running >= quorum(voters + 1);
-}
-
-export function quorum(voters: number): number {
-  return Math.floor(voters / 2) + 1;
+  return (voters === 1 && running === 1) || running >= majority(voters + 1);
 }
 
 function voterIds({ membership }: ClusterHealth): bigint[] {

@@ -39,7 +39,7 @@ const tuning = [
     'lastIndex >= this.lastIndex',
   ),
   bug('vote-not-synced', 'raft/raft', 'rd.mustSync = promised ||', 'rd.mustSync ='),
-  bug('half-is-a-majority', 'raft/quorum', '(n >> 1) + 1', '(n + 1) >> 1'),
+  { name: 'half-is-a-majority', file: 'base/util/majority.js', from: '(n >> 1) + 1', to: '(n + 1) >> 1' },
   bug('append-ignores-previous-term', 'raft/log', '!this.matches(prevIndex, prevTerm)', 'prevIndex > this.lastIndex'),
   bug(
     'follower-commits-beyond-append',

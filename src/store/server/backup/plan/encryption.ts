@@ -1,3 +1,4 @@
+import { majority } from '../../../../base/util/majority.js';
 import type { Raft } from '../../../raft/index.js';
 
 /** How the newest file of the backup is stored. `none`: the history is empty. */
@@ -47,7 +48,7 @@ export class Encryption {
     for (const keys of said) if (Array.isArray(keys) && keys.length > 0) return keys;
     if (said.every(isKeyless) || this.newestFile === 'clear') return [];
     const answered = confState.voters.filter((voter) => voter === id || this.#said.has(voter));
-    const hasQuorumAnswered = answered.length > confState.voters.length / 2;
+    const hasQuorumAnswered = answered.length >= majority(confState.voters.length);
     return this.newestFile === 'none' && hasQuorumAnswered ? [] : null;
   }
 }

@@ -1,4 +1,6 @@
 /** Decides who should lead. The functions are pure, and DESIGN.md explains their rules. */
+
+import { majority } from '../../../../base/util/majority.js';
 import type { LinkReport, MeasuredLink, RoundTrip } from '../../../peer/index.js';
 
 /** A round trip is clearly slower than another if it exceeds it both by this factor and by this margin. */
@@ -79,7 +81,7 @@ export function linkBetween(a: Voter, b: Voter): Link | null {
 function costOf(voter: Voter, voters: readonly Voter[]): Cost {
   const peers = voters.filter((peer) => peer !== voter);
   const links = peers.flatMap((peer) => linkBetween(voter, peer) ?? []);
-  const acksNeeded = Math.floor(voters.length / 2);
+  const acksNeeded = majority(voters.length) - 1;
   const toQuorum = (bound: keyof RoundTrip): number =>
     links.map((link) => link[bound]).sort((a, b) => a - b)[acksNeeded - 1] ?? Number.POSITIVE_INFINITY;
   const unreached = peers.filter((peer) => linkBetween(voter, peer) === null);
