@@ -13,6 +13,7 @@ import type {
   PeerReply,
   SnapshotSource,
 } from './api.js';
+import { ask } from './ask.js';
 import type { DialEnv } from './connection/dial.js';
 import type { InboundOwner } from './connection/inbound.js';
 import { Inbound } from './connection/inbound.js';
@@ -20,6 +21,7 @@ import type { LinkOwner, LinkTimes } from './connection/link.js';
 import { Link, linkTimes } from './connection/link.js';
 import type { PeerLink } from './connection/peer-link.js';
 import { LinkMetrics, logRefusal } from './connection/peer-link.js';
+import { peerError } from './connection/pending-requests.js';
 import { dialBack, ReverseDials } from './connection/reverse-dials.js';
 import { sendSnapshotStream } from './connection/snapshot-stream.js';
 import { EtcdLink } from './etcd/etcd-link.js';
@@ -33,8 +35,6 @@ import { framed } from './etcd/streams.js';
 import type { Dialer, Hello, Refuse } from './identity/handshake.js';
 import { isMember } from './identity/member-rule.js';
 import { RefusedDialers } from './identity/refused-dialers.js';
-import { ask } from './requests/ask.js';
-import { peerError } from './requests/pending-requests.js';
 import type { RequestKind, RequestOf, ResponseOf } from './requests/requests.js';
 
 /** Keeps a link to each peer, and the connections that peers dialed. */

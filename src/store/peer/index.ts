@@ -12,13 +12,13 @@ export type {
   SnapshotSink,
   SnapshotSource,
 } from './api.js';
+export { ask } from './ask.js';
 export { type LinkTimes, linkTimes, linkTimesFor } from './connection/link.js';
 export { ANONYMOUS, type WaitingHandlers, WaitingPort } from './connection/waiting-port.js';
 export { NetPeerHub } from './hub.js';
 export { addressOf } from './identity/address.js';
 export { Lineage, type Stamp } from './identity/lineage.js';
 export { hasTls, isGiven, type OwnView, recordCounts, withoutTls } from './identity/member-rule.js';
-export { ask } from './requests/ask.js';
 export { isLinkReport, type LinkReport, type MeasuredLink, type RoundTrip } from './requests/link-report.js';
 export {
   isMembersResponse,

@@ -4,9 +4,9 @@ import { packr } from '../frames/envelope.js';
 import { FrameType, frameHeader, PeerFrameReader } from '../frames/frame.js';
 import type { Purpose, Refuse, Welcome } from '../identity/handshake.js';
 import { decodeRefuse, decodeWelcome, encodeHello } from '../identity/handshake.js';
-import { peerError } from '../requests/pending-requests.js';
 import type { DialEnv } from './dial.js';
 import { Dial } from './dial.js';
+import { peerError } from './pending-requests.js';
 import { Watchdog } from './watchdog.js';
 
 export interface ChannelHandlers {

@@ -8,13 +8,13 @@ import { FrameType } from '../frames/frame.js';
 import { addressesOf, addressOf, rotated } from '../identity/address.js';
 import type { Refuse, Welcome } from '../identity/handshake.js';
 import { hasTls } from '../identity/member-rule.js';
-import { PendingRequests, peerError } from '../requests/pending-requests.js';
 import type { RequestKind } from '../requests/requests.js';
 import { Channel, SPEAKS_HTTP } from './channel.js';
 import type { DialEnv } from './dial.js';
 import { DIAL_TIMEOUT } from './dial.js';
 import type { LinkEvents, LinkMetrics, PeerLink } from './peer-link.js';
 import { CONNECTED, GONE, logFailure } from './peer-link.js';
+import { PendingRequests, peerError } from './pending-requests.js';
 import { reverseAddressOf } from './reverse-dials.js';
 
 export interface LinkTimes {

@@ -9,9 +9,9 @@ import type { Conn, Env } from '../../../base/util/interfaces/env.js';
 import type { PeerIdentity } from '../api.js';
 import { FrameType, frameHeader } from '../frames/frame.js';
 import { encodeHello } from '../identity/handshake.js';
-import { peerError } from '../requests/pending-requests.js';
 import { Dial } from './dial.js';
 import { PendingConn } from './pending-conn.js';
+import { peerError } from './pending-requests.js';
 
 const SCHEME = 'reverse://';
 

@@ -2,9 +2,9 @@ import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import type { PeerIdentity, SnapshotSource } from '../api.js';
 import { unpack } from '../frames/envelope.js';
 import { FrameType } from '../frames/frame.js';
-import { peerError } from '../requests/pending-requests.js';
 import { Channel } from './channel.js';
 import type { DialEnv } from './dial.js';
+import { peerError } from './pending-requests.js';
 
 /** The sender waits while this many bytes are unacknowledged. That allows 160 MB/s at a round trip of 100 ms. */
 const WINDOW_BYTES = 16 << 20;

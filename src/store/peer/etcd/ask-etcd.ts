@@ -5,7 +5,7 @@ import {
   LeaseKeepAliveResponse,
 } from '../../../base/wire/index.js';
 import type { PeerReply } from '../api.js';
-import { peerError } from '../requests/pending-requests.js';
+import { peerError } from '../connection/pending-requests.js';
 import type { RequestKind } from '../requests/requests.js';
 import type { HttpClient, HttpRequest, HttpResponse } from './http-client.js';
 import { parseMembers } from './member-json.js';

@@ -3,8 +3,8 @@ import type { Env, TimerHandle } from '../../../base/util/interfaces/env.js';
 import type { PeerError } from '../api.js';
 import type { Traffic } from '../connection/channel.js';
 import { Dial } from '../connection/dial.js';
+import { peerError } from '../connection/pending-requests.js';
 import { hostOf } from '../identity/address.js';
-import { peerError } from '../requests/pending-requests.js';
 import type { HttpHead } from './http.js';
 import { HttpReader, httpMessage } from './http.js';
 

@@ -2,10 +2,10 @@ import type { Env } from '../../../base/util/interfaces/env.js';
 import type { PeerIdentity, SnapshotSource } from '../api.js';
 import type { Traffic } from '../connection/channel.js';
 import { Dial } from '../connection/dial.js';
+import { peerError } from '../connection/pending-requests.js';
 import { Watchdog } from '../connection/watchdog.js';
 import { isMalformed } from '../frames/malformed.js';
 import { hostOf } from '../identity/address.js';
-import { peerError } from '../requests/pending-requests.js';
 import { identityHeaders } from './headers.js';
 import { HttpReader, httpMessage } from './http.js';
 

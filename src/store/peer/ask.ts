@@ -1,13 +1,13 @@
-import type { Env } from '../../../base/util/interfaces/env.js';
-import type { PeerIdentity, PeerReply } from '../api.js';
-import { Channel, SPEAKS_HTTP } from '../connection/channel.js';
-import { askEtcd } from '../etcd/ask-etcd.js';
-import { HttpClient } from '../etcd/http-client.js';
-import { decodeReply } from '../frames/envelope.js';
-import { FrameType } from '../frames/frame.js';
-import { addressesOf } from '../identity/address.js';
-import { peerError } from './pending-requests.js';
-import type { RequestKind, RequestOf, ResponseOf } from './requests.js';
+import type { Env } from '../../base/util/interfaces/env.js';
+import type { PeerIdentity, PeerReply } from './api.js';
+import { Channel, SPEAKS_HTTP } from './connection/channel.js';
+import { peerError } from './connection/pending-requests.js';
+import { askEtcd } from './etcd/ask-etcd.js';
+import { HttpClient } from './etcd/http-client.js';
+import { decodeReply } from './frames/envelope.js';
+import { FrameType } from './frames/frame.js';
+import { addressesOf } from './identity/address.js';
+import type { RequestKind, RequestOf, ResponseOf } from './requests/requests.js';
 
 interface Question<K extends RequestKind = RequestKind> {
   readonly kind: K;
