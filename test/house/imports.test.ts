@@ -29,6 +29,7 @@ describe('the direction of imports', () => {
     ['store/server/api.ts', './state/alarms.js', 'store/server/api does not see store/server/state'],
     ['store/server/start/run.ts', '../index.js', 'store/server/start does not see store/server/index'],
     ['store/server/start/run.ts', '../../../base/env/real-env.js', 'base/env is for '],
+    ['store/peer/identity/handshake.ts', '../api.js', 'store/peer/identity does not see store/peer/api'],
     ['store/peer/hub.ts', '../../base/h2/index.js', 'base/h2 is for '],
     ['base/util/rng.ts', '../wire/index.js', 'base/util does not see base/wire'],
     ['base/h2/frame.ts', '../wire/index.js', 'base/h2 does not see base/wire'],

@@ -53,6 +53,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'api+config+errors+ids+metrics+phases',
   ],
   'store/server/backup': ['backup index missed-restore', 'ownership peers', 'history', 'read write', 'plan', 'layout'],
+  'store/peer': ['index', 'hub', 'ask', 'etcd', 'connection', 'api', 'identity', 'frames requests'],
   kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
   'kube/node': ['index', 'start', 'kubelet', 'pod process sim', 'checks network', 'spec', 'runtime', 'host'],
   'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],

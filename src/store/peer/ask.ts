@@ -1,5 +1,5 @@
 import type { Env } from '../../base/util/interfaces/env.js';
-import type { PeerIdentity, PeerReply } from './api.js';
+import type { PeerReply } from './api.js';
 import { Channel, SPEAKS_HTTP } from './connection/channel.js';
 import { peerError } from './connection/pending-requests.js';
 import { askEtcd } from './etcd/ask-etcd.js';
@@ -7,6 +7,7 @@ import { HttpClient } from './etcd/http-client.js';
 import { decodeReply } from './frames/envelope.js';
 import { FrameType } from './frames/frame.js';
 import { addressesOf } from './identity/address.js';
+import type { PeerIdentity } from './identity/peer-identity.js';
 import type { RequestKind, RequestOf, ResponseOf } from './requests/requests.js';
 
 interface Question<K extends RequestKind = RequestKind> {

@@ -3,16 +3,7 @@ import type { Conn, Env, NetListener } from '../../base/util/interfaces/env.js';
 import type { Logger } from '../../base/util/interfaces/log.js';
 import { ConfChange, EntryType } from '../../base/wire/index.js';
 import type { Message } from '../raft/index.js';
-import type {
-  Database,
-  PeerAddress,
-  PeerHandlers,
-  PeerHub,
-  PeerIdentity,
-  PeerMetrics,
-  PeerReply,
-  SnapshotSource,
-} from './api.js';
+import type { Database, PeerAddress, PeerHandlers, PeerHub, PeerMetrics, PeerReply, SnapshotSource } from './api.js';
 import { ask } from './ask.js';
 import type { DialEnv } from './connection/dial.js';
 import type { InboundOwner } from './connection/inbound.js';
@@ -34,6 +25,7 @@ import type { StreamType } from './etcd/streams.js';
 import { framed } from './etcd/streams.js';
 import type { Dialer, Hello, Refuse } from './identity/handshake.js';
 import { isMember } from './identity/member-rule.js';
+import type { PeerIdentity } from './identity/peer-identity.js';
 import { RefusedDialers } from './identity/refused-dialers.js';
 import type { RequestKind, RequestOf, ResponseOf } from './requests/requests.js';
 

@@ -4,7 +4,6 @@ export type {
   PeerError,
   PeerHandlers,
   PeerHub,
-  PeerIdentity,
   PeerMetrics,
   PeerReply,
   PeerResponder,
@@ -19,6 +18,7 @@ export { NetPeerHub } from './hub.js';
 export { addressOf } from './identity/address.js';
 export { Lineage, type Stamp } from './identity/lineage.js';
 export { hasTls, isGiven, type OwnView, recordCounts, withoutTls } from './identity/member-rule.js';
+export type { PeerIdentity } from './identity/peer-identity.js';
 export { isLinkReport, type LinkReport, type MeasuredLink, type RoundTrip } from './requests/link-report.js';
 export {
   isMembersResponse,

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import type { PeerIdentity } from '../../../src/store/peer/api.js';
 import { encodeForward, encodeForwardInTerm, encodeMessages, packr } from '../../../src/store/peer/frames/envelope.js';
 import { FrameType, frameHeader } from '../../../src/store/peer/frames/frame.js';
 import { encodeHello, encodeRefuse, encodeWelcome } from '../../../src/store/peer/identity/handshake.js';
+import type { PeerIdentity } from '../../../src/store/peer/identity/peer-identity.js';
 import { PREFACE, settings } from '../../base/h2/support/wire.js';
 import type { FuzzTarget } from '../target.js';
 import { PROTOTYPE_NAMES } from './messages.js';

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { LeaseInternalRequest, LeaseInternalResponse, LeaseKeepAliveRequest } from '../../../src/base/wire/index.js';
-import type { PeerIdentity } from '../../../src/store/peer/api.js';
 import { askEtcd } from '../../../src/store/peer/etcd/ask-etcd.js';
 import { identityHeaders } from '../../../src/store/peer/etcd/headers.js';
 import { httpMessage } from '../../../src/store/peer/etcd/http.js';
 import { HttpClient } from '../../../src/store/peer/etcd/http-client.js';
 import { StreamIn } from '../../../src/store/peer/etcd/stream-in.js';
 import { framed } from '../../../src/store/peer/etcd/streams.js';
+import type { PeerIdentity } from '../../../src/store/peer/identity/peer-identity.js';
 import type { FuzzTarget } from '../target.js';
 import { CODEC, raftpb } from './etcd-streams.js';
 import { JSON_WORDS } from './json.js';

@@ -1,9 +1,9 @@
 import type { IoError } from '../../../base/util/interfaces/env.js';
-import type { PeerIdentity } from '../api.js';
 import { packr } from '../frames/envelope.js';
 import { FrameType, frameHeader, PeerFrameReader } from '../frames/frame.js';
 import type { Purpose, Refuse, Welcome } from '../identity/handshake.js';
 import { decodeRefuse, decodeWelcome, encodeHello } from '../identity/handshake.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 import type { DialEnv } from './dial.js';
 import { Dial } from './dial.js';
 import { peerError } from './pending-requests.js';

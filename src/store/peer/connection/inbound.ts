@@ -1,9 +1,10 @@
 import type { Clock, Conn, Env } from '../../../base/util/interfaces/env.js';
-import type { PeerHandlers, PeerIdentity, SnapshotSink } from '../api.js';
+import type { PeerHandlers, SnapshotSink } from '../api.js';
 import { decodeForward, decodeForwardInTerm, decodeMessages, decodeRequest, packr } from '../frames/envelope.js';
 import { FRAME_BYTES_MAX, FrameType, frameHeader, PeerFrameReader } from '../frames/frame.js';
 import type { Dialer, Hello, Refuse } from '../identity/handshake.js';
 import { checkHello, decodeHello, encodeRefuse, encodeWelcome } from '../identity/handshake.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 import { ChunkBuffers } from './chunk-buffers.js';
 import type { ForeignClient } from './foreign-client.js';
 import { detectForeignClient, isHttp } from './foreign-client.js';

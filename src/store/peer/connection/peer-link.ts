@@ -3,22 +3,16 @@ import { exponential } from '../../../base/util/collections/histogram.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Message } from '../../raft/index.js';
 import type { PeerReply } from '../api.js';
+import type { DialedPeer } from '../identity/member-rule.js';
 import type { RequestKind } from '../requests/requests.js';
 import type { Traffic } from './channel.js';
 
 /** Our side of the connections with one peer. `Link` implements it for frames, and `EtcdLink` for etcd's protocol. */
-export interface PeerLink {
+export interface PeerLink extends DialedPeer {
   readonly id: bigint;
-  readonly urls: readonly string[];
   readonly metrics: LinkMetrics;
-  /** Monotonic clock time in ms when the peer was connected; -1 if it is not. */
-  readonly activeSince: number;
   /** etcd version that the peer announced; null before the first connection. */
   readonly version: string | null;
-  /** The peer's addresses, with the connected address first. */
-  readonly addresses: readonly string[];
-  /** For each address, the incarnation of the last process that has answered our dial there with the peer's IDs. */
-  readonly incarnations: ReadonlyMap<string, string>;
   /** Sets the URLs for the next dial. A link that works stays open, since the peer may not listen at the new URLs yet. */
   setUrls(urls: readonly string[]): void;
   send(message: Message): void;

@@ -6,9 +6,9 @@
 
 import { hex } from '../../../base/util/bytes/hex.js';
 import type { Conn, Env } from '../../../base/util/interfaces/env.js';
-import type { PeerIdentity } from '../api.js';
 import { FrameType, frameHeader } from '../frames/frame.js';
 import { encodeHello } from '../identity/handshake.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 import { Dial } from './dial.js';
 import { PendingConn } from './pending-conn.js';
 import { peerError } from './pending-requests.js';

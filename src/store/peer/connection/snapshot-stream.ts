@@ -1,7 +1,8 @@
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
-import type { PeerIdentity, SnapshotSource } from '../api.js';
+import type { SnapshotSource } from '../api.js';
 import { unpack } from '../frames/envelope.js';
 import { FrameType } from '../frames/frame.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 import { Channel } from './channel.js';
 import type { DialEnv } from './dial.js';
 import { peerError } from './pending-requests.js';

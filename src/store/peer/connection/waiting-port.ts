@@ -1,7 +1,8 @@
 import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/release/versions.js';
 import type { Conn, Env, NetListener } from '../../../base/util/interfaces/env.js';
-import type { PeerHandlers, PeerIdentity, PeerResponder } from '../api.js';
+import type { PeerHandlers, PeerResponder } from '../api.js';
 import type { Hello, Refuse } from '../identity/handshake.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 import type { InboundOwner } from './inbound.js';
 import { Inbound } from './inbound.js';
 

@@ -1,7 +1,7 @@
 import { hex, parseHex } from '../../../base/util/bytes/hex.js';
-import type { PeerIdentity } from '../api.js';
 import type { Dialer } from '../identity/handshake.js';
 import { checkVersions, incarnationOf } from '../identity/handshake.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 
 /** Header that marks requests and streams from Keel members, which normally speak frames with each other. */
 export const KEEL = 'x-keel-version';

@@ -1,13 +1,14 @@
 import { KEEL_VERSION } from '../../../base/release/versions.js';
 import { hex, parseHex } from '../../../base/util/bytes/hex.js';
 import type { Conn, Env } from '../../../base/util/interfaces/env.js';
-import type { PeerHandlers, PeerIdentity } from '../api.js';
+import type { PeerHandlers } from '../api.js';
 import { FOR_MEMBERS } from '../connection/foreign-client.js';
 import { SNAPSHOT_STALL_MS } from '../connection/snapshot-stream.js';
 import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from '../connection/strangers.js';
 import { Watchdog } from '../connection/watchdog.js';
 import { isMalformed } from '../frames/malformed.js';
 import type { Refuse } from '../identity/handshake.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 import type { Caller } from './headers.js';
 import { callerOf, FRAMES_REFUSED, INCARNATION, KEEL, refusalOf, UNCONFIRMED } from './headers.js';
 import type { HttpHead } from './http.js';

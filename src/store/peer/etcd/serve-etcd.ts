@@ -7,8 +7,9 @@ import {
   LeaseKeepAliveResponse,
   ResponseHeader,
 } from '../../../base/wire/index.js';
-import type { PeerHandlers, PeerIdentity } from '../api.js';
+import type { PeerHandlers } from '../api.js';
 import { isMalformed } from '../frames/malformed.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 import type { RequestKind, ResponseOf } from '../requests/requests.js';
 import type { ListedMember } from './member-json.js';
 import { memberJson } from './member-json.js';

@@ -1,11 +1,12 @@
 import type { Env } from '../../../base/util/interfaces/env.js';
-import type { PeerIdentity, SnapshotSource } from '../api.js';
+import type { SnapshotSource } from '../api.js';
 import type { Traffic } from '../connection/channel.js';
 import { Dial } from '../connection/dial.js';
 import { peerError } from '../connection/pending-requests.js';
 import { Watchdog } from '../connection/watchdog.js';
 import { isMalformed } from '../frames/malformed.js';
 import { hostOf } from '../identity/address.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 import { identityHeaders } from './headers.js';
 import { HttpReader, httpMessage } from './http.js';
 

@@ -1,13 +1,13 @@
 import { KEEL_VERSION } from '../../../base/release/versions.js';
 import { hex } from '../../../base/util/bytes/hex.js';
 import type { Env } from '../../../base/util/interfaces/env.js';
-import type { PeerIdentity } from '../api.js';
 import type { Traffic } from '../connection/channel.js';
 import { Dial } from '../connection/dial.js';
 import { Watchdog } from '../connection/watchdog.js';
 import { isMalformed } from '../frames/malformed.js';
 import { hostOf } from '../identity/address.js';
 import { incarnationOf } from '../identity/handshake.js';
+import type { PeerIdentity } from '../identity/peer-identity.js';
 import { Decoding } from './byte-queue.js';
 import { FRAMES_REFUSED, INCARNATION, identityHeaders, KEEL } from './headers.js';
 import type { HttpHead } from './http.js';

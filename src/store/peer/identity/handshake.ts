@@ -1,9 +1,9 @@
 import { compareVersions } from '../../../base/release/versions.js';
 import { hex, parseHex } from '../../../base/util/bytes/hex.js';
-import type { PeerIdentity } from '../api.js';
 import { packr, unpack } from '../frames/envelope.js';
 import type { Stamp } from './lineage.js';
 import { isStamp } from './lineage.js';
+import type { PeerIdentity } from './peer-identity.js';
 
 /** The version of the frame protocol. A peer with a different version is refused. */
 export const PEER_PROTOCOL = 1;

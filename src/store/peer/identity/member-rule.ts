@@ -11,9 +11,19 @@
  *    process that answers there is the member.
  */
 import { canonicalUrl } from '../../../base/util/net/addresses.js';
-import type { PeerLink } from '../connection/peer-link.js';
 import type { MembersResponse } from '../requests/members-response.js';
 import type { Dialer } from './handshake.js';
+
+/** What a member has learned about a peer by dialing it. */
+export interface DialedPeer {
+  readonly urls: readonly string[];
+  /** Monotonic clock time in ms when the peer was connected; -1 if it is not. */
+  readonly activeSince: number;
+  /** The peer's addresses, with the connected address first. */
+  readonly addresses: readonly string[];
+  /** For each address, the incarnation of the last process that has answered our dial there with the peer's IDs. */
+  readonly incarnations: ReadonlyMap<string, string>;
+}
 
 /** What a member knows when it reads another member's record of the cluster. */
 export interface OwnView {
@@ -42,7 +52,7 @@ function hostAndPort(url: string): string {
 }
 
 /** @param link our own link to the member whose ID the dialer has */
-export function isMember(dialer: Dialer, link: PeerLink, ownUrls: readonly string[]): boolean {
+export function isMember(dialer: Dialer, link: DialedPeer, ownUrls: readonly string[]): boolean {
   const hasAnsweredAt = (address: string): boolean => link.incarnations.get(address) === dialer.incarnation;
   if (link.activeSince >= 0) return hasAnsweredAt(link.addresses[0] as string);
   if (dialer.incarnation === '') return isGiven(dialer.peerUrls, link.urls);
