@@ -4,6 +4,8 @@ import { CallTable } from '../util/collections/call-table.js';
 import { RingBuffer } from '../util/collections/ring-buffer.js';
 import type { Clock } from '../util/interfaces/env.js';
 import { Budget } from './budget.js';
+import { ByteCounts } from './byte-counts.js';
+import { ConnectionTimers } from './connection-timers.js';
 import type { CutOff, Reason } from './cut-off.js';
 import type { DeadlineWheel } from './deadline-wheel.js';
 import type { ErrorCode } from './error-code.js';
@@ -53,11 +55,6 @@ export interface ConnectionHost {
 const KEEPALIVE_PING = Buffer.from('keelping', 'latin1');
 const DRAIN_PING = Buffer.from('keelgone', 'latin1');
 const NOTHING: Buffer = Buffer.alloc(0);
-/** Time for a client to answer the drain ping, and to close after the last GOAWAY, ms. */
-const DRAIN_PING_MS = 1_000;
-const LINGER_MS = 1_000;
-/** A link counts as slow if one write takes this long, ms. */
-const SLOW_WRITE_MS = 50;
 
 /**
  * HTTP/2 connection from its first byte:
@@ -86,17 +83,9 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly idleFrames: Budget;
   /** Budget for calls cancelled early. */
   readonly resets: Budget;
+  readonly bytes = new ByteCounts();
 
-  pendingBytes = 0;
-  unaryResponseBytes = 0;
-  unreadBytes = 0;
-  partialBytes = 0;
-  requestBytes = 0;
   recvWindow: number;
-  lateBytes = 0;
-  sentBytes = 0;
-  /** Whether anything was sent between the last two ticks. */
-  isServed = false;
   /** Bytes that the next WINDOW_UPDATE of the connection gives back. */
   #recvCredit = 0;
 
@@ -106,6 +95,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly #host: ConnectionHost;
   readonly #socket: Socket;
   readonly #receiver: Receiver;
+  readonly #timers: ConnectionTimers;
   readonly #pingAcks = new PingAcks(this);
   /** Bytes received after this turn's time was used up, or while the server had no room for them. */
   #inbox = NOTHING;
@@ -115,23 +105,11 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly #drained: Stream[] = [];
 
   #state: 'open' | 'closing' | 'closed' = 'open';
-  readonly #openedAt: number;
   #settingsAcked = false;
   /** 0: no GOAWAY sent; 1: the first one, as a warning; 2: the final one. */
   #goaways = 0;
-  #drainAt = 0;
   /** Last stream id of the final GOAWAY; -1: not sent yet. */
   #finalStreamId = -1;
-  #closingAt = 0;
-  #heard = false;
-  #heardAt: number;
-  #pingedAt = -1;
-  #idleSince: number;
-  /** Time at which `tick` first found an unfinished header block; -1: none. */
-  #unfinishedSince = -1;
-  #sentAtTick = 0;
-  /** Time of the write that filled the socket. */
-  #filledAt = 0;
 
   constructor(host: ConnectionHost, socket: Socket) {
     this.#host = host;
@@ -144,9 +122,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.inFlight = new SendWindow(host.monitor, this.remote, () => (socket.reset ? socket.reset() : socket.destroy()));
     this.monitor = host.monitor;
     const now = host.clock.now();
-    this.#openedAt = now;
-    this.#heardAt = now;
-    this.#idleSince = now;
+    this.#timers = new ConnectionTimers(this.limits, now);
     this.pings = new PingRule(this.limits);
     this.idleFrames = new Budget(this.limits.idleFramesMax, this.limits.idleFramesPerSecond, now);
     this.resets = new Budget(this.limits.resetsMax, this.limits.resetsPerSecond, now);
@@ -177,13 +153,15 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   /** Memory of this connection's requests and streams. */
   get inboundBytes(): number {
-    return this.#receiver.partialFrameBytes + this.partialBytes + this.requestBytes + this.streams.size * STREAM_BYTES;
+    return (
+      this.#receiver.partialFrameBytes + this.bytes.partial + this.bytes.requests + this.streams.size * STREAM_BYTES
+    );
   }
 
   /** Above the connection's bound each stream keeps an equal part of it, so that an unread stream stops no other. */
   get streamRoom(): number {
     const { streamPendingBytesMax, connectionPendingBytesMax } = this.limits;
-    if (this.pendingBytes <= connectionPendingBytesMax) return streamPendingBytesMax;
+    if (this.bytes.pending <= connectionPendingBytesMax) return streamPendingBytesMax;
     return Math.min(streamPendingBytesMax, connectionPendingBytesMax / this.streams.size);
   }
 
@@ -228,7 +206,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   #take(chunk: Buffer): void {
     if (this.#state !== 'open') return;
-    this.#heard = true;
+    this.#timers.heard();
     try {
       this.#receiver.feed(chunk);
     } catch (err) {
@@ -241,11 +219,10 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   onDrain(): void {
     if (this.#state === 'closed') return;
-    const now = this.clock.now();
-    if (now - this.#filledAt >= SLOW_WRITE_MS) {
+    if (this.#timers.wasWriteSlow(this.clock.now())) {
       this.sender.slowDown();
       // The system had to wait for room, so the client lives, even if our ping is still behind the data.
-      this.#heard = true;
+      this.#timers.heard();
     }
     this.schedule();
   }
@@ -284,7 +261,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   }
 
   dispatch(stream: UnaryStream): void {
-    if (this.unaryResponseBytes <= this.limits.holdCallsBytes && this.#held.length === 0) stream.run();
+    if (this.bytes.unaryResponses <= this.limits.holdCallsBytes && this.#held.length === 0) stream.run();
     else this.#held.push(stream);
   }
 
@@ -328,7 +305,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #forget(stream: Stream): void {
     if (stream.closed) return;
     if (!stream.remoteEnded) {
-      this.lateBytes = Math.min(this.lateBytes + stream.recvWindow, this.limits.connectionWindowBytes);
+      this.bytes.late = Math.min(this.bytes.late + stream.recvWindow, this.limits.connectionWindowBytes);
     }
     this.streams.delete(stream.id);
     this.wheel.remove(stream);
@@ -338,7 +315,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   }
 
   #streamless(): void {
-    this.#idleSince = this.clock.now();
+    this.#timers.becameIdle(this.clock.now());
     if (this.#goaways === 2) this.schedule();
   }
 
@@ -361,7 +338,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   }
 
   renewWindow(): void {
-    if (this.#recvCredit * 2 < this.limits.connectionWindowBytes || this.unreadBytes > this.limits.unreadBytesMax)
+    if (this.#recvCredit * 2 < this.limits.connectionWindowBytes || this.bytes.unread > this.limits.unreadBytesMax)
       return;
     this.sender.windowUpdate(0, this.#recvCredit);
     this.recvWindow += this.#recvCredit;
@@ -399,7 +376,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   drain(): void {
     if (this.#state !== 'open' || this.#goaways > 0) return;
     this.#goaways = 1;
-    this.#drainAt = this.clock.now();
+    this.#timers.drainBegan(this.clock.now());
     // Requests in flight still count. The ack of the ping shows that no more will come (section 6.8).
     this.sender.goaway(INT31_MAX, Code.NO_ERROR, '');
     this.sender.ping(DRAIN_PING);
@@ -430,7 +407,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   #close(): void {
     this.#state = 'closing';
-    this.#closingAt = this.clock.now();
+    this.#timers.closeBegan(this.clock.now());
     this.sender.clear();
     this.#disposeStreams();
     this.schedule();
@@ -464,12 +441,12 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     if (this.#state === 'closing') return this.#socket.end();
     this.#notifyDrained();
     this.#maybeFinish();
-    const mayRun = this.#held.length > 0 && this.unaryResponseBytes <= this.limits.holdCallsBytes;
+    const mayRun = this.#held.length > 0 && this.bytes.unaryResponses <= this.limits.holdCallsBytes;
     if (mayRun || (this.sender.hasWork && !this.#socket.full)) this.schedule();
   }
 
   #runHeld(): void {
-    while (this.#held.length > 0 && this.unaryResponseBytes <= this.limits.holdCallsBytes) {
+    while (this.#held.length > 0 && this.bytes.unaryResponses <= this.limits.holdCallsBytes) {
       const stream = this.#held.shift();
       if (stream !== undefined && !stream.closed) stream.run();
     }
@@ -484,11 +461,11 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     const { slab } = this.#host;
     slab.begin();
     if (!stays) sender.gatherControl(slab);
-    this.sentBytes += sender.gather(slab);
+    this.bytes.sent += sender.gather(slab);
     const { bytes } = slab;
     if (bytes === 0) return;
     slab.done(this.#socket.write(slab.chunks()));
-    if (this.#socket.full) this.#filledAt = this.clock.now();
+    if (this.#socket.full) this.#timers.socketFilled(this.clock.now());
   }
 
   /** Lets blocked handlers send again. */
@@ -505,30 +482,23 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   /** Called by the server about once a second. */
   tick(now: number): void {
-    const { limits } = this;
-    if (this.#state === 'closing' && now - this.#closingAt >= LINGER_MS) return this.#socket.destroy();
+    if (this.#state === 'closing' && this.#timers.isCloseOverdue(now)) return this.#socket.destroy();
     if (this.#state !== 'open') return;
-    if (this.#goaways === 1 && now - this.#drainAt >= DRAIN_PING_MS) this.#sayLast();
+    if (this.#goaways === 1 && this.#timers.isDrainPingOverdue(now)) this.#sayLast();
     if (this.#lateBeginning(now)) return;
-    this.isServed = this.sentBytes > this.#sentAtTick;
-    this.#sentAtTick = this.sentBytes;
+    this.bytes.tick();
     for (const stream of this.streams.values()) if (stream.pendingBytes > 0) this.monitor.track(stream.reader);
     this.#keepAlive(now);
-    if (limits.idleMs > 0 && this.streams.size === 0 && now - this.#idleSince >= limits.idleMs) this.drain();
+    if (this.streams.size === 0 && this.#timers.isIdleTooLong(now)) this.drain();
   }
 
   #lateBeginning(now: number): boolean {
-    const { limits } = this;
     // etcd never waits for the acknowledgement, so a call ends the handshake too.
-    if (!this.#settingsAcked && this.history.lastId === 0 && now - this.#openedAt >= limits.settingsTimeoutMs) {
+    if (!this.#settingsAcked && this.history.lastId === 0 && this.#timers.isHandshakeOverdue(now)) {
       this.fail(Code.SETTINGS_TIMEOUT, 'SETTINGS were not acknowledged', 'silence');
       return true;
     }
-    if (!this.#receiver.isHeaderUnfinished) {
-      this.#unfinishedSince = -1;
-    } else if (this.#unfinishedSince < 0) {
-      this.#unfinishedSince = now;
-    } else if (now - this.#unfinishedSince >= limits.headerTimeoutMs) {
+    if (this.#timers.checkHeader(this.#receiver.isHeaderUnfinished, now) === 'overdue') {
       this.fail(Code.ENHANCE_YOUR_CALM, 'a header block that does not end', 'silence');
       return true;
     }
@@ -536,15 +506,10 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   }
 
   #keepAlive(now: number): void {
-    const { keepaliveIntervalMs, keepaliveTimeoutMs } = this.limits;
-    if (this.#heard) {
-      this.#heard = false;
-      this.#heardAt = now;
-      this.#pingedAt = -1;
-    } else if (this.#pingedAt >= 0) {
-      if (now - this.#pingedAt >= keepaliveTimeoutMs) this.#socket.destroy();
-    } else if (now - this.#heardAt >= keepaliveIntervalMs) {
-      this.#pingedAt = now;
+    const due = this.#timers.checkKeepalive(now);
+    if (due === 'overdue') {
+      this.#socket.destroy();
+    } else if (due === 'ping') {
       this.sender.ping(KEEPALIVE_PING);
       this.schedule();
     }

@@ -1,4 +1,5 @@
 import type { Clock } from '../util/interfaces/env.js';
+import type { ByteCounts } from './byte-counts.js';
 import type { DeadlineWheel, Timed } from './deadline-wheel.js';
 import type { Sender } from './sender.js';
 
@@ -17,9 +18,7 @@ export interface PingAcksOwner {
   readonly clock: Clock;
   readonly wheel: DeadlineWheel;
   readonly sender: Sender;
-  /** Bytes of the requests of open unary calls, and of queued responses. */
-  readonly requestBytes: number;
-  readonly pendingBytes: number;
+  readonly bytes: ByteCounts;
   /** Writes at the end of this turn. */
   schedule(): void;
 }
@@ -44,12 +43,12 @@ export class PingAcks implements Timed {
 
   /** Called when there is nothing else to write. @returns false: send the ping acks alone */
   wait(): boolean {
-    const { sender, requestBytes, wheel, clock } = this.#connection;
+    const { sender, bytes, wheel, clock } = this.#connection;
     if (this.#isOverdue || sender.controlBytes > WAITING_BYTES_MAX) return false;
     const { onlyProbes } = sender;
     // After a large response, the client sizes its window by the delay of this ack.
     if (onlyProbes && sender.isLastLarge) return false;
-    if (requestBytes === 0 && !onlyProbes) return false;
+    if (bytes.requests === 0 && !onlyProbes) return false;
     const now = clock.now();
     const deadline = now + (onlyProbes ? PROBE_WAIT_MS : WAIT_MS);
     if (this.wheelSlot < 0) {
@@ -62,8 +61,8 @@ export class PingAcks implements Timed {
 
   /** Called when there is something else to write. @returns false: send the ping acks with it */
   stay(): boolean {
-    const { sender, pendingBytes, clock } = this.#connection;
-    if (!sender.onlyProbes || pendingBytes > SMALL_BYTES || !this.wait()) return false;
+    const { sender, bytes, clock } = this.#connection;
+    if (!sender.onlyProbes || bytes.pending > SMALL_BYTES || !this.wait()) return false;
     return this.deadline - clock.now() > PROBE_WAIT_MS - PROBE_STAY_MS;
   }
 

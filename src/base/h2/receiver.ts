@@ -25,8 +25,6 @@ export interface ReceiverOwner extends RequestsOwner {
   readonly pings: PingRule;
   /** Bytes that the client may still send on this connection. */
   recvWindow: number;
-  /** Bytes that may still be in flight on streams that were closed before the client had ended them. */
-  lateBytes: number;
   /** Writes at the end of this turn. */
   schedule(): void;
   /** Gives body bytes back to the connection at once, so that one unread stream does not stop the others. */
@@ -177,7 +175,7 @@ export class Receiver implements FrameSink {
     const unread = from < to ? stream.onBytes(buf, from, to) : 0;
     if (!stream.closed) {
       stream.unread += unread;
-      connection.unreadBytes += unread;
+      connection.bytes.unread += unread;
       connection.credit(stream, bytes - unread);
       if (endStream) stream.onRemoteEnd();
     }
@@ -187,7 +185,7 @@ export class Receiver implements FrameSink {
   /** Ignores DATA on a stream that is not open. gRPC for Java sends the request of a cancelled call after its RST_STREAM. */
   #lateData(bytes: number): void {
     const connection = this.#connection;
-    if (bytes >= LATE_BYTES_MIN && bytes <= connection.lateBytes) connection.lateBytes -= bytes;
+    if (bytes >= LATE_BYTES_MIN && bytes <= connection.bytes.late) connection.bytes.late -= bytes;
     else connection.idleFrame('late DATA');
   }
 

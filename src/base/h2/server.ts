@@ -184,7 +184,7 @@ export class H2Server implements ConnectionHost {
     if (excess <= 0) return;
     for (const connection of [...this.#connections].sort((a, b) => b.inboundBytes - a.inboundBytes)) {
       if (excess <= 0) return;
-      if (connection.isServed && excess <= this.limits.serverBytesMax) continue;
+      if (connection.bytes.isSending && excess <= this.limits.serverBytesMax) continue;
       excess -= connection.inboundBytes;
       const text = 'too much memory is in use, and this connection keeps the most';
       connection.fail(ErrorCode.ENHANCE_YOUR_CALM, text, 'memory');

@@ -1,6 +1,7 @@
 import type { ClientMonitor, SendQueue } from '../memory/index.js';
 import { ClientReader, TRUNCATED_BYTES } from '../memory/index.js';
 import { RingBuffer } from '../util/collections/ring-buffer.js';
+import type { ByteCounts } from './byte-counts.js';
 import type { Timed } from './deadline-wheel.js';
 import { ErrorCode } from './error-code.js';
 import type { HpackEncoder } from './hpack/encoder.js';
@@ -29,16 +30,10 @@ export interface StreamOwner {
   readonly remote: string;
   /** Common name of the client's verified certificate; '' for none. */
   readonly certificateName: string;
-  /** Queued bytes over all streams that are not paced, and the part of them that answers unary calls. */
-  pendingBytes: number;
-  unaryResponseBytes: number;
-  /** Bytes that all streams have sent. */
-  readonly sentBytes: number;
+  readonly bytes: ByteCounts;
   readonly monitor: ClientMonitor;
   /** Bytes that a stream may have queued now before its handler must wait. */
   readonly streamRoom: number;
-  /** Received bytes that nobody has requested, over all streams. */
-  unreadBytes: number;
   /** Queues a stream that has something to send. */
   makeReady(stream: Stream): void;
   /** Calls the stream's onWake before this turn's write. */
@@ -71,7 +66,7 @@ export abstract class Stream implements Timed, SendQueue {
   recvWindow: number;
   /** Bytes that the next WINDOW_UPDATE gives back. */
   recvCredit = 0;
-  /** Received bytes that are given back only once they are read; part of connection.unreadBytes. */
+  /** Received bytes that are given back only once they are read; part of connection.bytes.unread. */
   unread = 0;
   /** Body bytes received, as content-length counts them. */
   received = 0;
@@ -88,7 +83,7 @@ export abstract class Stream implements Timed, SendQueue {
   currentPos = 0;
   /** Buffers after the current one, and the kind of each. */
   #more: { readonly buffers: RingBuffer<Buffer>; readonly kinds: RingBuffer<Queued> } | null = null;
-  /** Queued bytes that were not sent, including prefixes; part of connection.pendingBytes. */
+  /** Queued bytes that were not sent, including prefixes; part of connection.bytes.pending. */
   pendingBytes = 0;
   sentBytes = 0;
   /** Bytes at the end of the last buffer that `truncate` has dropped. */
@@ -102,7 +97,7 @@ export abstract class Stream implements Timed, SendQueue {
   closed = false;
   /** The stream is in the sender's ring or waits for the connection's window. */
   isQueued = false;
-  /** The stream's handler bounds the queued bytes, so they are no part of connection.pendingBytes and hold up no other call. */
+  /** The stream's handler bounds the queued bytes, so they are no part of connection.bytes.pending and hold up no other call. */
   isPaced = false;
   /** See `StreamCall.isChunkedResponse`. */
   isChunkedResponse = false;
@@ -189,8 +184,8 @@ export abstract class Stream implements Timed, SendQueue {
   countPending(bytes: number): void {
     this.pendingBytes += bytes;
     if (this.isPaced) return;
-    this.connection.pendingBytes += bytes;
-    if (this.isUnary) this.connection.unaryResponseBytes += bytes;
+    this.connection.bytes.pending += bytes;
+    if (this.isUnary) this.connection.bytes.unaryResponses += bytes;
     if (this.isUnary || this.isChunkedResponse) this.connection.monitor.responseBytes += bytes;
   }
 
@@ -215,7 +210,7 @@ export abstract class Stream implements Timed, SendQueue {
 
   /** A stream with an open window waits only for its turn on the connection, so the connection's progress counts. */
   get progressBytes(): number {
-    return this.sendWindow > 0 ? this.connection.sentBytes : this.sentBytes;
+    return this.sendWindow > 0 ? this.connection.bytes.sent : this.sentBytes;
   }
 
   get isTruncated(): boolean {
@@ -285,7 +280,7 @@ export abstract class Stream implements Timed, SendQueue {
   /** Gives back bytes that `onBytes` reported as unread. */
   protected release(bytes: number): void {
     this.unread -= bytes;
-    this.connection.unreadBytes -= bytes;
+    this.connection.bytes.unread -= bytes;
     this.connection.credit(this, bytes);
     this.connection.renewWindow();
   }
@@ -302,7 +297,7 @@ export abstract class Stream implements Timed, SendQueue {
     this.countPending(-this.pendingBytes);
     this.current = null;
     this.#more = null;
-    this.connection.unreadBytes -= this.unread;
+    this.connection.bytes.unread -= this.unread;
     this.unread = 0;
   }
 }

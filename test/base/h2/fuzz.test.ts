@@ -158,21 +158,18 @@ function apply(server: TestServer, client: TestClient, one: Step): void {
 const LIMITS = { messageBytesMax: 100_000, streamWindowBytes: 66_000, connectionWindowBytes: 200_000 };
 
 interface Insides {
-  pendingBytes: number;
-  unreadBytes: number;
-  partialBytes: number;
+  bytes: { pending: number; unread: number; partial: number };
   recvWindow: number;
   streams: Map<number, unknown>;
 }
 
 /** Asserts that the counters that bound memory are right: never negative, and zero when no stream is left. */
 function checkCounters(insides: Insides): void {
-  const { pendingBytes, unreadBytes, partialBytes, recvWindow, streams } = insides;
-  for (const counter of [pendingBytes, unreadBytes, partialBytes, recvWindow])
-    expect(counter).toBeGreaterThanOrEqual(0);
-  expect(unreadBytes).toBeLessThanOrEqual(200_000);
-  if (streams.size === 0)
-    expect({ pendingBytes, unreadBytes, partialBytes }).toEqual({ pendingBytes: 0, unreadBytes: 0, partialBytes: 0 });
+  const { recvWindow, streams } = insides;
+  const { pending, unread, partial } = insides.bytes;
+  for (const counter of [pending, unread, partial, recvWindow]) expect(counter).toBeGreaterThanOrEqual(0);
+  expect(unread).toBeLessThanOrEqual(200_000);
+  if (streams.size === 0) expect({ pending, unread, partial }).toEqual({ pending: 0, unread: 0, partial: 0 });
 }
 
 test('frames in any order never make the server throw, miscount, close a stream twice or harm other connections', () => {

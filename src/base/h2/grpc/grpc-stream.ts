@@ -16,8 +16,6 @@ export interface GrpcStreamOwner extends StreamOwner {
   readonly clock: Clock;
   readonly wheel: DeadlineWheel;
   readonly blocks: ResponseBlocks;
-  /** Bytes of messages that are incomplete or not requested, over all calls. */
-  partialBytes: number;
 }
 
 /** gRPC call: messages with heads in both directions, and a status after the response. */

@@ -123,11 +123,11 @@ export class MessageStream extends GrpcStream implements StreamCall {
     if (pos === end) return 0;
     this.#reader.push(buf, pos, end);
     const { connection } = this;
-    connection.partialBytes += end - pos;
+    connection.bytes.partial += end - pos;
     if (!this.#wanted) return end - pos;
     // The bytes belong to the requested message, so the client may continue.
     this.#pump();
-    if (connection.partialBytes > connection.limits.partialBytesMax) this.end(Texts.tooMuchAtOnce);
+    if (connection.bytes.partial > connection.limits.partialBytesMax) this.end(Texts.tooMuchAtOnce);
     return 0;
   }
 
@@ -150,7 +150,7 @@ export class MessageStream extends GrpcStream implements StreamCall {
 
   override onClosed(): void {
     this.#wanted = false;
-    this.connection.partialBytes -= this.#reader.length;
+    this.connection.bytes.partial -= this.#reader.length;
     if (this.#listener !== null) this.#notifyOver();
   }
 
@@ -175,7 +175,7 @@ export class MessageStream extends GrpcStream implements StreamCall {
       const flag = this.#reader.hasHead ? this.#reader.flag : 0;
       const message = this.#reader.take();
       if (message !== null) {
-        this.connection.partialBytes -= message.length + MESSAGE_HEAD_BYTES;
+        this.connection.bytes.partial -= message.length + MESSAGE_HEAD_BYTES;
         this.#releaseUpTo(message.length + MESSAGE_HEAD_BYTES);
         this.#give(flag, message);
         if (this.#inflating) return;

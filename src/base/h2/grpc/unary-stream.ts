@@ -19,8 +19,6 @@ type UnaryHandler = GrpcHandler & { kind: 'unary' };
 
 /** Connection as unary calls see it. */
 export interface UnaryStreamOwner extends GrpcStreamOwner {
-  /** Bytes of the requests of open unary calls. */
-  requestBytes: number;
   readonly admission: Admission;
   /** Runs a call whose request is complete. It waits first if too many responses are queued. */
   dispatch(stream: UnaryStream): void;
@@ -132,7 +130,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
   override onClosed(): void {
     this.#waiting = false;
     this.#answered = true;
-    this.connection.requestBytes -= this.request.length;
+    this.connection.bytes.requests -= this.request.length;
     this.connection.monitor.responseBytes -= this.#wholeBytes;
     this.#dropPartial();
     this.#listener?.onClose();
@@ -157,7 +155,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.#reader ??= new MessageReader();
     const reader = this.#reader;
     const hadHead = reader.hasHead;
-    connection.partialBytes += end - start;
+    connection.bytes.partial += end - start;
     reader.push(buf, start, end);
     if (!reader.hasHead) return;
     if (!hadHead) {
@@ -171,14 +169,14 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     if (message !== null) {
       this.#dropPartial(message.length + MESSAGE_HEAD_BYTES);
       this.#complete(flag, message);
-    } else if (connection.partialBytes > connection.limits.partialBytesMax) {
+    } else if (connection.bytes.partial > connection.limits.partialBytesMax) {
       this.refuse(Texts.tooMuchAtOnce);
     }
   }
 
   #dropPartial(taken = 0): void {
     if (this.#reader === null) return;
-    this.connection.partialBytes -= this.#reader.length + taken;
+    this.connection.bytes.partial -= this.#reader.length + taken;
     this.#reader = null;
     this.waitsForRoom = false;
     this.#releaseRequest?.();
@@ -201,7 +199,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
 
   #take(request: Buffer): void {
     this.request = request;
-    this.connection.requestBytes += request.length;
+    this.connection.bytes.requests += request.length;
   }
 
   #replyPacked(response: Buffer): void {
