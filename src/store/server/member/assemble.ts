@@ -120,7 +120,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   // Leases
   const leaseLog = new LeaseLog({ ...base, ids, proposer });
   const leases = new LeaseExpiry(
-    { ...base, reads: indexer, log: leaseLog },
+    { ...base, indexer, leaseLog },
     {
       checkMs: tuning.leaseCheckMs,
       revokeRate: tuning.leaseRevokeRate,
@@ -189,7 +189,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Pump
-  const leadership = new Leadership({ ...base, ticker, leases, proposer, calls, reads: indexer });
+  const leadership = new Leadership({ ...base, ticker, leases, proposer, calls, indexer });
   const slowApplies = new SlowApplies(env.clock, env.log, config.warningApplyMs);
   const { quota, divergence } = jobs;
   const applier = new Applier(opened, {
@@ -204,7 +204,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
     agreement,
     leaseEnded: (id, result) => member.onLeaseEnded?.(id, result),
   });
-  const compactor = new LogCompactor({ ...base, raft: trimmed, kept }, config);
+  const compactor = new LogCompactor({ ...base, raftLog: trimmed, kept }, config);
   const installer = new SnapshotInstaller({ ...base, transfer, peers, divergence });
   const turnEnded = (now: number): void => {
     if (gate.isWaiting) gate.tick(now);
@@ -220,7 +220,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   const hasLocalClients = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
   const pacing = { hasLocalClients, answering, answered, turnEnded, lazyGapMs: tuning.spareGapMs };
   const pump = new Pump(
-    { ...opened, ...pacing, disk, waker, proposals, reads: indexer, applier, leadership, transfer, installer },
+    { ...opened, ...pacing, disk, waker, proposals, indexer, applier, leadership, transfer, installer },
     opened.commit,
   );
 

@@ -15,7 +15,7 @@ export interface LeadershipParts {
   /** Notified when any member becomes the leader. */
   readonly proposer: { leaderChanged(now: number): void };
   readonly calls: { leaderChanged(): void };
-  readonly reads: { leaderChanged(now: number): void };
+  readonly indexer: { leaderChanged(now: number): void };
 }
 
 /** Tells the parts of a member who leads. */
@@ -37,7 +37,7 @@ export class Leadership {
   }
 
   changed({ role, leader }: SoftState): void {
-    const { raft, clock, log, ticker, leases, proposer, reads, calls } = this.#parts;
+    const { raft, clock, log, ticker, leases, proposer, indexer, calls } = this.#parts;
     const leads = role === Role.Leader;
     ticker.hurry();
     if (this.#term !== 0 && (!leads || this.#term !== raft.term)) {
@@ -55,7 +55,7 @@ export class Leadership {
     this.#changedAt = now;
     if (leader === 0n) return;
     proposer.leaderChanged(now);
-    reads.leaderChanged(now);
+    indexer.leaderChanged(now);
     calls.leaderChanged();
   }
 }

@@ -27,7 +27,7 @@ const KEPT_MIN = 16;
  * then drop entries in memory and old segments. So each entry is in the log or in the durable backend at any time.
  */
 export class LogCompactor {
-  readonly #raft: Log;
+  readonly #raftLog: Log;
   readonly #backend: StoredBackend;
   readonly #wal: Wal;
   readonly #kept: { readonly neededAfter: number };
@@ -40,7 +40,7 @@ export class LogCompactor {
 
   constructor(
     parts: {
-      raft: Log;
+      raftLog: Log;
       backend: StoredBackend;
       wal: Wal;
       kept: { readonly neededAfter: number };
@@ -49,7 +49,7 @@ export class LogCompactor {
     },
     options: LogCompactorOptions,
   ) {
-    this.#raft = parts.raft;
+    this.#raftLog = parts.raftLog;
     this.#backend = parts.backend;
     this.#wal = parts.wal;
     this.#kept = parts.kept;
@@ -85,19 +85,19 @@ export class LogCompactor {
   }
 
   #tooBig(): boolean {
-    const { logBytes, appliedIndex, firstIndex } = this.#raft;
+    const { logBytes, appliedIndex, firstIndex } = this.#raftLog;
     return logBytes > LOG_BYTES_MAX && appliedIndex - firstIndex > 2 * KEPT_MIN;
   }
 
   #truncate(index: number): void {
     this.#last = index;
     // Keep half of the log, so that a follower that is slightly behind needs no snapshot.
-    const half = Math.max(KEPT_MIN, Math.ceil((index - this.#raft.firstIndex) / 2));
+    const half = Math.max(KEPT_MIN, Math.ceil((index - this.#raftLog.firstIndex) / 2));
     const keep = this.#tooBig()
       ? Math.min(half, this.#options.snapshotCatchUpEntries)
       : this.#options.snapshotCatchUpEntries;
     const to = index - keep;
-    if (to >= this.#raft.firstIndex) this.#raft.compact(to);
+    if (to >= this.#raftLog.firstIndex) this.#raftLog.compact(to);
     this.#wal.release(Math.min(index, this.#kept.neededAfter));
     this.#log.info('saved snapshot', { 'snapshot-index': index });
   }

@@ -35,7 +35,7 @@ export interface PumpParts {
   readonly waker: Waker;
   readonly lazyGapMs: number;
   readonly proposals: Proposals;
-  readonly reads: ReadIndexer;
+  readonly indexer: ReadIndexer;
   readonly applier: Applier;
   readonly leadership: { changed(state: SoftState): void };
   /** Streams the snapshot of a MsgSnap. */
@@ -73,7 +73,7 @@ export class Pump {
   readonly #wal: Wal;
   readonly #hub: PeerHub;
   readonly #proposals: Proposals;
-  readonly #reads: ReadIndexer;
+  readonly #indexer: ReadIndexer;
   readonly #parts: PumpParts;
   readonly #applier: Applier;
   readonly #pacer: Pacer;
@@ -100,7 +100,7 @@ export class Pump {
     this.#wal = parts.wal;
     this.#hub = parts.hub;
     this.#proposals = parts.proposals;
-    this.#reads = parts.reads;
+    this.#indexer = parts.indexer;
     this.#applier = parts.applier;
     this.#pacer = new Pacer(parts.env, parts.raft, parts.waker.wake, () => this.#saveCommit(), parts.lazyGapMs);
     this.#commitWritten = commit;
@@ -124,7 +124,7 @@ export class Pump {
     const now = this.#env.clock.now();
     this.#raft.setHasLocalClients(this.#parts.hasLocalClients(now));
     this.#submit(now);
-    this.#reads.startRound(now);
+    this.#indexer.startRound(now);
     while (!this.#installing && this.#raft.hasReady()) this.#handle(this.#raft.ready());
     this.#proposals.commitTimes.note(this.#raft.commitIndex, this.#raft.appliedIndex, now);
     this.#parts.answering();
@@ -137,7 +137,7 @@ export class Pump {
     if (!this.#installing) this.#parts.turnEnded(now);
     this.#pacer.turnEnded(now);
     // Applying may have made new Readys possible (a page of committed entries, a configuration change).
-    if (!this.#installing && (this.#raft.hasReady() || this.#reads.isRoundDue)) this.#parts.waker.wake();
+    if (!this.#installing && (this.#raft.hasReady() || this.#indexer.isRoundDue)) this.#parts.waker.wake();
   }
 
   #submit(now: number): void {
@@ -166,7 +166,7 @@ export class Pump {
     if (ready.softState !== null) this.#parts.leadership.changed(ready.softState);
     if (this.isLeader) failpoint('raftBeforeLeaderSend');
     for (const message of ready.messages) this.#send(message);
-    for (const state of ready.readStates) this.#reads.confirmed(state.ctx, state.index);
+    for (const state of ready.readStates) this.#indexer.confirmed(state.ctx, state.index);
     if (ready.committedEntries.length > 0) this.#toApply.push(ready.committedEntries);
     const flight: InFlight = { token: ready.token, messagesAfterPersist: ready.messagesAfterPersist, durable: false };
     this.#inFlight.push(flight);
@@ -281,7 +281,7 @@ export class Pump {
   #apply(): void {
     if (this.#halfApplied !== null || (this.#toApply.length > 0 && !this.#parts.backend.full)) this.#applyTimed();
     // While the log hangs, reads see only synced entries as applied. Health probes are reads, and must fail once a write is stuck.
-    this.#reads.applied(this.#parts.disk.logHangs ? this.#raft.appliedStableIndex : this.#raft.appliedIndex);
+    this.#indexer.applied(this.#parts.disk.logHangs ? this.#raft.appliedStableIndex : this.#raft.appliedIndex);
   }
 
   /** Applies entries for about APPLY_MS, so that messages, ticks and disk events are not delayed. */

@@ -11,8 +11,8 @@ export interface LeaseExpiryParts {
   readonly lessor: Lessor;
   readonly raft: { readonly isLeader: boolean; readonly commitIndex: number; readonly appliedIndex: number };
   readonly clock: Clock;
-  readonly reads: ReadIndexer;
-  readonly log: LeaseLog;
+  readonly indexer: ReadIndexer;
+  readonly leaseLog: LeaseLog;
   /** Calls back at once, or when the open transaction has ended. */
   readonly mvcc: { whenReadable(cb: () => void): void };
   readonly wake: () => void;
@@ -43,7 +43,7 @@ export class LeaseExpiry {
   /** Leases that expired while this member led. */
   expiredCount = 0;
   readonly #lessor: Lessor;
-  readonly #reads: ReadIndexer;
+  readonly #indexer: ReadIndexer;
   readonly #clock: Clock;
   readonly #parts: LeaseExpiryParts;
   readonly #options: LeaseExpiryOptions;
@@ -61,7 +61,7 @@ export class LeaseExpiry {
 
   constructor(parts: LeaseExpiryParts, options: LeaseExpiryOptions) {
     this.#lessor = parts.lessor;
-    this.#reads = parts.reads;
+    this.#indexer = parts.indexer;
     this.#clock = parts.clock;
     this.#parts = parts;
     this.#options = options;
@@ -119,13 +119,13 @@ export class LeaseExpiry {
 
   #proposeCheckpoints(now: number): void {
     const due = this.#lessor.dueCheckpoints(now, CHECKPOINTS_AT_ONCE);
-    if (due.length > 0) this.#parts.log.checkpoint(due);
+    if (due.length > 0) this.#parts.leaseLog.checkpoint(due);
   }
 
   #revokeExpired(): void {
     for (const id of this.#lessor.expired(this.#clock.now(), this.#perCheck)) {
       this.expiredCount++;
-      this.#parts.log.revoke(id);
+      this.#parts.leaseLog.revoke(id);
     }
   }
 
@@ -137,7 +137,7 @@ export class LeaseExpiry {
       failpoint('beforeCheckpointInLeaseRenew');
       if (this.#lessor.mustClear(id)) {
         const retry = { ok: () => this.renew(id, cb), fail: (err: ServerError) => cb(err, null) };
-        return this.#parts.log.clearCheckpoint(id, retry);
+        return this.#parts.leaseLog.clearCheckpoint(id, retry);
       }
       // Count from `confirmedAt`, before the ReadIndex round: a leader elected since then counts from a later moment.
       const now = this.#clock.now();
@@ -177,7 +177,7 @@ export class LeaseExpiry {
     otherwise: (err: ServerError) => void,
     mayRunEarly?: () => boolean,
   ): void {
-    this.#reads.add(
+    this.#indexer.add(
       {
         ready: (confirmedAt) => {
           this.#noteAble();

@@ -17,7 +17,7 @@ function setUp() {
     },
   };
   const parts = {
-    raft: { logBytes: 0, appliedIndex: 0, firstIndex: 1, compact: () => {} } as never,
+    raftLog: { logBytes: 0, appliedIndex: 0, firstIndex: 1, compact: () => {} } as never,
     backend: backend as never,
     wal: { saveSnapshot: () => calls.push('saveSnapshot'), release: () => calls.push('release') } as never,
     kept: { neededAfter: Number.POSITIVE_INFINITY },

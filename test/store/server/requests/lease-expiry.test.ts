@@ -17,7 +17,7 @@ function within(): { lessor: Lessor; endTxn: () => void; ask: () => unknown[] } 
     lessor,
     raft: { isLeader: true },
     clock: { now: () => 0, wall: () => 0 },
-    reads: { add: (reader: Reader) => reader.ready(0) } as unknown as ReadIndexer,
+    indexer: { add: (reader: Reader) => reader.ready(0) } as unknown as ReadIndexer,
     mvcc: { whenReadable: (cb: () => void) => void waiting.push(cb) },
     wake: () => {},
   } as unknown as LeaseExpiryParts;
@@ -57,13 +57,19 @@ function behind(renewsEarly: boolean): { renew(id: bigint): unknown[]; apply(): 
   const lessor = new Lessor(new MemoryBackend((fn) => fn()));
   lessor.grant(1n, 60);
   let index = 0;
-  const reads: ReadIndexer = new ReadIndexer((ctx) => reads.confirmed(ctx, ++index));
-  const parts = { lessor, reads, raft: { isLeader: true }, clock: { now: () => 0 }, wake: () => reads.startRound(0) };
+  const indexer: ReadIndexer = new ReadIndexer((ctx) => indexer.confirmed(ctx, ++index));
+  const parts = {
+    lessor,
+    indexer,
+    raft: { isLeader: true },
+    clock: { now: () => 0 },
+    wake: () => indexer.startRound(0),
+  };
   const options = { checkMs: 100, revokeRate: 1000, extendMs: 0, renewsEarly };
   const expiry = new LeaseExpiry(parts as unknown as LeaseExpiryParts, options);
   expiry.leadershipGained(1);
   return {
-    apply: () => reads.applied(index),
+    apply: () => indexer.applied(index),
     renew: (id) => {
       const answers: unknown[] = [];
       expiry.renew(id, (err, ttl) => answers.push(err?.code ?? ttl));
