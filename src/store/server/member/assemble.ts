@@ -59,33 +59,85 @@ import { Lifecycle } from './lifecycle.js';
 import { Member } from './member.js';
 import { PeerFinder } from './peer-finder.js';
 import { Publisher } from './publisher.js';
+import type { CounterSources } from './read-metrics.js';
 import { storeSizesOf } from './store-sizes.js';
 
 /**
- * Assembles a member from its opened parts. Each object is given the earlier objects that it needs, and functions that reach the later
+ * Assembles a member from its opened parts. Each builder is given the earlier parts that it needs, and functions that reach the later
  * ones. Nothing runs before `Member.start`.
  */
 export function makeMember(stored: StoredParts, start: RaftStart): Member {
   const hub = makeHub(stored, () => inbox);
   const raft = makeRaft(stored, start, {
-    olderLog: { termAt: (id, index) => kept.termAt(id, index), read: (...range) => kept.read(...range) },
-    firstEntries: () => initialAuth.firstEntries(),
+    olderLog: {
+      termAt: (id, index) => replication.kept.termAt(id, index),
+      read: (...range) => replication.kept.read(...range),
+    },
+    firstEntries: () => control.initialAuth.firstEntries(),
   });
   const opened: MemberParts = { ...stored, raft, hub };
-  const { env, config, mvcc, tokens } = opened;
-  const { tuning, electionMs, heartbeatMs } = config;
-  const timeoutMs = requestTimeoutMs(config);
+  const base = makeBase(opened);
+  const replication: Replication = makeReplication(base);
+  const requests = makeRequests(base, replication, (cost) => control.jobs.quota.has(cost));
+  const control: Control = makeControl(base, replication, requests, () => member);
+  const timed = makeTimed(base, replication, requests, control);
+  const loop = makeLoop(base, replication, requests, control, timed, () => member);
+  const inbox: PeerInbox = makeInbox(base, replication, requests, control, timed);
+  const lifecycle = makeLifecycle(base, requests, control, timed, loop);
+  const counting = makeCounterSources(base, replication, requests, control, timed, loop);
+
+  const { applier, installer, leadership } = loop;
+  const { agreement, gate, authCalls, proposer, reads, calls, deadlines, leases, traffic } = requests;
+  const { changes, versions, placement, jobs } = control;
+  const member: Member = new Member(
+    { ...opened, applier, installer, leadership, agreement },
+    {
+      log: base.log,
+      ids: base.ids,
+      gate,
+      authCalls,
+      proposer,
+      reads,
+      calls,
+      deadlines,
+      leases,
+      changes,
+      versions,
+      quota: jobs.quota,
+      lifecycle,
+      counting,
+      placement,
+      traffic,
+    },
+  );
+  return member;
+}
+
+type Base = ReturnType<typeof makeBase>;
+type Replication = ReturnType<typeof makeReplication>;
+type Requests = ReturnType<typeof makeRequests>;
+type Control = ReturnType<typeof makeControl>;
+type Timed = ReturnType<typeof makeTimed>;
+type Loop = ReturnType<typeof makeLoop>;
+
+/** Makes what any part may use. A part gets everything else by name. */
+function makeBase(opened: MemberParts) {
+  const { env, memberId } = opened;
   const log = env.log.with({ caller: 'store/server/member/member.ts' });
   const waker = new Waker(env);
   const successors = new Successors(opened);
-  const base = { ...opened, log, successors, clock: env.clock, wake: waker.wake };
+  const ids = new RequestIds(memberId, env.clock.wall());
+  return { ...opened, log, waker, successors, ids, clock: env.clock, wake: waker.wake };
+}
 
-  // Requests
-  const ids = new RequestIds(opened.memberId, env.clock.wall());
+/** Makes the queues in front of raft, the memory budget, and the sources from which a lagging follower catches up. */
+function makeReplication(base: Base) {
+  const { env, config, log, raft, mvcc } = base;
+  const { tuning } = config;
   const proposalBounds = { ...tuning };
   const proposals = new Proposals(proposalBounds, env.clock);
   const memory = new MemoryBudget(config, log, {
-    keysBytes: () => mvcc.indexBytes + opened.lessor.bytes,
+    keysBytes: () => mvcc.indexBytes + base.lessor.bytes,
     pendingWriteBytes: () => proposals.pendingBytes + raft.aheadBytes,
     resize: (pools, scale) => {
       proposalBounds.maxPendingBytes = Math.min(tuning.maxPendingBytes, pools.requests);
@@ -94,17 +146,24 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   });
   const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx), env.rng.below(0x7fff_ffff));
   const trimmed = new TrimmedLog(base, memory);
-  const kept: KeptLog = new KeptLog(base, trimmed);
+  const kept = new KeptLog(base, trimmed);
   const transfer = new SnapshotTransfer({ ...base, kept });
+  return { proposals, memory, indexer, trimmed, kept, transfer };
+}
+
+/** Makes the parts that serve the calls of clients. */
+function makeRequests(base: Base, { proposals, indexer, transfer }: Replication, quotaHas: (cost: number) => boolean) {
+  const { env, config } = base;
+  const { tuning, electionMs } = config;
+  const timeoutMs = requestTimeoutMs(config);
   const deadlines = new Deadlines(env.clock, timeoutMs);
-  const gate = new AuthGate(opened, deadlines, new RefusedTokens(env));
+  const gate = new AuthGate(base, deadlines, new RefusedTokens(env));
   const limits = { ...tuning, maxRequestBytes: config.maxRequestBytes, requestTimeoutMs: timeoutMs, electionMs };
   const reads = new ReadRequests({ ...base, indexer, local: transfer }, limits);
   const agreement = new Agreement({ ...base, reads });
-  const quotaHas = (cost: number): boolean => jobs.quota.has(cost);
   const quotaQueue = config.compactNearQuota ? new QuotaQueue({ ...base, proposals, agreement, quotaHas }) : undefined;
   const proposer = new Proposer(
-    { ...base, ids, proposals, gate, agreement, reads, quotaQueue },
+    { ...base, proposals, gate, agreement, reads, quotaQueue },
     { ...limits, priorityRequest: config.priorityRequest },
   );
   const refuseRequests = (): void => {
@@ -114,11 +173,10 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
     authCalls.close();
   };
   const authCalls = new AuthCalls({ ...base, gate, proposer, reads }, config.bcryptCost);
-  const calls = new LeaderCalls(opened);
-  const traffic = new ClusterTraffic(opened);
+  const calls = new LeaderCalls(base);
+  const traffic = new ClusterTraffic(base);
 
-  // Leases
-  const leaseLog = new LeaseLog({ ...base, ids, proposer });
+  const leaseLog = new LeaseLog({ ...base, proposer });
   const leases = new LeaseExpiry(
     { ...base, indexer, leaseLog },
     {
@@ -128,71 +186,126 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
       renewsEarly: config.fastLeaseKeepAlive,
     },
   );
+  return { deadlines, gate, reads, agreement, quotaQueue, proposer, refuseRequests, authCalls, calls, traffic, leases };
+}
+
+/** Makes the parts that manage the cluster: its members, version and leader, the background jobs, and the backup. */
+function makeControl(
+  base: Base,
+  { proposals }: Replication,
+  { proposer, reads, agreement, quotaQueue, refuseRequests }: Requests,
+  member: () => Member,
+) {
+  const { env, config, log, raft } = base;
 
   // Members
-  const peers = new PeerList(opened);
-  const changes = new Reconfiguration({ ...base, ids, proposals, proposer, reads });
+  const peers = new PeerList(base);
+  const changes = new Reconfiguration({ ...base, proposals, proposer, reads });
   const endAsRemoved = (): void => {
     if (config.membersFile) bestEffort(() => setNote(env.disk, config.dataDir, 'removed', ''));
     changes.removed();
-    member.stop(() => member.onEnded?.());
+    member().stop(() => member().onEnded?.());
   };
   const removal = new Removal(env.timers, log, raft, endAsRemoved, !!config.membersFile);
-  const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal, agreement }, config.maxLearners);
-  const versions = new VersionMonitor({ ...base, ids, proposer }, config);
+  const confChanges = new ConfChanges({ ...base, proposals, peers, removal, agreement }, config.maxLearners);
+  const versions = new VersionMonitor({ ...base, proposer }, config);
 
   // Background jobs, and the start of service
   const jobs = new BackgroundJobs({ ...base, proposer, reads, refuseRequests, quotaQueue });
-  const initialAuth: InitialAuth = new InitialAuth({ ...base, ids });
+  const initialAuth = new InitialAuth(base);
   const publisher = new Publisher({ ...base, proposer }, () => {
     jobs.corruption.initial((why) => {
       if (why !== null) env.fatal(new Error(why));
-      else initialAuth.beforeServing(() => member.onReady?.());
+      else initialAuth.beforeServing(() => member().onReady?.());
     });
   });
-  const finder = new PeerFinder({ ...opened, publisher, peers });
-  const inspector = new Inspector({ ...opened, changes, peers, publisher });
-  const tlsChange = new TlsChange({ ...opened, peers, inspector, removal });
+  const finder = new PeerFinder({ ...base, publisher, peers });
+  const inspector = new Inspector({ ...base, changes, peers, publisher });
+  const tlsChange = new TlsChange({ ...base, peers, inspector, removal });
   const reconciler = new Reconciler({ ...base, reads, changes, inspector, tlsChange });
   const mayLead = (): boolean =>
     !config.trial && proposer.open && inspector.state === 'serving' && !isUnlisted(inspector.facts());
   const placement = new Placement({ ...base, mayLead });
 
   // Backup
-  const backup = config.backupUrl === '' ? null : new Backup({ ...opened, reads });
-  const missedRestore = new MissedRestore({ ...opened, backup });
+  const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads });
+  const missedRestore = new MissedRestore({ ...base, backup });
+  return {
+    peers,
+    changes,
+    removal,
+    confChanges,
+    versions,
+    jobs,
+    initialAuth,
+    publisher,
+    finder,
+    inspector,
+    reconciler,
+    placement,
+    backup,
+    missedRestore,
+  };
+}
 
-  // Timed parts, in the order in which they are ticked
+/** Makes the ticker, and the parts that act only on its ticks. */
+function makeTimed(
+  base: Base,
+  { kept, memory }: Replication,
+  { proposer, reads, gate, leases, agreement }: Requests,
+  { initialAuth, publisher, jobs, versions, placement, reconciler, finder, backup, missedRestore }: Control,
+) {
+  const { env, config, log, raft, mvcc, tokens, successors, wake } = base;
+  const { electionMs, heartbeatMs } = config;
   const disk = new DiskWatch({ ...base, memory });
-  const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
-  const withheld = new WithheldVote(opened, log);
+  const early = new EarlyCampaign(base, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
+  const withheld = new WithheldVote(base, log);
   const stalls = new Stalls({ ...base, publisher });
-  const requests = [proposer, reads, tokens, gate, initialAuth];
   // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.
-  const stepDown = { tick: () => handOver(opened, successors.ranked()[0], electionMs, () => {}) };
-  const leading = config.trial ? [stepDown] : [leases, jobs, versions, placement];
-  const state = [
+  const stepDown = { tick: () => handOver(base, successors.ranked()[0], electionMs, () => {}) };
+  const ticker = new Ticker(env, raft, heartbeatMs, [
+    // Raft ticks first. A campaign changes its role, so this part precedes the parts that read the role.
+    early,
+    // Requests expire before the jobs run, so that no job makes room for a write that has timed out.
+    proposer,
+    reads,
+    tokens,
+    gate,
+    initialAuth,
     mvcc.watch,
     mvcc,
-    ...leading,
+    ...(config.trial ? [stepDown] : [leases, jobs, versions, placement]),
     withheld,
     ...(config.autoPromote || config.autoRejoin ? [reconciler] : []),
     finder,
     stalls,
     agreement,
     kept,
+    // The memory budget resizes its pools before the disk watch reads them.
     memory,
     disk,
     ...(backup === null ? [] : [backup]),
     missedRestore,
-  ];
-  const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
+    // The pump runs at the end of this turn, and sends whatever the ticks have produced.
+    { tick: wake },
+  ]);
+  return { disk, ticker };
+}
 
-  // Pump
+/** Makes the pump, and the parts to which it passes raft's output. */
+function makeLoop(
+  base: Base,
+  { proposals, indexer, trimmed, kept, transfer }: Replication,
+  { proposer, reads, gate, calls, leases, agreement }: Requests,
+  { peers, confChanges, versions, jobs, backup }: Control,
+  { disk, ticker }: Timed,
+  member: () => Member,
+) {
+  const { env, config, ids, mvcc } = base;
   const leadership = new Leadership({ ...base, ticker, leases, proposer, calls, indexer });
   const slowApplies = new SlowApplies(env.clock, env.log, config.warningApplyMs);
   const { quota, divergence } = jobs;
-  const applier = new Applier(opened, {
+  const applier = new Applier(base, {
     log: env.log,
     ids,
     proposals,
@@ -202,7 +315,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
     backup,
     slowApplies,
     agreement,
-    leaseEnded: (id, result) => member.onLeaseEnded?.(id, result),
+    leaseEnded: (id, result) => member().onLeaseEnded?.(id, result),
   });
   const compactor = new LogCompactor({ ...base, raftLog: trimmed, kept }, config);
   const installer = new SnapshotInstaller({ ...base, transfer, peers, divergence });
@@ -215,18 +328,37 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
     kept.turnEnded();
     trimmed.turnEnded();
   };
-  const answering = (): void => member.onAnswering?.();
-  const answered = (): void => member.onAnswered?.();
-  const hasLocalClients = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
-  const pacing = { hasLocalClients, answering, answered, turnEnded, lazyGapMs: tuning.spareGapMs };
   const pump = new Pump(
-    { ...opened, ...pacing, disk, waker, proposals, indexer, applier, leadership, transfer, installer },
-    opened.commit,
+    {
+      ...base,
+      disk,
+      proposals,
+      indexer,
+      applier,
+      leadership,
+      transfer,
+      installer,
+      turnEnded,
+      answering: () => member().onAnswering?.(),
+      answered: () => member().onAnswered?.(),
+      hasLocalClients: (now) => mvcc.watch.isWatched || reads.expectsSerializable(now),
+      lazyGapMs: config.tuning.spareGapMs,
+    },
+    base.commit,
   );
+  return { leadership, slowApplies, applier, compactor, installer, pump };
+}
 
-  // Peers
+/** Makes the receiver of everything that peers send. */
+function makeInbox(
+  base: Base,
+  { proposals, memory, transfer }: Replication,
+  { leases, traffic }: Requests,
+  { changes, removal, inspector, reconciler, jobs, backup, placement }: Control,
+  { ticker }: Timed,
+): PeerInbox {
   const questions = new PeerQuestions({
-    ...opened,
+    ...base,
     leases,
     changes,
     inspector,
@@ -236,20 +368,45 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
     traffic,
     placement,
   });
-  const receivers = { ...base, ticker, proposals, snapshots: transfer, removal, questions, linkWatch: placement.watch };
-  const inbox: PeerInbox = new PeerInbox({ ...receivers, backlogBytes: () => memory.pools.requests }, timeoutMs);
+  const backlogBytes = (): number => memory.pools.requests;
+  return new PeerInbox(
+    { ...base, ticker, proposals, snapshots: transfer, removal, questions, linkWatch: placement.watch, backlogBytes },
+    requestTimeoutMs(base.config),
+  );
+}
 
-  const running = { waker, pump, compactor, ticker, publisher, peers, removal, refuseRequests };
-  const lifecycle = new Lifecycle({
-    ...opened,
-    ...running,
-    successors,
+function makeLifecycle(
+  base: Base,
+  { refuseRequests }: Requests,
+  { publisher, peers, removal, inspector, backup, missedRestore }: Control,
+  { ticker }: Timed,
+  { pump, compactor }: Loop,
+): Lifecycle {
+  return new Lifecycle({
+    ...base,
+    pump,
+    compactor,
+    ticker,
+    publisher,
+    peers,
+    removal,
+    refuseRequests,
     backup,
     missedRestore,
     depart: (cb) => depart({ ...base, inspector, removal }, cb),
   });
-  const readTimes = new ReadTimes(env.clock, slowApplies);
-  const counting = {
+}
+
+function makeCounterSources(
+  { clock }: Base,
+  { memory, transfer, proposals, indexer }: Replication,
+  { leases }: Requests,
+  { placement, changes, reconciler, backup, missedRestore }: Control,
+  { ticker }: Timed,
+  { pump, slowApplies }: Loop,
+): CounterSources {
+  const readTimes = new ReadTimes(clock, slowApplies);
+  return {
     missedRestore,
     readTimes,
     placement,
@@ -265,10 +422,4 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
     reconciler,
     backup,
   };
-  const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, versions, quota };
-  const member: Member = new Member(
-    { ...opened, applier, installer, leadership, agreement },
-    { ...services, lifecycle, counting, placement, traffic },
-  );
-  return member;
 }
