@@ -168,7 +168,7 @@ export interface AuthApi {
   authenticate(name: string, password: string, ctx: CallContext, done: Completion<string>): void;
   userAdd(req: AuthUserAddRequest, ctx: CallContext, done: Completion<void>): void;
   userChangePassword(req: AuthUserChangePasswordRequest, ctx: CallContext, done: Completion<void>): void;
-  /** Proposes any other auth request, and answers as AuthResponses. @param kind an InternalKind @param request the encoded request */
+  /** Proposes any other auth request, and answers with its result (state/results.ts). @param kind an InternalKind @param request the encoded request */
   ask<T>(kind: number, request: Buffer, ctx: CallContext, done: Completion<T>): void;
 }
 
@@ -210,12 +210,15 @@ export interface CallContext {
   readonly phases?: Phases | undefined;
 }
 
-/** Receiver of one response. Implemented by call objects, which saves a closure for each call. */
+/**
+ * Receiver of one response. Implemented by call objects, which saves a closure for each call. `ok` and `applied` are properties,
+ * because TypeScript checks the parameters of methods only bivariantly.
+ */
 export interface Completion<T> {
-  ok(value: T): void;
+  ok: (value: T) => void;
   fail(err: ServerError): void;
   /** Called once a write has taken effect. Its response may still be an error, if the quota is exceeded or its rows cannot be read. */
-  applied?(value: T): void;
+  applied?: (value: T) => void;
 }
 
 export interface VersionInfo {

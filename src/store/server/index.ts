@@ -24,5 +24,5 @@ export { checkPeerUrls, findSameUrls } from './requests/peer-urls.js';
 export { asListed } from './start/bootstrap.js';
 export { beginRestore, mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './start/restore.js';
 export { openMember } from './start/run.js';
-export type { AuthResponses } from './state/auth-apply.js';
 export { GRANT_COST, putCost, txnCost } from './state/quota.js';
+export type { AuthResults } from './state/results.js';

@@ -17,7 +17,7 @@ import { DiskHarness } from '../../sim/support/disk-harness.js';
 const ALL = { key: '\0', rangeEnd: '\0' };
 const CTX = { deadline: 0 };
 const LEASE = 7n;
-const answer = { ok: () => {}, fail: () => {} } as Completion<never>;
+const answer = { ok: () => {}, fail: () => {} } as Completion<unknown>;
 
 /** All ways to delete all keys. */
 const deletions: Record<'DeleteRange' | 'Txn' | 'LeaseRevoke', (member: Member) => void> = {

@@ -28,7 +28,7 @@ import {
   AuthUserRevokeRoleResponse,
   InternalKind,
 } from '../../../base/wire/index.js';
-import type { AuthResponses, MemberApi } from '../../server/index.js';
+import type { AuthResults, MemberApi } from '../../server/index.js';
 import type { UnaryCall } from '../call.js';
 import { headerOf } from '../header.js';
 import type { Access, Route } from './route.js';
@@ -46,23 +46,23 @@ interface Encoder<M> {
 }
 
 /** Makes a route that proposes the request's bytes. `fields` makes the response from the result of the apply. */
-function proposed<Req, T, M>(
+function proposed<Req, K extends keyof AuthResults, M>(
   // biome-ignore lint/suspicious/noExplicitAny: the response is encoded below.
   rpc: Rpc<Req, any>,
-  kind: number,
+  kind: K,
   response: Encoder<M>,
-  fields: (header: ResponseHeader, value: T) => M,
+  fields: (header: ResponseHeader, value: AuthResults[K]) => M,
 ): Route {
-  const encode = (member: MemberApi, value: T): Buffer =>
+  const encode = (member: MemberApi, value: AuthResults[K]): Buffer =>
     response.encode(fields(headerOf(member, member.revision), value));
   return unary(rpc, ACCESS.get(kind) ?? 'root', (member: MemberApi, _request: Req, call: UnaryCall) =>
-    member.auth.ask<T>(kind, call.request, call, call.respondWith(encode)),
+    member.auth.ask<AuthResults[K]>(kind, call.request, call, call.respondWith(encode)),
   );
 }
 
 /** Like `proposed`, for a response that has only a header. */
 // biome-ignore lint/suspicious/noExplicitAny: the response is encoded by `proposed`.
-function change<Req>(rpc: Rpc<Req, any>, kind: number, response: Encoder<HeaderOnly>): Route {
+function change<Req>(rpc: Rpc<Req, any>, kind: keyof AuthResults, response: Encoder<HeaderOnly>): Route {
   return proposed(rpc, kind, response, (header) => ({ header }));
 }
 
@@ -70,50 +70,34 @@ function change<Req>(rpc: Rpc<Req, any>, kind: number, response: Encoder<HeaderO
 export const authRoutes: Route[] = [
   change<Nothing>(Auth.AuthEnable, InternalKind.AUTH_ENABLE, AuthEnableResponse),
   change<Nothing>(Auth.AuthDisable, InternalKind.AUTH_DISABLE, AuthDisableResponse),
-  proposed(
-    Auth.AuthStatus,
-    InternalKind.AUTH_STATUS,
-    AuthStatusResponse,
-    (header, { enabled, revision }: AuthResponses['status']) => ({ header, enabled, authRevision: revision }),
-  ),
+  proposed(Auth.AuthStatus, InternalKind.AUTH_STATUS, AuthStatusResponse, (header, { enabled, revision }) => ({
+    header,
+    enabled,
+    authRevision: revision,
+  })),
   unary(Auth.Authenticate, 'anybody', authenticate),
   unary(Auth.UserAdd, 'root', userAdd),
-  proposed(Auth.UserGet, InternalKind.AUTH_USER_GET, AuthUserGetResponse, (header, roles: AuthResponses['names']) => ({
+  proposed(Auth.UserGet, InternalKind.AUTH_USER_GET, AuthUserGetResponse, (header, roles) => ({
     header,
     roles: [...roles],
   })),
-  proposed(
-    Auth.UserList,
-    InternalKind.AUTH_USER_LIST,
-    AuthUserListResponse,
-    (header, users: AuthResponses['names']) => ({
-      header,
-      users: [...users],
-    }),
-  ),
+  proposed(Auth.UserList, InternalKind.AUTH_USER_LIST, AuthUserListResponse, (header, users) => ({
+    header,
+    users: [...users],
+  })),
   change(Auth.UserDelete, InternalKind.AUTH_USER_DELETE, AuthUserDeleteResponse),
   unary(Auth.UserChangePassword, 'root', userChangePassword),
   change(Auth.UserGrantRole, InternalKind.AUTH_USER_GRANT_ROLE, AuthUserGrantRoleResponse),
   change(Auth.UserRevokeRole, InternalKind.AUTH_USER_REVOKE_ROLE, AuthUserRevokeRoleResponse),
   change(Auth.RoleAdd, InternalKind.AUTH_ROLE_ADD, AuthRoleAddResponse),
-  proposed(
-    Auth.RoleGet,
-    InternalKind.AUTH_ROLE_GET,
-    AuthRoleGetResponse,
-    (header, perm: AuthResponses['permissions']) => ({
-      header,
-      perm: [...perm],
-    }),
-  ),
-  proposed(
-    Auth.RoleList,
-    InternalKind.AUTH_ROLE_LIST,
-    AuthRoleListResponse,
-    (header, roles: AuthResponses['names']) => ({
-      header,
-      roles: [...roles],
-    }),
-  ),
+  proposed(Auth.RoleGet, InternalKind.AUTH_ROLE_GET, AuthRoleGetResponse, (header, perm) => ({
+    header,
+    perm: [...perm],
+  })),
+  proposed(Auth.RoleList, InternalKind.AUTH_ROLE_LIST, AuthRoleListResponse, (header, roles) => ({
+    header,
+    roles: [...roles],
+  })),
   change(Auth.RoleDelete, InternalKind.AUTH_ROLE_DELETE, AuthRoleDeleteResponse),
   change(Auth.RoleGrantPermission, InternalKind.AUTH_ROLE_GRANT_PERMISSION, AuthRoleGrantPermissionResponse),
   change(Auth.RoleRevokePermission, InternalKind.AUTH_ROLE_REVOKE_PERMISSION, AuthRoleRevokePermissionResponse),

@@ -8,6 +8,7 @@ import type { Successors } from '../replication/placement/successors.js';
 import type { QuotaQueue } from '../requests/quota-queue.js';
 import { AlarmAction, AlarmType } from '../state/alarms.js';
 import { Quota } from '../state/quota.js';
+import type { Propose } from '../state/results.js';
 import type { CompactorView } from './auto-compactor.js';
 import { AutoCompactor } from './auto-compactor.js';
 import { AutoDefrag } from './auto-defrag.js';
@@ -25,7 +26,7 @@ export interface BackgroundJobsParts
   > {
   readonly log: Logger;
   readonly successors: Successors;
-  readonly proposer: { propose(kind: number, body: Buffer, done: Completion<never>): void };
+  readonly proposer: { readonly propose: Propose };
   /** Undefined without --adaptive-compaction. */
   readonly quotaQueue: QuotaQueue | undefined;
   readonly wake: () => void;
@@ -160,7 +161,7 @@ export class BackgroundJobs {
   }
 
   #alarm(request: AlarmArgs, done: Completion<unknown>): void {
-    this.#parts.proposer.propose(InternalKind.ALARM, AlarmRequest.encode(request as never), done as Completion<never>);
+    this.#parts.proposer.propose(InternalKind.ALARM, AlarmRequest.encode(request as never), done);
   }
 
   #raiseCorrupt(memberId: bigint): void {

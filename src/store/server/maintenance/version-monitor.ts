@@ -20,6 +20,7 @@ import type { MemberConfig } from '../config.js';
 import type { RequestIds } from '../ids.js';
 import type { ClusterVersion } from '../state/cluster-version.js';
 import type { Membership } from '../state/membership.js';
+import type { Propose } from '../state/results.js';
 
 export interface VersionMonitorParts {
   readonly log: Logger;
@@ -32,7 +33,7 @@ export interface VersionMonitorParts {
   readonly clusterVersion: ClusterVersion;
   /** This member's data directory was etcd's. */
   readonly wasImported: boolean;
-  readonly proposer: { readonly open: boolean; propose(kind: number, body: Buffer, done: Completion<unknown>): void };
+  readonly proposer: { readonly open: boolean; readonly propose: Propose };
 }
 
 /** Leader: decides the cluster's version, and ends a downgrade (DESIGN.md, "Versions"). */

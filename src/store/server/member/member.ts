@@ -258,7 +258,9 @@ export class Member implements MemberApi, MemberEvents {
 
   leaseRevoke(id: bigint, ctx: CallContext, done: Completion<void>): void {
     const body = LeaseRevokeRequest.encode({ id });
-    this.#gate.asUser(ctx, done, () => this.#proposer.propose(InternalKind.LEASE_REVOKE, body, done, ctx));
+    // The public signature promises no result, but the audit log reads it.
+    const ended = done as Completion<unknown>;
+    this.#gate.asUser(ctx, done, () => this.#proposer.propose(InternalKind.LEASE_REVOKE, body, ended, ctx));
   }
 
   leaseRenew(id: bigint, ctx: CallContext, done: Completion<{ ttl: number }>): void {

@@ -2,8 +2,8 @@ import { hex } from '../../../base/util/bytes/hex.js';
 import type { Timers } from '../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import { ClusterMemberAttrSetRequest, InternalKind } from '../../../base/wire/index.js';
-import type { Completion } from '../api.js';
 import type { ServerError } from '../errors.js';
+import type { Propose } from '../state/results.js';
 
 export interface PublisherParts {
   readonly env: { readonly timers: Timers };
@@ -11,7 +11,7 @@ export interface PublisherParts {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly config: { readonly name: string; readonly advertiseClientUrls: readonly string[] };
-  readonly proposer: { propose(kind: number, body: Buffer, done: Completion<unknown>): void };
+  readonly proposer: { readonly propose: Propose };
 }
 
 /**

@@ -3,7 +3,7 @@ import { DurationsBy } from '../../../base/util/collections/histogram.js';
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import type { Clock } from '../../../base/util/interfaces/env.js';
 import { InternalKind } from '../../../base/wire/index.js';
-import type { CallContext, Completion } from '../api.js';
+import type { CallContext, Completion, MemberInfo } from '../api.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
 import { NOT_YET } from '../phases.js';
@@ -11,8 +11,8 @@ import { isCallAbandoned, overError } from './call-over.js';
 import { CommitTimes } from './commit-times.js';
 
 /** Proposal of this member that is not applied yet. */
-export interface Pending {
-  readonly done: Completion<never>;
+export interface Pending<T = never> {
+  readonly done: Completion<T>;
   /** Caller and deadline; null for the member's own proposals. */
   readonly ctx: CallContext | null;
   /** ms, monotonic */
@@ -135,7 +135,7 @@ export class Proposals {
   }
 
   /** Tracks a configuration change, which does not pass through the queue. */
-  track(id: number, done: Completion<never>, now: number): void {
+  track(id: number, done: Completion<MemberInfo[]>, now: number): void {
     this.#table.set(id, {
       done,
       ctx: null,
@@ -253,12 +253,13 @@ export class Proposals {
    * @param index of its entry, for the phases of its call
    * @returns undefined if it was not pending here
    */
-  applied(id: number, index = 0): Pending | undefined {
+  applied(id: number, index = 0): Pending<unknown> | undefined {
     const pending = this.#table.get(id);
     if (pending === undefined) return undefined;
     this.#remove(id, pending, true);
     if (pending.ctx?.phases !== undefined) pending.ctx.phases.committedAt = this.commitTimes.of(index);
-    return pending;
+    // The table holds all kinds. The entry with this id has the kind that was proposed, so its result fits (state/results.ts).
+    return pending as Pending<unknown>;
   }
 
   #remove(id: number, pending: Pending, isApplied: boolean): void {

@@ -14,6 +14,7 @@ import { KEY_BYTES_MAX } from '../../storage/bbolt/index.js';
 import type { AuthApi, AuthGuard, CallContext, Completion, Refused } from '../api.js';
 import { refusal, ServerError } from '../errors.js';
 import { authRefusal } from '../state/auth-errors.js';
+import type { AuthResults, Propose } from '../state/results.js';
 
 export interface AuthCallsParts {
   readonly auth: AuthStore;
@@ -21,7 +22,7 @@ export interface AuthCallsParts {
   readonly env: Pick<Env, 'crypto' | 'clock' | 'timers'>;
   readonly log: Logger;
   readonly gate: AuthGuard;
-  readonly proposer: { propose(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null): void };
+  readonly proposer: { readonly propose: Propose };
   /** Runs `go` after a round of ReadIndex. */
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
 }
@@ -58,7 +59,8 @@ export class AuthCalls implements AuthApi {
 
   ask<T>(kind: number, request: Buffer, ctx: CallContext, done: Completion<T>): void {
     if (kind === InternalKind.AUTH_ROLE_ADD && !nameFits(AuthRoleAddRequest.decode(request).name, done)) return;
-    this.#proposer.propose(kind, request, done, ctx);
+    // This public signature does not tie T to the kind. The routes in rpc/services/auth.ts do.
+    this.#proposer.propose(kind as keyof AuthResults, request, done as Completion<unknown>, ctx);
   }
 
   userAdd(req: AuthUserAddRequest, ctx: CallContext, done: Completion<void>): void {

@@ -41,7 +41,7 @@ export class LeaseLog {
   /** Proposes to reset the checkpoint of a lease to its full TTL; `done` is called when that is applied. */
   clearCheckpoint(id: bigint, done: Completion<unknown>): void {
     const body = LeaseCheckpointRequest.encode({ checkpoints: [{ id, remainingTtl: 0 }] });
-    this.#parts.proposer.propose(InternalKind.LEASE_CHECKPOINT, body, done as Completion<never>);
+    this.#parts.proposer.propose(InternalKind.LEASE_CHECKPOINT, body, done);
   }
 
   /** Never forwards: a lease that expired on a deposed leader may have been renewed since. */

@@ -11,6 +11,7 @@ import { refusal } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import type { Proposals } from '../replication/proposals.js';
 import { isUrgentKind } from '../replication/proposals.js';
+import type { Results } from '../state/results.js';
 import type { AuthGate } from './auth-gate.js';
 import { timeoutCause } from './connectivity.js';
 import type { QuotaQueue, QuotaQueueParts } from './quota-queue.js';
@@ -62,7 +63,13 @@ export class Proposer {
    * @param ctx the caller (requests/auth-gate.ts); null for the member's own proposals, which are always permitted
    * @param cost the room in the quota for which the request waits, in bytes
    */
-  propose(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null = null, cost = 0): void {
+  propose<K extends keyof Results>(
+    kind: K,
+    body: Buffer,
+    done: Completion<Results[K]>,
+    ctx: CallContext | null = null,
+    cost = 0,
+  ): void {
     const { gate, agreement } = this.#parts;
     if (ctx !== null && agreement.screens(kind)) return this.#screen(kind, body, done, ctx, cost, false);
     if (ctx === null || !gate.enabled) return this.#proposeAs(NOBODY, kind, body, done, ctx, cost);

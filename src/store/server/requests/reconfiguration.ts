@@ -185,7 +185,7 @@ export class Reconfiguration implements ClusterHealth {
     const refused = this.#refusal(rule, nodeId);
     if (refused !== null) return done.fail(refused);
     const low48 = this.#ids.next();
-    this.#proposals.track(low48, done as Completion<never>, this.#parts.env.clock.now());
+    this.#proposals.track(low48, done, this.#parts.env.clock.now());
     if (type === ConfChangeType.REMOVE_NODE && nodeId === this.memberId) {
       this.#leaving = [...this.#leaving.filter((id) => this.#proposals.has(id)), low48];
     }

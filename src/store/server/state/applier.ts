@@ -30,7 +30,7 @@ import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import type { Alarms } from './alarms.js';
 import { AlarmAction } from './alarms.js';
-import { applyAuth, isAuthKind } from './auth-apply.js';
+import { authApplyTable } from './auth-apply.js';
 import { checkEntry } from './auth-checks.js';
 import { authRefusal } from './auth-errors.js';
 import type { ClusterVersion } from './cluster-version.js';
@@ -39,6 +39,8 @@ import type { Membership } from './membership.js';
 import type { OwnProposals, PendingProposal } from './own-proposals.js';
 import type { Quota } from './quota.js';
 import { GRANT_COST, putCost, txnCost } from './quota.js';
+import type { Apply, ApplyTable, Outcome } from './results.js';
+import { LATER, UNFINISHED } from './results.js';
 import type { SlowApplies } from './slow-applies.js';
 import { decodeV2 } from './v2-requests.js';
 import { alarmRefusal } from './write-guard.js';
@@ -81,6 +83,7 @@ export class Applier {
   readonly #state: ReplicatedState;
   readonly #parts: ApplierParts;
   readonly #quota: Quota;
+  readonly #table: Partial<Record<number, Apply<unknown>>>;
   /** Batch being applied. */
   #entries: readonly Entry[] = [];
   /** Position of the next entry in the batch. */
@@ -97,6 +100,7 @@ export class Applier {
     this.#state = state;
     this.#parts = parts;
     this.#quota = parts.quota;
+    this.#table = this.#makeTable();
   }
 
   /** @returns false if an entry needs more than this turn: call `resume` until it returns true */
@@ -171,13 +175,13 @@ export class Applier {
       this.#parts.agreement.check(decodeInternalRequest(data), index);
       pending?.done.fail(outcome);
     } else if (pending !== undefined && outcome !== UNFINISHED && outcome !== LATER) {
-      if ((outcome as WriteResult | undefined)?.unread === undefined) pending.done.ok(outcome as never);
+      if ((outcome as WriteResult | undefined)?.unread === undefined) pending.done.ok(outcome);
       else respondWithRows(this.#state.mvcc, outcome as WriteResult, pending);
     }
   }
 
   /** @param result null if the entry needs more turns */
-  #whenDone<T>(result: T | null, outcome: (result: T) => unknown): unknown {
+  #whenDone<T, O>(result: T | null, outcome: (result: T) => O): O | typeof UNFINISHED {
     if (result !== null) return outcome(result);
     this.#outcome = outcome;
     return UNFINISHED;
@@ -190,49 +194,55 @@ export class Applier {
   }
 
   #dispatch(request: InternalRequest, pending: PendingProposal | undefined, index: number): unknown {
-    const { mvcc, lessor, membership, auth, tokens } = this.#state;
-    const { body } = request;
-    const needsResponse = pending !== undefined;
-    if (auth.enabled) {
+    if (this.#state.auth.enabled) {
       const forbidden = checkEntry(this.#state, request);
       if (forbidden !== null) return authRefusal(forbidden);
     }
-    switch (request.kind) {
-      case InternalKind.PUT: {
+    const apply = this.#table[request.kind];
+    // Stop rather than skip the entry, or this member would diverge from members of a newer version.
+    if (apply === undefined) throw new Error(`apply: this version knows no request of kind ${request.kind}`);
+    return apply(request, pending, index);
+  }
+
+  #makeTable(): ApplyTable {
+    const { backend, mvcc, lessor, membership, clusterVersion, auth, tokens } = this.#state;
+    return {
+      ...authApplyTable(auth, tokens),
+      [InternalKind.PUT]: ({ kind, body }, pending) => {
         const put = decodePutRequest(body);
         const cost = putCost(put);
-        const refused = this.#refused(request.kind, cost);
+        const refused = this.#refused(kind, cost);
         if (refused !== null) return refused;
         const fits = this.#quota.has(cost);
-        return this.#responseWithinQuota(fits, outcomeOf(mvcc.applyPut(put, needsResponse)), pending);
-      }
-      case InternalKind.DELETE_RANGE:
-        return (
-          this.#refused(request.kind, 0) ??
-          this.#whenDone(mvcc.beginDeleteRange(decodeDeleteRangeRequest(body), needsResponse), (result) => result)
-        );
-      case InternalKind.TXN: {
+        return this.#responseWithinQuota(fits, outcomeOf(mvcc.applyPut(put, pending !== undefined)), pending);
+      },
+      [InternalKind.DELETE_RANGE]: ({ kind, body }, pending) =>
+        this.#refused(kind, 0) ??
+        this.#whenDone(
+          mvcc.beginDeleteRange(decodeDeleteRangeRequest(body), pending !== undefined),
+          (result) => result,
+        ),
+      [InternalKind.TXN]: ({ kind, body }, pending) => {
         const txn = decodeTxnRequest(body);
         const cost = txnCost(txn);
-        const refused = this.#refused(request.kind, cost);
+        const refused = this.#refused(kind, cost);
         if (refused !== null) return refused;
         const fits = this.#quota.has(cost);
-        return this.#whenDone(mvcc.beginTxn(txn, needsResponse), (result) =>
+        return this.#whenDone(mvcc.beginTxn(txn, pending !== undefined), (result) =>
           this.#responseWithinQuota(fits, outcomeOf(result), pending),
         );
-      }
-      case InternalKind.COMPACTION:
-        return this.#refused(request.kind, 0) ?? this.#compact(body, pending);
-      case InternalKind.LEASE_GRANT: {
-        const refused = this.#refused(request.kind, GRANT_COST);
+      },
+      [InternalKind.COMPACTION]: ({ kind, body }, pending) => this.#refused(kind, 0) ?? this.#compact(body, pending),
+      [InternalKind.LEASE_GRANT]: ({ kind, body }, pending) => {
+        const refused = this.#refused(kind, GRANT_COST);
         if (refused !== null) return refused;
         const fits = this.#quota.has(GRANT_COST);
         const { id, ttl } = LeaseGrantRequest.decode(body);
         const granted = lessor.grant(id, ttl);
         return this.#responseWithinQuota(fits, typeof granted === 'string' ? leaseRefusal(granted) : granted, pending);
-      }
-      case InternalKind.LEASE_REVOKE: {
-        const refused = this.#refused(request.kind, 0);
+      },
+      [InternalKind.LEASE_REVOKE]: ({ kind, body }, pending) => {
+        const refused = this.#refused(kind, 0);
         if (refused !== null) return refused;
         const { id } = LeaseRevokeRequest.decode(body);
         if (!lessor.exists(id)) return refusal('ERR_LEASE_NOT_FOUND');
@@ -241,37 +251,32 @@ export class Applier {
           if (pending === undefined) this.#parts.leaseEnded?.(id, result);
           return result;
         });
-      }
-      case InternalKind.ALARM:
+      },
+      [InternalKind.ALARM]: (request, _pending, index) => {
         this.#parts.agreement.check(request, index);
-        return this.#alarm(body);
-      case InternalKind.CLUSTER_VERSION_SET:
-        return this.#setClusterVersion(ClusterVersionSetRequest.decode(body).ver);
-      case InternalKind.CLUSTER_MEMBER_ATTR_SET: {
+        return this.#alarm(request.body);
+      },
+      [InternalKind.CLUSTER_VERSION_SET]: ({ body }) =>
+        this.#setClusterVersion(ClusterVersionSetRequest.decode(body).ver),
+      [InternalKind.CLUSTER_MEMBER_ATTR_SET]: ({ body }) => {
         const { memberId, memberAttributes } = ClusterMemberAttrSetRequest.decode(body);
         membership.setAttributes(memberId, memberAttributes?.name ?? '', memberAttributes?.clientUrls ?? []);
         return undefined;
-      }
-      case InternalKind.LEASE_CHECKPOINT:
-        return this.#checkpoint(body);
-      case InternalKind.DOWNGRADE_INFO_SET:
-        return storeDowngrade(this.#state.backend, this.#state.clusterVersion, DowngradeInfoSetRequest.decode(body));
+      },
+      [InternalKind.LEASE_CHECKPOINT]: ({ body }) => this.#checkpoint(body),
+      [InternalKind.DOWNGRADE_INFO_SET]: ({ body }) =>
+        storeDowngrade(backend, clusterVersion, DowngradeInfoSetRequest.decode(body)),
       // Neither changes the state. Only an etcd writes them, and answers them itself.
-      case InternalKind.RANGE:
-      case InternalKind.DOWNGRADE_VERSION_TEST:
-        return undefined;
-      case InternalKind.V2: {
+      [InternalKind.RANGE]: () => undefined,
+      [InternalKind.DOWNGRADE_VERSION_TEST]: () => undefined,
+      [InternalKind.V2]: ({ body }) => {
         const fact = decodeV2(body);
         if (fact === null) return undefined;
         if ('clusterVersion' in fact) return this.#setClusterVersion(fact.clusterVersion);
         membership.setAttributes(fact.memberId, fact.name, fact.clientUrls);
         return undefined;
-      }
-      default:
-        if (isAuthKind(request.kind)) return applyAuth(auth, tokens, request, index, needsResponse);
-        // Stop rather than skip the entry, or this member would diverge from members of a newer version.
-        throw new Error(`apply: this version knows no request of kind ${request.kind}`);
-    }
+      },
+    };
   }
 
   #setClusterVersion(version: string): undefined {
@@ -287,14 +292,18 @@ export class Applier {
    * Returns the response to an applied write. Above the quota the write still takes effect, but its client gets an error with the
    * alarm, as in etcd, unless the quota tolerates the excess.
    */
-  #responseWithinQuota(fits: boolean, outcome: unknown, pending: PendingProposal | undefined): unknown {
+  #responseWithinQuota<T>(
+    fits: boolean,
+    outcome: NoInfer<T> | ServerError,
+    pending: PendingProposal<T> | undefined,
+  ): Outcome<T> {
     if (fits || outcome instanceof ServerError || this.#quota.tolerateExcess()) return outcome;
-    pending?.done.applied?.(outcome as never);
+    pending?.done.applied?.(outcome);
     this.#quota.exceeded(pending?.done ?? null);
     return LATER;
   }
 
-  #compact(body: Buffer, pending: PendingProposal | undefined): unknown {
+  #compact(body: Buffer, pending: PendingProposal<{ revision: number }> | undefined): Outcome<{ revision: number }> {
     const { mvcc } = this.#state;
     const { revision, physical } = CompactionRequest.decode(body);
     const result = mvcc.applyCompact(revision);
@@ -303,7 +312,7 @@ export class Applier {
     mvcc.onCompacted(this.#parts.slowApplies.compacting());
     if (mvcc.applyMeter !== undefined) this.#countCompaction(mvcc.applyMeter);
     if (!physical || pending === undefined) return result;
-    mvcc.onCompacted(() => pending.done.ok(result as never));
+    mvcc.onCompacted(() => pending.done.ok(result));
     return LATER;
   }
 
@@ -340,9 +349,6 @@ export class Applier {
     return changed === null ? [] : [changed];
   }
 }
-
-const LATER = Symbol('answered later');
-const UNFINISHED = Symbol('applied in part');
 
 function outcomeOf<T extends object>(result: T | WriteRefusal | ReadRefusal): T | ServerError {
   if (typeof result !== 'string') return result;

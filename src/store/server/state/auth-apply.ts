@@ -1,4 +1,4 @@
-import type { InternalRequest, Permission } from '../../../base/wire/index.js';
+import type { Permission } from '../../../base/wire/index.js';
 import {
   AuthRoleAddRequest,
   AuthRoleDeleteRequest,
@@ -17,82 +17,49 @@ import {
 import type { AuthRefusal, AuthStore, TokenProvider } from '../../auth/index.js';
 import { ServerError } from '../errors.js';
 import { authRefusal } from './auth-errors.js';
+import type { ApplyTable, AuthResults } from './results.js';
 
-/** Results of the applied auth requests. */
-export interface AuthResponses {
-  readonly status: { readonly enabled: boolean; readonly revision: number };
-  readonly token: string;
-  readonly names: readonly string[];
-  readonly permissions: readonly Permission[];
-}
-
-export function isAuthKind(kind: number): boolean {
-  return kind >= InternalKind.AUTH_ENABLE && kind <= InternalKind.AUTH_ROLE_REVOKE_PERMISSION;
-}
-
-/**
- * Applies an auth request. The caller's permission was checked before (auth-checks.ts), except for UserGet and RoleGet.
- * @param index of the entry
- * @param wanted whether a call waits for the result on this member. A token is signed only in that case.
- * @returns a ServerError, one of AuthResponses, or undefined
- */
-export function applyAuth(
-  auth: AuthStore,
-  tokens: TokenProvider,
-  request: InternalRequest,
-  index: number,
-  wanted: boolean,
-): unknown {
-  const { kind, body, username } = request;
-  switch (kind) {
-    case InternalKind.AUTH_ENABLE:
-      return done(auth.enable());
-    case InternalKind.AUTH_DISABLE:
-      return auth.disable();
-    case InternalKind.AUTH_STATUS:
-      return { enabled: auth.enabled, revision: auth.revision } satisfies AuthResponses['status'];
-    case InternalKind.AUTHENTICATE:
-      return authenticate(auth, tokens, body, index, wanted);
-    case InternalKind.AUTH_USER_ADD:
-      return done(auth.userAdd(AuthUserAddRequest.decode(body)));
-    case InternalKind.AUTH_USER_DELETE:
-      return done(auth.userDelete(AuthUserDeleteRequest.decode(body).name));
-    case InternalKind.AUTH_USER_GET:
-      return userGet(auth, AuthUserGetRequest.decode(body).name, username);
-    case InternalKind.AUTH_USER_CHANGE_PASSWORD:
-      return done(auth.userChangePassword(AuthUserChangePasswordRequest.decode(body)));
-    case InternalKind.AUTH_USER_GRANT_ROLE: {
+/** Returns the functions that apply auth requests. Permissions were checked before (auth-checks.ts), except for UserGet and RoleGet. */
+export function authApplyTable(auth: AuthStore, tokens: TokenProvider): ApplyTable<AuthResults> {
+  return {
+    [InternalKind.AUTH_ENABLE]: () => done(auth.enable()),
+    [InternalKind.AUTH_DISABLE]: () => void auth.disable(),
+    [InternalKind.AUTH_STATUS]: () => ({ enabled: auth.enabled, revision: auth.revision }),
+    [InternalKind.AUTHENTICATE]: ({ body }, pending, index) =>
+      authenticate(auth, tokens, body, index, pending !== undefined),
+    [InternalKind.AUTH_USER_ADD]: ({ body }) => done(auth.userAdd(AuthUserAddRequest.decode(body))),
+    [InternalKind.AUTH_USER_DELETE]: ({ body }) => done(auth.userDelete(AuthUserDeleteRequest.decode(body).name)),
+    [InternalKind.AUTH_USER_GET]: ({ body, username }) => userGet(auth, AuthUserGetRequest.decode(body).name, username),
+    [InternalKind.AUTH_USER_CHANGE_PASSWORD]: ({ body }) =>
+      done(auth.userChangePassword(AuthUserChangePasswordRequest.decode(body))),
+    [InternalKind.AUTH_USER_GRANT_ROLE]: ({ body }) => {
       const { user, role } = AuthUserGrantRoleRequest.decode(body);
       return done(auth.userGrantRole(user, role));
-    }
-    case InternalKind.AUTH_USER_REVOKE_ROLE: {
+    },
+    [InternalKind.AUTH_USER_REVOKE_ROLE]: ({ body }) => {
       const { name, role } = AuthUserRevokeRoleRequest.decode(body);
       return done(auth.userRevokeRole(name, role));
-    }
-    case InternalKind.AUTH_USER_LIST:
-      return auth.userNames();
-    case InternalKind.AUTH_ROLE_LIST:
-      return auth.roleNames();
-    case InternalKind.AUTH_ROLE_ADD:
-      return done(auth.roleAdd(AuthRoleAddRequest.decode(body).name));
-    case InternalKind.AUTH_ROLE_DELETE:
-      return done(auth.roleDelete(AuthRoleDeleteRequest.decode(body).role));
-    case InternalKind.AUTH_ROLE_GET:
-      return roleGet(auth, AuthRoleGetRequest.decode(body).role, username);
-    case InternalKind.AUTH_ROLE_GRANT_PERMISSION:
-      return done(auth.roleGrantPermission(AuthRoleGrantPermissionRequest.decode(body)));
-    case InternalKind.AUTH_ROLE_REVOKE_PERMISSION:
-      return done(auth.roleRevokePermission(AuthRoleRevokePermissionRequest.decode(body)));
-    default:
-      throw new Error(`apply: request of kind ${kind} is no auth request`);
-  }
+    },
+    [InternalKind.AUTH_USER_LIST]: () => auth.userNames(),
+    [InternalKind.AUTH_ROLE_LIST]: () => auth.roleNames(),
+    [InternalKind.AUTH_ROLE_ADD]: ({ body }) => done(auth.roleAdd(AuthRoleAddRequest.decode(body).name)),
+    [InternalKind.AUTH_ROLE_DELETE]: ({ body }) => done(auth.roleDelete(AuthRoleDeleteRequest.decode(body).role)),
+    [InternalKind.AUTH_ROLE_GET]: ({ body, username }) => roleGet(auth, AuthRoleGetRequest.decode(body).role, username),
+    [InternalKind.AUTH_ROLE_GRANT_PERMISSION]: ({ body }) =>
+      done(auth.roleGrantPermission(AuthRoleGrantPermissionRequest.decode(body))),
+    [InternalKind.AUTH_ROLE_REVOKE_PERMISSION]: ({ body }) =>
+      done(auth.roleRevokePermission(AuthRoleRevokePermissionRequest.decode(body))),
+  };
 }
 
 function done(refused: AuthRefusal | null): ServerError | undefined {
   return refused === null ? undefined : authRefusal(refused);
 }
 
-/** Assigns a token. The password was checked before the proposal and is not in the log. */
+/**
+ * Assigns a token. The password was checked before the proposal and is not in the log.
+ * @param wanted whether a call waits for the result on this member. A token is signed only in that case.
+ */
 function authenticate(
   auth: AuthStore,
   tokens: TokenProvider,

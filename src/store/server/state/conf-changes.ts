@@ -4,11 +4,12 @@ import { ConfChange, EntryType } from '../../../base/wire/index.js';
 import type { Entry, Raft } from '../../raft/index.js';
 import { ConfChangeType } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
+import type { MemberInfo } from '../api.js';
 import type { ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import { MemberRecord, parseMember } from './member-record.js';
 import type { MemberChange, Membership } from './membership.js';
-import type { OwnProposals } from './own-proposals.js';
+import type { OwnProposals, PendingProposal } from './own-proposals.js';
 
 export interface ConfChangesParts {
   readonly raft: Raft;
@@ -69,9 +70,11 @@ export class ConfChanges {
 
   #respond(id: bigint, refused: ServerError | null): void {
     const { ids, proposals, membership } = this.#parts;
-    const pending = ids.isOwn(id) ? proposals.applied(ids.low48(id)) : undefined;
+    const pending: PendingProposal<MemberInfo[]> | undefined = ids.isOwn(id)
+      ? proposals.applied(ids.low48(id))
+      : undefined;
     if (refused !== null) pending?.done.fail(refused);
-    else pending?.done.ok(membership.list() as never);
+    else pending?.done.ok(membership.list());
   }
 }
 

@@ -1,8 +1,8 @@
 import type { CallContext, Completion } from '../api.js';
 
 /** Proposal of this member whose caller waits for the outcome. */
-export interface PendingProposal {
-  readonly done: Completion<never>;
+export interface PendingProposal<T = unknown> {
+  readonly done: Completion<T>;
   /** The caller; null for the member's own proposals. */
   readonly ctx: CallContext | null;
 }

@@ -16,7 +16,8 @@ function setup() {
     memberId: 1n,
     config: { name: 'a', advertiseClientUrls: [] },
     proposer: {
-      propose: (_kind: number, _body: Buffer, done: Completion<unknown>) => void attempts.push({ at: time.now, done }),
+      propose: (_kind: number, _body: Buffer, done: Completion<never>) =>
+        void attempts.push({ at: time.now, done: done as Completion<unknown> }),
     },
   };
   const publisher = new Publisher(parts, () => published++);

@@ -15,7 +15,7 @@ function pair(): { it: DiskHarness; leader: SimNode; other: SimNode } {
 }
 
 /** Records the outcome of a call. */
-function outcome(ends: string[], next: () => void = () => {}): Completion<never> {
+function outcome(ends: string[], next: () => void = () => {}): Completion<unknown> {
   return {
     ok: () => {
       ends.push('done');
