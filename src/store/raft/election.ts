@@ -29,7 +29,7 @@ export function maybeCampaign(r: Core, { transfer = false } = {}): void {
 function campaignPreVote(r: Core): void {
   r.becomePreCandidate();
   askForVotes(r, MessageKind.PreVote, r.term + 1, 0);
-  // Count our own pre-vote at once: it promises nothing, so it need not wait for the disk.
+  // Count our own pre-vote at once: it changes neither term nor vote, so it need not wait for the disk.
   r.tracker.recordVote(r.id, true);
   countVotes(r);
 }

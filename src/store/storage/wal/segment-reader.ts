@@ -63,7 +63,7 @@ export class SegmentReader {
     this.offset = this.#next;
   }
 
-  /** Position of the first byte at or behind `offset` that is not zero, or -1. Looks at about `bytesMax` bytes. */
+  /** Position of the first byte at or beyond `offset` that is not zero, or -1. Looks at about `bytesMax` bytes. */
   nonZeroBehind(offset: number, bytesMax: number): number {
     for (let at = offset; at < Math.min(this.size, offset + bytesMax); at += ZEROS.length) {
       const chunk = this.#disk.read(this.path, at, Math.min(ZEROS.length, this.size - at));

@@ -324,7 +324,7 @@ export class Wal {
   }
 
   /**
-   * Defers a hard state in which only the commit index is new, until the next write or `saveDeferred`. It promises nothing, so it
+   * Defers a hard state in which only the commit index is new, until the next write or `saveDeferred`. No message depends on it, so it
    * needs no separate write.
    */
   defer(hardState: HardState): void {
