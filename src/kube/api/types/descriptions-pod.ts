@@ -111,8 +111,8 @@ core.v1/Probe: A check that is made again and again.
   initialDelaySeconds: Seconds after the start before the first check.
   periodSeconds: Seconds between checks. Default 10.
   timeoutSeconds: A check that takes longer has failed. Default 1.
-  successThreshold: So many successes in a row make it good. Default 1.
-  failureThreshold: So many failures in a row make it bad. Default 3.
+  successThreshold: The probe has succeeded after this many consecutive successes. Default 1.
+  failureThreshold: The probe has failed after this many consecutive failures. Default 3.
   terminationGracePeriodSeconds: Seconds that the container has to end when the check fails.
 core.v1/HTTPGetAction: An HTTP request.
   path: Its path.

@@ -77,7 +77,7 @@ batch.v1/JobSpec: What pods, how many, and how often they may fail.
   template: What the pods look like. Their restartPolicy is OnFailure or Never.
   completions: How many pods must succeed. Absent: one success is enough.
   parallelism: How many pods run at the same time. Default 1.
-  backoffLimit: So many failures make the job fail. Default 6.
+  backoffLimit: The job has failed after this many retries. Default 6.
   activeDeadlineSeconds: The job fails when it has run for so long.
   ttlSecondsAfterFinished: The job is deleted so long after its end.
   completionMode: NonIndexed (default), or Indexed: each pod has a number of its own.
@@ -127,8 +127,8 @@ autoscaling.v1/Scale: The number of replicas of something, for those who know no
 policy.v1/PodDisruptionBudget: How many pods of a set may be evicted at the same time.
 policy.v1/PodDisruptionBudgetSpec: Which pods, and how many must stay.
   selector: The pods. Empty: all of the namespace.
-  minAvailable: So many must stay; a number or a percentage.
-  maxUnavailable: So many may be missing; a number or a percentage. Instead of minAvailable.
+  minAvailable: How many pods must stay available; a number or a percentage.
+  maxUnavailable: How many pods may be unavailable; a number or a percentage. Instead of minAvailable.
 policy.v1/Eviction: Asks for a pod to be deleted, as far as budgets allow.
   deleteOptions: How it is deleted.
 scheduling.v1/PriorityClass: How important pods are, by a name.

@@ -31,9 +31,9 @@ export const podDisruptionBudgetKind = defineKind<PodDisruptionBudget>({
   },
   columns: [
     NAME,
-    text('Min Available', 'So many must stay.', ({ spec }) => String(spec.minAvailable ?? 'N/A')),
-    text('Max Unavailable', 'So many may go.', ({ spec }) => String(spec.maxUnavailable ?? 'N/A')),
-    integer('Allowed Disruptions', 'So many may go now.', ({ status }) => status.disruptionsAllowed),
+    text('Min Available', 'How many pods must stay available.', ({ spec }) => String(spec.minAvailable ?? 'N/A')),
+    text('Max Unavailable', 'How many pods may be unavailable.', ({ spec }) => String(spec.maxUnavailable ?? 'N/A')),
+    integer('Allowed Disruptions', 'How many pods may be evicted now.', ({ status }) => status.disruptionsAllowed),
     AGE,
   ],
 });
