@@ -50,6 +50,7 @@ ${publishedTable(rounds)}
 
 etcd spreads its work over all cores, while a Keel member does most of it on one thread. So etcd may be ahead on a large machine.
 The ceiling is the rate at which that thread of the leader would always be busy, computed from its CPU time for a call.
+It holds only for that row's clients: with another load generator, such as h2load, a call can cost less and the rate can be higher.
 
 ${rows(ceilingRows(rounds))}
 
