@@ -3,7 +3,7 @@ import { PATIENCE_MS } from '../support/time/until.js';
 import type { Node, SourceFile } from './house.js';
 import { walk } from './house.js';
 
-/** The default of tests and hooks, as in vitest.config.ts. */
+/** The shortest timeout that a test or a hook may set. */
 const TEST_TIMEOUT_MS = 120_000;
 /** A comment with these words exempts the lines below it, up to the next empty one. */
 const EXEMPTION = /(\/\/|\*).*time limit is the subject/i;
