@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { StoreKind } from '../support/programs/binaries.js';
 import type { CtlResult } from '../support/programs/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/programs/ctl.js';
+import { HEX_ID } from '../support/programs/hex-id.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
 import { describeNewestEtcd, storesNamed } from '../support/servers/stores.js';
@@ -122,7 +123,7 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
       .replace(/─+/g, '─')
       .replace(/ *│ */g, '|')
       .replace(/\d+(\.\d+)?(ms|µs|s)\b/g, 'TOOK')
-      .replace(/ *\b[0-9a-f]{13,16}\b/g, ' HEX')
+      .replace(new RegExp(` *${HEX_ID}`, 'g'), ' HEX')
       .replace(/^EP, \d+, \d+$/gm, 'EP, N, R')
       .replace(/^\|EP\|\d+\|\d+\|$/gm, '|EP|N|R|');
   }

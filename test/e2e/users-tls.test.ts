@@ -43,7 +43,7 @@ function line(result: CtlResult): string {
       .at(-1) ?? '';
   const out = result.out
     .replaceAll(/lease [0-9a-f]+ /g, 'lease <id> ')
-    .replaceAll(/^[0-9a-f]{13,16}, .*/gm, '<member>')
+    .replaceAll(/^[0-9a-f]+, started, .*/gm, '<member>')
     .trimEnd();
   return [`${result.code}`, out, error].filter(Boolean).join(' | ');
 }

@@ -1,4 +1,5 @@
 import type { CtlResult } from '../../support/programs/ctl.js';
+import { HEX_ID } from '../../support/programs/hex-id.js';
 import type { Cluster } from '../../support/servers/cluster.js';
 
 /** Words as a shell has them; single quotes take all as it stands. */
@@ -42,7 +43,7 @@ export function mask(r: CtlResult, cluster: Cluster, captured: Record<string, st
         .replaceAll(String(member.peerPort), 'PEER')
         .replace(/"(cluster_id|member_id|ID|leader)":("?)[0-9a-f]+/g, '"$1":$2N')
         .replace(/"(ClusterID|MemberID|ID)" : [0-9a-f]+/g, '"$1" : N')
-        .replace(/ *\b[0-9a-f]{13,16}\b/g, ' HEX')
+        .replace(new RegExp(` *${HEX_ID}`, 'g'), ' HEX')
         .replace(/"(ts|caller|stacktrace)":"[^"]*",?/g, '')
         .replace(/,?\}/g, '}')
         .replace(/\d+(\.\d+)?(ms|µs|s)\b/g, 'TOOK')

@@ -4,6 +4,7 @@ import type { Cluster } from '../servers/cluster.js';
 import { sleep } from '../servers/member-process.js';
 import { PATIENCE_MS } from '../time/until.js';
 import { etcdctlBinary } from './binaries.js';
+import { HEX_ID } from './hex-id.js';
 
 export interface CtlResult {
   code: number | null;
@@ -87,7 +88,7 @@ const MASKS: [RegExp, string][] = [
   [/"(Lease)" : \d+/g, '"$1" : <lease>'],
   [/"version":"[\d.]+"/g, '"version":"<version>"'],
   [/"Version" : "[\d.]+"/g, '"Version" : "<version>"'],
-  [/\b[0-9a-f]{12,16}\b/g, '<id>'],
+  [new RegExp(HEX_ID, 'g'), '<id>'],
   [/\b3\.\d+\.\d+\b/g, '<version>'],
   [/[\d.]+ (B|kB|MB)\b/g, '<size>'],
   [/[\d.]+(µs|ms|s)\b/g, '<time>'],
