@@ -78,7 +78,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'raft-append-term-zero',
-    breaks: 'an append behind a compacted entry carries term 0, which matches any missing entry',
+    breaks: 'an append after a compacted entry carries term 0, which matches any missing entry',
     settings: focus(['swamp'], { faultEveryMs: 300 }),
     needs: (options) => keepsShortLog(options) && options.tuning.maxInflightMessages <= 2,
     edits: [

@@ -78,7 +78,7 @@ export function loadKeyspace(
       if (!whole) return refuse('it is damaged');
       space.currentRev = Math.max(space.currentRev, checkpoint.revision);
       scanRows(loading, checkpoint.revision + 1, (err, loaded) => {
-        if (err === null && !reader.complete) return refuse('rows behind it are missing');
+        if (err === null && !reader.complete) return refuse('rows after it are missing');
         if (err === null) {
           space.checkpointRev = checkpoint.revision;
           // Removes what was compacted since the checkpoint. An interrupted compaction may have deleted more.

@@ -22,7 +22,7 @@ export function handleAppend(r: Core, m: Message): void {
   resp.reject = true;
   resp.rejectHint = hint;
   resp.logTerm = Math.max(r.log.term(hint), 0);
-  r.trace?.(`refuses the append behind ${m.logTerm}/${m.index}: try ${resp.logTerm}/${hint}`);
+  r.trace?.(`refuses the append after ${m.logTerm}/${m.index}: try ${resp.logTerm}/${hint}`);
   resp.commit = r.log.committed;
   r.send(resp);
 }

@@ -160,8 +160,8 @@ export class RaftLog {
   }
 
   #push(e: Entry): void {
-    assert(e.index === this.lastIndex + 1, () => `raft: entry ${e.index} is appended behind ${this.lastIndex}`);
-    assert(e.term >= this.lastTerm, () => `raft: entry ${e.index} has term ${e.term}, behind one of ${this.lastTerm}`);
+    assert(e.index === this.lastIndex + 1, () => `raft: entry ${e.index} is appended after ${this.lastIndex}`);
+    assert(e.term >= this.lastTerm, () => `raft: entry ${e.index} has term ${e.term}, after one of ${this.lastTerm}`);
     this.#entries.push(e);
     const bytes = entryBytes(e);
     this.#bytes += bytes;
@@ -212,7 +212,7 @@ export class RaftLog {
     if (index <= this.#committed) return false;
     assert(
       index <= this.lastIndex,
-      () => `raft: commit ${index} is behind the last entry ${this.lastIndex}: was the log lost?`,
+      () => `raft: commit ${index} is past the last entry ${this.lastIndex}: was the log lost?`,
     );
     for (let i = this.#committed + 1; i <= index; i++) this.#uncommittedBytes -= entryBytes(this.at(i));
     this.#committed = index;

@@ -101,7 +101,7 @@ function sendAppend(
   m.commit = commit;
   m.entries = entries;
   if (isNotice) m.context = NEEDS_NO_RESPONSE;
-  assert(prev === 0 || prevTerm > 0, () => `raft: an append behind ${prev} without its term`);
+  assert(prev === 0 || prevTerm > 0, () => `raft: an append after ${prev} without its term`);
   let bytes = 0;
   for (let i = 0; i < m.entries.length; i++) bytes += entryBytes(m.entries[i] as (typeof m.entries)[number]);
   const last = prev + m.entries.length;

@@ -132,7 +132,7 @@ describe('a store that is loaded with a checkpoint', () => {
   it.each<[string, (checkpoint: Checkpoint) => Partial<Checkpoint>]>([
     ['it is ahead of the store', () => ({ compacted: 2 })],
     ['it is damaged', ({ blocks }) => ({ blocks: [...blocks, null] })],
-    ['rows behind it are missing', () => ({ revision: 4 })],
+    ['rows after it are missing', () => ({ revision: 4 })],
   ])('reads all rows instead if %s', (why, change) => {
     const subject = storeAfter('a=1 b=1');
     const checkpoint = takeCheckpoint(subject, () => tell(subject, 'a=2'));

@@ -135,8 +135,8 @@ describe('a compacted RaftLog', () => {
 
   it.each<[string, (l: RaftLog) => unknown]>([
     ['no entry 14 in 11..13', (l) => l.at(14)],
-    ['entry 15 is appended behind 13', (l) => l.append(entries([2], 15))],
-    ['entry 14 has term 1, behind one of 2', (l) => l.append(entries([1], 14))],
+    ['entry 15 is appended after 13', (l) => l.append(entries([2], 15))],
+    ['entry 14 has term 1, after one of 2', (l) => l.append(entries([1], 14))],
     ['append of 12 at 13', (l) => l.maybeAppend(11, 1, [...entries([2], 12), ...entries([2], 12)])],
     ['committed entry 12 would be replaced (commit 12)', (l) => l.maybeAppend(11, 1, entries([3], 12))],
     ['entries from 10 were compacted (first 11)', (l) => l.slice(10, 100)],

@@ -259,7 +259,7 @@ describe('a member that needs compacted entries', () => {
 
     it('stops the leader if the older log gives an entry the term 0', () => {
       const d = lagging(null, { olderLog: { termAt: () => 0, read: (_, from) => entries([1], from) } });
-      expect(() => unreachable(d)).toThrow('raft: an append behind 1 without its term');
+      expect(() => unreachable(d)).toThrow('raft: an append after 1 without its term');
     });
   });
 });

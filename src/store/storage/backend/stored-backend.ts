@@ -488,7 +488,10 @@ export class StoredBackend implements Backend {
   #swap(path: string, loaded: Loaded): void {
     const c = loaded.counters;
     if (c.index < this.#index) {
-      throw new BackendError('ERR_STALE', `backend: a snapshot at index ${c.index} behind the applied ${this.#index}`);
+      throw new BackendError(
+        'ERR_STALE',
+        `backend: a snapshot at index ${c.index} is older than the applied index ${this.#index}`,
+      );
     }
     const name = path.slice(path.lastIndexOf('/') + 1);
     const oldName = this.#storeName;

@@ -122,7 +122,7 @@ export class SnapshotImport {
   }
 
   #take(chunk: Buffer, done: Done): void {
-    if (this.#ended) throw corrupt('a chunk behind the end marker');
+    if (this.#ended) throw corrupt('a chunk after the end marker');
     const { type, payload, rows } = this.#reader.read(chunk);
     if (this.#header === null) {
       if (type !== ChunkType.header) throw corrupt('the first chunk is not a header');

@@ -134,7 +134,7 @@ export class Wal {
     const { replay, segments, cut } = found;
     const fresh = replay.settle();
     if (replay.gap > 0) {
-      const reason = `the log goes on behind a snapshot at ${replay.gap}, and the state is at ${from.index}`;
+      const reason = `the log continues after a snapshot at ${replay.gap}, and the state is at ${from.index}`;
       throw new WalError('ERR_WAL_GAP', reason, dir);
     }
     removeTemporary(disk, dir);
@@ -297,7 +297,10 @@ export class Wal {
       encoder.begin(room);
       for (let i = 0; i < entries.length; i++) {
         const entry = entries[i]!;
-        assert(entry.index <= this.#lastIndex + 1, () => `wal: entry ${entry.index} behind ${this.#lastIndex}`);
+        assert(
+          entry.index <= this.#lastIndex + 1,
+          () => `wal: entry ${entry.index} does not follow ${this.#lastIndex}`,
+        );
         encoder.record(WalRecordType.ENTRY, entryWire(entry));
         this.#lastIndex = entry.index;
       }

@@ -157,7 +157,7 @@ describe('the log of a start', () => {
   });
 
   test.each([
-    ['goes on after a snapshot', FIRST_SEGMENT, 'the log goes on behind a snapshot at 8'],
+    ['goes on after a snapshot', FIRST_SEGMENT, 'the log continues after a snapshot at 8'],
     ['has released its first entries', segmentName(1, 9), 'the log begins at entry 9'],
   ])('that %s shows that an empty store is the damaged part', (_, name, reason) => {
     const host = new Host();

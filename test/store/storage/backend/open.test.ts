@@ -233,7 +233,7 @@ describe('a snapshot swapped into the backend', () => {
     const backend = open(world);
     for (const row of ['a', 'b', 'c']) put(world, backend, row);
     const path = sideStore(world, backend, ['x'], 2);
-    expect(() => replace(world, backend, path)).toThrow(/behind the applied 3/);
+    expect(() => replace(world, backend, path)).toThrow(/is older than the applied index 3/);
     const half = backend.sidePath();
     const store = world.wait<import('../../../../src/base/util/interfaces/env.js').KvStore>((cb) =>
       world.stores.open(half, { create: true }, cb),

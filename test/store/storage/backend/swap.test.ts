@@ -88,7 +88,7 @@ describe('the swap of a store', () => {
   test('refuses an older snapshot, closes it, and goes on flushing the old store', () => {
     const { rig, backend, told, swap } = setUp({}, 0);
     rig.env.timers.defer(() => backend.flush(told.of('flushed')));
-    expect(swap).toThrow(failure('ERR_STALE', 'a snapshot at index 0 behind the applied 1'));
+    expect(swap).toThrow(failure('ERR_STALE', 'a snapshot at index 0 is older than the applied index 1'));
     rig.pass();
     expect([told.list, rig.take('close', 'write')]).toEqual([['flushed'], ['close', 'write']]);
   });

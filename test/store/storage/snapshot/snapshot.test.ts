@@ -361,7 +361,7 @@ describe('a snapshot import', () => {
     target.setApplied(9, 9);
     const rows = new SnapshotImport(to.env, target);
     feed(to, rows, chunks);
-    expect(() => to.wait<void>((cb) => rows.install(cb))).toThrow(/behind the applied 9/);
+    expect(() => to.wait<void>((cb) => rows.install(cb))).toThrow(/is older than the applied index 9/);
     target.setApplied(10, 9);
     to.wait<void>((cb) => target.flush(cb));
     expect(to.disk.list(DIR)).toEqual(['KEEL', 'db-1']);

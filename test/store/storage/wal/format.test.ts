@@ -353,6 +353,6 @@ describe('the write-ahead log refuses', () => {
   test('an entry that would leave a gap', () => {
     const { disk } = simDisk(1);
     const wal = Wal.create(disk, DIR, IDENTITY);
-    expect(() => wal.save(null, [entry(2, 1)], { sync: true }, () => {})).toThrow(/entry 2 behind 0/);
+    expect(() => wal.save(null, [entry(2, 1)], { sync: true }, () => {})).toThrow(/entry 2 does not follow 0/);
   });
 });

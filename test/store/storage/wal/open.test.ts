@@ -127,7 +127,7 @@ describe('reading a log fails', () => {
 
   test('if a snapshot replaced the log after the state', () => {
     const { disk } = logOf({ records: [...entryRecords(1, 1, 1), snapshotRecord(9, 2)] });
-    const error = { code: 'ERR_WAL_GAP', reason: 'the log goes on behind a snapshot at 9, and the state is at 2' };
+    const error = { code: 'ERR_WAL_GAP', reason: 'the log continues after a snapshot at 9, and the state is at 2' };
     expect(thrownBy(() => Wal.open(disk, DIR, { index: 2, term: 1 }))).toMatchObject(error);
     expect(disk.steps).toEqual([]);
   });

@@ -101,7 +101,7 @@ describe('a save', () => {
   });
 
   test('refuses an entry after a gap, and a term that goes back', () => {
-    expect(() => votedLog().save(null, [entry(3, 2)])).toThrow('entry 3 behind 1');
+    expect(() => votedLog().save(null, [entry(3, 2)])).toThrow('entry 3 does not follow 1');
     expect(() => votedLog().save(state(1))).toThrow('the term of the hard state goes back');
   });
 });
@@ -128,7 +128,7 @@ describe('the save of a snapshot record', () => {
     const { wal, save } = runningLog();
     save(null, [entry(1, 1), entry(2, 1), entry(3, 1)]);
     wal.saveSnapshot(snapshot(index, 1), () => {}, replaces);
-    expect(() => save(null, [entry(next + 1, 1)])).toThrow(`entry ${next + 1} behind ${next - 1}`);
+    expect(() => save(null, [entry(next + 1, 1)])).toThrow(`entry ${next + 1} does not follow ${next - 1}`);
   });
 });
 
