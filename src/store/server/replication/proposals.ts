@@ -1,3 +1,4 @@
+import { assert } from '../../../base/util/assert.js';
 import { CallTable } from '../../../base/util/collections/call-table.js';
 import { DurationsBy } from '../../../base/util/collections/histogram.js';
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
@@ -118,15 +119,21 @@ export class Proposals {
     kind: number,
   ): Queued {
     const queued = { id, data, until: Number.POSITIVE_INFINITY, isUrgent, term: 0 };
-    this.#table.set(id, { done, ctx, start: now, kind, queued, submitted: false, term: 0 });
+    this.#insert(id, { done, ctx, start: now, kind, queued, submitted: false, term: 0 });
     this.#pendingBytes += data.length;
     return queued;
   }
 
+  #insert(id: number, pending: Pending): void {
+    assert(!this.#table.has(id), 'proposals: two pending proposals have the same id');
+    this.#table.set(id, pending);
+  }
+
   /** Queues a held proposal, which must still be pending. */
   release(id: number, now: number): void {
-    const { queued, ctx } = this.#table.get(id) as Pending;
-    this.#enqueue(queued as Queued, ctx, now);
+    const pending = this.#table.get(id);
+    assert(pending?.queued, 'proposals: a released proposal is not pending');
+    this.#enqueue(pending.queued, pending.ctx, now);
   }
 
   #enqueue(queued: Queued, ctx: CallContext | null, now: number): void {
@@ -136,7 +143,7 @@ export class Proposals {
 
   /** Tracks a configuration change, which does not pass through the queue. */
   track(id: number, done: Completion<MemberInfo[]>, now: number): void {
-    this.#table.set(id, {
+    this.#insert(id, {
       done,
       ctx: null,
       start: now,
@@ -184,6 +191,7 @@ export class Proposals {
       } else {
         const pending = this.#table.get(head.id);
         if (pending === undefined) continue;
+        assert(!pending.submitted, 'proposals: a proposal that may be in a log would be submitted again');
         if (isCallAbandoned(pending.ctx, now)) {
           this.#remove(head.id, pending, false);
           pending.done.fail(overError(pending.ctx, now));
@@ -266,8 +274,10 @@ export class Proposals {
     const { kind, start } = pending;
     if (!isApplied) this.failedCount++;
     if (kind !== InternalKind.NONE) this.durations.of(kind).observe(this.#clock.now() - start, isApplied);
-    this.#table.delete(id);
+    const wasPending = this.#table.delete(id);
+    assert(wasPending, 'proposals: a proposal would end twice');
     this.#pendingBytes -= pending.queued?.data.length ?? 0;
+    assert(this.#table.size > 0 || this.#pendingBytes === 0, 'proposals: bytes are counted while none is pending');
   }
 
   /**

@@ -28,7 +28,7 @@ export interface PumpParts {
   readonly wal: Wal;
   readonly hub: PeerHub;
   /** Nothing is applied while the backend is full. */
-  readonly backend: { readonly full: boolean; onDrain: (() => void) | null };
+  readonly backend: { readonly full: boolean; readonly appliedIndex: number; onDrain: (() => void) | null };
   /** Entries that are applied lazily are due at once when a client begins to watch. */
   readonly mvcc: { readonly watch: { onWatched: (() => void) | null } };
   readonly disk: { readonly logHangs: boolean };
@@ -63,9 +63,9 @@ interface InFlight {
 
 /**
  * Main loop of a member. Once a turn it passes queued proposals and reads to raft, then executes raft's Readys. Messages are
- * sent in parallel with the disk write, except promises, which wait for it (raft/DESIGN.md, "the Ready contract").
+ * sent in parallel with the disk write, except votes and acknowledgements, which wait for it (raft/DESIGN.md, "the Ready contract").
  *
- *   proposals, reads, messages, ticks ──> raft ──> send │ persist ──> send promises │ apply ──> responses
+ *   proposals, reads, messages, ticks ──> raft ──> send │ persist ──> acknowledge │ apply ──> responses
  */
 export class Pump {
   readonly #env: Env;
@@ -91,6 +91,8 @@ export class Pump {
   #installing = false;
   /** Commit index of the last hard state written. It stays unchanged during a snapshot's install, until the new store is in place. */
   #commitWritten: number;
+  /** Last hard state that this process has written; null before the first. */
+  #written: HardState | null = null;
 
   /** @param commit commit index of the hard state in the log */
   constructor(parts: PumpParts, commit: number) {
@@ -176,6 +178,7 @@ export class Pump {
       if (ready.messages.length > 0) this.#hub.flush();
       this.#persist(ready, flight);
     } else {
+      assert(ready.entries.length === 0, 'pump: entries would be acknowledged without a sync');
       if (ready.hardState !== null) this.#defer(ready.hardState);
       this.#durable(flight);
     }
@@ -187,13 +190,28 @@ export class Pump {
   }
 
   /**
-   * Defers the write of a new commit index, which no promise depends on: under load it is written with the next entries. A
+   * Defers the write of a new commit index, which no acknowledgement depends on: under load it is written with the next entries. A
    * write of its own would wake the disk's thread and the main thread as often as writes of entries do.
    */
   #defer(hardState: HardState): void {
-    this.#commitWritten = hardState.commit;
+    const { term, vote } = this.#written ?? hardState;
+    assert(hardState.term === term && hardState.vote === vote, 'pump: a new term or vote would not be synced');
+    this.#recordWritten(hardState);
     this.#wal.defer(hardState);
     this.#pacer.commitMoved(this.#env.clock.now());
+  }
+
+  /**
+   * Checks a hard state against the previous one, before it goes to the log. The first one of a process is exempt, because raft
+   * lowers the commit index at the start if a damaged log has lost its end.
+   */
+  #recordWritten(next: HardState): void {
+    const { term, vote, commit } = this.#written ?? next;
+    assert(next.term >= term, () => `pump: the written term ${term} would fall to ${next.term}`);
+    assert(next.term > term || vote === 0n || next.vote === vote, () => `pump: the vote in term ${term} would change`);
+    assert(next.commit >= commit, () => `pump: the written commit index ${commit} would fall to ${next.commit}`);
+    this.#written = next;
+    this.#commitWritten = next.commit;
   }
 
   #saveCommit(): void {
@@ -207,7 +225,7 @@ export class Pump {
     for (const entry of entries) entryWire(entry);
     if (entries.length > 0) this.walBatches.observe(entries.length);
     failpoint('raftBeforeSave');
-    if (hardState !== null) this.#commitWritten = hardState.commit;
+    if (hardState !== null) this.#recordWritten(hardState);
     if (entries.length > 0) this.#pacer.entriesWritten(this.#env.clock.now());
     this.#wal.save(hardState, entries as never, { sync: true }, (err) => {
       if (err !== null) return this.#env.fatal(err);
@@ -233,7 +251,7 @@ export class Pump {
     this.#toApply.clear();
     this.#proposals.snapshotInstalled();
     const { hardState, entries, snapshot } = ready;
-    assert(snapshot !== null && entries.length === 0, 'a Ready with a snapshot has no entries');
+    assert(snapshot !== null && entries.length === 0, 'pump: a Ready with a snapshot has entries');
     const before = hardState === null ? null : { ...hardState, commit: this.#commitWritten };
     const failed = (err: Error | null): err is Error => {
       if (err !== null) this.#env.fatal(err);
@@ -248,7 +266,7 @@ export class Pump {
           (recordError) => {
             if (failed(recordError)) return;
             failpoint('raftAfterSaveSnap');
-            if (hardState !== null) this.#commitWritten = hardState.commit;
+            if (hardState !== null) this.#recordWritten(hardState);
             this.#wal.save(hardState, [], { sync: hardState !== null }, (err) => {
               if (failed(err)) return;
               failpoint('raftBeforeApplySnap');
@@ -267,6 +285,7 @@ export class Pump {
   }
 
   #durable(flight: InFlight): void {
+    assert(!flight.durable, 'pump: a Ready became durable twice');
     flight.durable = true;
     let last = 0;
     for (let head = this.#inFlight.peek(); head?.durable === true; head = this.#inFlight.peek()) {
@@ -281,11 +300,13 @@ export class Pump {
   #apply(): void {
     if (this.#halfApplied !== null || (this.#toApply.length > 0 && !this.#parts.backend.full)) this.#applyTimed();
     // While the log hangs, reads see only synced entries as applied. Health probes are reads, and must fail once a write is stuck.
-    this.#indexer.applied(this.#parts.disk.logHangs ? this.#raft.appliedStableIndex : this.#raft.appliedIndex);
+    const readable = this.#parts.disk.logHangs ? this.#raft.appliedStableIndex : this.#raft.appliedIndex;
+    this.#indexer.applied(readable, this.#parts.backend.appliedIndex);
   }
 
   /** Applies entries for about APPLY_MS, so that messages, ticks and disk events are not delayed. */
   #applyTimed(): void {
+    assert(!this.#installing, 'pump: entries would be applied while a snapshot is installed');
     const { clock } = this.#env;
     const start = clock.now();
     let count = 0;
@@ -313,6 +334,8 @@ export class Pump {
     if (this.#parts.backend.full) return null;
     const committed = this.#toApply.shift();
     if (committed === undefined) return null;
+    const last = committed[committed.length - 1] as Entry;
+    assert(last.index <= this.#raft.commitIndex, () => `pump: entry ${last.index} would be applied before its commit`);
     const entries = sliceOf(committed);
     if (entries.length < committed.length) this.#toApply.unshift(committed.slice(entries.length));
     return entries;

@@ -1,3 +1,4 @@
+import { assert } from '../../../base/util/assert.js';
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import type { CallContext } from '../api.js';
 import type { ServerError } from '../errors.js';
@@ -79,7 +80,9 @@ export class ReadIndexer {
     const readers = dropAbandoned(this.#waiting, now);
     this.#waiting = [];
     if (readers.length === 0) return;
-    this.#inFlight.push({ ctx: this.#ctx + 1, startedAt: now, readers, index: 0 });
+    const ctx = this.#ctx + 1;
+    assert(ctx > (this.#inFlight.at(-1)?.ctx ?? 0), 'read index: an earlier attempt could confirm a new round');
+    this.#inFlight.push({ ctx, startedAt: now, readers, index: 0 });
     this.#attempt(now);
   }
 
@@ -102,8 +105,13 @@ export class ReadIndexer {
     }
   }
 
-  /** Runs the confirmed reads whose index is applied. */
-  applied(index: number): void {
+  /**
+   * Runs the confirmed reads whose index is applied.
+   * @param index the applied index according to raft
+   * @param storeIndex the applied index according to the store, which the reads will see
+   */
+  applied(index: number, storeIndex = index): void {
+    assert(index <= storeIndex, () => `read index: reads up to ${index} would run on a store at ${storeIndex}`);
     this.#appliedIndex = index;
     for (let head = this.#confirmed.peek(); head !== undefined && head.index <= index; head = this.#confirmed.peek()) {
       this.#confirmed.shift();
