@@ -62,6 +62,10 @@ export class Core {
   heldIsDue = false;
   /** No client watches or reads at this member. Its acknowledgements say so. */
   hasNoLocalClients = false;
+  /** The term that the disk had when this process started. */
+  readonly initialTerm: number;
+  /** Highest index that this process has acknowledged to any leader. */
+  acknowledged = 0;
 
   messages: Message[] = [];
   messagesAfterPersist: Message[] = [];
@@ -85,6 +89,7 @@ export class Core {
     // depended on that write was sent, so we have not voted in that term.
     const torn = this.log.lastTerm > initial.hardState.term;
     this.term = torn ? this.log.lastTerm : initial.hardState.term;
+    this.initialTerm = this.term;
     this.vote = torn ? NONE : initial.hardState.vote;
     this.log.applyingBytesMax = config.maxCommittedBytesPerReady;
     // The stored commit index may be too low: it is not synced by itself. See DESIGN.md, configuration changes.
@@ -246,6 +251,7 @@ export class Core {
   /** Queues a message. Votes, vote requests and append responses imply that our state is durable, so they wait for the next write. */
   send(m: Message): void {
     assert(m.to !== this.id && m.to !== NONE, () => `raft: a message to ${name(m.to)}`);
+    if (m.kind === MessageKind.AppResp && !m.reject) this.acknowledged = Math.max(this.acknowledged, m.index);
     switch (m.kind) {
       case MessageKind.AppResp:
       case MessageKind.Vote:

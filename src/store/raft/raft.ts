@@ -86,6 +86,14 @@ export class Raft {
   get firstIndex(): number {
     return this.#core.log.firstIndex;
   }
+  /**
+   * Returns the highest index that we can have acknowledged to the leader of `term`, unless the disk has lost data. A term is synced
+   * before any acknowledgement in it, so only this process has answered in a term that the disk did not have at the start.
+   */
+  acknowledgedMax(term: number): number {
+    const { log, initialTerm, acknowledged } = this.#core;
+    return term > initialTerm ? Math.min(log.lastIndex, acknowledged) : log.lastIndex;
+  }
   /** @returns -1 if the log does not have `index` */
   termAt(index: number): number {
     return this.#core.log.term(index);

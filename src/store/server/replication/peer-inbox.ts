@@ -66,12 +66,14 @@ export class PeerInbox implements PeerHandlers {
 
   /**
    * Stops the member if its log lacks entries that it had acknowledged. A heartbeat's commit index is never above the acknowledged entries.
-   * The log can lose its end unnoticed if a power cut reverts the mark: damage then looks like a torn tail.
+   * The log can lose its end unnoticed if a power cut reverts the mark: damage then looks like a torn tail. An old copy of the
+   * log can even be long enough, if it ends in entries that were never committed. Those must not be applied.
    */
   #checkLogEnd({ commit, term }: Message): void {
     const { raft, env, config } = this.#parts;
-    if (commit <= raft.lastIndex || term < raft.term || raft.status().withheld) return;
-    const reason = `the log ends at entry ${raft.lastIndex}, and this member had acknowledged entry ${commit}`;
+    if (commit <= raft.acknowledgedMax(term) || term < raft.term || raft.status().withheld) return;
+    const fault = commit > raft.lastIndex ? `ends at entry ${raft.lastIndex}` : `is older than term ${term}`;
+    const reason = `the log ${fault}, and this member had acknowledged entry ${commit}`;
     noteDamage(env.disk, config.dataDir, 'log', reason);
     env.fatal(new WalError('ERR_WAL_ROT', reason, logFolder(config)));
   }
