@@ -508,7 +508,7 @@ export class Wal {
     return { file: this.#mark, offset: 0, bytes };
   }
 
-  /** Creates and preallocates the next segment's file, so that a cut only writes its head and renames it. */
+  /** Creates the next segment as a sparse file, so that a cut only writes its head and renames it. */
   #prepare(): void {
     try {
       // Use a unique name, since the rename of the last cut may still be queued. etcd alternates between two names.
