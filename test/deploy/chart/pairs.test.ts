@@ -140,10 +140,10 @@ describe('changes of the chart on kube-apiserver', {
         if (error !== '') {
           expect(error, pair).toContain('execution error at');
           expect(after, pair).toEqual(before);
-          expect(
-            Object.keys(REFUSABLE).some((name) => next[name] !== choices[name]),
-            `${error} ${pair}`,
-          ).toBe(true);
+          const isRefusable = Object.keys(REFUSABLE).some((name) => next[name] !== choices[name]);
+          // Without volumes, a shrink to one member loses all data if that member's pod is replaced too.
+          const mayLoseData = to.persistence.enabled === false && from.replicaCount > 1 && to.replicaCount === 1;
+          expect(isRefusable || mayLoseData, `${error} ${pair}`).toBe(true);
           continue;
         }
         expectApplied(to, before, after);

@@ -87,7 +87,7 @@ describe('a cluster of keel init', OPTIONS, () => {
       await page.fill('[name=password]', String(read('operator/root.password')).trim());
       await page.keyboard.press('Enter');
       await page.getByText('greeting').first().waitFor();
-      await until(async () => (await page.textContent('body'))?.match(/follower/gi)?.length === 2);
+      await until(async () => (await page.getByRole('cell', { name: 'Follower' }).count()) === 2);
       expect(browser.errors).toEqual([]);
     } finally {
       await browser.close();

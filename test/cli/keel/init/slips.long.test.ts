@@ -148,7 +148,11 @@ const EMERGENCIES: Readonly<Record<string, (site: Site) => Promise<Emergency>>> 
     await site.put('wanted', [B, C]);
     await site.cutPower(B, C);
     await site.run(boot([A]), `until curl -s http://${A}:2381/metrics >/dev/null; do sleep 1; done`);
-    await site.run(...procedure('The quorum is lost', [A]), boot([B, C]), UNTIL_HEALTHY);
+    await site.run(...procedure('The quorum is lost', [A]), boot([B, C]));
+    // The two can form their old cluster first, and are healthy in that one too.
+    const hasSetAside = (host: string) => existsSync(site.machines.pathOn(host, 'var/lib/keel/data/member/removed-1'));
+    await until(() => [B, C].every(hasSetAside), 'the lost members have set their data aside');
+    await site.run(UNTIL_HEALTHY);
     await site.cutPower(C);
     const oldData =
       '$(ls -d before-*/member/removed-* before-* 2>/dev/null | grep removed- || ls -d before-* | head -1)';
