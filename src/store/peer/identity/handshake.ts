@@ -130,6 +130,7 @@ export function checkHello(
       message: `cluster ID mismatch: this member is of cluster ${hex(identity.clusterId)}, not ${hex(hello.clusterId)}`,
     };
   }
+  // Unlike etcd, check this before a removal. Otherwise a forced copy on a dead member's machine would stop the live members.
   if (hello.to !== identity.memberId) {
     return {
       code: 'ERR_MEMBER_MISMATCH',

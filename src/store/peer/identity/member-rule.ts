@@ -30,7 +30,7 @@ export interface OwnView {
   /** All IDs are hexadecimal. */
   readonly clusterId: string;
   readonly memberId: string;
-  /** The members in its own record. */
+  /** The members that have a name in its own record. Only by its name can a peer be found in the list after its URL has changed. */
   readonly knownIds: readonly string[];
   readonly peerUrls: readonly string[];
   readonly appliedIndex: number;

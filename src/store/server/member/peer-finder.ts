@@ -62,10 +62,11 @@ export class PeerFinder {
     const { clusterId, memberId, config, backend, membership, peers, raft, hub } = this.#parts;
     const { voters } = raft.confState;
     const connected = voters.filter((id) => id === memberId || hub.activeSince(id) >= 0);
+    const named = membership.all().filter(({ name }) => name !== '');
     return {
       clusterId: hex(clusterId),
       memberId: hex(memberId),
-      knownIds: membership.all().map(({ id }) => hex(id)),
+      knownIds: named.map(({ id }) => hex(id)),
       peerUrls: [...config.advertisePeerUrls, ...(membership.get(memberId)?.peerUrls ?? [])],
       appliedIndex: backend.appliedIndex,
       listed: peers.listed ?? [],
