@@ -1,9 +1,12 @@
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 
-/** Signals that ask a program to stop. Windows has Ctrl-C, Ctrl-Break (SIGBREAK) and a closed console (SIGHUP). */
+/**
+ * Signals that ask a program to stop. Windows has Ctrl-C, Ctrl-Break (SIGBREAK) and a closed console (SIGHUP). It never delivers
+ * SIGTERM, but a supervised member emits that signal itself when its parent closes their channel.
+ */
 export const STOP_SIGNALS: readonly NodeJS.Signals[] =
-  process.platform === 'win32' ? ['SIGINT', 'SIGBREAK', 'SIGHUP'] : ['SIGINT', 'SIGTERM'];
+  process.platform === 'win32' ? ['SIGINT', 'SIGTERM', 'SIGBREAK', 'SIGHUP'] : ['SIGINT', 'SIGTERM'];
 
 /** The standard streams that nohup takes off the terminal. That of macOS leaves stdin as it is. */
 const REDIRECTED_BY_NOHUP = process.platform === 'linux' ? [0, 1, 2] : [1, 2];
