@@ -60,6 +60,7 @@ describe.each([
     list([added]);
     for (const node of others) node.terminate();
     changeTo(harness, [added]);
+    // The last member must have stored the removals as committed before it is killed, or it would have no quorum at a new URL.
     harness.cluster.run(5000);
     for (const node of harness.nodes) node.crash('process');
     added.configure({ advertisePeerUrls: [url] });
