@@ -22,9 +22,11 @@ test(`${kind}: a rolling restart under load`, { ...OPTIONS, ...skipFor(missing(k
   restartTwice(process.env.KEEL_TEST_UPGRADE_FROM),
 );
 
-test('a rolling upgrade from 0.8.0 and back loses no write', { ...OPTIONS, ...needs('keel-0.8.0') }, () =>
-  restartTwice(findProgram('keel-0.8.0')),
-);
+for (const release of ['keel-0.9.0', 'keel-0.8.0'] as const) {
+  test(`a rolling upgrade from ${release} and back loses no write`, { ...OPTIONS, ...needs(release) }, () =>
+    restartTwice(findProgram(release)),
+  );
+}
 
 /** @param old the program of an earlier build: the first restart upgrades its members, the second returns to it */
 async function restartTwice(old: string | undefined): Promise<void> {

@@ -14,6 +14,7 @@ import { TESTS_ALL } from '../../support/vitest/slow.js';
 import { needs } from '../../support/vitest/tiers.js';
 
 const NEWEST_FIRST = [
+  'keel-0.9.0',
   'keel-0.8.0',
   'keel-0.7.0',
   'keel-0.6.0',

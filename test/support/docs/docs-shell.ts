@@ -74,6 +74,7 @@ class Shell {
       'keel-0.6.0',
       'keel-0.7.0',
       'keel-0.8.0',
+      'keel-0.9.0',
     ] as const) {
       const program = findProgram(release);
       if (program === undefined) continue;

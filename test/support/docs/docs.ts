@@ -29,7 +29,17 @@ export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ['docs/store/undo.md', []],
   [
     'docs/store/versions.md',
-    ['keel-0.1.0', 'keel-0.2.0', 'keel-0.3.0', 'keel-0.4.0', 'keel-0.5.0', 'keel-0.6.0', 'keel-0.7.0', 'keel-0.8.0'],
+    [
+      'keel-0.1.0',
+      'keel-0.2.0',
+      'keel-0.3.0',
+      'keel-0.4.0',
+      'keel-0.5.0',
+      'keel-0.6.0',
+      'keel-0.7.0',
+      'keel-0.8.0',
+      'keel-0.9.0',
+    ],
   ],
 ]);
 

@@ -47,6 +47,7 @@ const PROGRAMS = {
   'keel-0.6.0': { tool: 'keel-0.6.0', names: [] },
   'keel-0.7.0': { tool: 'keel-0.7.0', names: [] },
   'keel-0.8.0': { tool: 'keel-0.8.0', names: [] },
+  'keel-0.9.0': { tool: 'keel-0.9.0', names: [] },
   'node-12': { tool: 'node-12', names: [] },
   'node-18': { tool: 'node-18', names: [] },
   'node-20.0': { tool: 'node-20.0', names: [] },
