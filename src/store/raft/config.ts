@@ -22,9 +22,9 @@ export interface InitialState {
   /** Last index that the state machine holds durably. snapshotIndex <= applied. */
   readonly applied: number;
   /**
-   * True if this disk may have lost acknowledged entries. The member then neither votes nor campaigns until it has every entry that the
-   * leader had when the leader learned of the loss. The only voter of a cluster has nobody to wait for and ignores this flag, unless
-   * `hasPeers` is set. The caller must remember the flag across restarts until status().withheld is false. Default false.
+   * True if this disk may have lost acknowledged entries. The member then neither votes nor campaigns until `voteAgain`. The only voter of
+   * a cluster has nobody to wait for and ignores this flag, unless `hasPeers` is set. The caller must remember the flag across restarts
+   * until `withholdsVote` is false. Default false.
    */
   readonly withholdVote?: boolean;
   /**

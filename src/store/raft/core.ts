@@ -43,7 +43,7 @@ export class Core {
   campaignWhenApplied = false;
   /** Random number that identifies this run of the process if the disk has lost entries, else 0. */
   readonly session: number;
-  /** No vote is given until a leader reports this session as caught up. */
+  /** No vote is given until the server calls `voteAgain`. */
   withheld: boolean;
   /** Leader: target of a leadership transfer, or NONE. Proposals are refused during a transfer. */
   leadTransferee: NodeId = NONE;
@@ -62,10 +62,12 @@ export class Core {
   heldIsDue = false;
   /** No client watches or reads at this member. Its acknowledgements say so. */
   hasNoLocalClients = false;
-  /** The term that the disk had when this process started. */
-  readonly initialTerm: number;
-  /** Highest index that this process has acknowledged to any leader. */
-  acknowledged = 0;
+  /** Highest index at which an append of this term's leader has matched our log, in this process. */
+  matched = 0;
+  /** Commit index of this term's last heartbeat. The leader thereby claims that we have acknowledged its log up to that index. */
+  claimed = 0;
+  /** A claim that has proved false, because the disk has lost acknowledged entries. It is 0 if this term has had none. */
+  falseClaim = 0;
 
   messages: Message[] = [];
   messagesAfterPersist: Message[] = [];
@@ -89,7 +91,6 @@ export class Core {
     // depended on that write was sent, so we have not voted in that term.
     const torn = this.log.lastTerm > initial.hardState.term;
     this.term = torn ? this.log.lastTerm : initial.hardState.term;
-    this.initialTerm = this.term;
     this.vote = torn ? NONE : initial.hardState.vote;
     this.log.applyingBytesMax = config.maxCommittedBytesPerReady;
     // The stored commit index may be too low: it is not synced by itself. See DESIGN.md, configuration changes.
@@ -155,6 +156,9 @@ export class Core {
     if (term !== this.term) {
       this.term = term;
       this.vote = NONE;
+      this.matched = 0;
+      this.claimed = 0;
+      this.falseClaim = 0;
     }
     this.leader = NONE;
     this.electionElapsed = 0;
@@ -251,7 +255,6 @@ export class Core {
   /** Queues a message. Votes, vote requests and append responses imply that our state is durable, so they wait for the next write. */
   send(m: Message): void {
     assert(m.to !== this.id && m.to !== NONE, () => `raft: a message to ${name(m.to)}`);
-    if (m.kind === MessageKind.AppResp && !m.reject) this.acknowledged = Math.max(this.acknowledged, m.index);
     switch (m.kind) {
       case MessageKind.AppResp:
       case MessageKind.Vote:

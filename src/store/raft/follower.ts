@@ -11,8 +11,16 @@ export function handleAppend(r: Core, m: Message): void {
   if (m.index < r.log.committed) return acknowledge(r, r.log.committed);
   const last = r.log.maybeAppend(m.index, m.logTerm, m.entries);
   if (last >= 0) {
+    r.matched = Math.max(r.matched, last);
     if (r.log.commitTo(Math.min(m.commit, last))) r.trace?.(`commits up to ${r.log.committed}`);
     if (m.context !== NEEDS_NO_RESPONSE) acknowledge(r, last);
+    return;
+  }
+  if (m.index <= r.claimed) {
+    // A leader never goes back below an acknowledgement, so a rejection would only make it repeat this append at once.
+    r.trace?.(`ignores the append after ${m.logTerm}/${m.index}: the leader holds our acknowledgement of ${r.claimed}`);
+    // If our own entry there is committed, it is the leader that lacks entries.
+    if (m.index > r.log.committed) r.falseClaim = r.claimed;
     return;
   }
   // Reject with a hint. The logs cannot match beyond our last index, nor where our term is higher than the leader's.
@@ -44,21 +52,24 @@ export function setHasLocalClients(r: Core, hasLocalClients: boolean): void {
   if (isNews && r.role === Role.Follower && r.leader !== NONE) acknowledge(r, r.log.committed);
 }
 
+/** Returns the last index up to which our log is known to equal the leader's. Only that leader has made entries of this term. */
+function matchedIndex({ log, term, matched }: Core): number {
+  return log.lastTerm === term ? log.lastIndex : Math.max(matched, log.committed);
+}
+
 export function handleHeartbeat(r: Core, m: Message): void {
-  if (r.withheld && m.session === r.session) {
-    r.withheld = false;
-    r.trace?.('is caught up and votes again');
-  }
-  // The leader sends at most our match index. Cap that index if our disk lost entries, since the leader may not know of the loss yet.
-  if (r.log.commitTo(r.withheld ? Math.min(m.commit, r.log.stable) : m.commit))
-    r.trace?.(`commits up to ${r.log.committed}`);
+  // The commit index only claims that we once had the leader's log up to there. Our disk may have gone back since.
+  r.claimed = m.commit;
+  if (m.commit > r.log.lastIndex) r.falseClaim = m.commit;
+  if (r.log.commitTo(Math.min(m.commit, matchedIndex(r)))) r.trace?.(`commits up to ${r.log.committed}`);
   const resp = r.message(MessageKind.HeartbeatResp, m.from);
   resp.context = m.context;
   resp.commit = r.log.committed;
   resp.session = r.session;
-  if (r.withheld) {
+  // Report the loss even if our vote has returned: a leader that holds an earlier session ignores our acknowledgements.
+  if (r.session !== 0 && m.session !== r.session) {
     resp.reject = true;
-    resp.index = r.log.stable;
+    resp.index = Math.min(matchedIndex(r), r.log.stable);
   }
   r.send(resp);
 }
@@ -111,7 +122,10 @@ export function tickElection(r: Core): void {
   // Our vote requests are still waiting for the disk. A slow disk must delay the election, not start another election.
   if (r.role === Role.Candidate && !r.tracker.hasVoted(r.id)) return;
   r.electionElapsed++;
-  if (r.electionElapsed < r.electionTimeout || !r.promotable) return;
+  if (r.electionElapsed < r.electionTimeout) return;
+  // Other voters forget a silent leader when they campaign.
+  if (r.withheld && r.leader !== NONE) r.becomeFollower(r.term, NONE);
+  if (!r.promotable) return;
   r.electionElapsed = 0;
   maybeCampaign(r);
 }

@@ -1,6 +1,7 @@
 import { assert } from '../../base/util/assert.js';
 import type { Core } from './core.js';
 import { name } from './core.js';
+import { RaftError } from './errors.js';
 import type { Message } from './message.js';
 import { NO_LOCAL_CLIENTS } from './message.js';
 import type { Progress } from './progress.js';
@@ -20,7 +21,10 @@ export function handleAppendResp(r: Core, m: Message): void {
   }
   // Ignore an acknowledgement that the member sent before it lost entries.
   if (p.session !== 0 && m.session !== p.session) return;
-  assert(m.index <= r.log.lastIndex, () => `raft: ${name(m.from)} has ${m.index}, we lead with ${r.log.lastIndex}`);
+  if (m.index > r.log.lastIndex) {
+    const text = `member ${name(m.from)} has entry ${m.index}, but this member leads term ${r.term} with a log that ends at ${r.log.lastIndex}`;
+    throw new RaftError('ERR_RAFT_STATE', text);
+  }
   if (p.hasNoLocalClients && m.context !== NO_LOCAL_CLIENTS) r.mustReplicate = true;
   p.hasNoLocalClients = m.context === NO_LOCAL_CLIENTS;
   const moved = p.maybeUpdate(m.index);

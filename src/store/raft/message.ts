@@ -59,7 +59,7 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]) as readonly Entry[
  * | VoteResp, PreVoteResp | logTerm: term of commit | the sender's | reject |
  * | Snap | | | snapshot; the data travels beside |
  * | Heartbeat | | min(match, the leader's) | context: the round of reads, 0 for none; session: the member's, once it is caught up |
- * | HeartbeatResp | if reject, index: what the log has left | the sender's | context: echoed; session; reject: entries may have been lost |
+ * | HeartbeatResp | if reject, index: the last stable entry known to match | the sender's | context: echoed; session; reject: entries may have been lost |
  * | TimeoutNow | | | |
  * | ReadIndex | | | context: the follower's own |
  * | ReadIndexResp | index: of the read | | context: echoed |

@@ -46,7 +46,7 @@ export class Progress {
   readRound = 0;
   /** The member's session, which is nonzero after a restart that lost entries. Acknowledgements of other sessions are then ignored. */
   session = 0;
-  /** Index that the member must reach before it votes again, after it lost entries. */
+  /** Index that the member must reach before heartbeats echo its session. Keel up to 0.9 votes again at that echo. */
   owed = 0;
   /** The next heartbeat response may trigger one append, in case earlier ones were lost. */
   nudge = false;

@@ -86,13 +86,17 @@ export class Raft {
   get firstIndex(): number {
     return this.#core.log.firstIndex;
   }
+  /** Whether the member neither votes nor campaigns (InitialState.withholdVote). */
+  get withholdsVote(): boolean {
+    return this.#core.withheld;
+  }
   /**
-   * Returns the highest index that we can have acknowledged to the leader of `term`, unless the disk has lost data. A term is synced
-   * before any acknowledgement in it, so only this process has answered in a term that the disk did not have at the start.
+   * An index that the leader says we have acknowledged, although our log lacks that entry; else 0. Unless the vote is withheld, the
+   * caller must stop, and start again with `withholdVote`.
    */
-  acknowledgedMax(term: number): number {
-    const { log, initialTerm, acknowledged } = this.#core;
-    return term > initialTerm ? Math.min(log.lastIndex, acknowledged) : log.lastIndex;
+  get lostIndex(): number {
+    const { falseClaim, log } = this.#core;
+    return falseClaim > log.committed ? falseClaim : 0;
   }
   /** @returns -1 if the log does not have `index` */
   termAt(index: number): number {
@@ -126,7 +130,10 @@ export class Raft {
     else tickElection(this.#core);
   }
 
-  /** Handles a message of another member. Messages may be lost, repeated, late or out of order. */
+  /**
+   * Handles a message of another member. Messages may be lost, repeated, late or out of order.
+   * @throws RaftError ERR_RAFT_STATE if we lead, and a follower has committed more entries than our log has
+   */
   step(m: Message): void {
     step(this.#core, m);
   }
@@ -224,6 +231,15 @@ export class Raft {
     if (p.match === r.log.lastIndex) sendTimeoutNow(r, p);
     else r.mustReplicate = true;
     return 'started';
+  }
+
+  /**
+   * Ends a withheld vote. Call it once an entry that this process has proposed is committed and on our disk. The leader appended that
+   * entry after the loss, so it follows all entries that we had acknowledged.
+   */
+  voteAgain(): void {
+    this.#core.withheld = false;
+    this.#core.trace?.('is caught up and votes again');
   }
 
   /** Campaigns now, as if the election timeout had passed. */

@@ -24,6 +24,8 @@ export interface MemberApi {
   /** Time for which this member has known no leader; 0 while it knows one. */
   readonly leaderlessMs: number;
   readonly isLearner: boolean;
+  /** Whether the member gives no vote, because its log has lost entries and no leader has caught it up yet. */
+  readonly withholdsVote?: boolean;
   /** Whether an etcd is a member, and DNS caches may still have this pod's former address. Undefined without --stateful-set. */
   readonly awaitsDnsCaches?: boolean | undefined;
 

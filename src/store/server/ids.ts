@@ -41,24 +41,24 @@ export function clusterIdOf(memberIds: readonly bigint[]): bigint {
 }
 
 const COUNTER_SPAN = 2 ** 8;
-const TIME_SPAN = 2 ** 40;
+const START_SPAN = 2 ** 40;
 
 /**
- * Ids of proposals: the low 16 bits of the member id, 40 bits of start time in ms, and an 8-bit counter that carries into
- * the time. The low 48 bits fit a number and are the key of the completion table.
+ * Ids of proposals and of leases: the low 16 bits of the member id, 40 bits that differ between starts, and an 8-bit counter that
+ * carries into them. The low 48 bits fit a number and are the key of the completion table.
  */
 export class RequestIds {
   readonly #hi16: bigint;
   #low48: number;
 
-  /** @param wallMs Unix time in ms at the start, so that a restarted member does not repeat ids */
-  constructor(memberId: bigint, wallMs: number) {
+  /** @param start a random number, or the Unix time in ms, so that a restarted member does not repeat ids */
+  constructor(memberId: bigint, start: number) {
     this.#hi16 = memberId & 0xffffn;
-    this.#low48 = (Math.floor(wallMs) % TIME_SPAN) * COUNTER_SPAN;
+    this.#low48 = (Math.floor(start) % START_SPAN) * COUNTER_SPAN;
   }
 
   next(): number {
-    this.#low48 = (this.#low48 + 1) % (TIME_SPAN * COUNTER_SPAN);
+    this.#low48 = (this.#low48 + 1) % (START_SPAN * COUNTER_SPAN);
     return this.#low48;
   }
 

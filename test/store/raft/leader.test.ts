@@ -49,10 +49,6 @@ describe('a leader', () => {
     expect([d.step(kind, 9, { index: 1 }), d.raft.commitIndex]).toEqual([[], 0]);
   });
 
-  it('stops if a member acknowledges entries that it never had', () => {
-    expect(() => leader().ack(2, 2)).toThrow('raft: 2 has 2, we lead with 1');
-  });
-
   it('shows the progress of all members, and a follower shows none', () => {
     const d = newLeader({ voters: [3, 1], learners: [2] });
     const { Probe, Replicate } = ProgressState;

@@ -29,15 +29,94 @@ describe('a member whose disk lost entries', () => {
     expect(d.sent).toMatchObject([{ index: 9, session: 1 }]);
   });
 
-  it('votes again only when the leader names its session as caught up', () => {
+  it('votes again when its server says so, and not at the echo of its session', () => {
     const d = damaged();
     const request = { term: 2, index: 2, logTerm: 1, context: 1 };
-    d.step(K.Heartbeat, 2, { session: 7 });
+    d.step(K.Heartbeat, 2, { session: 1 });
     expect(d.step(K.PreVote, 3, request)).toEqual(['1->3 MsgPreVoteResp term=1 reject']);
     expect(d.traced).toEqual(['refuses 3 the pre-vote for term 2: our vote is withheld']);
-    expect(d.step(K.Heartbeat, 2, { session: 1 })).toEqual(['1->2 MsgHeartbeatResp term=1']);
-    expect(d.traced).toEqual(['is caught up and votes again']);
+    d.input((raft) => raft.voteAgain());
     expect(d.step(K.PreVote, 3, request)).toEqual(['1->3 MsgPreVoteResp term=2']);
+  });
+
+  it('reports its loss until the leader echoes its session, also after its vote has returned', () => {
+    const d = damaged();
+    d.input((raft) => raft.voteAgain());
+    for (const session of [0, 7])
+      expect(d.step(K.Heartbeat, 2, { session })).toEqual(['1->2 MsgHeartbeatResp term=1 reject left=2']);
+    expect(d.step(K.Heartbeat, 2, { session: 1 })).toEqual(['1->2 MsgHeartbeatResp term=1']);
+  });
+
+  it('reports only the entries that are known to match', () => {
+    const d = new Driver({ log: entries([1, 1, 1]), term: 2, commit: 1, withholdVote: true });
+    expect(d.step(K.Heartbeat, 2, { commit: 3 })).toEqual(['1->2 MsgHeartbeatResp term=2 reject left=1 commit=1']);
+  });
+
+  it('forgets a leader that has gone silent', () => {
+    const d = damaged();
+    expect(d.tick(10)).toEqual([]);
+    expect(d.raft.leader).toBe(0n);
+  });
+});
+
+describe('a member on an old copy of its disk', () => {
+  /** Entries 2 to 4 were never committed. The leader of term 2 has other entries there, which this member had acknowledged. */
+  const oldCopy = (term: number) => new Driver({ log: entries([1, 1, 1, 1]), term, commit: 1 });
+
+  it.each([1, 2])('commits none of its own entries at a heartbeat, if the copy has term %i', (term) => {
+    const d = oldCopy(term);
+    d.step(K.Heartbeat, 2, { term: 2, commit: 3 });
+    expect(d.raft.commitIndex).toBe(1);
+  });
+
+  it('commits at a heartbeat what an append of the same term has matched', () => {
+    const d = oldCopy(2);
+    d.step(K.App, 2, { index: 2, logTerm: 1 });
+    d.step(K.Heartbeat, 2, { commit: 3 });
+    expect(d.raft.commitIndex).toBe(2);
+  });
+
+  it('does not take a match with an earlier leader for a match with the next', () => {
+    const d = oldCopy(2);
+    d.step(K.App, 2, { index: 4, logTerm: 1 });
+    d.step(K.Heartbeat, 3, { term: 3, commit: 3 });
+    expect(d.raft.commitIndex).toBe(1);
+  });
+
+  it('learns of its loss from a heartbeat beyond its log', () => {
+    const d = oldCopy(2);
+    d.step(K.Heartbeat, 2, { commit: 5 });
+    expect(d.raft.lostIndex).toBe(5);
+  });
+
+  it('learns of its loss from an append that does not match the claim, and does not make the leader repeat it', () => {
+    const d = oldCopy(2);
+    d.step(K.Heartbeat, 2, { commit: 3 });
+    expect(d.raft.lostIndex).toBe(0);
+    expect(d.step(K.App, 2, { index: 3, logTerm: 2 })).toEqual([]);
+    expect(d.raft.lostIndex).toBe(3);
+  });
+
+  it('takes a mismatch beyond the claim for an ordinary conflict', () => {
+    const d = oldCopy(2);
+    d.step(K.Heartbeat, 2, { commit: 1 });
+    expect(d.step(K.App, 2, { index: 3, logTerm: 2 })).toEqual([expect.stringContaining('reject')]);
+    expect(d.raft.lostIndex).toBe(0);
+  });
+});
+
+describe('a leader that old copies have elected', () => {
+  it('fails with an explanation if a follower has committed more than its log has', () => {
+    expect(() => leader().ack(3, 9)).toThrow(
+      'member 3 has entry 9, but this member leads term 1 with a log that ends at 1',
+    );
+  });
+
+  it('does not make a sound follower believe that it has lost entries', () => {
+    const d = new Driver({ log: entries([1, 1, 1]), term: 2, commit: 3 });
+    d.step(K.Heartbeat, 2, { commit: 3 });
+    d.step(K.App, 2, { index: 3, logTerm: 2 });
+    expect(d.raft.lostIndex).toBe(0);
   });
 });
 

@@ -57,6 +57,11 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
     '1 for a day after this member has founded an empty cluster beside a backup with data, and while --restore-from names data that was not restored; else 0.',
     () => (current().isRestoreMissed ? 1 : 0),
   );
+  metrics.gauge(
+    'keel_vote_withheld',
+    '1 while this member gives no vote, because its log has lost entries and no leader has caught it up; else 0.',
+    () => (member.withholdsVote ? 1 : 0),
+  );
   metrics.gauge('keel_backend_rows', 'Rows of the backend, of all buckets.', () => current().rows);
   metrics.histograms('keel_wal_batch_entries', 'Entries of one write to the log.', () => [[ONE, current().walBatches]]);
   metrics.histograms('keel_apply_batch_entries', 'Entries applied in one turn.', () => [[ONE, current().applyBatches]]);

@@ -21,6 +21,7 @@ export function healthHandler(member: MemberApi, counts: HealthCounts): HttpHand
     const alarm = member.alarms().find((active) => !excluded.has(alarmName(active.alarm)));
     if (alarm !== undefined) return respond(unhealthy(`ALARM ${alarmName(alarm.alarm)}`));
     if (!serializable && !member.hasLeader) return respond(unhealthy('RAFT NO LEADER'));
+    if (!serializable && member.withholdsVote) return respond(unhealthy('VOTE WITHHELD'));
     tryRead(member, serializable, (failure) => {
       respond(failure === null ? plain(200, healthJson('true', '')) : unhealthy(`RANGE ERROR:${failure}`));
     });

@@ -31,6 +31,7 @@ const nonLearner: Check = {
   name: 'non_learner',
   run: (member, cb) => {
     if (member.isLearner) return cb('not supported for learner');
+    if (member.withholdsVote) return cb('this member withholds its vote until a leader has caught it up');
     // A member that joins learns its role from the log, so until then it may be a learner.
     const knowsRole = member.members().some(({ id }) => id === member.memberId);
     cb(knowsRole ? null : 'this member does not know its role in the cluster yet');

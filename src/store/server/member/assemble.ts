@@ -93,7 +93,8 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
     { ...opened, applier, installer, leadership, agreement },
     {
       log: base.log,
-      ids: base.ids,
+      // As in etcd, the IDs of leases follow the clock.
+      leaseIds: new RequestIds(opened.memberId, base.clock.wall()),
       gate,
       authCalls,
       proposer,
@@ -126,7 +127,8 @@ function makeBase(opened: MemberParts) {
   const log = env.log.with({ caller: 'store/server/member/member.ts' });
   const waker = new Waker(env);
   const successors = new Successors(opened);
-  const ids = new RequestIds(memberId, env.clock.wall());
+  // A restored VM repeats the clock of an earlier start. An old entry must never pass for a proposal of this process.
+  const ids = new RequestIds(memberId, env.crypto.randomBytes(5).readUIntBE(0, 5));
   return { ...opened, log, waker, successors, ids, clock: env.clock, wake: waker.wake };
 }
 
@@ -213,12 +215,13 @@ function makeControl(
   // Background jobs, and the start of service
   const jobs = new BackgroundJobs({ ...base, proposer, reads, refuseRequests, quotaQueue });
   const initialAuth = new InitialAuth(base);
-  const publisher = new Publisher({ ...base, proposer }, () => {
+  const withheld = new WithheldVote(base, log);
+  const checkAndServe = (): void =>
     jobs.corruption.initial((why) => {
       if (why !== null) env.fatal(new Error(why));
       else initialAuth.beforeServing(() => member().onReady?.());
     });
-  });
+  const publisher = new Publisher({ ...base, proposer }, () => withheld.published(checkAndServe));
   const finder = new PeerFinder({ ...base, publisher, peers });
   const inspector = new Inspector({ ...base, changes, peers, publisher });
   const tlsChange = new TlsChange({ ...base, peers, inspector, removal });
@@ -238,6 +241,7 @@ function makeControl(
     versions,
     jobs,
     initialAuth,
+    withheld,
     publisher,
     finder,
     inspector,
@@ -253,13 +257,12 @@ function makeTimed(
   base: Base,
   { kept, memory }: Replication,
   { proposer, reads, gate, leases, agreement }: Requests,
-  { initialAuth, publisher, jobs, versions, placement, reconciler, finder, backup, missedRestore }: Control,
+  { initialAuth, withheld, publisher, jobs, versions, placement, reconciler, finder, backup, missedRestore }: Control,
 ) {
-  const { env, config, log, raft, mvcc, tokens, successors, wake } = base;
+  const { env, config, raft, mvcc, tokens, successors, wake } = base;
   const { electionMs, heartbeatMs } = config;
   const disk = new DiskWatch({ ...base, memory });
   const early = new EarlyCampaign(base, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
-  const withheld = new WithheldVote(base, log);
   const stalls = new Stalls({ ...base, publisher });
   // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.
   const stepDown = { tick: () => handOver(base, successors.ranked()[0], electionMs, () => {}) };

@@ -71,7 +71,7 @@ const DNS_CACHE_MS = 35_000;
 /** Objects that the calls of a member use, made in assemble.ts. */
 export interface MemberServices {
   readonly log: Logger;
-  readonly ids: RequestIds;
+  readonly leaseIds: RequestIds;
   readonly gate: AuthGate;
   readonly authCalls: AuthApi;
   readonly traffic: TrafficApi;
@@ -181,6 +181,10 @@ export class Member implements MemberApi, MemberEvents {
     return this.inside.raft.isLearner;
   }
 
+  get withholdsVote(): boolean {
+    return this.inside.raft.withholdsVote;
+  }
+
   get awaitsDnsCaches(): boolean | undefined {
     if (!this.config.statefulSet) return undefined;
     const { env, hub, membership } = this.inside;
@@ -248,10 +252,10 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   leaseGrant(req: { id: bigint; ttl: number }, ctx: CallContext, done: Completion<{ id: bigint; ttl: number }>): void {
-    const { ids } = this.#services;
+    const { leaseIds } = this.#services;
     let { id } = req;
     // Choose the id before the proposal, so that every member applies the same id. It is positive, as in etcd.
-    while (id === 0n) id = ids.full(ids.next()) & MAX_INT64;
+    while (id === 0n) id = leaseIds.full(leaseIds.next()) & MAX_INT64;
     const body = LeaseGrantRequest.encode({ id, ttl: this.inside.lessor.raised(req.ttl) });
     this.#gate.asUser(ctx, done, () => this.#proposer.propose(InternalKind.LEASE_GRANT, body, done, ctx, GRANT_COST));
   }

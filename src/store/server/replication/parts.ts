@@ -28,7 +28,7 @@ export interface MemberParts extends ReplicatedState {
 
 /** Callbacks to the owner of a member. */
 export interface MemberEvents {
-  /** The member has published itself: it serves clients from now on. */
+  /** The member has published itself, and votes: it serves clients from now on. */
   onReady: (() => void) | null;
   /** Entries are about to be applied. `onAnswered` follows in the same turn. */
   onAnswering: (() => void) | null;

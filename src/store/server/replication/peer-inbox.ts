@@ -1,13 +1,17 @@
 import type { Env } from '../../../base/util/interfaces/env.js';
 import type { PeerHandlers, PeerResponder, SnapshotSink } from '../../peer/index.js';
 import type { Message, Raft, SnapshotMeta } from '../../raft/index.js';
-import { MessageKind } from '../../raft/index.js';
+import { MessageKind, RaftError } from '../../raft/index.js';
 import { WalError } from '../../storage/wal/index.js';
 import { noteDamage } from '../data-dir/damage.js';
 import type { Folders } from '../data-dir/paths.js';
 import { logFolder } from '../data-dir/paths.js';
 import type { Proposals } from './proposals.js';
 import type { SnapshotTransfer } from './snapshots/snapshot-transfer.js';
+
+const ELECTED_BY_OLD_COPY =
+  'An old copy of a data directory has probably helped to elect this member, which lacks acknowledged writes. ' +
+  'Keep that other member\'s data directory, and see "A leader lacks entries of a follower" in the runbook';
 
 export interface PeerInboxParts {
   readonly env: Env;
@@ -38,12 +42,11 @@ export class PeerInbox implements PeerHandlers {
     const { raft, ticker, linkWatch, wake } = this.#parts;
     const tellsNothingNew = messages.every((message) => this.#isLateResponse(message));
     for (const message of messages) {
-      if (message.kind === MessageKind.Heartbeat) {
-        this.#checkLogEnd(message);
-        ticker.heartbeat();
-      } else if (message.kind === MessageKind.App) ticker.appended();
+      if (message.kind === MessageKind.Heartbeat) ticker.heartbeat();
+      else if (message.kind === MessageKind.App) ticker.appended();
       else if (message.kind === MessageKind.HeartbeatResp) linkWatch.heartbeatAnswered(from);
-      if (!this.#hasNoRoomFor(message)) raft.step(message);
+      if (!this.#hasNoRoomFor(message)) this.#step(message);
+      if (raft.lostIndex > 0 && !raft.withholdsVote) return this.#stopForRepair();
     }
     if (!tellsNothingNew || raft.hasReady()) wake();
   }
@@ -64,16 +67,26 @@ export class PeerInbox implements PeerHandlers {
     return raft.logBytes > backlogBytes() && raft.appliedStableIndex < raft.commitIndex;
   }
 
+  #step(message: Message): void {
+    const { raft, env } = this.#parts;
+    try {
+      raft.step(message);
+    } catch (err) {
+      if (!(err instanceof RaftError)) throw err;
+      // Write no note: only the operator can tell which of the two histories to keep.
+      env.fatal(new RaftError(err.code, `${err.message}. ${ELECTED_BY_OLD_COPY}`));
+    }
+  }
+
   /**
-   * Stops the member if its log lacks entries that it had acknowledged. A heartbeat's commit index is never above the acknowledged entries.
-   * The log can lose its end unnoticed if a power cut reverts the mark: damage then looks like a torn tail. An old copy of the
-   * log can even be long enough, if it ends in entries that were never committed. Those must not be applied.
+   * Stops a member whose log lacks entries that it had acknowledged, so that the next start sets the log aside. The directory is an old
+   * copy, or a power cut has reverted the mark, after which damage looks like a torn tail.
    */
-  #checkLogEnd({ commit, term }: Message): void {
+  #stopForRepair(): void {
     const { raft, env, config } = this.#parts;
-    if (commit <= raft.acknowledgedMax(term) || term < raft.term || raft.status().withheld) return;
-    const fault = commit > raft.lastIndex ? `ends at entry ${raft.lastIndex}` : `is older than term ${term}`;
-    const reason = `the log ${fault}, and this member had acknowledged entry ${commit}`;
+    const { lostIndex, lastIndex } = raft;
+    const fault = lostIndex > lastIndex ? `ends at entry ${lastIndex}` : "differs from the leader's";
+    const reason = `the log ${fault}, and this member had acknowledged entry ${lostIndex}`;
     noteDamage(env.disk, config.dataDir, 'log', reason);
     env.fatal(new WalError('ERR_WAL_ROT', reason, logFolder(config)));
   }

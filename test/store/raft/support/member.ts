@@ -38,7 +38,7 @@ export interface Disk {
   offsetTerm: number;
   entries: Entry[];
   machine: Machine;
-  /** Whether entries were lost, and no leader has confirmed that they are back. */
+  /** Whether entries were lost, and the vote has not returned yet. */
   lost: boolean;
 }
 
@@ -57,6 +57,10 @@ export interface Settings extends Partial<Omit<RaftConfig, 'id' | 'initial' | 's
   /** Replacement from a build with a known bug. */
   readonly Raft?: typeof Raft;
 }
+
+/** Numbers the entries of all members in the order in which their leaders have made them. */
+const entryNumbers = new WeakMap<Entry, number>();
+let entryCount = 0;
 
 /** A member on a disk that loses what was not persisted; persisting and applying may be left to the test. */
 export class Member {
@@ -79,6 +83,9 @@ export class Member {
   /** Data of snapshots that arrived, by index. */
   readonly #staged = new Map<number, Machine>();
   #starts = 0;
+  /** Any entry that was made after this process started stands for the entry with which a server publishes itself. */
+  #entriesAtStart = 0;
+  #publishedIndex = Number.POSITIVE_INFINITY;
 
   constructor(id: NodeId, conf: ConfState, events: MemberEvents, settings: Settings, traced: boolean, seed: number) {
     this.id = id;
@@ -105,6 +112,8 @@ export class Member {
   start(): void {
     const { disk } = this;
     this.machine = disk.machine;
+    this.#entriesAtStart = entryCount;
+    this.#publishedIndex = Number.POSITIVE_INFINITY;
     this.raft = new (this.settings.Raft ?? Raft)({
       electionTicks: 10,
       heartbeatTicks: 1,
@@ -153,9 +162,11 @@ export class Member {
     for (;;) {
       const raft = this.raft;
       if (raft === null) return;
-      if (this.disk.lost && !raft.status().withheld) this.disk.lost = false;
+      if (raft.withholdsVote && raft.stableIndex >= this.#publishedIndex) raft.voteAgain();
+      if (!raft.withholdsVote) this.disk.lost = false;
       if (raft.hasReady()) {
         const rd = raft.ready();
+        for (const e of rd.entries) if (!entryNumbers.has(e)) entryNumbers.set(e, ++entryCount);
         this.events.ready(this, rd);
         this.#sendAll(rd.messages);
         this.writes.push(rd);
@@ -223,6 +234,8 @@ export class Member {
         confState,
         history: extended(this.machine, describe(e)),
       };
+      const isNew = (entryNumbers.get(e) ?? 0) > this.#entriesAtStart;
+      if (isNew) this.#publishedIndex = Math.min(this.#publishedIndex, e.index);
       this.events.apply(this, e);
       this.up.applied(e.index);
     }
