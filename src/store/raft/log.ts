@@ -19,6 +19,15 @@ interface Write {
   readonly snapshot: SnapshotMeta | null;
   /** Term of the campaign that this Ready began; 0 if none. */
   readonly candidateTerm: number;
+  /** Commit index that is synced because it covers a configuration change; 0 if none. */
+  readonly commit: number;
+}
+
+/** What one write must make durable. */
+interface Offer {
+  readonly entries: readonly Entry[];
+  readonly snapshot: SnapshotMeta | null;
+  readonly syncsCommit: boolean;
 }
 
 /**
@@ -42,6 +51,10 @@ export class RaftLog {
   #offered: number;
   #applying: number;
   #applied: number;
+  /** Configuration changes up to this index may be applied: a restart would apply them too. */
+  #stableCommit: number;
+  /** A configuration change is committed, and no write that syncs its commit index has been offered yet. */
+  #mustSyncCommit = false;
   /** Bytes of all entries in memory. */
   #bytes = 0;
   /** Bytes of the entries after `committed`. */
@@ -62,6 +75,7 @@ export class RaftLog {
     this.#offset = offset;
     this.#offsetTerm = offsetTerm;
     this.#committed = committed;
+    this.#stableCommit = committed;
     this.#applying = applied;
     this.#applied = applied;
     this.#stable = this.lastIndex;
@@ -214,7 +228,11 @@ export class RaftLog {
       index <= this.lastIndex,
       () => `raft: commit ${index} is past the last entry ${this.lastIndex}: was the log lost?`,
     );
-    for (let i = this.#committed + 1; i <= index; i++) this.#uncommittedBytes -= entryBytes(this.at(i));
+    for (let i = this.#committed + 1; i <= index; i++) {
+      const entry = this.at(i);
+      this.#uncommittedBytes -= entryBytes(entry);
+      if (entry.type !== EntryType.NORMAL) this.#mustSyncCommit = true;
+    }
     this.#committed = index;
     return true;
   }
@@ -240,7 +258,7 @@ export class RaftLog {
   }
 
   /** Takes the snapshot or the entries that were not yet handed to the disk. Entries after a snapshot come with the next call. */
-  offer(token: number, candidateTerm: number): { entries: readonly Entry[]; snapshot: SnapshotMeta | null } {
+  offer(token: number, candidateTerm: number): Offer {
     const snapshot = this.#snapshotOffered ? null : this.#snapshot;
     let entries = NO_ENTRIES;
     if (snapshot !== null) this.#snapshotOffered = true;
@@ -248,8 +266,11 @@ export class RaftLog {
       entries = this.#entries.slice(this.#offered - this.#offset);
       this.#offered = this.lastIndex;
     }
-    this.#writes.push({ token, last: entries.length > 0 ? this.lastIndex : 0, snapshot, candidateTerm });
-    return { entries, snapshot };
+    const syncsCommit = this.#mustSyncCommit && !this.hasUnoffered;
+    if (syncsCommit) this.#mustSyncCommit = false;
+    const commit = syncsCommit ? this.#committed : 0;
+    this.#writes.push({ token, last: entries.length > 0 ? this.lastIndex : 0, snapshot, candidateTerm, commit });
+    return { entries, snapshot, syncsCommit };
   }
 
   /**
@@ -274,6 +295,7 @@ export class RaftLog {
     const lastAhead = Math.min(w.last, this.#applying);
     for (let i = this.#stable + 1; i <= lastAhead; i++) this.#aheadBytes -= entryBytes(this.at(i));
     if (w.last > this.#stable) this.#stable = w.last;
+    if (w.commit > this.#stableCommit) this.#stableCommit = w.commit;
     return w;
   }
 
@@ -282,9 +304,9 @@ export class RaftLog {
   /** Whether the entry after `applying` may be handed out now. */
   get hasUnapplied(): boolean {
     if (this.#applying >= this.#committed || this.#snapshot !== null || this.#applyIsFull) return false;
-    if (this.#applying < this.#stable) return true;
-    // A configuration change waits for our own disk, so that a crash cannot lose a change that was already in effect here.
-    return this.#aheadBytes < this.aheadBytesMax && this.at(this.#applying + 1).type === EntryType.NORMAL;
+    // A configuration change waits until our own disk has its commit index, so that a crash cannot undo a change that was in effect here.
+    if (this.at(this.#applying + 1).type !== EntryType.NORMAL) return this.#applying < this.#stableCommit;
+    return this.#applying < this.#stable || this.#aheadBytes < this.aheadBytesMax;
   }
 
   get #applyIsFull(): boolean {

@@ -416,13 +416,13 @@ export class Raft {
     const split = r.log.hasUnoffered;
     const commit = split ? Math.min(r.log.committed, r.log.offered) : r.log.committed;
     const promised = r.term !== this.#hardTerm || r.vote !== this.#hardVote;
-    if (promised || commit !== this.#hardCommit) {
+    if (promised || offered.syncsCommit || commit !== this.#hardCommit) {
       this.#hardTerm = r.term;
       this.#hardVote = r.vote;
       this.#hardCommit = commit;
       rd.hardState = { term: r.term, vote: r.vote, commit };
     }
-    rd.mustSync = promised || rd.entries.length > 0 || rd.snapshot !== null;
+    rd.mustSync = promised || offered.syncsCommit || rd.entries.length > 0 || rd.snapshot !== null;
     rd.committedEntries = r.log.takeCommitted();
     rd.messages = r.messages;
     if (!split) {

@@ -21,6 +21,7 @@ export class Removal {
   readonly #end: () => void;
   readonly #hasList: boolean;
   #state: 'member' | 'removed' | 'ending' = 'member';
+  #respond: (() => void) | null = null;
 
   /**
    * @param end stops the member; called once
@@ -39,15 +40,20 @@ export class Removal {
     return this.#state !== 'member';
   }
 
-  /** Called when this member has applied its own removal. */
-  applied(): void {
-    if (this.#state !== 'member') return;
+  /**
+   * Called when this member has applied its own removal.
+   * @param respond called once another voter has applied it too, or after DELAY_MS. The operator may then switch this machine off.
+   */
+  applied(respond = (): void => {}): void {
+    if (this.#state !== 'member') return respond();
     this.#logRemoval('data-dir used by this member must be removed');
+    this.#respond = respond;
     const { voters } = this.#raft.confState;
     if (voters.length === 0) return this.#endSoon();
     this.#state = 'removed';
     this.#timers.set(DELAY_MS, () => {
       if (this.#state !== 'removed') return;
+      this.#respondOnce();
       const left = voters.map(hex);
       this.#log.warn('waiting to stop until another voter has applied the removal of this member', { voters: left });
     });
@@ -68,6 +74,11 @@ export class Removal {
     this.#endSoon();
   }
 
+  #respondOnce(): void {
+    this.#respond?.();
+    this.#respond = null;
+  }
+
   #logRemoval(wayOut: string): void {
     this.#log.warn('server error', { error: REMOVED, member: hex(this.#raft.id) });
     this.#log.warn(this.#hasList ? 'this member keeps its data, and joins again if --members-file lists it' : wayOut);
@@ -76,6 +87,7 @@ export class Removal {
   /** Stops the member after a delay, so that pending messages still reach the peers. */
   #endSoon(): void {
     this.#state = 'ending';
+    this.#respondOnce();
     this.#timers.set(DELAY_MS, () => {
       this.isOver = true;
       this.#end();

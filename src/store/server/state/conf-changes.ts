@@ -19,7 +19,7 @@ export interface ConfChangesParts {
   readonly ids: RequestIds;
   readonly proposals: OwnProposals;
   readonly peers: { update(): void };
-  readonly removal: { applied(): void };
+  readonly removal: { applied(onConfirmed: () => void): void };
   readonly agreement: { judgedLearner(id: bigint, index: number, isAccepted: boolean): void };
 }
 
@@ -54,8 +54,9 @@ export class ConfChanges {
     const fields = { change: change.kind, member: hex(change.id) };
     if (refused === null) log.info('applied a configuration change', fields);
     else log.warn('refused a configuration change', { ...fields, error: refused.code });
-    this.#respond(cc.id, refused);
-    if (change.kind === 'remove' && change.id === raft.id && refused === null) removal.applied();
+    const respond = this.#responder(cc.id, refused);
+    if (change.kind === 'remove' && change.id === raft.id && refused === null) removal.applied(respond);
+    else respond();
   }
 
   #check(change: MemberChange, index: number): ServerError | null {
@@ -68,13 +69,12 @@ export class ConfChanges {
     return refused;
   }
 
-  #respond(id: bigint, refused: ServerError | null): void {
+  #responder(id: bigint, refused: ServerError | null): () => void {
     const { ids, proposals, membership } = this.#parts;
     const pending: PendingProposal<MemberInfo[]> | undefined = ids.isOwn(id)
       ? proposals.applied(ids.low48(id))
       : undefined;
-    if (refused !== null) pending?.done.fail(refused);
-    else pending?.done.ok(membership.list());
+    return () => (refused === null ? pending?.done.ok(membership.list()) : pending?.done.fail(refused));
   }
 }
 
