@@ -117,6 +117,24 @@ groups:
           summary: 'The member {{ $labels.server_id }} has raised the alarm {{ $labels.alarm_type }}, and writes are refused.'
           runbook_url: docs/store/monitoring.md#keelalarmraised
 
+      - alert: KeelMemberDiverged
+        expr: keel_state_diverged{job=~".*keel.*"} > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} rejects all clients, because its state differs from that of the majority. Replace it.'
+          runbook_url: docs/store/monitoring.md#keelmemberdiverged
+
+      - alert: KeelVoteWithheld
+        expr: keel_vote_withheld{job=~".*keel.*"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has lost log entries, and does not vote until a leader has caught it up.'
+          runbook_url: docs/store/monitoring.md#keelvotewithheld
+
       - alert: KeelMemoryBudgetTooSmall
         expr: keel_memory_keys_ratio{job=~".*keel.*"} > 1
         for: 5m

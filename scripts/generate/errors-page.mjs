@@ -57,6 +57,7 @@ export async function errorsPage() {
   const request = [
     ['the metadata `client-api-version` is not UTF-8', errors.RPC_STATUS.invalidClientApiVersion],
     ["a call of Go's client at a member that is cut off", errors.RPC_STATUS.sentAway],
+    ['any request at a member that has diverged', errors.RPC_STATUS.diverged],
     ['an unknown health service', errors.RPC_STATUS.unknownHealthService],
     ['no message', errors.NO_MESSAGE],
     ['an invalid message', errors.undecodable('unexpected EOF')],

@@ -77,6 +77,7 @@ const REFUSED_UNPROPOSED = new Set([
   'etcdserver: not capable',
   NOT_FOR_LEARNERS,
   'raft proposal dropped',
+  'keel: this member has diverged from the majority; use another member',
 ]);
 
 /** Whether a reachable member cannot serve now, as a learner or one without a leader. Others are then preferred. */

@@ -1,5 +1,6 @@
 import { AlarmAction, AlarmType } from '../../base/wire/index.js';
 import { noteDamage } from '../../store/server/data-dir/damage.js';
+import { readNote } from '../../store/server/data-dir/markers.js';
 import { memberFolder } from '../../store/server/data-dir/paths.js';
 import { Bucket } from '../../store/storage/backend/index.js';
 import { AS_ROOT } from '../caller.js';
@@ -39,13 +40,11 @@ export const skew: FaultSpec = {
  */
 export function skewed({ nodes, skewed: ever }: SimCluster): string | null {
   if (!ever) return null;
+  for (const node of nodes) emptyIfStuck(node);
   const up = nodes.filter((node) => node.ready && !node.leaving);
   const some = up.filter(hasSkew);
   const none = up.filter((node) => !hasSkew(node));
   if (some.length === 0 || none.length === 0) return disarm(up);
-  // The diverged state reached the majority before it was detected. The others have rebuilt theirs from their logs,
-  // differ again and have raised the alarm. An operator must decide then.
-  if (some.length > none.length) for (const node of none) emptyDamaged(node);
   return `the states of ${some.map((node) => node.name).join(' ')} differ, and nobody has done anything about it`;
 }
 
@@ -59,13 +58,15 @@ function disarm(nodes: readonly SimNode[]): string | null {
   return 'the members are equal, and CORRUPT is raised';
 }
 
-/** Empties a member that cannot repair itself, as an operator would. */
-function emptyDamaged(node: SimNode): void {
+/**
+ * Empties a member that cannot repair itself, as an operator would. That happens if the diverged state has reached the majority before it
+ * was detected: the others then rebuild theirs from their logs, and differ again.
+ */
+function emptyIfStuck(node: SimNode): void {
   const { disk, config } = node;
   const { dataDir } = config;
-  const member = node.member;
   const tried = disk.list(memberFolder(dataDir)).some((name) => name.startsWith('damaged-'));
-  if (member === null || !tried || member.alarms().every((alarm) => alarm.memberId !== member.memberId)) return;
+  if (!node.member?.isDiverged || !tried || !readNote(disk, dataDir, 'state.diverged')) return;
   node.rotten = true;
   node.crash('process');
   for (const part of ['store', 'log'] as const) noteDamage(disk, dataDir, part, 'an operator wants it empty');

@@ -170,6 +170,8 @@ export const RPC_STATUS = {
   watchCanceled: etcd(Code.CANCELLED, 'watch canceled'),
   /** After exactly this text, Go's client repeats even a write (`isSafeRetryMutableRPC` in etcd's client/v3/retry.go). */
   sentAway: { code: Code.UNAVAILABLE, message: 'there is no connection available' },
+  /** Keel's client repeats even a write after this text. */
+  diverged: { code: Code.UNAVAILABLE, message: 'keel: this member has diverged from the majority; use another member' },
   unknownHealthService: { code: Code.NOT_FOUND, message: 'unknown service' },
 } as const;
 

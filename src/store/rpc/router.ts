@@ -4,7 +4,7 @@ import { CallTable } from '../../base/util/collections/call-table.js';
 import type { Env, Tracer } from '../../base/util/interfaces/env.js';
 import { nullLogger } from '../../base/util/interfaces/log.js';
 import type { Rpc } from '../../base/wire/index.js';
-import { decodeRequest, TOP_LIMIT_MAX, TopMember, TopResponse, WireError } from '../../base/wire/index.js';
+import { decodeRequest, Health, KV, TOP_LIMIT_MAX, TopMember, TopResponse, WireError } from '../../base/wire/index.js';
 import type { MemberApi } from '../server/index.js';
 import type { ResponseEnv, StreamCall, UnaryCall } from './call.js';
 import type { Status } from './errors.js';
@@ -14,6 +14,7 @@ import { AuditedCall } from './interceptors/audit/audited-call.js';
 import { CallMetrics, ClientVersions } from './interceptors/call-metrics.js';
 import { CutOffs } from './interceptors/cut-offs.js';
 import { Failover } from './interceptors/failover/failover.js';
+import { needsLeader, retriesElsewhere } from './interceptors/failover/retried.js';
 import { LeaderCheck } from './interceptors/leader-check.js';
 import { Limiter } from './interceptors/limits/limiter.js';
 import type { SlowCalls } from './interceptors/slow-calls.js';
@@ -114,6 +115,7 @@ export class Router implements StreamContext {
     this.limiter = new Limiter(member, partsEnv, options.configuredLimits ?? []);
     this.limiter.table.onChanged = () => this.#limitsChanged();
     member.traffic.limit = (request) => changeLimits(this.limiter.table, request);
+    member.onDiverged = () => this.#endStreams(RPC_STATUS.diverged);
     const built = [
       kvRoutes,
       watchRoutes,
@@ -171,11 +173,9 @@ export class Router implements StreamContext {
       call.decoded = request;
       if (this.#audit !== null) call = new AuditedCall(this.#audit, route.rpc, call);
       const { learner } = route;
-      const refused = this.#refusal(
-        call,
-        this.clientVersions.unary,
-        learner === true || (learner !== false && learner(request)),
-      );
+      const forLearner = learner === true || (learner !== false && learner(request));
+      const refused =
+        this.#divergedStatus(route.rpc, call, request) ?? this.#refusal(call, this.clientVersions.unary, forLearner);
       if (refused !== null) call.refuse(refused);
       else if (this.#failover?.isCutOff) this.#runOrSendAway(this.#failover, route, request, call);
       else this.#run(route, request, call);
@@ -219,7 +219,7 @@ export class Router implements StreamContext {
       call.trace = trace;
       const refused = this.#stopped
         ? SERVER_STATUS.ERR_STOPPED
-        : this.#refusal(call, this.clientVersions.stream, route.learner);
+        : (this.#divergedStatus(route.rpc, call) ?? this.#refusal(call, this.clientVersions.stream, route.learner));
       const admit = (): void => {
         if (this.limiter.limitCount === 0) this.#open(route, call, trace);
         else this.limiter.admitStream(route, call, () => this.#open(route, call, trace));
@@ -262,6 +262,14 @@ export class Router implements StreamContext {
     return TopResponse.encode({ ...report, members: [TopMember.make({ limits: this.limiter.table.list() })] });
   }
 
+  /** A member that has diverged serves only gRPC's health service, which liveness probes use. */
+  #divergedStatus(rpc: Rpc, call: UnaryCall | StreamCall, request?: unknown): Status | null {
+    if (!this.#member.isDiverged || rpc.service === Health.Check.service) return null;
+    // Go's client repeats a read at its next endpoint after any UNAVAILABLE, but a write only after one text.
+    const isWrite = request !== undefined && rpc.path !== KV.Range.path && needsLeader(rpc, request);
+    return isWrite && this.#failover !== null && retriesElsewhere(call) ? RPC_STATUS.sentAway : RPC_STATUS.diverged;
+  }
+
   #refusal(call: UnaryCall | StreamCall, versions: ClientVersions, forLearner: boolean): Status | null {
     if (!forLearner && this.#member.isLearner) return SERVER_STATUS.ERR_NOT_SUPPORTED_FOR_LEARNER;
     const version = call.metadata('client-api-version');
@@ -302,7 +310,11 @@ export class Router implements StreamContext {
     this.#leaderCheck.stop();
     this.#failover?.stop();
     this.limiter.stop();
-    for (const { call } of [...this.#streams.values()]) call.end(SERVER_STATUS.ERR_STOPPED);
+    this.#endStreams(SERVER_STATUS.ERR_STOPPED);
+  }
+
+  #endStreams(status: Status): void {
+    for (const { call } of [...this.#streams.values()]) call.end(status);
     this.#streams.clear();
   }
 }

@@ -24,6 +24,8 @@ export interface MemberApi {
   /** Time for which this member has known no leader; 0 while it knows one. */
   readonly leaderlessMs: number;
   readonly isLearner: boolean;
+  /** Whether the member's state has differed from the majority's, and has not agreed since. It must serve no client then. */
+  readonly isDiverged?: boolean;
   /** Whether the member gives no vote, because its log has lost entries and no leader has caught it up yet. */
   readonly withholdsVote?: boolean;
   /** Whether an etcd is a member, and DNS caches may still have this pod's former address. Undefined without --stateful-set. */
@@ -97,6 +99,8 @@ export interface MemberApi {
   readonly traffic: TrafficApi;
   /** Called when a lease has ended, unless a call to this member has revoked it. Set by the owner of the audit log. */
   onLeaseEnded: ((id: bigint, result: LeaseEnd) => void) | null;
+  /** Called when the member learns that its state differs. Set by the owner of the clients' streams. */
+  onDiverged?: (() => void) | null;
 }
 
 /** The effect of a lease's end on the store. */

@@ -62,6 +62,11 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
     '1 while this member gives no vote, because its log has lost entries and no leader has caught it up; else 0.',
     () => (member.withholdsVote ? 1 : 0),
   );
+  metrics.gauge(
+    'keel_state_diverged',
+    "1 while this member rejects all clients, because its state has differed from the majority's and has not agreed since; else 0.",
+    () => (member.isDiverged ? 1 : 0),
+  );
   metrics.gauge('keel_backend_rows', 'Rows of the backend, of all buckets.', () => current().rows);
   metrics.histograms('keel_wal_batch_entries', 'Entries of one write to the log.', () => [[ONE, current().walBatches]]);
   metrics.histograms('keel_apply_batch_entries', 'Entries applied in one turn.', () => [[ONE, current().applyBatches]]);

@@ -20,6 +20,7 @@ export function healthHandler(member: MemberApi, counts: HealthCounts): HttpHand
     const serializable = request.query.get('serializable') === 'true';
     const alarm = member.alarms().find((active) => !excluded.has(alarmName(active.alarm)));
     if (alarm !== undefined) return respond(unhealthy(`ALARM ${alarmName(alarm.alarm)}`));
+    if (member.isDiverged) return respond(unhealthy('STATE DIVERGED'));
     if (!serializable && !member.hasLeader) return respond(unhealthy('RAFT NO LEADER'));
     if (!serializable && member.withholdsVote) return respond(unhealthy('VOTE WITHHELD'));
     tryRead(member, serializable, (failure) => {

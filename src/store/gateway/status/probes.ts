@@ -15,6 +15,7 @@ export interface Check {
 const dataCorruption: Check = {
   name: 'data_corruption',
   run: (member, cb) => {
+    if (member.isDiverged) return cb('this member has diverged from the majority');
     const corrupt = member.alarms().some(({ alarm }) => alarm === AlarmType.CORRUPT);
     cb(corrupt ? 'alarm activated: CORRUPT' : null);
   },

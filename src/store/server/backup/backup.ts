@@ -31,6 +31,7 @@ import { BackupWriter } from './write/writer.js';
 export interface BackupParts
   extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {
   readonly reads: ReadBarrier;
+  readonly quarantine: { readonly isActive: boolean };
 }
 
 /** A member that is `stopping` only uploads its last entries. */
@@ -189,7 +190,9 @@ export class Backup {
   }
 
   #chooseRole(now: number, { isBehind }: { isBehind: boolean }): void {
-    const { raft, backend } = this.#parts;
+    const { raft, backend, quarantine } = this.#parts;
+    // A state that differs from the majority's must not reach the backup.
+    if (quarantine.isActive) return this.#become('standby');
     // Only a current member may be primary. A member that is cut off or behind must not choose the history or delete old files.
     const isCurrent = raft.leader !== 0n && backend.appliedTerm === raft.term;
     if (this.#wasLeader && !raft.isLeader) this.#become('standby');

@@ -125,6 +125,9 @@ export function setAside(env: Env, config: Folders, parts: readonly DamagedPart[
   disk.fsyncDir(aside);
   disk.fsyncDir(member);
   for (const part of parts) setNote(disk, dataDir, `${part}.damaged`, null);
+  // An empty note says that the store is new, but that its hash has yet to agree.
+  if (parts.includes('store') && readNote(disk, dataDir, 'state.diverged'))
+    setNote(disk, dataDir, 'state.diverged', '');
   env.log.error('damaged data was set aside; this member is repaired from its log or from its peers', {
     caller: 'store/server/data-dir/damage.ts',
     damaged: damage.part,

@@ -44,6 +44,8 @@ export interface Files {
   readonly noted: Damage | null;
   /** Why the member has stopped with a state that differs from its cluster's. */
   readonly differs: string | null;
+  /** How the state has differed from the majority's, unless the store has been rebuilt since. */
+  readonly diverged: string | null;
   /** The last run ended because a peer refused the member as removed. */
   readonly wasRemoved: boolean;
   /** The data of an earlier member of this directory is set aside here. */
@@ -84,6 +86,7 @@ export function inspect(disk: Disk, folders: Folders): Files {
     traces: [...kept, ...names.filter(isTrace).map((name) => `${member}/${name}`)],
     noted: readNotedDamage(disk, folders),
     differs: readNote(disk, dataDir, 'state.differs'),
+    diverged: readNote(disk, dataDir, 'state.diverged') || null,
     wasRemoved: readNote(disk, dataDir, 'removed') !== null,
     hasRemovedData: names.some((name) => paths.REMOVED_DATA.test(name)),
     founders: readFounders(disk, dataDir),

@@ -53,6 +53,7 @@ export const NOTES = [
   'store.damaged',
   'log.damaged',
   'state.differs',
+  'state.diverged',
   'wal.path',
   'wal.replacing',
   'volume.id',

@@ -4,7 +4,6 @@ import type { HashKvResult } from '../../mvcc/index.js';
 import type { AlarmRequest as AlarmArgs, Completion, Refused } from '../api.js';
 import { quotaBytes, requestTimeoutMs } from '../config.js';
 import type { MemberParts } from '../replication/parts.js';
-import type { Successors } from '../replication/placement/successors.js';
 import type { QuotaQueue } from '../requests/quota-queue.js';
 import { AlarmAction, AlarmType } from '../state/alarms.js';
 import { Quota } from '../state/quota.js';
@@ -14,9 +13,9 @@ import { AutoCompactor } from './auto-compactor.js';
 import { AutoDefrag } from './auto-defrag.js';
 import { CorruptionCheck } from './corruption-check.js';
 import { Divergence } from './divergence.js';
-import { mayRebuild, stopDiverged } from './divergence-repair.js';
 import { EarlyCompactor } from './early-compactor.js';
 import { serveHashKv } from './hashes.js';
+import type { Quarantine } from './quarantine.js';
 import { QuotaWarning } from './quota-warning.js';
 
 export interface BackgroundJobsParts
@@ -25,15 +24,13 @@ export interface BackgroundJobsParts
     'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms' | 'membership'
   > {
   readonly log: Logger;
-  readonly successors: Successors;
   readonly proposer: { readonly propose: Propose };
   /** Undefined without --adaptive-compaction. */
   readonly quotaQueue: QuotaQueue | undefined;
   readonly wake: () => void;
   /** Runs `go` after a round of ReadIndex. */
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
-  /** Refuses all further requests, since the member is about to stop. */
-  readonly refuseRequests: () => void;
+  readonly quarantine: Pick<Quarantine, 'diverged' | 'replaced'>;
 }
 
 /** Background work of a member: automatic compaction, the quota, and comparisons with its peers. */
@@ -46,7 +43,6 @@ export class BackgroundJobs {
   readonly #earlyCompactor: EarlyCompactor | null;
   readonly #autoDefrag: AutoDefrag | null;
   readonly #quotaWarning: QuotaWarning;
-  #ending = false;
 
   constructor(parts: BackgroundJobsParts) {
     this.#parts = parts;
@@ -109,7 +105,8 @@ export class BackgroundJobs {
         get stateHash() {
           return backend.stateHash;
         },
-        diverged: (index, sound) => this.#diverged(index, sound),
+        diverged: (index, sound) => parts.quarantine.diverged(index, sound),
+        replaced: () => parts.quarantine.replaced(),
         undecided: () => this.#raiseCorrupt(0n),
       },
       { every, everyMs },
@@ -131,7 +128,6 @@ export class BackgroundJobs {
   }
 
   tick(now: number): void {
-    if (this.#ending) return;
     this.#earlyCompactor?.tick(now);
     this.#autoCompactor.tick(now);
     this.#autoDefrag?.tick(now);
@@ -141,7 +137,7 @@ export class BackgroundJobs {
   }
 
   turnEnded(now: number): void {
-    if (!this.#ending) this.#earlyCompactor?.turnEnded(now);
+    this.#earlyCompactor?.turnEnded(now);
   }
 
   #compactTo(revision: number, done = (): void => {}): void {
@@ -168,18 +164,6 @@ export class BackgroundJobs {
     const known = this.#parts.alarms.list(AlarmType.CORRUPT);
     if (known.some((alarm) => alarm.memberId === memberId)) return;
     this.#alarm({ action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.CORRUPT }, IGNORE);
-  }
-
-  #diverged(index: number, sound: readonly bigint[]): void {
-    if (this.#ending) return;
-    const { env, config, memberId, log, refuseRequests } = this.#parts;
-    if (!mayRebuild(env, config)) return this.#raiseCorrupt(memberId);
-    this.#ending = true;
-    log.error('state differs from the majority; stopping, to be rebuilt at the next start', {
-      'applied-index': index,
-    });
-    refuseRequests();
-    stopDiverged(this.#parts, index, sound);
   }
 }
 

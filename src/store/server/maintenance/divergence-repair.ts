@@ -1,11 +1,9 @@
 import { hex } from '../../../base/util/bytes/hex.js';
 import type { Disk, Env } from '../../../base/util/interfaces/env.js';
 import type { MemberConfig } from '../config.js';
-import { noteDamage } from '../data-dir/damage.js';
 import { memberFolder } from '../data-dir/paths.js';
 import { handOver } from '../replication/hand-over.js';
 import type { MemberParts } from '../replication/parts.js';
-import type { Successors } from '../replication/placement/successors.js';
 
 const HOUR_MS = 3_600_000;
 const PREFIX = 'diverged: ';
@@ -17,7 +15,7 @@ export class DivergedError extends Error {
 }
 
 /**
- * Whether this member's state may be rebuilt. Not with --on-disk-damage=stop, and not twice within an hour: the cause would
+ * Whether this member may stop by itself to be rebuilt. Not with --on-disk-damage=stop, and not twice within an hour: the cause would
  * still be there.
  */
 export function mayRebuild(env: Pick<Env, 'disk' | 'clock'>, config: MemberConfig): boolean {
@@ -44,22 +42,15 @@ function lastRebuilt(disk: Disk, dataDir: string): number {
   return last;
 }
 
-/**
- * Transfers leadership to a member with a sound state, notes this store as damaged, and ends the process: the next start
- * sets the store aside and rebuilds it (start/decide.ts). The caller must refuse requests from now on.
- * @param sound members of the majority
- */
+export function divergedReason(index: number, sound: readonly bigint[]): string {
+  return `${PREFIX}at entry ${index} the state differs from that of members ${sound.map(hex).join(' ')}`;
+}
+
+/** Transfers leadership and ends the process. The next start sets the store aside and rebuilds it (start/decide.ts). */
 export function stopDiverged(
-  parts: Pick<MemberParts, 'env' | 'config' | 'hub' | 'raft'> & { readonly successors: Successors },
-  index: number,
-  sound: readonly bigint[],
+  parts: Pick<MemberParts, 'env' | 'config' | 'hub' | 'raft'>,
+  successor: bigint | undefined,
+  reason: string,
 ): void {
-  const { env, config, successors } = parts;
-  const others = sound.map(hex).join(' ');
-  const reason = `${PREFIX}at entry ${index} the state differs from that of members ${others}`;
-  const successor = successors.ranked().find((id) => sound.includes(id));
-  handOver(parts, successor, config.electionMs, () => {
-    noteDamage(env.disk, config.dataDir, 'store', reason);
-    env.fatal(new DivergedError(reason));
-  });
+  handOver(parts, successor, parts.config.electionMs, () => parts.env.fatal(new DivergedError(reason)));
 }

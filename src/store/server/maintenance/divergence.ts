@@ -3,7 +3,7 @@ import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { PeerHub, PeerResponder, RequestOf, ResponseOf } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import type { HashPoint } from './hash-trail.js';
-import { HashTrail, judge } from './hash-trail.js';
+import { HashTrail, isConfirmed, judge } from './hash-trail.js';
 
 /** Version of the state hash. Hashes of different versions must not be compared. */
 const FORMAT = 1;
@@ -19,6 +19,8 @@ export interface DivergenceView {
   diverged(index: number, sound: readonly bigint[]): void;
   /** Called when no majority has the same state. */
   undecided(index: number): void;
+  /** Called when a snapshot has replaced this member's state. */
+  replaced(): void;
 }
 
 /**
@@ -51,29 +53,42 @@ export class Divergence {
   /** Called when a snapshot has replaced this member's state. */
   replaced(): void {
     this.#trail.clear();
+    this.#view.replaced();
   }
 
   tick(now: number): void {
     const { raft } = this.#view;
     if (this.#off || now < this.#nextCheck || this.#asking || !raft.isLeader) return;
     this.#nextCheck = now + this.#everyMs;
-    const { voters, learners } = raft.confState;
-    const others = [...voters, ...learners].filter((id) => id !== this.#view.memberId);
-    if (others.length > 0) this.#ask(others);
+    this.#asking = true;
+    this.#ask((trails) => {
+      this.#asking = false;
+      this.#judge(trails);
+    });
   }
 
-  #ask(others: readonly bigint[]): void {
+  /** Calls back with whether a majority of the voters has this member's hash at `index` or later. */
+  compare(index: number, cb: (agrees: boolean) => void): void {
+    this.#ask((trails) => {
+      const own = this.#trail.points().filter(([at]) => at >= index);
+      cb(isConfirmed(own, trails, this.#view.raft.confState.voters));
+    });
+  }
+
+  /** Collects the points of all members that respond, and this member's. */
+  #ask(cb: (trails: Map<bigint, readonly HashPoint[]>) => void): void {
+    const { raft, hub, memberId } = this.#view;
+    const { voters, learners } = raft.confState;
+    const others = [...voters, ...learners].filter((id) => id !== memberId);
     const trails = new Map<bigint, readonly HashPoint[]>();
+    // Read our own points last: the others may have been ahead of us when they answered.
+    const finish = (): void => cb(trails.set(memberId, this.#trail.points()));
     let left = others.length;
-    this.#asking = true;
+    if (left === 0) finish();
     for (const id of others) {
-      this.#view.hub.request(id, 'state-hashes', {}, this.#everyMs, (err, response) => {
+      hub.request(id, 'state-hashes', {}, this.#everyMs, (err, response) => {
         if (err === null && response?.format === FORMAT) trails.set(id, response.points);
-        if (--left > 0) return;
-        this.#asking = false;
-        // Read our own points last: the others may have been ahead of us when they answered.
-        trails.set(this.#view.memberId, this.#trail.points());
-        this.#judge(trails);
+        if (--left === 0) finish();
       });
     }
   }

@@ -95,3 +95,14 @@ export function judge(trails: ReadonlyMap<bigint, readonly HashPoint[]>, voters:
   }
   return null;
 }
+
+/** Whether a majority of the voters has the hash of one of the points `own`. */
+export function isConfirmed(
+  own: readonly HashPoint[],
+  trails: ReadonlyMap<bigint, readonly HashPoint[]>,
+  voters: readonly bigint[],
+): boolean {
+  const has = (voter: bigint, [index, hash]: HashPoint): boolean =>
+    trails.get(voter)?.some((point) => point[0] === index && point[1] === hash) === true;
+  return own.some((point) => voters.filter((voter) => has(voter, point)).length >= majority(voters.length));
+}

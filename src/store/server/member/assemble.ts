@@ -7,6 +7,7 @@ import { setNote } from '../data-dir/markers.js';
 import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
 import { BackgroundJobs } from '../maintenance/background-jobs.js';
+import { Quarantine } from '../maintenance/quarantine.js';
 import { VersionMonitor } from '../maintenance/version-monitor.js';
 import { isUnlisted } from '../reconcile/decide.js';
 import { depart } from '../reconcile/departure.js';
@@ -74,6 +75,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
       read: (...range) => replication.kept.read(...range),
     },
     firstEntries: () => control.initialAuth.firstEntries(),
+    maySendSnapshot: () => !control.quarantine.isActive,
   });
   const opened: MemberParts = { ...stored, raft, hub };
   const base = makeBase(opened);
@@ -88,7 +90,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
 
   const { applier, installer, leadership } = loop;
   const { agreement, gate, authCalls, proposer, reads, calls, deadlines, leases, traffic } = requests;
-  const { changes, versions, placement, jobs } = control;
+  const { changes, versions, placement, jobs, quarantine } = control;
   const member: Member = new Member(
     { ...opened, applier, installer, leadership, agreement },
     {
@@ -108,6 +110,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
       lifecycle,
       counting,
       placement,
+      quarantine,
       traffic,
     },
   );
@@ -213,7 +216,14 @@ function makeControl(
   const versions = new VersionMonitor({ ...base, proposer }, config);
 
   // Background jobs, and the start of service
-  const jobs = new BackgroundJobs({ ...base, proposer, reads, refuseRequests, quotaQueue });
+  const quarantine: Quarantine = new Quarantine({
+    ...base,
+    refuseRequests,
+    compare: (index, cb) => jobs.divergence.compare(index, cb),
+    proposeFiller: () => publisher.propose(),
+    onDiverged: () => member().onDiverged?.(),
+  });
+  const jobs = new BackgroundJobs({ ...base, proposer, reads, quarantine, quotaQueue });
   const initialAuth = new InitialAuth(base);
   const withheld = new WithheldVote(base, log);
   const checkAndServe = (): void =>
@@ -221,17 +231,23 @@ function makeControl(
       if (why !== null) env.fatal(new Error(why));
       else initialAuth.beforeServing(() => member().onReady?.());
     });
-  const publisher = new Publisher({ ...base, proposer }, () => withheld.published(checkAndServe));
+  const publisher = new Publisher({ ...base, proposer }, () =>
+    withheld.published(() => quarantine.published(checkAndServe)),
+  );
   const finder = new PeerFinder({ ...base, publisher, peers });
   const inspector = new Inspector({ ...base, changes, peers, publisher });
   const tlsChange = new TlsChange({ ...base, peers, inspector, removal });
   const reconciler = new Reconciler({ ...base, reads, changes, inspector, tlsChange });
   const mayLead = (): boolean =>
-    !config.trial && proposer.open && inspector.state === 'serving' && !isUnlisted(inspector.facts());
+    !config.trial &&
+    !quarantine.isActive &&
+    proposer.open &&
+    inspector.state === 'serving' &&
+    !isUnlisted(inspector.facts());
   const placement = new Placement({ ...base, mayLead });
 
   // Backup
-  const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads });
+  const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads, quarantine });
   const missedRestore = new MissedRestore({ ...base, backup });
   return {
     peers,
@@ -242,6 +258,7 @@ function makeControl(
     jobs,
     initialAuth,
     withheld,
+    quarantine,
     publisher,
     finder,
     inspector,
@@ -257,7 +274,19 @@ function makeTimed(
   base: Base,
   { kept, memory }: Replication,
   { proposer, reads, gate, leases, agreement }: Requests,
-  { initialAuth, withheld, publisher, jobs, versions, placement, reconciler, finder, backup, missedRestore }: Control,
+  {
+    initialAuth,
+    withheld,
+    quarantine,
+    publisher,
+    jobs,
+    versions,
+    placement,
+    reconciler,
+    finder,
+    backup,
+    missedRestore,
+  }: Control,
 ) {
   const { env, config, raft, mvcc, tokens, successors, wake } = base;
   const { electionMs, heartbeatMs } = config;
@@ -266,6 +295,12 @@ function makeTimed(
   const stalls = new Stalls({ ...base, publisher });
   // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.
   const stepDown = { tick: () => handOver(base, successors.ranked()[0], electionMs, () => {}) };
+  // A leader in quarantine only hands over, since its decisions would rest on a wrong state.
+  const unlessQuarantinedLeader = (part: { tick(now: number): void }) => ({
+    tick: (now: number) => {
+      if (!(quarantine.isActive && raft.isLeader)) part.tick(now);
+    },
+  });
   const ticker = new Ticker(env, raft, heartbeatMs, [
     // Raft ticks first. A campaign changes its role, so this part precedes the parts that read the role.
     early,
@@ -277,9 +312,10 @@ function makeTimed(
     initialAuth,
     mvcc.watch,
     mvcc,
-    ...(config.trial ? [stepDown] : [leases, jobs, versions, placement]),
+    ...(config.trial ? [stepDown] : [leases, jobs, versions, placement].map(unlessQuarantinedLeader)),
     withheld,
-    ...(config.autoPromote || config.autoRejoin ? [reconciler] : []),
+    quarantine,
+    ...(config.autoPromote || config.autoRejoin ? [unlessQuarantinedLeader(reconciler)] : []),
     finder,
     stalls,
     agreement,

@@ -23,6 +23,11 @@ export interface RaftStart {
   readonly hasPeers: boolean;
 }
 
+interface RaftSources extends Required<Pick<RaftConfig, 'olderLog' | 'firstEntries'>> {
+  /** False while this member's state may be wrong. */
+  readonly maySendSnapshot: () => boolean;
+}
+
 export function makeHub({ env, config, clusterId, memberId }: StoredParts, handlers: () => PeerHandlers): NetPeerHub {
   const pools = poolsOf(config);
   const versions = { version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
@@ -39,7 +44,7 @@ export function makeHub({ env, config, clusterId, memberId }: StoredParts, handl
 export function makeRaft(
   { env, config, backend }: StoredParts,
   { log, hasPeers }: RaftStart,
-  sources: Required<Pick<RaftConfig, 'olderLog' | 'firstEntries'>>,
+  { maySendSnapshot, ...sources }: RaftSources,
 ): Raft {
   const hardState = log.hardState ?? { term: 0, vote: 0n, commit: 0 };
   const { tuning } = config;
@@ -71,11 +76,8 @@ export function makeRaft(
       withholdVote: log.uncertain,
       hasPeers,
     },
-    snapshotSource: () => ({
-      index: backend.appliedIndex,
-      term: backend.appliedTerm,
-      confState: raft.confState,
-    }),
+    snapshotSource: () =>
+      maySendSnapshot() ? { index: backend.appliedIndex, term: backend.appliedTerm, confState: raft.confState } : null,
     ...sources,
     tracer: trace,
   });

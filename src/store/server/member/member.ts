@@ -36,6 +36,7 @@ import type { RequestIds } from '../ids.js';
 import type { Agreement } from '../maintenance/agreement.js';
 import { openClientSnapshot } from '../maintenance/client-snapshot.js';
 import { serveHash, serveHashKv } from '../maintenance/hashes.js';
+import type { Quarantine } from '../maintenance/quarantine.js';
 import { memberStatus } from '../maintenance/status.js';
 import type { VersionMonitor } from '../maintenance/version-monitor.js';
 import type { MemberMetrics } from '../metrics.js';
@@ -84,6 +85,7 @@ export interface MemberServices {
   readonly versions: VersionMonitor;
   readonly quota: Quota;
   readonly placement: Placement;
+  readonly quarantine: Quarantine;
   readonly lifecycle: Lifecycle;
   readonly counting: CounterSources;
 }
@@ -107,6 +109,7 @@ export class Member implements MemberApi, MemberEvents {
   onAnswered: (() => void) | null = null;
   onEnded: (() => void) | null = null;
   onLeaseEnded: MemberApi['onLeaseEnded'] = null;
+  onDiverged: (() => void) | null = null;
   readonly inside: MemberInside;
   readonly #services: MemberServices;
   readonly #gate: AuthGate;
@@ -179,6 +182,10 @@ export class Member implements MemberApi, MemberEvents {
 
   get isLearner(): boolean {
     return this.inside.raft.isLearner;
+  }
+
+  get isDiverged(): boolean {
+    return this.#services.quarantine.isActive;
   }
 
   get withholdsVote(): boolean {

@@ -41,9 +41,13 @@ export class Publisher {
 
   start(): void {
     if (this.isDone || this.#stopped) return;
-    const { env, proposer } = this.#parts;
-    env.timers.set(RETRY_MS, () => this.start());
-    proposer.propose(InternalKind.CLUSTER_MEMBER_ATTR_SET, this.#body, this);
+    this.#parts.env.timers.set(RETRY_MS, () => this.start());
+    this.propose();
+  }
+
+  /** Proposes the attributes once. After they are applied, such an entry changes nothing. */
+  propose(): void {
+    this.#parts.proposer.propose(InternalKind.CLUSTER_MEMBER_ATTR_SET, this.#body, this);
   }
 
   ok(): void {

@@ -146,6 +146,8 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
     const clone = log.isAlone ? decideClone(facts, owner, flags) : null;
     if (clone !== null) return clone;
     if (files.wasRemoved && facts.list !== null) return decideRemoved(facts, owner, flags);
+    if (files.diverged !== null && flags.onDiskDamage !== 'stop' && !log.isAlone)
+      return { kind: 'rebuild', reason: files.diverged };
     const note = notePath(flags.dataDir, 'forced');
     const ignoresForce = `the last start had it too; remove the flag, or delete ${note} to force a new cluster again`;
     return flags.forceNewCluster && !log.isAlone ? { kind: 'serve', ignoresForce } : { kind: 'serve' };

@@ -83,6 +83,8 @@ export type Action =
   /** Leaves damage as it is, because no repair is possible. */
   | { readonly kind: 'give-up'; readonly damage: Damage; readonly why: string }
   | { readonly kind: 'import' | 'lock' | 'open-store' | 'open-log' | 'accept-copy' | 'replace-log' | 'force' }
+  /** Treats a store that has diverged as damaged. */
+  | { readonly kind: 'rebuild'; readonly reason: string }
   | { readonly kind: 'set-aside'; readonly damage: Damage; readonly parts: readonly DamagedPart[] }
   /** Asks the peers, or waits for their next response. With `leader`, asks that peer for a new member ID. */
   | { readonly kind: 'ask'; readonly reason?: string; readonly leader?: Peer }

@@ -22,7 +22,7 @@ import {
   setNote,
   writeMarker,
 } from '../data-dir/markers.js';
-import { logFolder, memberFolder, snapFolder } from '../data-dir/paths.js';
+import { logFolder, memberFolder, snapFolder, storeFolder } from '../data-dir/paths.js';
 import { setRemovedAside } from '../data-dir/removed.js';
 import { stampAnew } from '../data-dir/stamps.js';
 import type { Member } from '../member/member.js';
@@ -181,6 +181,9 @@ class Start {
       case 'accept-copy':
         yield* storage.close();
         return acceptCopy(env, config, Math.max(facts.damage?.endOfCopy ?? 0, facts.store?.applied ?? 0));
+      case 'rebuild':
+        this.#damage = { part: 'store', file: storeFolder(config.dataDir), offset: -1, reason: action.reason };
+        return;
       case 'set-aside':
         yield* storage.close();
         this.#repaired.push(...action.parts);

@@ -9,9 +9,9 @@ import { Member, URL } from './member.js';
 export const OURS = { name: HISTORY, epoch: 1 };
 export const progressAt = (index: number) => ({ shipped: index, isResumed: false, gapAt: -1, safe: markAt(index) });
 
-export function start(member: Member) {
+export function start(member: Member, quarantine = { isActive: false }) {
   const { env, objects } = member;
-  const backup = new Backup({ ...member, clusterId: 0xc1n } as never);
+  const backup = new Backup({ ...member, clusterId: 0xc1n, quarantine } as never);
   member.onApplied = (entries) => backup.applied(entries);
   /** Ticks every `stepMs` for that time, or once without a time. */
   const run = (ms = 0, stepMs = 100) => {

@@ -21,6 +21,12 @@ describe('the leader', () => {
     expect(member.logged('info')[0]).toMatchObject({ msg: 'backing up', caller: 'store/server/backup/backup.ts' });
   });
 
+  test('writes nothing while its state may differ from the majority', () => {
+    const member = new Member();
+    start(member, { isActive: true }).run(20_000);
+    expect(member.objects.names(/./)).toEqual([]);
+  });
+
   test('of a new cluster writes a snapshot after its first entry, without waiting for a tick', () => {
     const { member, backup } = start(new Member());
     member.apply();

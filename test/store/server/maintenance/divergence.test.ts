@@ -149,32 +149,35 @@ describe('a diverged member', () => {
     expect(alarmsOf(node)).toEqual([]);
   });
 
-  test('a member that diverges twice within an hour raises CORRUPT instead of being rebuilt', () => {
+  test('that diverges twice within an hour keeps running, and raises no alarm', () => {
     const harness = new DiskHarness({ seed: 4, tuning: QUICK });
     harness.start();
     harness.load(500);
     const node = harness.follower();
-    for (let round = 0; round < 2; round++) {
-      skew(node);
-      writes(harness, 2500, node);
-      if (round === 0) {
-        expect(harness.failures).toHaveLength(1);
-        node.start();
-        harness.until(30_000, 'it serves again', () => node.ready);
-      }
-    }
+    skew(node);
+    writes(harness, 2500, node);
+    node.start();
+    harness.until(30_000, 'it serves again', () => node.ready);
+    skew(node);
+    writes(harness, 2500, node);
     expect(harness.failures).toHaveLength(1);
-    expect(alarmsOf(harness.nodes[0] as SimNode)).toEqual([[idOf(node), 2]]);
+    expect(node.member?.isDiverged).toBe(true);
+    expect(alarmsOf(node)).toEqual([]);
   });
 
-  test('with --on-disk-damage=stop a diverged member raises CORRUPT and sets nothing aside', () => {
-    const harness = new DiskHarness({ seed: 5, tuning: QUICK, config: { onDiskDamage: 'stop' } });
+  test('is verified after its rebuild although no client writes', () => {
+    const harness = new DiskHarness({ seed: 7, tuning: { stateHashCheckMs: 200 }, config: { snapshotCount: 10_000 } });
     harness.start();
     const node = harness.follower();
     skew(node);
     writes(harness, 2500, node);
-    expect(harness.failures).toEqual([]);
-    expect(alarmsOf(harness.nodes[0] as SimNode)).toEqual([[idOf(node), 2]]);
+    expect(node.up).toBe(false);
+    // The other members forget their hashes at a restart.
+    harness.cluster.run(3000);
+    for (const other of harness.nodes) other.crash('process');
+    harness.start();
+    expect(node.member?.isDiverged).toBe(false);
+    harness.settle();
   });
 
   test('two members that differ raise CORRUPT for member 0', () => {
@@ -195,6 +198,71 @@ describe('a diverged member', () => {
     writes(harness, 2500, node);
     expect(harness.failures).toEqual([]);
     expect(() => harness.settle()).toThrow(/HashKV/);
+  });
+});
+
+describe('a diverged member with --on-disk-damage=stop', () => {
+  function diverged(seed: number, choose = (harness: DiskHarness) => harness.follower()) {
+    const harness = new DiskHarness({ seed, tuning: QUICK, config: { onDiskDamage: 'stop', snapshotCount: 10_000 } });
+    harness.start();
+    const node = choose(harness);
+    skew(node);
+    writes(harness, 2500, node);
+    expect(node.member?.isDiverged).toBe(true);
+    return { harness, node };
+  }
+
+  function expectWrites(harness: DiskHarness, not: SimNode): void {
+    writes(harness, 8000, not);
+    const before = harness.acked.size;
+    writes(harness, 1000, not);
+    expect(harness.acked.size).toBeGreaterThan(before);
+  }
+
+  test('keeps its data, raises no alarm, and logs the way out', () => {
+    const { harness, node } = diverged(5);
+    expectWrites(harness, node);
+    expect([harness.failures, harness.asides(node), alarmsOf(node)]).toEqual([[], [], []]);
+    expect(harness.linesOf(node).map(({ msg }) => msg)).toContainEqual(
+      expect.stringMatching(/rejects all.*replace it/),
+    );
+  });
+
+  test.each([1, 2, 3, 4])('makes a quorum with one sound member, which then leads (seed %i)', (seed) => {
+    const { harness, node } = diverged(seed);
+    harness.leader?.crash('process');
+    expectWrites(harness, node);
+    expect(harness.leader).not.toBe(node);
+  });
+
+  test('hands leadership over whenever it gets it', () => {
+    const { harness, node } = diverged(6, ({ leader }) => leader as SimNode);
+    for (let round = 0; round < 3; round++) {
+      harness.until(5000, 'a sound member leads', () => harness.leader !== null && harness.leader !== node);
+      harness.leader?.enter((member) => member.inside.raft.transferLeadership(idOf(node)));
+      harness.cluster.run(3000);
+    }
+    expect(harness.leader).not.toBe(node);
+  });
+
+  test('serves nobody after a restart, and is repaired by a start without the flag', () => {
+    const { harness, node } = diverged(7);
+    node.crash('none');
+    node.start();
+    writes(harness, 5000, node);
+    expect([node.up, node.ready, node.member?.isDiverged]).toEqual([true, false, true]);
+    node.crash('process');
+    Object.assign(node.config, { onDiskDamage: 'repair' });
+    harness.settle();
+    expect([harness.failures, harness.asides(node).length]).toEqual([[], 1]);
+  });
+
+  test('leads to CORRUPT when a second member diverges', () => {
+    const { harness, node } = diverged(8);
+    const second = harness.nodes.find((other) => other !== node && other !== harness.leader) as SimNode;
+    skew(second);
+    writes(harness, 2500, node);
+    expect(alarmsOf(harness.leader as SimNode)).toEqual([[0n, 2]]);
   });
 });
 

@@ -24,6 +24,7 @@ test.each([1, 2])(
     harness.serveAll(others);
     harness.write(3);
     harness.serveAll();
+    harness.cluster.run(500);
     harness.putBack(deposed, copy);
 
     expect(harness.tryStart(deposed)?.message).toMatch(/this member had acknowledged entry \d+/);

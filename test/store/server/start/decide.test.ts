@@ -115,6 +115,8 @@ function faultOf(action: Action): string | false {
   if (action.kind === 'open-log') return false;
   if (facts.log === null || facts.store.version === '9.0.0') return 'the log is not open, or the cluster is too new';
   if (action.kind === 'serve') return false;
+  if (action.kind === 'rebuild')
+    return (files.diverged === null || flags.onDiskDamage === 'stop' || facts.log.isAlone) && 'the store must stay';
   if (!flags.forceNewCluster || files.forcedAs === flags.name)
     return 'nobody has asked for a new cluster at this start';
   if (facts.log.isAlone) return false;
@@ -183,7 +185,16 @@ function faultOfIdentity(action: Action & { kind: 'found' | 'join' }): string | 
 
 const EMPTY: Files = {
   ...{ marker: null, etcd: 'none', hasOwnFiles: false, hasStore: false, hasLog: false, owner: null, logOwner: null },
-  ...{ promise: null, walDir: null, unfinished: null, kept: [], traces: [], noted: null, differs: null },
+  ...{
+    promise: null,
+    walDir: null,
+    unfinished: null,
+    kept: [],
+    traces: [],
+    noted: null,
+    differs: null,
+    diverged: null,
+  },
   ...{ founders: [], forcedAs: null, restoredAs: null, wasRemoved: false, hasRemovedData: false },
 };
 
@@ -206,6 +217,7 @@ const anyFiles = anyOf<Files>({
   traces: () => [[], ['trace']],
   noted: () => [null, damageOf('log'), damageOf('store')],
   differs: () => [null, 'empty its data directory'],
+  diverged: () => [null, 'diverged: at entry 8'],
   founders: () => [[]],
   wasRemoved: EITHER,
   hasRemovedData: EITHER,

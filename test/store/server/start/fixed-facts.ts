@@ -16,7 +16,16 @@ import { flagsOf, OWN, recordOf, urlsOf } from './members.js';
 
 export const NO_FILES: Files = {
   ...{ marker: null, etcd: 'none', hasOwnFiles: false, hasStore: false, hasLog: false, owner: null, logOwner: null },
-  ...{ promise: null, walDir: null, unfinished: null, kept: [], traces: [], noted: null, differs: null },
+  ...{
+    promise: null,
+    walDir: null,
+    unfinished: null,
+    kept: [],
+    traces: [],
+    noted: null,
+    differs: null,
+    diverged: null,
+  },
   ...{ founders: [], forcedAs: null, restoredAs: null, wasRemoved: false, hasRemovedData: false },
 };
 
