@@ -17,7 +17,7 @@ export const OWN_LOG_MUTANTS: readonly Mutant[] = [
     name: 'ahead-changes-the-members',
     breaks: "a change of members takes effect before the member's own log has it",
     settings: { ...STALLS, others: { operators: 1 } },
-    edits: [{ file: RAFT_LOG, from: 'this.at(this.#applying + 1).type === EntryType.NORMAL', to: 'true' }],
+    edits: [{ file: RAFT_LOG, from: 'this.#applying < this.#stableCommit', to: 'true' }],
   },
   {
     name: 'ahead-without-a-bound',
