@@ -17,7 +17,7 @@ export function handleAppend(r: Core, m: Message): void {
     return;
   }
   if (m.index <= r.claimed) {
-    // A leader never goes back below an acknowledgement, so a rejection would only make it repeat this append at once.
+    // A leader never goes back below an acknowledgement, and an etcd would repeat this append at once after a rejection.
     r.trace?.(`ignores the append after ${m.logTerm}/${m.index}: the leader holds our acknowledgement of ${r.claimed}`);
     // If our own entry there is committed, it is the leader that lacks entries.
     if (m.index > r.log.committed) r.falseClaim = r.claimed;

@@ -133,8 +133,9 @@ export class Progress {
    * @returns false if the response is outdated
    */
   maybeDecrease(rejected: number, hint: number): boolean {
+    // The response is older than an acknowledgement, or the member's disk has lost entries. Repeating the append helps in neither case.
+    if (rejected <= this.match) return false;
     if (this.state === ProgressState.Replicate) {
-      if (rejected <= this.match) return false;
       // Appends were reordered or lost. Entries up to `match` still match: continue there.
       this.becomeProbe();
       return true;

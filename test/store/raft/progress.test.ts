@@ -70,6 +70,7 @@ describe('Progress', () => {
     ['probe, back to the hint', Probe, 0, 10, 9, 2, true, 3],
     // Mutant: next must stay above match.
     ['probe, never below match', Probe, 5, 10, 9, 2, true, 6],
+    ['probe, of an acknowledged entry', Probe, 5, 6, 5, 2, false, 6],
     ['snapshot', Snapshot, 0, 10, 9, 2, false, 10],
   ])('refused: %s', (_, state, match, next, rejected, hint, moved, newNext) => {
     const p = make(match, next, state);
