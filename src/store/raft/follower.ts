@@ -123,8 +123,9 @@ export function tickElection(r: Core): void {
   if (r.role === Role.Candidate && !r.tracker.hasVoted(r.id)) return;
   r.electionElapsed++;
   if (r.electionElapsed < r.electionTimeout) return;
-  // Other voters forget a silent leader when they campaign.
-  if (r.withheld && r.leader !== NONE) r.becomeFollower(r.term, NONE);
+  // Other members forget a silent leader when they campaign.
+  const neverCampaigns = r.withheld || r.tracker.get(r.id)?.isLearner === true;
+  if (neverCampaigns && r.leader !== NONE) r.becomeFollower(r.term, NONE);
   if (!r.promotable) return;
   r.electionElapsed = 0;
   maybeCampaign(r);

@@ -52,8 +52,11 @@ describe('a member whose disk lost entries', () => {
     expect(d.step(K.Heartbeat, 2, { commit: 3 })).toEqual(['1->2 MsgHeartbeatResp term=2 reject left=1 commit=1']);
   });
 
-  it('forgets a leader that has gone silent', () => {
-    const d = damaged();
+  it.each([
+    ['itself', damaged],
+    ['a learner', () => follower({ voters: [2, 3], learners: [1] })],
+  ])('forgets a leader that has gone silent, although it cannot campaign: %s', (_, make) => {
+    const d = make();
     expect(d.tick(10)).toEqual([]);
     expect(d.raft.leader).toBe(0n);
   });
