@@ -41,7 +41,7 @@ async function putBack(cluster: Cluster): Promise<void> {
   member.start();
 }
 
-const page = (cluster: Cluster, path: string) => fetch(`${cluster.member('m1').metricsUrl}${path}`);
+const page = (cluster: Cluster, path: string) => fetch(`http://${cluster.member('m1').endpoint}${path}`);
 
 test.each<[Kind, Kind]>([
   ['keel', 'keel-0.9.0'],
@@ -58,12 +58,13 @@ test(
   'under an etcd leader, a repaired member is not ready until the next leader, and then votes',
   needs('etcd-3.7'),
   async () => {
-    await using cluster = await Cluster.start({ kinds: ['keel', 'etcd-3.7', 'etcd-3.7'], metricsListener: true });
+    await using cluster = await Cluster.start({ kinds: ['keel', 'etcd-3.7', 'etcd-3.7'] });
     const member = cluster.member('m1').process;
     await putBack(cluster);
     await until(() => member.log().includes('keelctl move-leader'), 'the log advises a leadership transfer');
     expect(await (await page(cluster, '/metrics')).text()).toContain('\nkeel_vote_withheld 1\n');
     expect(await (await page(cluster, '/readyz/non_learner')).text()).toContain('withholds its vote');
+    expect((await page(cluster, '/health')).status).toBe(503);
     expect((await page(cluster, '/livez')).status).toBe(200);
 
     await lead(cluster, 'm3', 'm2');

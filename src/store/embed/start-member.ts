@@ -283,7 +283,7 @@ class Running implements RunningMember {
     // Plain HTTP/2 requests get the same pages as HTTP/1.1, but like in etcd only over TLS.
     const mixedGrpc = ports.some(isMixed) ? new H2GrpcServer(this.#router, env, grpcOptions, http2Of(site)) : plainGrpc;
     this.#grpc = mixedGrpc === plainGrpc ? [plainGrpc] : [plainGrpc, mixedGrpc];
-    const lobby = new Lobby(site, this.#router.failed);
+    const lobby = new Lobby(site, this.#router.failed, () => member.withholdsVote || member.isDiverged);
     const windows = new SocketWindows(clients, process.platform === 'linux' ? readSendQueues : null);
     const http1 = httpServerOf(lobby, undefined, this.#router.failed, windows);
     tlsWait.onWaiting = () => {};

@@ -68,6 +68,8 @@ export class Core {
   claimed = 0;
   /** A claim that has proved false, because the disk has lost acknowledged entries. It is 0 if this term has had none. */
   falseClaim = 0;
+  /** This term's leader lacks an entry that we have committed. Only old copies of disks can have elected such a leader. */
+  leaderLacksCommitted = false;
 
   messages: Message[] = [];
   messagesAfterPersist: Message[] = [];
@@ -159,6 +161,7 @@ export class Core {
       this.matched = 0;
       this.claimed = 0;
       this.falseClaim = 0;
+      this.leaderLacksCommitted = false;
     }
     this.leader = NONE;
     this.electionElapsed = 0;

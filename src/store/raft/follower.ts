@@ -16,11 +16,11 @@ export function handleAppend(r: Core, m: Message): void {
     if (m.context !== NEEDS_NO_RESPONSE) acknowledge(r, last);
     return;
   }
+  if (m.index === r.log.committed) r.leaderLacksCommitted = true;
   if (m.index <= r.claimed) {
     // A leader never goes back below an acknowledgement, and an etcd would repeat this append at once after a rejection.
     r.trace?.(`ignores the append after ${m.logTerm}/${m.index}: the leader holds our acknowledgement of ${r.claimed}`);
-    // If our own entry there is committed, it is the leader that lacks entries.
-    if (m.index > r.log.committed) r.falseClaim = r.claimed;
+    if (!r.leaderLacksCommitted) r.falseClaim = r.claimed;
     return;
   }
   // Reject with a hint. The logs cannot match beyond our last index, nor where our term is higher than the leader's.

@@ -98,6 +98,10 @@ export class Raft {
     const { falseClaim, log } = this.#core;
     return falseClaim > log.committed ? falseClaim : 0;
   }
+  /** Whether the leader lacks an entry that we have committed, so that it can never catch us up with entries. */
+  get leaderLacksCommitted(): boolean {
+    return this.#core.leaderLacksCommitted;
+  }
   /** @returns -1 if the log does not have `index` */
   termAt(index: number): number {
     return this.#core.log.term(index);

@@ -119,7 +119,7 @@ describe('a leader that old copies have elected', () => {
     const d = new Driver({ log: entries([1, 1, 1]), term: 2, commit: 3 });
     d.step(K.Heartbeat, 2, { commit: 3 });
     d.step(K.App, 2, { index: 3, logTerm: 2 });
-    expect(d.raft.lostIndex).toBe(0);
+    expect([d.raft.lostIndex, d.raft.leaderLacksCommitted]).toEqual([0, true]);
   });
 });
 

@@ -6,6 +6,8 @@ import type { OnError } from './node-http.js';
 /** The maximum number of waiting requests and connections. Beyond it the oldest is refused, because its client has probably left. */
 const WAITING_MAX = 1024;
 
+const PROBES = /^\/(?:health$|livez|readyz)/;
+
 interface Waiting {
   enter(): void;
   refuse(): void;
@@ -19,16 +21,20 @@ interface Waiting {
 export class Lobby implements Pages {
   readonly #site: Pages;
   readonly #onError: OnError;
+  readonly #answersProbes: () => boolean;
   /** Null once the member is ready. */
   #waiting: Waiting[] | null = [];
 
-  constructor(site: Pages, onError: OnError) {
+  /** @param answersProbes whether the probes know why the member is not ready, and so need not wait */
+  constructor(site: Pages, onError: OnError, answersProbes = (): boolean => false) {
+    this.#answersProbes = answersProbes;
     this.#onError = onError;
     this.#site = site;
   }
 
   handle(exchange: HttpExchange): void {
     if (this.#waiting === null || exchange.path === '/metrics') return this.#site.handle(exchange);
+    if (PROBES.test(exchange.path) && this.#answersProbes()) return this.#site.handle(exchange);
     this.#wait({
       enter: () => {
         try {

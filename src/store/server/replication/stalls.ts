@@ -79,6 +79,9 @@ export class Stalls {
       return 'the leader, which must list this member and reach its peer URLs';
     }
     if (!raft.isLeader && hub.activeSince(raft.leader) < 0) return 'a connection to the leader';
+    if (raft.leaderLacksCommitted) {
+      return 'a leader that has the committed entries of this member; keep its data directory, and see "A leader lacks entries of a follower" in the runbook';
+    }
     if (raft.lastIndex === 0) return "the leader's log or snapshot";
     return 'the log, up to the entry that publishes this member';
   }
