@@ -42,7 +42,7 @@ async function writeAndRead(isRecorded: boolean): Promise<SimStage> {
 async function reportOfWrongRead(): Promise<Report> {
   const recording = (await writeAndRead(true)).recorder!.recording();
   const calls = markAnsweredAt(recording.calls, recording.calls.at(-1)!.endMs!);
-  const failure = { promise: 'Reads are <b>right.', details: `${JSON.stringify(KEY)} is wrong`, atMs: recording.endMs };
+  const failure = { promise: 'Reads are <b>right.', details: '"unrelated" is only a word here', atMs: recording.endMs };
   return { ...recording, calls, title: '</title><b>', failure, replay: 'again <b>' };
 }
 
@@ -61,12 +61,12 @@ describe('recording', () => {
   });
 });
 
-test('the last lines have the calls on the key that a failure names, the faults and the replay', async () => {
+test('the last lines have the calls on the key of the offending call, the faults and the replay', async () => {
   const text = explain(await reportOfWrongRead());
   expect(text).toMatch(
     /^Broken promise: .* put .*m2 is <b>down.*m2 +goes down.*m2 +restarts.*\n>[^\n]* get .*again <b>$/s,
   );
-  expect(text).not.toContain('unrelated');
+  expect(text).not.toContain('put "unrelated"');
 });
 
 test('--report is refused without a single seed', () => {
@@ -80,7 +80,7 @@ describe('the picture', needs('chromium'), () => {
     onTestFinished(() => browser.close());
     const page = await browser.open(pathToFileURL(file).href);
     expect(await page.locator('img, b').count()).toBe(0);
-    expect(await page.locator('#run .label').allTextContents()).toEqual(['m1', 'm2', 'm3', 'faults', '<b>app', '']);
+    expect(await page.locator('#run .label').allTextContents()).toEqual(['<b>app', 'faults', 'm1', 'm2', 'm3', '']);
     expect(await page.locator('#run .leader').first().textContent()).toMatch(/^\d+ Leader$/);
     expect(await page.locator('#steps').textContent()).toContain(`put ${JSON.stringify(KEY)}="<b>"`);
 

@@ -1,7 +1,8 @@
-/** Measures keel/sim: how often it finds six classic bugs, and the CPU time and memory that their corrected twins take. */
+/** Measures keel/sim: how often it finds twelve classic bugs, and the CPU time and memory that their corrected twins take. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { checkUnderFaults, SimulationError } from '../../src/sim/index.js';
+import { SERVICE_PROGRAMS } from '../sim/support/service-programs.js';
 import { PROGRAMS } from '../sim/support/user-programs.js';
 import { suiteArgs } from './suite-args.js';
 
@@ -17,7 +18,9 @@ const { seeds = '10', runs = '1000', only = '' } = suiteArgs(USAGE, { seeds: tex
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
 
-for (const [name, program] of Object.entries(PROGRAMS).filter(([name]) => name.includes(only))) {
+for (const [name, program] of Object.entries({ ...PROGRAMS, ...SERVICE_PROGRAMS }).filter(([name]) =>
+  name.includes(only),
+)) {
   const found: string[] = [];
   for (let seed = 1; seed <= Number(seeds); seed++) {
     let tried = 0;

@@ -173,6 +173,15 @@ export interface OpRecord {
   gaveUp?: number;
 }
 
+/** A key, a range of keys or a lease that a call or a failure concerns. */
+export interface Subject {
+  readonly key?: string;
+  readonly rangeEnd?: string;
+  readonly lease?: string;
+  /** Whether the call may change it. */
+  readonly isChanged?: boolean;
+}
+
 /** A violation found by a checker. `ops` are record ids, `revisions` those of the log. */
 export interface Violation {
   rule: Rule;
@@ -183,6 +192,8 @@ export interface Violation {
   watch?: { name: string; batch: number };
   /** The requests of the log entries at fault, in words. */
   requests?: string[];
+  /** The keys and leases at fault. By default they are those of the calls at fault. */
+  subjects?: Subject[];
 }
 
 /** @returns whether `key` is in etcd's range (key, rangeEnd) */

@@ -86,6 +86,12 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
       message: [message, ...ops.map(describe)].join('\n  '),
       ops: ops.map((r) => r.id),
       revisions,
+      subjects:
+        ops.length > 0
+          ? []
+          : log
+              .filter(({ revision }) => revisions.includes(revision))
+              .flatMap(({ events }) => events.map(({ kv }) => kv)),
     });
   }
 

@@ -146,6 +146,7 @@ function violationsOf(watch: WatchRecord, due: readonly DueEvent[]): Violation[]
       watch: { name: watch.name, batch },
       ops: [],
       revisions: [revision],
+      subjects: due.filter(({ kv }) => kv.mod === revision).map(({ kv }) => kv),
     });
   }
 }

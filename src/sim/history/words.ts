@@ -10,11 +10,6 @@ export function quote(text: string, charsMax = KEY_CHARS_MAX): string {
   return quoted.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
 }
 
-/** Returns the keys and leases that a text in these words names. A quoted string after `=` is a value. */
-export function subjectsOf(text: string): string[] {
-  return (text.match(/=?"(?:[^"\\]|\\.)*"?|lease \d+/g) ?? []).filter((word) => !word.startsWith('='));
-}
-
 export function listText<T>(items: readonly T[], textOf: (item: T) => string): string {
   const more = items.length > ITEMS_MAX ? ` and ${items.length - ITEMS_MAX} more` : '';
   const shown = items.slice(0, ITEMS_MAX).map((item) => textOf(item));

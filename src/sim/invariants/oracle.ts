@@ -3,7 +3,7 @@ import { decodeInternalRequest } from '../../base/wire/index.js';
 import { EntryType, Role } from '../../store/raft/index.js';
 import type { Member } from '../../store/server/index.js';
 import type { SimNode } from '../env/node.js';
-import type { Violation } from '../history/index.js';
+import type { Subject, Violation } from '../history/index.js';
 import type { Rule } from '../history/rules.js';
 import { authText } from './auth-model.js';
 import { requestOf } from './commands.js';
@@ -73,7 +73,7 @@ export class Oracle {
   }
 
   /** @param entries the log entries at fault, whose requests the message will name */
-  report(rule: Rule, message: string, entries: readonly RaftEntry[] = []): void {
+  report(rule: Rule, message: string, entries: readonly RaftEntry[] = [], subjects: Subject[] = []): void {
     const shown = entries.slice(-ENTRIES_SHOWN_MAX);
     const lines = shown.map((entry) => `  entry ${entry.index} of term ${entry.term}: ${requestOf(entry)}`);
     if (entries.length > shown.length) lines.unshift(`  ${entries.length - shown.length} earlier entries, and then`);
@@ -83,6 +83,7 @@ export class Oracle {
       ops: [],
       revisions: [],
       requests: shown.map(requestOf),
+      subjects,
     });
     this.onViolation?.();
   }
@@ -281,8 +282,13 @@ export class Oracle {
         `${name} ${when}: it is at ${index}, and the cluster has only come to ${this.applied}`,
       );
     } else if (expected !== revision) {
-      const difference = stateDifference(member, this.model.log, expected);
-      this.report('I4 same state', `${name} ${when}, and has a wrong state after entry ${index}${difference}`, entries);
+      const { difference, subjects } = stateDifference(member, this.model.log, expected);
+      this.report(
+        'I4 same state',
+        `${name} ${when}, and has a wrong state after entry ${index}${difference}`,
+        entries,
+        subjects,
+      );
     } else {
       const { auth } = member.inside;
       const found = authText(auth.enabled, auth.revision);

@@ -1,12 +1,16 @@
 import { makeRangeRequest } from '../../base/wire/index.js';
 import type { Member } from '../../store/server/index.js';
-import type { Kv, LogRevision } from '../history/index.js';
+import type { Kv, LogRevision, Subject } from '../history/index.js';
 import { applyEvents, sameKv } from '../history/model.js';
 import { contrast, kvText, quote } from '../history/words.js';
 import { kvOf } from '../workload/requests.js';
 
 /** Contrasts a member's revision with the right one, together with the first key in which their states differ. */
-export function stateDifference(member: Member, log: readonly LogRevision[], revision: number): string {
+export function stateDifference(
+  member: Member,
+  log: readonly LogRevision[],
+  revision: number,
+): { difference: string; subjects: Subject[] } {
   const expected = new Map<string, Kv>();
   for (const entry of log) if (entry.revision <= revision) applyEvents(expected, entry.events);
   const seen = keysOf(member) ?? expected;
@@ -15,7 +19,11 @@ export function stateDifference(member: Member, log: readonly LogRevision[], rev
   );
   const keyText = (kvs: Map<string, Kv>): string =>
     key === undefined ? '' : kvs.has(key) ? ` and ${kvText(kvs.get(key))}` : ` and no key ${quote(key)}`;
-  return contrast(`revision ${revision}${keyText(expected)}`, `revision ${member.revision}${keyText(seen)}`);
+  const difference = contrast(
+    `revision ${revision}${keyText(expected)}`,
+    `revision ${member.revision}${keyText(seen)}`,
+  );
+  return { difference, subjects: key === undefined ? [] : [{ key }] };
 }
 
 function keysOf(member: Member): Map<string, Kv> | null {

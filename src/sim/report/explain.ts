@@ -1,4 +1,4 @@
-import { subjectsOf } from '../history/words.js';
+import { changedBy, concerns, overlaps, writesKeys } from '../history/subjects.js';
 import type { BrokenPromise, ClientCall, Report } from './report.js';
 
 /** The last lines show about this many calls, faults and changes of members each. */
@@ -22,8 +22,8 @@ export function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`;
 }
 
-export function callText({ member, request, answer }: ClientCall): string {
-  return `${member && `at ${member}: `}${request}${answer && ` -> ${answer}`}`;
+export function callText({ member, request, answer, effect }: ClientCall): string {
+  return `${member && `at ${member}: `}${request}${answer && ` -> ${answer}`}${effect ? `; ${effect}` : ''}`;
 }
 
 /** Returns the last lines of a failed run. @param picture the path of its HTML file */
@@ -86,32 +86,24 @@ function shortened(text: string): string {
   return text.length > CHARS_MAX ? `${text.slice(0, text.lastIndexOf(' ', CHARS_MAX))} ...` : text;
 }
 
-/** Returns the last calls on the first keys and leases that a failure names, or else of the clients that it names, or else of all. */
-function relatedCalls({ details, atMs }: BrokenPromise, calls: readonly ClientCall[]): ClientCall[] {
+/** Returns the last calls on the first keys and leases of a failure and of its marked calls, or else of all. */
+function relatedCalls({ subjects = [], atMs }: BrokenPromise, calls: readonly ClientCall[]): ClientCall[] {
   // Only the last of equal calls is kept, so that polls and renewals do not hide all else.
   const distinct = new Map<string, ClientCall>();
   for (const call of calls) {
-    const answer = call.answer.replace(/, revision \d+/, '');
-    if (call.startMs <= atMs && !call.isMarked) distinct.set(`${call.client} ${call.request} ${answer}`, call);
+    if (call.startMs <= atMs && !call.isMarked) distinct.set(`${call.client} ${call.request} ${call.outcome}`, call);
   }
   const earlier = [...distinct.values()].sort((a, b) => a.startMs - b.startMs);
-  const contrasted = details.match(/^ {2}(expected|seen):.*/gm) ?? [];
-  const marked = calls.filter(({ isMarked }) => isMarked).map(({ request }) => request);
-  const subjects = [...new Set([...contrasted, details, ...marked].flatMap(subjectsOf))].slice(0, SUBJECTS_MAX);
-  const onSubjects = subjects.flatMap((subject) => {
-    const on = earlier.filter(({ request }) => subjectsOf(request).includes(subject));
-    const writes = on.filter((call) => call.outcome === 'ok' && isWrite(call, subject));
-    return [...writes.slice(-SHOWN_MAX / subjects.length), ...on.slice(-1)];
+  const all = [...subjects, ...calls.flatMap((call) => (call.isMarked ? call.subjects : []))];
+  const first = all
+    .filter((subject, i) => all.findIndex((other) => overlaps(subject, other)) === i)
+    .slice(0, SUBJECTS_MAX);
+  const onSubjects = first.flatMap((subject) => {
+    const on = earlier.filter((call) => concerns(call.subjects, [subject]));
+    const writes = on.filter((call) => call.outcome === 'ok' && concerns(changedBy(call), [subject]));
+    return [...writes.slice(-SHOWN_MAX / first.length), ...on.slice(-1)];
   });
   if (onSubjects.length > 0) return [...new Set(onSubjects)];
-  const words = new Set(details.split(/[\s,:;.']+/));
-  const ofClients = earlier.filter(({ client }) => words.has(client));
-  const chosen = ofClients.length > 0 ? ofClients : earlier;
-  const writes = chosen.filter((call) => call.outcome !== 'fail' && isWrite(call, '"'));
-  return [...new Set([...writes.slice(-SHOWN_MAX), ...chosen.slice(-2)])];
-}
-
-/** @param subject a key or a lease in words, or how those words begin */
-function isWrite({ request }: ClientCall, subject: string): boolean {
-  return ['put', 'delete', 'grant', 'renew', 'revoke', 'with'].some((verb) => request.includes(`${verb} ${subject}`));
+  const writes = earlier.filter((call) => call.outcome !== 'fail' && writesKeys(call));
+  return [...new Set([...writes.slice(-SHOWN_MAX), ...earlier.slice(-2)])];
 }

@@ -82,10 +82,10 @@ function closeUp(report: Report, steps: readonly Step[], atMs: number): string {
     .map((span) => (span === last.get(span.member) ? { ...span, endMs: span.endMs + 0.001 } : span))
     .filter(({ startMs, endMs }) => scale(startMs) < scale(endMs));
   const lanes = [
-    ...memberBars(spans).map(([name, bars]) => lane(name, bars, scale, atMs)),
     ...steps.map((step) =>
       lane(`${seconds(step.startMs)} · ${step.who} · ${step.text}`, [{ ...step, label: '' }], scale, atMs),
     ),
+    ...memberBars(spans).map(([name, bars]) => lane(name, bars, scale, atMs)),
   ];
   return `<h2>What led there</h2>
 <p>${escaped(report.title)} failed at ${seconds(atMs)}, the dotted line. The bars show order and overlap, and are not to scale.</p>
@@ -99,9 +99,9 @@ function wholeRun({ spans, faults, calls, endMs, failure }: Report, steps: reado
     return [call.client, { startMs: call.startMs, endMs: call.endMs ?? endMs, kind, text: callText(call) }];
   });
   const lanes = [
-    ...memberBars(spans),
-    ...byLane(faults, (fault) => ['faults', { ...fault, kind: 'fault' }]),
     ...clients,
+    ...byLane(faults, (fault) => ['faults', { ...fault, kind: 'fault' }]),
+    ...memberBars(spans),
   ];
   const scale: Scale = (ms) => 100 * Math.min(1, ms / (endMs || 1));
   return [...lanes.map(([name, bars]) => lane(name, bars, scale, failure?.atMs)), lane('', [], scale)].join('\n');

@@ -4,8 +4,10 @@ import { Role } from '../../store/raft/index.js';
 import type { Member } from '../../store/server/index.js';
 import type { SimCluster } from '../env/cluster.js';
 import type { SimNode } from '../env/node.js';
+import type { Subject } from '../history/index.js';
+import { AppliedWrites } from './applied-writes.js';
 import type { ClientCall, FaultSpan, MemberSpan, MemberState, Recording } from './report.js';
-import { methodOf, replyText, requestText } from './wire-words.js';
+import { decodeReply, decodeRequest, methodOf, replyText, requestText, subjectsOfRequest } from './wire-words.js';
 
 /** Records one cluster and its clients. It schedules no event and draws no random number, so the run stays the same. */
 export class Recorder {
@@ -14,6 +16,8 @@ export class Recorder {
   readonly #calls: ClientCall[] = [];
   readonly #faults: FaultSpan[] = [];
   readonly #current = new Map<string, { span: MemberSpan; member: Member | null }>();
+  readonly #writes = new AppliedWrites(() => this.nowMs);
+  readonly #observed = new WeakSet<Member>();
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
@@ -28,6 +32,7 @@ export class Recorder {
 
   recording(): Recording {
     for (const { span } of this.#current.values()) span.endMs = this.nowMs;
+    this.#writes.resolve();
     return { endMs: this.nowMs, spans: this.#spans, calls: this.#calls, faults: this.#faults };
   }
 
@@ -36,22 +41,24 @@ export class Recorder {
     this.#faults.push({ startMs: this.nowMs, endMs: this.nowMs + forMs, text });
   }
 
-  /** Records a call that begins now. @returns the function that records its end */
-  call(client: string, member: string, request: string): (outcome: ClientCall['outcome'], answer: string) => void {
+  /** Records a call that begins now. `end` records its end. */
+  call(client: string, member: string, request: string, subjects: readonly Subject[]) {
     const startMs = this.nowMs;
     const call: ClientCall = {
       client,
       member,
       request,
+      subjects,
       startMs,
       endMs: null,
       answer: 'no answer yet',
       outcome: 'unknown',
     };
     this.#calls.push(call);
-    return (outcome, answer) => {
-      if (call.endMs === null) Object.assign(call, { endMs: this.nowMs, outcome, answer });
+    const end = (outcome: ClientCall['outcome'], answer: string, revision?: number): void => {
+      if (call.endMs === null) Object.assign(call, { endMs: this.nowMs, outcome, answer, revision });
     };
+    return { call, end };
   }
 
   /** Returns a dialer that records each call and each message of a stream in the lane of `client`. */
@@ -62,13 +69,17 @@ export class Recorder {
   }
 
   #connection(client: string, member: string, inner: Connection): Connection {
-    const begin = (request: string) => this.call(client, member, request);
+    const record = (request: string, subjects: Subject[] = []) => this.call(client, member, request, subjects);
+    const begin = (path: string, request: Buffer) =>
+      record(requestText(path, request), subjectsOfRequest(methodOf(path), decodeRequest(path, request)));
+    const writes = this.#writes;
     return {
       close: () => inner.close(),
       unary(path, request, options, done) {
-        const end = begin(requestText(path, request));
+        const { call: recorded, end } = begin(path, request);
+        writes.noteSent(recorded, path, request);
         const call = inner.unary(path, request, options, (status, reply) => {
-          if (reply !== null) end('ok', replyText(path, reply));
+          if (reply !== null) end('ok', replyText(path, reply), decodeReply(path, reply)?.header?.revision);
           else if (status.sent && INDEFINITE.includes(status.code))
             end('unknown', `outcome unknown: ${status.message}`);
           else end('fail', `refused: ${status.message}`);
@@ -83,19 +94,24 @@ export class Recorder {
       },
       stream(path, options, handlers) {
         const name = `${methodOf(path)} stream`;
+        const watched: Subject[] = [];
         const stream = inner.stream(path, options, {
           message(reply) {
-            begin(name)('ok', replyText(path, reply));
+            const { events = [], canceled } = decodeReply(path, reply) ?? {};
+            const keys = canceled ? watched.slice(-1) : events.map(({ kv }) => ({ key: kv!.key }));
+            record(name, keys).end('ok', replyText(path, reply));
             handlers.message(reply);
           },
           end(status) {
-            if (status.code !== GrpcCode.OK) begin(name)('fail', `ended: ${status.message}`);
+            if (status.code !== GrpcCode.OK) record(name).end('fail', `ended: ${status.message}`);
             handlers.end(status);
           },
         });
         return {
           send(request) {
-            begin(requestText(path, request))('ok', '');
+            const { call, end } = begin(path, request);
+            watched.push(...call.subjects);
+            end('ok', '');
             stream.send(request);
           },
           finish: () => stream.finish(),
@@ -109,6 +125,10 @@ export class Recorder {
 
   #sample(node: SimNode): void {
     const { name, member } = node;
+    if (member !== null && !this.#observed.has(member)) {
+      this.#observed.add(member);
+      this.#writes.observe(member);
+    }
     const before = this.#current.get(name);
     if (before === undefined && member === null) return;
     const state = stateOf(node);

@@ -1,4 +1,5 @@
 /** What happened in one run, as plain data. All times are virtual ms since the cluster was made. */
+import type { Subject } from '../history/index.js';
 
 export type MemberState = 'leader' | 'follower' | 'learner' | 'candidate' | 'leaderless' | 'paused' | 'down';
 
@@ -23,9 +24,14 @@ export interface ClientCall {
   /** Null while the client waits. */
   endMs: number | null;
   readonly request: string;
+  readonly subjects: readonly Subject[];
   /** Empty for a message that a client sends on a stream. */
   answer: string;
   outcome: 'ok' | 'fail' | 'unknown';
+  /** The revision in the header of its answer. */
+  revision?: number | undefined;
+  /** What really became of a write whose outcome is unknown to its client. */
+  effect?: string;
   /** Whether the failed check blames this call. */
   isMarked?: boolean;
 }
@@ -53,10 +59,12 @@ export interface Recording {
 export interface BrokenPromise {
   /** One sentence that says what should have held. A user's test has only its error. */
   readonly promise?: string;
-  /** What was expected and what was seen. The keys, leases and clients that it names choose the calls to show. */
+  /** What was expected and what was seen. */
   readonly details: string;
   readonly atMs: number;
-  /** The calls to show, if the details cannot tell. */
+  /** The keys and leases at fault. Together with those of the marked calls, they choose the calls to show. */
+  readonly subjects?: readonly Subject[];
+  /** The calls to show, in place of that choice. */
   readonly calls?: readonly ClientCall[];
 }
 

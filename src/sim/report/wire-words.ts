@@ -1,6 +1,6 @@
 /** Describes gRPC messages in the words of history/words.ts. It leaves out passwords and tokens. */
 import * as wire from '../../base/wire/index.js';
-import type { Kv } from '../history/index.js';
+import type { Kv, Subject } from '../history/index.js';
 import { compareText, eventText, kvText, listText, opText, pairText, rangeText, txnText } from '../history/words.js';
 
 const RPC_AT = new Map(wire.RPCS.map((rpc) => [rpc.path, rpc]));
@@ -9,12 +9,47 @@ export function methodOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
+export function decodeRequest(path: string, request: Buffer): unknown {
+  return RPC_AT.get(path)?.request.decode(request);
+}
+
+export function decodeReply(
+  path: string,
+  reply: Buffer,
+): Partial<Pick<wire.WatchResponse, 'header' | 'events' | 'canceled'>> | undefined {
+  return RPC_AT.get(path)?.response.decode(reply) as never;
+}
+
 export function requestText(path: string, request: Buffer): string {
-  return REQUESTS.get(path)?.(RPC_AT.get(path)?.request.decode(request) as never) ?? methodOf(path);
+  return REQUESTS.get(path)?.(decodeRequest(path, request) as never) ?? methodOf(path);
+}
+
+/** @param request a decoded request of this method */
+export function subjectsOfRequest(method: string, request: unknown): Subject[] {
+  const { key, rangeEnd, id, success, failure } = (request ?? {}) as wire.RangeRequest &
+    wire.TxnRequest & { id: bigint };
+  switch (method) {
+    case 'Range':
+    case 'RangeStream':
+      return [{ key, rangeEnd }];
+    case 'Put':
+    case 'DeleteRange':
+      return [{ key, rangeEnd, isChanged: true }];
+    case 'Txn':
+      return [...success, ...failure].flatMap((op) =>
+        subjectsOfRequest(methodOf(PATH_OF_OP[op.kind] ?? ''), op.request),
+      );
+    case 'Watch': {
+      const { kind, request: create } = request as wire.WatchRequest;
+      return kind === wire.WatchKind.CREATE ? subjectsOfRequest('Range', create) : [];
+    }
+    default:
+      return method.startsWith('Lease') ? [{ lease: String(id), isChanged: true }] : [];
+  }
 }
 
 export function replyText(path: string, reply: Buffer): string {
-  const message = RPC_AT.get(path)?.response.decode(reply) as { header?: wire.ResponseHeader | null } | undefined;
+  const message = decodeReply(path, reply);
   const revision = message?.header?.revision;
   return `${REPLIES.get(path)?.(message as never) ?? 'ok'}${revision ? `, revision ${revision}` : ''}`;
 }

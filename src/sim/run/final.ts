@@ -8,7 +8,6 @@ import type { SimNode } from '../env/node.js';
 import type { Kv, OpRecord, Violation, WatchRecord } from '../history/index.js';
 import { checkHistory, checkWatches } from '../history/index.js';
 import { sameKv } from '../history/model.js';
-import type { Rule } from '../history/rules.js';
 import { contrast, kvText } from '../history/words.js';
 import type { Oracle } from '../invariants/oracle.js';
 import { leakedResources } from '../invariants/resources.js';
@@ -197,7 +196,7 @@ function checkStates(input: FinalInput): void {
 function statesNow(
   { cluster, oracle, failed }: Pick<FinalInput, 'cluster' | 'oracle' | 'failed'>,
   mayWait = true,
-): [Rule, string] | null {
+): Parameters<Oracle['report']> | null {
   const hashes = new Map<number, string>();
   for (const node of cluster.nodes) {
     if (node.leaving) continue;
@@ -222,7 +221,7 @@ function statesNow(
   return ['I11 equal hashes', `of the whole database: ${text}`];
 }
 
-function wrongRows(cluster: SimCluster, oracle: Oracle, node: SimNode): [Rule, string] | null {
+function wrongRows(cluster: SimCluster, oracle: Oracle, node: SimNode): Parameters<Oracle['report']> | null {
   const req = { ...makeRangeRequest(), key: '\0', rangeEnd: '\0', serializable: true };
   const rows = ask<readonly Buffer[]>(cluster, node, (member, done) =>
     member.range(req, AS_ROOT, { ok: ({ kvs }) => done(kvs), fail: (err) => done([], err) }),
@@ -235,7 +234,7 @@ function wrongRows(cluster: SimCluster, oracle: Oracle, node: SimNode): [Rule, s
   for (let i = 0; i < Math.max(kvs.length, expected.length); i++) {
     if (sameKv(kvs[i] ?? null, expected[i] ?? null)) continue;
     const text = `${node.name} has a wrong key${contrast(kvText(expected[i]), kvText(kvs[i]))}`;
-    return ['I11 keys', text];
+    return ['I11 keys', text, [], [expected[i], kvs[i]].filter((kv) => kv !== undefined)];
   }
   return null;
 }

@@ -116,7 +116,7 @@ class Run {
       stopping: false,
       log: () => this.#oracle.model.log,
       leaderChanges: () => this.#oracle.leaderChanges,
-      report: (rule, message) => this.#oracle.report(rule, message),
+      report: (rule, message, subjects) => this.#oracle.report(rule, message, [], subjects),
       hasLease: (id) => this.#oracle.model.leases.has(id.toString()),
       compactRevision: () => this.#oracle.model.compactRevision,
       seenRevision: 1,

@@ -1,11 +1,12 @@
 /** Collects the calls of a seed for its report. Most of its clients call members directly, without a dialer. */
 import type { Completion, Member } from '../../store/server/index.js';
-import type { Violation } from '../history/index.js';
+import type { Subject, Violation } from '../history/index.js';
+import { subjectsOf } from '../history/subjects.js';
 import { watchText } from '../history/watch.js';
 import { answerText, eventsText, opText } from '../history/words.js';
 import type { Recorder } from '../report/recorder.js';
 import type { ClientCall } from '../report/report.js';
-import { deleteText, getText, putText, txnRequestText } from '../report/wire-words.js';
+import { deleteText, getText, putText, subjectsOfRequest, txnRequestText } from '../report/wire-words.js';
 import type { History } from '../workload/history.js';
 
 /** Methods of a member that take a Completion last, with the words for their first argument. */
@@ -25,12 +26,22 @@ export const OTHER_METHODS: Methods = {
   defragment: () => 'defragment',
 };
 
+function subjectsAtMember(method: string, first: unknown): Subject[] {
+  if (method === 'leaseRenew' || method === 'leaseRevoke') return [{ lease: String(first), isChanged: true }];
+  return subjectsOfRequest(method[0]!.toUpperCase() + method.slice(1), first);
+}
+
 /** Records calls as they arrive at a member, which cannot tell their clients apart. */
 export function recordAtMember(recorder: Recorder, name: string, member: Member, methods: Methods): void {
   for (const [method, textOf] of Object.entries(methods)) {
     const original = member[method as keyof Member] as (...args: unknown[]) => void;
     const recorded = (...args: unknown[]): void => {
-      const end = recorder.call(`callers of ${name}`, '', textOf(args[0] as never));
+      const { end } = recorder.call(
+        `callers of ${name}`,
+        '',
+        textOf(args[0] as never),
+        subjectsAtMember(method, args[0]),
+      );
       const done = args.pop() as Completion<{ revision?: number; ttl?: number } | undefined>;
       original.call(member, ...args, {
         applied: (result) => done.applied?.(result),
@@ -61,6 +72,7 @@ export function callsOf({ records, watches }: History, violation: Violation | un
       startMs: record.invoke / 1000,
       endMs: endUs === undefined ? null : endUs / 1000,
       request: opText(op),
+      subjects: subjectsOf(op),
       answer: answerText(record) + ttl,
       outcome,
       isMarked: violation?.ops.includes(id) ?? false,
@@ -77,6 +89,7 @@ export function callsOf({ records, watches }: History, violation: Violation | un
         startMs: ms,
         endMs: ms,
         request: watchText(watch),
+        subjects: [{ key: watch.key, rangeEnd: watch.rangeEnd }],
         answer,
         outcome: 'ok',
         isMarked,

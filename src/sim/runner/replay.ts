@@ -71,7 +71,12 @@ export function replaySeed(input: RunInput, debug = false): Replay {
     calls,
     errors: [...(shown?.timeline.errors.values() ?? [])],
     title: `${shown === own ? 'Seed' : 'A side scenario of seed'} ${input.options.seed}`,
-    failure: failure && { promise: `${PROMISES[failure.rule]} (${failure.rule})`, details: failure.message, atMs },
+    failure: failure && {
+      promise: `${PROMISES[failure.rule]} (${failure.rule})`,
+      details: failure.message,
+      atMs,
+      subjects: violation?.subjects ?? [],
+    },
   };
   return { result, failure, report, trace: () => shown?.timeline.lines(report) ?? [] };
 }

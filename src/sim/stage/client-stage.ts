@@ -74,7 +74,9 @@ export class ClientStage {
   /** @param enter runs each event of the process */
   addHost(name: string, enter = (event: () => void) => event()): Host {
     const { engine, net } = this.cluster;
-    const life = new Incarnation(engine, (err) => this.fail(err));
+    const life = new Incarnation(engine, (err) => {
+      if (life.alive) this.fail(err);
+    });
     this.lives.set(name, life);
     const run = life.run.bind(life);
     life.run = (fn) => {

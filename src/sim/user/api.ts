@@ -13,7 +13,7 @@ export interface Simulation {
 /** What the function of a process gets at each start. */
 export interface ProcessContext {
   readonly client: KeelClient;
-  /** How often the process has crashed. */
+  /** How often the process has crashed, or has exited with a status other than 0. */
   readonly restarts: number;
 }
 
@@ -28,15 +28,17 @@ export type FaultKind =
   | 'quorum-loss'
   | 'compact';
 
-/** A fault, and the call or the time at which it strikes. */
+/** A fault, and the call, the wait or the time at which it strikes. */
 export interface Fault {
   readonly kind: FaultKind;
   /** The process whose calls are counted, and which is struck. By default the calls of all processes count. */
   readonly process?: string | undefined;
   /** Counts only the calls of this rpc, such as `Range`, `Put` or `Txn`. Each message of a `Watch` counts as a call. */
   readonly method?: string | undefined;
-  /** The number of the call, from 1. Without it, the time counts from the start of the process. */
+  /** The number of the call, from 1. Without it or `wait`, the time counts from the start of the process. */
   readonly call?: number | undefined;
+  /** In place of `call`: the number of one of the process's own timers, from 1, in the order in which they fire. It strikes just before. */
+  readonly wait?: number | undefined;
   /** The default is `before-request`. At `before-answer`, the store has applied the request. */
   readonly at?: 'before-request' | 'before-answer' | 'after-answer' | undefined;
   /** Strikes this much later. */

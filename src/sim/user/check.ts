@@ -7,7 +7,7 @@ import { explained, notReplayed } from './failure.js';
 import { withVirtualGlobals } from './globals.js';
 import type { Outcome, RunOptions, Test } from './run.js';
 import { runOnce } from './run.js';
-import type { Target } from './schedules.js';
+import type { Target, Waits } from './schedules.js';
 import { checkedKinds, checkSchedule, FAULT_KINDS, mustBeWhole, schedulesFor } from './schedules.js';
 
 /** Options of `checkUnderFaults`. */
@@ -20,6 +20,8 @@ export interface CheckOptions {
   readonly kinds?: readonly FaultKind[] | undefined;
   /** The virtual time, beside that of its faults, after which a run counts as endless. The default is 300,000. */
   readonly timeLimitMs?: number | undefined;
+  /** Lets a run pass although a process still waits for a real timer or a real response at its end. The default is false. */
+  readonly allowRealWaits?: boolean | undefined;
   /** Runs only this schedule. A failure prints it. */
   readonly replay?: Schedule | undefined;
 }
@@ -34,19 +36,23 @@ export interface CheckResult {
 }
 
 const TIME_LIMIT_MS = 300_000;
+const EARLIER_WAITS_MAX = 16;
 
 const checkOptions = optionCheck<CheckOptions>(
   'checkUnderFaults',
-  { runs: true, seed: true, kinds: true, timeLimitMs: true, replay: true },
+  { runs: true, seed: true, kinds: true, timeLimitMs: true, allowRealWaits: true, replay: true },
   { aliases: { numRuns: 'runs', faults: 'kinds', schedule: 'replay', timeoutMs: 'timeLimitMs' } },
 );
-const checkRunOptions = optionCheck<Pick<CheckOptions, 'timeLimitMs'>>('simulate', { timeLimitMs: true });
+const checkRunOptions = optionCheck<Pick<CheckOptions, 'timeLimitMs' | 'allowRealWaits'>>('simulate', {
+  timeLimitMs: true,
+  allowRealWaits: true,
+});
 
 /** Runs a test once under a schedule. Resolves with the test's result and the faults that struck, or rejects with a SimulationError. */
 export async function simulate<T>(
   test: (sim: Simulation) => T | Promise<T>,
   schedule: Schedule = { faults: [] },
-  options: Pick<CheckOptions, 'timeLimitMs'> = {},
+  options: Pick<CheckOptions, 'timeLimitMs' | 'allowRealWaits'> = {},
 ): Promise<{ value: T; struck: Fault[] }> {
   checkRunOptions(options);
   checkSchedule(schedule);
@@ -88,9 +94,11 @@ export async function checkUnderFaults(
   return { ...tried, faults: struck.length, faultsByKind: Object.fromEntries(counts) };
 }
 
-function limitsOf({ timeLimitMs = TIME_LIMIT_MS }: CheckOptions): RunOptions {
+function limitsOf({ timeLimitMs = TIME_LIMIT_MS, allowRealWaits = false }: CheckOptions): RunOptions {
   mustBeWhole('timeLimitMs', timeLimitMs, 1);
-  return { timeLimitMs };
+  if (typeof allowRealWaits !== 'boolean')
+    throw new TypeError(`allowRealWaits must be true or false, not ${allowRealWaits}`);
+  return { timeLimitMs, allowRealWaits };
 }
 
 interface Search extends RunOptions {
@@ -115,18 +123,19 @@ async function search(test: Test, options: Search): Promise<FaultKind[]> {
   if (first.targets.length === 0) return [];
 
   const struck: FaultKind[] = [];
-  // Later runs add the calls that the program makes only after a fault.
+  // Later runs add the calls and waits that the program makes only after a fault.
   const targets: Target[] = [...first.targets];
+  const waits = [...first.waits];
   const rng = new Rng(seed);
   for (let run = 1; run < runs; run++) {
-    const drawn = schedulesFor(kinds, targets, Math.ceil(first.durationMs));
+    const drawn = schedulesFor(kinds, targets, waits, Math.ceil(first.durationMs));
     // The last two parameters override what the user has given to fc.configureGlobal.
     const schedule = fc.sample(drawn, { seed: rng.u32(), numRuns: 1, unbiased: true, examples: [], path: '' })[0]!;
     const outcome = await runOnce(test, schedule, options);
     if ('error' in outcome.result) {
       const { error } = outcome.result;
       // State that outlives a run can make every later run fail in the same way.
-      if ('error' in (await runOnce(test, calm, options)).result) throw notReplayed(error, schedule);
+      if ('error' in (await runOnce(test, calm, options)).result) throw notReplayed(error, schedule, outcome);
       throw await confirmed(test, await shrink(test, { schedule, error, outcome }, options), options);
     }
     struck.push(...outcome.struck.map(({ fault }) => fault.kind));
@@ -137,6 +146,9 @@ async function search(test: Test, options: Search): Promise<FaultKind[]> {
         (target) => !isKnown(target) && first.targets.some(({ process }) => process === target.process),
       ),
     );
+    const isNew = ({ group, process }: Waits) =>
+      first.names.includes(process!) && !waits.some((known) => known.group === group);
+    waits.push(...outcome.waits.filter(isNew));
   }
   return struck;
 }
@@ -145,7 +157,11 @@ async function search(test: Test, options: Search): Promise<FaultKind[]> {
 async function shrink(test: Test, finding: Finding, options: RunOptions): Promise<Finding> {
   const { seed = 0, faults } = finding.schedule;
   const singles = faults.length > 2 ? finding.outcome.struck.map(({ fault }) => [fault]) : [];
-  const shorter = [...singles, ...faults.map((_, i) => faults.toSpliced(i, 1))];
+  const shorter = [
+    ...singles,
+    ...faults.map((_, i) => faults.toSpliced(i, 1)),
+    ...(faults.length > 1 ? faults.flatMap(atEarlierWaits) : []),
+  ];
   // A fault may be needed only because it shifts the delays of the network, which another seed does too.
   const seeds = faults.length > 2 ? [seed, seed + 1] : [seed];
   for (const schedule of seeds.flatMap((seed) => shorter.map((faults) => ({ seed, faults })))) {
@@ -155,9 +171,15 @@ async function shrink(test: Test, finding: Finding, options: RunOptions): Promis
   return finding;
 }
 
+/** Other faults add waits, so a fault that is alone needs a lower number to strike at the same line. */
+function atEarlierWaits(fault: Fault): Fault[][] {
+  const length = Math.min(fault.wait ?? 0, EARLIER_WAITS_MAX);
+  return Array.from({ length }, (_, i) => [{ ...fault, wait: i + 1 }]);
+}
+
 /** Replays a failure with the recorder, and explains it if the replay is the same run. */
 async function confirmed(test: Test, { schedule, error, outcome }: Finding, options: RunOptions): Promise<Error> {
   const replayed = await runOnce(test, schedule, { ...options, isRecorded: true });
   const isSame = 'error' in replayed.result && replayed.traceHash === outcome.traceHash;
-  return isSame ? explained(error, schedule, replayed) : notReplayed(error, schedule);
+  return isSame ? explained(error, schedule, replayed) : notReplayed(error, schedule, outcome);
 }

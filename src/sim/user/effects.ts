@@ -25,13 +25,12 @@ export const EFFECTS: Readonly<Record<FaultKind, (strike: Strike) => Promise<voi
   },
 
   async crash({ stage, victim, forMs, struck }) {
-    const { restart, life, host, name } = victim;
-    if (restart === null || !life.alive) return;
+    const { supervisor, life, name } = victim;
+    if (!life.alive) return;
     struck(`${name} crashes, and is down`, forMs);
-    life.end();
-    stage.cluster.net.down(host);
+    victim.kill();
     await stage.lasting(forMs);
-    restart();
+    supervisor!.restart();
   },
 
   async cut({ stage, victim: { life, host, name }, forMs, struck }) {

@@ -1,36 +1,112 @@
 /** Gives the code of a run virtual time and seeded random numbers. Each replaced function asks whose call it is. */
 import crypto from 'node:crypto';
+import { ClientRequest } from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
+import { Socket } from 'node:net';
 import nodeTimers from 'node:timers';
 import promisedTimers from 'node:timers/promises';
-import type { Rng } from '../../base/util/rng.js';
+import { runInThisContext } from 'node:vm';
+import { noteHttpRequest, noteSocketWrite, watchedFetch, watchRealIo } from './real-io.js';
 import type { SimProcess } from './sim-process.js';
 import { currentProcess } from './sim-process.js';
+import { fill, fractionOf, intOf, uuidOf } from './virtual-random.js';
 import { delayOf, IMMEDIATE_MS, ticks, timeoutSignal, VirtualTimer, wait } from './virtual-timers.js';
 
 /** The virtual form of a function. `real` calls the replaced one with the same arguments. */
-type Virtual = (caller: SimProcess, args: [never, never, never, ...unknown[]], real: () => unknown) => unknown;
+type Virtual = (
+  caller: SimProcess,
+  args: [never, never, never, ...unknown[]],
+  real: () => unknown,
+  self: never,
+) => unknown;
 
-const clear: Virtual = ({ timers }, [timer], real) => void (VirtualTimer.of(timers, timer)?.close() ?? real());
+const clear: Virtual = ({ waits }, [timer], real) => void (VirtualTimer.of(waits, timer)?.close() ?? real());
 
 const TIMERS: Record<string, Virtual> = {
-  setTimeout: ({ timers }, [callback, ms, ...args]) => new VirtualTimer(timers, delayOf(ms), callback, args),
-  setInterval: ({ timers }, [callback, ms, ...args]) => new VirtualTimer(timers, delayOf(ms), callback, args, true),
-  setImmediate: ({ timers }, [callback, ...args]) => new VirtualTimer(timers, IMMEDIATE_MS, callback, args),
+  setTimeout: ({ waits }, [callback, ms, ...args]) => new VirtualTimer(waits, delayOf(ms), callback, args),
+  setInterval: ({ waits }, [callback, ms, ...args]) => new VirtualTimer(waits, delayOf(ms), callback, args, true),
+  setImmediate: ({ waits }, [callback, ...args]) => new VirtualTimer(waits, IMMEDIATE_MS, callback, args),
   clearTimeout: clear,
   clearInterval: clear,
   clearImmediate: clear,
 };
 
 const PROMISED_TIMERS: Record<string, Virtual> = {
-  setTimeout: ({ timers }, [ms, value, options]) => wait(timers, delayOf(ms), value, options),
-  setInterval: ({ timers }, [ms, value, options]) => ticks(timers, delayOf(ms), value, options),
-  setImmediate: ({ timers }, [value, options]) => wait(timers, IMMEDIATE_MS, value, options),
+  setTimeout: ({ waits }, [ms, value, options]) => wait(waits, delayOf(ms), value, options),
+  setInterval: ({ waits }, [ms, value, options]) => ticks(waits, delayOf(ms), value, options),
+  setImmediate: ({ waits }, [value, options]) => wait(waits, IMMEDIATE_MS, value, options),
 };
 
 const SCHEDULER: Record<string, Virtual> = {
-  wait: ({ timers }, [ms, options]) => wait(timers, delayOf(ms), undefined, options),
-  yield: ({ timers }) => wait(timers, IMMEDIATE_MS),
+  wait: ({ waits }, [ms, options]) => wait(waits, delayOf(ms), undefined, options),
+  yield: ({ waits }) => wait(waits, IMMEDIATE_MS),
+};
+
+/** Makes the virtual form of a function of node:crypto. Its synchronous form checks the arguments, and a callback is optional. */
+function random(
+  sync: (...args: never[]) => unknown,
+  draw: (caller: SimProcess, args: Parameters<Virtual>[1], realResult: never) => unknown,
+): Virtual {
+  return (caller, args) => {
+    const callback = typeof args.at(-1) === 'function' ? (args.pop() as () => void) : undefined;
+    const result = draw(caller, args, Reflect.apply(sync, crypto, args) as never);
+    if (callback === undefined) return result;
+    return void new VirtualTimer(caller.timers, IMMEDIATE_MS, callback, [null, result]);
+  };
+}
+
+const randomFill = random(crypto.randomFillSync, ({ cryptoRng }, [target, offset, size]) =>
+  fill(cryptoRng, target, offset, size),
+);
+const randomUUID: Virtual = ({ rng }) => uuidOf(rng);
+
+const CRYPTO: Record<string, Virtual> = {
+  randomBytes: random(crypto.randomBytes, ({ cryptoRng }, _, bytes) => fill(cryptoRng, bytes)),
+  randomInt: random(crypto.randomInt, ({ cryptoRng }, [first, second]) => intOf(cryptoRng, first, second)),
+  randomFill,
+  randomFillSync: randomFill,
+  randomUUID,
+  randomUUIDv7({ clock, cryptoRng }) {
+    const time = clock.wall().toString(16).padStart(12, '0');
+    return `${time.slice(0, 8)}-${time.slice(8)}-7${uuidOf(cryptoRng).slice(15)}`;
+  },
+};
+
+const nanosOf = ({ clock }: SimProcess): number => Math.round(clock.now() * 1000) * 1000;
+
+const PROCESS: Record<string, Virtual> = {
+  hrtime(caller, [since]) {
+    const [seconds, nanos] = (since as [number, number] | undefined) ?? [0, 0];
+    const elapsed = nanosOf(caller) - seconds * 1e9 - nanos;
+    return [Math.floor(elapsed / 1e9), elapsed % 1e9];
+  },
+  uptime: ({ clock }) => clock.now() / 1000,
+  exit: (caller, [status]) => caller.exit(Number(status ?? 0)),
+};
+
+const REAL_REQUESTS: [object, Record<string, Virtual>][] = [
+  [globalThis, { fetch: (_caller, _args, real) => watchedFetch(real) }],
+  [ClientRequest.prototype, { end: noting(noteHttpRequest) }],
+  [Socket.prototype, { write: noting(noteSocketWrite) }],
+];
+
+function noting(note: (self: never) => void): Virtual {
+  return (_caller, _args, real, self) => {
+    note(self);
+    return real();
+  };
+}
+
+/** Before Node 24, an error in a microtask has lost its process when it reaches `emit`. */
+const microtask: Virtual = (caller, [callback]: unknown[], real) => {
+  if (typeof callback !== 'function') return real();
+  return void Promise.resolve().then(() => {
+    try {
+      callback();
+    } catch (error) {
+      caller.fail(error);
+    }
+  });
 };
 
 /** An error that nobody catches fails its run. A listener could not keep it from the test runner, which would end the search. */
@@ -57,15 +133,25 @@ export async function withVirtualGlobals<T>(work: () => Promise<T>): Promise<T> 
 }
 
 function install(): void {
-  divert(globalThis, TIMERS);
+  restores.push(watchRealIo());
+  for (const [owner, virtuals] of REAL_REQUESTS) divert(owner, virtuals);
+  divert(globalThis, { ...TIMERS, queueMicrotask: microtask });
   divert(nodeTimers, TIMERS);
   divert(promisedTimers, PROMISED_TIMERS);
   divert(promisedTimers.scheduler, SCHEDULER);
-  divert(AbortSignal, { timeout: ({ timers }, [ms]) => timeoutSignal(timers, delayOf(ms)) });
+  divert(AbortSignal, { timeout: ({ waits }, [ms]) => timeoutSignal(waits, delayOf(ms)) });
   divert(performance, { now: ({ clock }) => clock.now() });
-  divert(Math, { random: ({ rng }) => (rng.u32() * 2 ** 21 + (rng.u32() >>> 11)) / 2 ** 53 });
-  for (const owner of [crypto, crypto.webcrypto]) divert(owner, { randomUUID: ({ rng }) => uuidOf(rng) });
-  divert(process, { emit });
+  divert(Math, { random: ({ rng }) => fractionOf(rng) });
+  divert(crypto, CRYPTO);
+  divert(crypto.webcrypto, {
+    randomUUID,
+    getRandomValues: ({ cryptoRng }, _, real) => fill(cryptoRng, real() as never),
+  });
+  divert(process.hrtime, { bigint: (caller) => BigInt(nanosOf(caller)) });
+  divert(process, PROCESS);
+  // Jest gives its tests a copy of `process`, but Node reports errors to the original.
+  divert(runInThisContext('process'), { emit });
+  divertTemporal();
   divert(Date, { now: ({ clock }) => clock.wall() });
   const virtualDate = new Proxy(Date, {
     construct: (real, args, target) => Reflect.construct(real, args.length === 0 ? [real.now()] : args, target),
@@ -76,12 +162,28 @@ function install(): void {
   syncBuiltinESMExports();
 }
 
+function divertTemporal(): void {
+  const temporal = Reflect.get(globalThis, 'Temporal');
+  if (temporal === undefined) return;
+  const instant = ({ clock }: SimProcess) => temporal.Instant.fromEpochMilliseconds(clock.wall());
+  const zoned = (caller: SimProcess, [zone = temporal.Now.timeZoneId()]: unknown[]) =>
+    instant(caller).toZonedDateTimeISO(zone);
+  divert(temporal.Now, {
+    instant,
+    zonedDateTimeISO: zoned,
+    plainDateTimeISO: (caller, args) => zoned(caller, args).toPlainDateTime(),
+    plainDateISO: (caller, args) => zoned(caller, args).toPlainDate(),
+    plainTimeISO: (caller, args) => zoned(caller, args).toPlainTime(),
+  });
+}
+
 function divert(owner: object, virtuals: Record<string, Virtual>): void {
   for (const [name, virtual] of Object.entries(virtuals)) {
+    if (!(name in owner)) continue;
     const apply = (real: () => unknown, self: unknown, args: Parameters<Virtual>[1]): unknown => {
       const caller = currentProcess();
       const callReal = () => Reflect.apply(real, self, args);
-      return caller === undefined ? callReal() : virtual(caller, args, callReal);
+      return caller === undefined ? callReal() : virtual(caller, args, callReal, self as never);
     };
     // A proxy keeps the function's properties, such as the one that util.promisify reads.
     replace(owner, name, new Proxy(Reflect.get(owner, name), { apply }));
@@ -102,9 +204,4 @@ function replace(owner: object, name: string, value: unknown): void {
     if (before === undefined) Reflect.deleteProperty(owner, name);
     else Object.defineProperty(owner, name, before);
   });
-}
-
-function uuidOf(rng: Rng): string {
-  const digit = (place: string): string => (place === 'y' ? rng.between(8, 11) : rng.below(16)).toString(16);
-  return 'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replace(/[xy]/g, digit);
 }

@@ -1,4 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
+import type { Timers } from '../../base/util/interfaces/env.js';
 import { LeaseGrantRequest } from '../../base/wire/index.js';
 import type { KeelClient } from '../../client/index.js';
 import { methodOf, requestText } from '../report/wire-words.js';
@@ -7,10 +8,10 @@ import type { Fault, FaultKind } from './api.js';
 import type { Message } from './call-tap.js';
 import { CallTap } from './call-tap.js';
 import { EFFECTS } from './effects.js';
-import type { Target } from './schedules.js';
+import type { Target, Waits } from './schedules.js';
 import type { SimProcess } from './sim-process.js';
+import { RESTART_MS, wireKey } from './sim-process.js';
 
-const RESTART_MS = 1000;
 /** By default a fault outlasts the client's timeout of 10 s, and by this margin each lease of up to two minutes. */
 const LONG_MS = { min: 11_000, margin: 3000, ttlMax: 120_000 };
 /** These faults lose the answer that is on its way. */
@@ -26,23 +27,34 @@ const MOMENTS = {
 export interface Struck {
   readonly fault: Fault;
   readonly process: string;
+  readonly text: string;
   readonly startMs: number;
   readonly endMs: number;
   /** The request at which it struck, in the words of the recorder. */
   readonly request: string | null;
 }
 
-/** Counts the calls of the processes, and strikes with the faults of a schedule when their call or their time has come. */
+/** A timer of the program that is about to fire. */
+interface Wait {
+  readonly delayMs: number;
+  readonly line: string | undefined;
+}
+
+/** Counts the calls and the waits of the processes, and strikes with the faults of a schedule when their turn or their time has come. */
 export class Injector {
   readonly struck: Struck[] = [];
   readonly #stage: ClientStage;
   readonly #operator: KeelClient;
-  /** Maps each fault that still waits to the number of calls that it has counted. */
+  /** Maps each fault that still waits to the number of calls or waits that it has counted. */
   readonly #waiting: Map<Fault, number>;
   readonly #running: Promise<void>[] = [];
   readonly #latest = new Map<string, SimProcess>();
   readonly #longMs = new Map<string, number>();
   readonly #answers = new Map<string, Target>();
+  readonly #waits = new Map<string, Waits>();
+  readonly #waitCounts = new Map<string, number>();
+  /** The crashes that became due after a function had returned. Each waits for the next request of that process's own code. */
+  readonly #lateCrashes = new Map<SimProcess, Fault>();
   /** Faults start members and processes, whose code must not count as that of the victim. */
   readonly #outside = new AsyncResource('KeelSimFault', { requireManualDestroy: true });
 
@@ -55,6 +67,11 @@ export class Injector {
   /** The calls that the processes have made. */
   get targets(): Target[] {
     return [...this.#answers.values()];
+  }
+
+  /** The waits that the processes have made. */
+  get waits(): Waits[] {
+    return [...this.#waits.values()];
   }
 
   async heal(): Promise<void> {
@@ -79,7 +96,10 @@ export class Injector {
       onRequest: (message) => {
         if (!life.alive) return tap.hold();
         this.#noteLease(name, message);
-        strikeAtRest(this.#due(name, 'before-request', message), message);
+        const faults = this.#due(name, 'before-request', message);
+        const crash = this.#lateCrashes.get(victim);
+        if (crash !== undefined && mayCrash(victim, message)) faults.push(crash);
+        strikeAtRest(faults, message);
       },
       onAnswer: (message, deliver) => {
         this.#countAnswer(name, methodOf(message.path));
@@ -93,20 +113,42 @@ export class Injector {
       },
     });
     victim.net = tap.net;
+    victim.waits = this.#waitsOf(victim);
     for (const fault of this.#waiting.keys()) {
-      if (fault.call === undefined && (fault.process ?? name) === name) this.#strikeLater(fault, name);
+      if ((fault.call ?? fault.wait) === undefined && (fault.process ?? name) === name) this.#strikeLater(fault, name);
     }
+  }
+
+  /** A fault at a wait schedules no event unless it strikes, so the schedules of earlier releases give the same runs. */
+  #waitsOf(victim: SimProcess): Timers {
+    const { name, life, timers } = victim;
+    const set: Timers['set'] = (delayMs, fire) => {
+      const line = this.#stage.recorder === null ? undefined : victim.lineOf(fire);
+      return timers.set(delayMs, () => {
+        this.#countWait(name, delayMs);
+        for (const fault of this.#count(name, ({ wait }) => wait)) this.#strike(fault, victim, { delayMs, line });
+        life.runFirst(fire);
+      });
+    };
+    return { ...timers, set };
   }
 
   /** Counts a call. @returns the faults that strike at it now */
   #due(name: string, moment: Fault['at'], message: Message): Fault[] {
-    const due: Fault[] = [];
     const called = methodOf(message.path);
+    return this.#count(name, ({ method = called, at = 'before-request', call }) =>
+      method === called && at === moment ? call : undefined,
+    );
+  }
+
+  /** @param numberOf returns the number at which a fault strikes, or undefined if it does not count this call or wait */
+  #count(name: string, numberOf: (fault: Fault) => number | undefined): Fault[] {
+    const due: Fault[] = [];
     for (const [fault, count] of this.#stage.isHealed ? [] : this.#waiting) {
-      const { process = name, method = called, at = 'before-request', call, afterMs } = fault;
-      if (process !== name || method !== called || at !== moment) continue;
-      if (count + 1 !== call) this.#waiting.set(fault, count + 1);
-      else if (afterMs) this.#strikeLater(fault, name);
+      const number = numberOf(fault);
+      if (number === undefined || (fault.process ?? name) !== name) continue;
+      if (count + 1 !== number) this.#waiting.set(fault, count + 1);
+      else if (fault.afterMs) this.#strikeLater(fault, name);
       else due.push(fault);
     }
     for (const fault of due) this.#waiting.delete(fault);
@@ -118,10 +160,13 @@ export class Injector {
     void this.#stage.sleep(fault.afterMs ?? 0).then(() => this.#strike(fault, this.#latest.get(name)!, null));
   }
 
-  #strike(fault: Fault, victim: SimProcess, message: Message | null): void {
+  #strike(fault: Fault, victim: SimProcess, point: Message | Wait | null): void {
     const stage = this.#stage;
     if (stage.isHealed) return;
-    const { kind, at = 'before-request' } = fault;
+    const { kind } = fault;
+    if (kind === 'crash' && !mayCrash(victim, point)) return void this.#lateCrashes.set(victim, fault);
+    const at = this.#lateCrashes.get(victim) === fault ? undefined : fault.at;
+    const message = point !== null && 'path' in point ? point : null;
     const { name } = victim;
     const { forMs = kind === 'crash' ? RESTART_MS : (this.#longMs.get(name) ?? LONG_MS.min) } = fault;
     const memberName = message?.conn.peer?.host ?? stage.cluster.leader()?.name;
@@ -129,14 +174,14 @@ export class Injector {
       0,
       stage.cluster.nodes.findIndex((node) => node.name === memberName),
     );
-    const struck = (text: string, lastsMs = 0): void => {
+    const struck = (effect: string, lastsMs = 0): void => {
       // A compaction takes effect a little after its call.
       const call = kind === 'compact' ? null : message;
       const request = call?.request ? requestText(call.path, call.request) : null;
-      this.struck.push({ fault, process: name, startMs: stage.now(), endMs: stage.now() + lastsMs, request });
       const duration = lastsMs > 0 ? ` for ${lastsMs / 1000} s` : '';
-      const moment = call === null ? '' : ` (in a ${methodOf(call.path)} of ${name}, ${MOMENTS[at]})`;
-      stage.recorder?.fault(text + duration + moment, lastsMs);
+      const text = effect + duration + placeText(victim, kind === 'compact' ? null : point, at);
+      this.struck.push({ fault, process: name, text, startMs: stage.now(), endMs: stage.now() + lastsMs, request });
+      stage.recorder?.fault(text, lastsMs);
     };
     const strike = { stage, victim, member, forMs, operator: this.#operator, struck };
     this.#running.push(this.#outside.runInAsyncScope(() => EFFECTS[kind](strike).catch((err) => stage.fail(err))));
@@ -154,4 +199,31 @@ export class Injector {
     const key = `${method} ${process}`;
     this.#answers.set(key, { process, method, calls: (this.#answers.get(key)?.calls ?? 0) + 1 });
   }
+
+  /** Groups the waits by the magnitude of their delay, so that a few queries are not lost among a program's polls. */
+  #countWait(process: string, delayMs: number): void {
+    if (this.#stage.isHealed) return;
+    const number = (this.#waitCounts.get(process) ?? 0) + 1;
+    this.#waitCounts.set(process, number);
+    const group = `${Math.round(Math.log10(delayMs))} ${process}`;
+    if (!this.#waits.has(group)) this.#waits.set(group, { group, process, numbers: [] });
+    this.#waits.get(group)!.numbers.push(number);
+  }
+}
+
+/** After its function has returned, a process crashes only while its own code makes requests. So finished work never starts again. */
+function mayCrash({ hasReturned, lateRequests }: SimProcess, point: Message | Wait | null): boolean {
+  if (!hasReturned) return true;
+  if (point === null) return false;
+  return 'path' in point ? lateRequests.has(wireKey(point.path, point.request)) : lateRequests.size > 0;
+}
+
+/** Says where a fault has struck. A renewal or a time has no line of its own, so it gets the last one that the process has passed. */
+function placeText(victim: SimProcess, point: Message | Wait | null, at: Fault['at'] = 'before-request'): string {
+  const { name, lastLine, linesOnWire } = victim;
+  const lineText = (line?: string): string => (line ? ` at ${line}` : lastLine ? ` after ${lastLine}` : '');
+  if (point === null) return lastLine ? ` (${name} was last at ${lastLine})` : '';
+  if (!('path' in point)) return ` (in a wait of ${name} for ${point.delayMs} ms${lineText(point.line)})`;
+  const line = linesOnWire.get(wireKey(point.path, point.request));
+  return ` (in a ${methodOf(point.path)} of ${name}${lineText(line)}, ${MOMENTS[at]})`;
 }

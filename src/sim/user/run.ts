@@ -4,14 +4,15 @@ import { ClientStage } from '../stage/client-stage.js';
 import type { ProcessContext, Schedule, Simulation } from './api.js';
 import type { Struck } from './injector.js';
 import { Injector } from './injector.js';
-import { watchRealIo } from './real-io.js';
-import type { Target } from './schedules.js';
+import { realWaitOf } from './real-io.js';
+import type { Target, Waits } from './schedules.js';
 import { currentProcess, SimProcess } from './sim-process.js';
 
 export type Test<T = unknown> = (sim: Simulation) => T | Promise<T>;
 
 export interface RunOptions {
   readonly timeLimitMs: number;
+  readonly allowRealWaits: boolean;
   readonly isRecorded?: boolean;
 }
 
@@ -19,20 +20,24 @@ export interface Outcome<T = unknown> {
   readonly result: { readonly value: T } | { readonly error: unknown };
   readonly struck: readonly Struck[];
   readonly targets: readonly Target[];
+  readonly waits: readonly Waits[];
   readonly durationMs: number;
   /** It is equal for two runs that had the same events at the same times. */
   readonly traceHash: number;
   /** The names of all processes that were started. */
   readonly names: readonly string[];
-  /** Who has started which real I/O. Only a recorded run looks for that. */
-  readonly realIo: readonly string[];
+  /** The real I/O and the real waits that may have caused a failure, in sentences. */
+  readonly warnings: readonly string[];
   readonly recording: Recording | undefined;
 }
 
+/** The name under which the test's own code runs. */
+export const TEST_NAME = 'the test';
+
 /** To save CPU time, the members send half as many heartbeats as by default, and do not measure their links. */
 const CONFIG = { heartbeatMs: 200, autoMoveLeader: false };
-/** A loop of calls without a pause would need minutes to reach the time limit. So each turn counts as at least this long. */
-const TURN_MS = 3;
+/** A loop of calls without a pause would need minutes to reach the time limit. So each turn counts as at least this long, and far less during a fault. */
+const TURN_MS = { usual: 3, duringFault: 0.03 };
 
 /** Runs a test once, on a new cluster. */
 export async function runOnce<T>(test: Test<T>, schedule: Schedule, options: RunOptions): Promise<Outcome<T>> {
@@ -45,56 +50,68 @@ class Run {
   readonly #stage: ClientStage;
   readonly #injector: Injector;
   readonly #timeLimitMs: number;
+  readonly #allowRealWaits: boolean;
   readonly #processes: SimProcess[] = [];
   /** The names of the processes whose function has not ended. */
   readonly #unfinished = new Set<string>();
   #turns = 0;
+  #turnsMs = 0;
 
-  constructor({ seed = 0, faults }: Schedule, { timeLimitMs, isRecorded = false }: RunOptions) {
+  constructor({ seed = 0, faults }: Schedule, { timeLimitMs, allowRealWaits, isRecorded = false }: RunOptions) {
     // Node runs timers that are due at the same time in the order in which they were set.
     this.#stage = new ClientStage({ seed, config: CONFIG, surpriseOrder: false }, isRecorded);
     this.#injector = new Injector(this.#stage, faults, this.#clientOf(this.#newProcess('operator')));
     this.#timeLimitMs = timeLimitMs;
+    this.#allowRealWaits = allowRealWaits;
   }
 
   async perform<T>(test: Test<T>): Promise<Outcome<T>> {
     const stage = this.#stage;
-    const own = this.#newProcess('the test');
+    const own = this.#newProcess(TEST_NAME);
     const sim: Simulation = {
       client: this.#clientOf(own, { requestTimeoutMs: 0 }),
       process: (name, main) => this.#startProcess(name, main),
       heal: () => this.#injector.heal().then(() => this.#untilServes()),
     };
-    const realIo = new Set<string>();
-    const noteIo = (caller: SimProcess, type: string): void => {
-      if (this.#processes.includes(caller)) realIo.add(`${type} in ${caller.name}`);
-    };
-    const stopWatching = stage.recorder && watchRealIo(noteIo);
     let beganMs = 0;
     const ended = this.#untilServes().then(() => {
       beganMs = stage.now();
       return own.start(() => test(sim));
     });
-    const result = await stage
+    let result = await stage
       .drive(ended, () => this.#checkLimits())
       .then(
         (value) => ({ value }),
         (error) => ({ error }),
       );
-    stopWatching?.();
+    const warnings = this.#realIoWarnings();
+    const realWait = this.#processes.map((process) => process.supervisor && realWaitOf(process)).find(Boolean);
+    if (realWait && 'error' in result) warnings.push(realWait);
+    else if (realWait && !this.#allowRealWaits) result = { error: new Error(realWait) };
     for (const { life } of this.#processes) life.end();
-    const { struck, targets } = this.#injector;
+    const { struck, targets, waits } = this.#injector;
     const { traceHash } = stage.cluster.engine;
     return {
       result,
       struck,
       targets,
+      waits,
       durationMs: stage.now() - beganMs,
       traceHash,
       names: this.#processes.map(({ name }) => name),
-      realIo: [...realIo],
+      warnings,
       recording: stage.recorder?.recording(),
     };
+  }
+
+  #realIoWarnings(): string[] {
+    const used = new Set(
+      this.#processes.flatMap(({ name, realIo }) => [...realIo].map((type) => `${type} in ${name}`)),
+    );
+    if (used.size === 0) return [];
+    return [
+      `The run has used real I/O (${[...used].join(', ')}). Virtual time does not wait for that, so it may be the cause.`,
+    ];
   }
 
   #newProcess(name: string): SimProcess {
@@ -113,17 +130,20 @@ class Run {
     if (this.#unfinished.has(name))
       throw new TypeError(`the process ${name} is running already; give each its own name`);
     this.#unfinished.add(name);
+    let isFinished = false;
     return new Promise((resolve) => {
       const start = (restarts: number): void => {
         const process = this.#newProcess(name);
-        process.restart = () => start(restarts + 1);
         this.#injector.attach(process);
         const finish = (value: T): void => {
           if (!process.life.alive) return;
-          process.restart = null;
-          this.#unfinished.delete(name);
+          process.hasReturned = true;
+          // A service that has started again returns a second time, when its name may belong to another process.
+          if (!isFinished) this.#unfinished.delete(name);
+          isFinished = true;
           resolve(value);
         };
+        process.supervisor = { restart: () => start(restarts + 1), finish: () => finish(undefined as T) };
         process
           .start(() => main({ client: this.#clientOf(process), restarts }))
           .then(finish, (error) => process.fail(error));
@@ -146,11 +166,19 @@ class Run {
   #checkLimits(): void {
     const faultsMs = this.#injector.struck.reduce((sum, { startMs, endMs }) => sum + endMs - startMs, 0);
     const nowMs = this.#stage.now();
-    if (Math.max(nowMs, ++this.#turns * TURN_MS) < this.#timeLimitMs + faultsMs) return;
+    this.#turns++;
+    this.#turnsMs += this.#injector.struck.some(({ endMs }) => endMs > nowMs && !this.#stage.isHealed)
+      ? TURN_MS.duringFault
+      : TURN_MS.usual;
+    if (Math.max(nowMs, this.#turnsMs) < this.#timeLimitMs + faultsMs) return;
     const names = [...this.#unfinished].join(', ');
+    const caller = this.#processes.find(({ life, deadCallee }) => life.alive && deadCallee !== undefined);
+    const died =
+      caller &&
+      `A call from ${caller.name} into ${caller.deadCallee} has died with that process, so give such a call a timeout. `;
     throw new Error(
       `the run has not ended after ${Math.round(nowMs / 1000)} virtual seconds and ${this.#turns} turns of the event loop. ` +
-        `${names === '' ? 'No process is running, but the test itself still waits' : `These processes still wait: ${names}`}. ` +
+        `${names === '' ? 'No process is running, but the test itself still waits' : `These processes still wait: ${names}`}. ${died ?? ''}` +
         'Virtual time does not wait for real I/O, for fake timers, or for a client that was made before the run. If the run only needs longer, raise timeLimitMs',
     );
   }

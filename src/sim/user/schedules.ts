@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { optionCheck } from '../../base/util/objects/option-check.js';
+import { Rng } from '../../base/util/rng.js';
 import { RPCS } from '../../base/wire/index.js';
 import type { Fault, FaultKind, Schedule } from './api.js';
 
@@ -24,6 +25,16 @@ const AT_WRITES = [
   { kind: 'crash', at: 'before-answer', weight: 1 },
 ] as const;
 
+/** The faults at a program's own waits, where it may be talking to another system. */
+const AT_WAITS = [
+  { kind: 'pause', weight: 3 },
+  { kind: 'crash', weight: 2 },
+] as const;
+/** A lease may be a time in a value, whose length no request tells. These pauses outlast the usual ones. */
+const LONG_PAUSES_MS = [35_000, 35_000, 65_000, 120_000];
+/** Long pauses cost CPU time, so a program that takes its leases from the store gets fewer. */
+const LONG_PAUSE_PERCENT = { withLeases: 6, without: 75 };
+
 const MOMENTS = ['before-request', 'before-answer', 'after-answer'] as const;
 const FAULTS_MAX = 4;
 /** The kinds during which a process misses revisions. */
@@ -34,22 +45,30 @@ export interface Target extends Pick<Fault, 'process' | 'method'> {
   readonly calls: number;
 }
 
+/** Waits of a similar length that a program is known to make. */
+export interface Waits extends Pick<Fault, 'process'> {
+  readonly group: string;
+  readonly numbers: number[];
+}
+
 const checkOptions = optionCheck<Parameters<typeof schedules>[0] & {}>('schedules', { kinds: true, calls: true });
 
-/** The arbitrary of schedules, for your own properties with `simulate`. Faults strike among the first `calls` calls, 30 by default. */
+/** The arbitrary of schedules, for your own properties with `simulate`. Faults strike among the first `calls` calls and waits, 30 by default. */
 export function schedules(
   options: { readonly kinds?: readonly FaultKind[] | undefined; readonly calls?: number | undefined } = {},
 ): fc.Arbitrary<Schedule> {
   checkOptions(options);
   const { kinds, calls = 30 } = options;
   mustBeWhole('calls', calls, 1);
-  return schedulesFor(checkedKinds(kinds), [{ calls }], 5000);
+  const numbers = Array.from({ length: Math.min(calls, 10_000) }, (_, i) => i + 1);
+  return schedulesFor(checkedKinds(kinds), [{ calls }], [{ group: '', numbers }], 5000);
 }
 
 /** @param durationMs the time in which the faults strike that aim at no call */
 export function schedulesFor(
   kinds: readonly FaultKind[],
   targets: readonly Target[],
+  waits: readonly Waits[],
   durationMs: number,
 ): fc.Arbitrary<Schedule> {
   const atCall = fc.tuple(callAmong(targets), fc.constantFrom(...MOMENTS)).map(([call, at]) => ({ ...call, at }));
@@ -86,12 +105,39 @@ export function schedulesFor(
           },
         ];
   const faults = fc.oneof({ weight: 10, arbitrary: anywhere }, ...atWrites, ...atWatches);
+  const hasLeases = targets.some(({ method }) => method === 'LeaseGrant');
   return fc
     .tuple(
       fc.noShrink(fc.nat(999_999)),
       fc.array(fc.noShrink(fc.noBias(faults)), { minLength: 1, maxLength: FAULTS_MAX }),
+      faultsAtWaits(kinds, waits),
     )
-    .map(([seed, groups]) => ({ seed, faults: groups.flat() }));
+    .map(([seed, groups, atWaits]) => ({
+      seed,
+      faults: withLongPauses([...groups.flat(), ...atWaits], seed, hasLeases),
+    }));
+}
+
+/** These faults come on top of the others, so that a program with many waits gets no fewer faults at its requests. */
+function faultsAtWaits(kinds: readonly FaultKind[], waits: readonly Waits[]): fc.Arbitrary<Fault[]> {
+  const allowed = AT_WAITS.filter(({ kind }) => kinds.includes(kind));
+  if (allowed.length === 0 || waits.length === 0) return fc.constant([]);
+  const kind = fc.oneof(...allowed.map(({ kind, weight }) => ({ weight, arbitrary: fc.constant(kind) })));
+  const fault = fc
+    .tuple(kind, fc.constantFrom(...waits))
+    .chain(([kind, { process, numbers }]) =>
+      fc.nat(numbers.length - 1).map((i): Fault => ({ kind, process, wait: numbers[i] })),
+    );
+  return fc.array(fc.noShrink(fc.noBias(fault)), { maxLength: 2 });
+}
+
+function withLongPauses(faults: readonly Fault[], seed: number, hasLeases: boolean): Fault[] {
+  const rng = new Rng(seed);
+  const percent = hasLeases ? LONG_PAUSE_PERCENT.withLeases : LONG_PAUSE_PERCENT.without;
+  return faults.map((fault) => {
+    const isLong = fault.kind === 'pause' && fault.forMs === undefined && rng.chance(percent, 100);
+    return isLong ? { ...fault, forMs: rng.pick(LONG_PAUSES_MS) } : fault;
+  });
 }
 
 /** A compaction harms only a process that has fallen behind. After 9 s, a cut has also ended its connections. */
@@ -126,7 +172,7 @@ export function checkedKinds(kinds: readonly FaultKind[] = FAULT_KINDS): readonl
 
 const checkFault = optionCheck<Fault>(
   'a fault',
-  { kind: true, process: true, method: true, call: true, at: true, afterMs: true, forMs: true },
+  { kind: true, process: true, method: true, call: true, wait: true, at: true, afterMs: true, forMs: true },
   { aliases: { atMs: 'afterMs', durationMs: 'forMs', ms: 'forMs' } },
 );
 
@@ -137,7 +183,7 @@ export function checkSchedule(schedule: Schedule): void {
   mustBeWhole('seed', schedule.seed ?? 0, 0);
   for (const fault of schedule.faults) {
     checkFault(fault);
-    const { kind, at = 'before-request', call = 1, afterMs = 0, forMs = 0 } = fault;
+    const { kind, at = 'before-request', call = 1, wait = 1, afterMs = 0, forMs = 0 } = fault;
     checkedKinds([kind]);
     if (fault.method !== undefined && !RPCS.some(({ name }) => name === fault.method)) {
       throw new TypeError(
@@ -146,6 +192,9 @@ export function checkSchedule(schedule: Schedule): void {
     }
     mustBeOneOf('at', at, MOMENTS);
     mustBeWhole('call', call, 1);
+    mustBeWhole('wait', wait, 1);
+    if (fault.call !== undefined && fault.wait !== undefined)
+      throw new TypeError('a fault strikes at a "call" or at a "wait", so remove one of them');
     mustBeWhole('afterMs', afterMs, 0);
     mustBeWhole('forMs', forMs, 0);
     if (fault.call === undefined && (fault.at ?? fault.method) !== undefined)

@@ -3,9 +3,12 @@ import type { Clock, Net, Timers } from '../../base/util/interfaces/env.js';
 import type { Rng } from '../../base/util/rng.js';
 import type { NewClientMessage } from '../../client/calls/diagnostics.js';
 import { newClient } from '../../client/calls/diagnostics.js';
+import type { Dialer } from '../../client/index.js';
 import type { Incarnation } from '../env/engine.js';
 import { WALL_START } from '../env/objects.js';
 import type { ClientStage } from '../stage/client-stage.js';
+import type { RealWait } from './real-io.js';
+import { userLine } from './user-line.js';
 
 /** Code takes no virtual time, so a loop that waits for the clock without an `await` would never end. */
 const CLOCK_READS_MAX = 1_000_000;
@@ -20,6 +23,19 @@ export function currentProcess(): SimProcess | undefined {
 // The subscription stays after the runs, since real I/O can wake their code later.
 newClient.subscribe((message) => currentProcess()?.adopt(message as NewClientMessage));
 
+export interface Supervisor {
+  /** Starts the function of the process again. */
+  restart(): void;
+  /** Resolves the promise of the process. */
+  finish(): void;
+}
+
+export const RESTART_MS = 1000;
+
+export function wireKey(path: string, request: Buffer | null): string {
+  return path + request?.toString('latin1');
+}
+
 /** A process from its start to its crash, or the test's own code. */
 export class SimProcess {
   readonly name: string;
@@ -27,11 +43,29 @@ export class SimProcess {
   readonly host: string;
   readonly life: Incarnation;
   readonly timers: Timers;
+  /** The timers that the program sets for itself. Faults strike at them. */
+  waits: Timers;
   readonly rng: Rng;
+  /** The numbers of node:crypto. A draw from `rng` would change the runs that earlier releases have printed. */
+  readonly cryptoRng: Rng;
+  /** The types of the real I/O that it has started. */
+  readonly realIo = new Set<string>();
+  readonly realWaits: RealWait[] = [];
   readonly clock: Clock = { now: () => this.#readClock(), wall: () => WALL_START + Math.floor(this.#readClock()) };
   net: Net;
-  /** Starts its function again. It is null once that function has ended, and for the test's own code. */
-  restart: (() => void) | null = null;
+  /** It is null for the test's own code. */
+  supervisor: Supervisor | null = null;
+  hasReturned = false;
+  /** The requests that its own code has made since its function returned, by `wireKey`. The client's renewals are not among them. */
+  readonly lateRequests = new Set<string>();
+  /** The last line of the user's code that has made a request or set a timer. Only a recorded run follows it. */
+  lastLine: string | undefined;
+  /** The name of a process whose client this one has called after its end. */
+  deadCallee: string | undefined;
+  /** Maps each request or timer to the user's line that has made it. The client's own requests have none. */
+  readonly #lines = new WeakMap<object, string>();
+  /** The same for requests by `wireKey`, since only their copies reach the wire. */
+  readonly linesOnWire = new Map<string, string | undefined>();
   readonly #stage: ClientStage;
   #clockReads = 0;
 
@@ -40,12 +74,14 @@ export class SimProcess {
     this.name = name;
     this.host = host;
     this.rng = stage.cluster.rng.split(host);
+    this.cryptoRng = this.rng.split('crypto');
     const { life, timers, net } = stage.addHost(host, (event) => {
       this.#clockReads = 0;
       this.enter(event);
     });
     this.life = life;
     this.timers = timers;
+    this.waits = timers;
     this.net = net;
   }
 
@@ -64,31 +100,83 @@ export class SimProcess {
     if (this.life.alive) this.#stage.fail(error);
   }
 
+  kill(): void {
+    this.life.end();
+    this.#stage.cluster.net.down(this.host);
+  }
+
+  /** `process.exit`. Only an exception can stop the running code, and `fail` ignores it. */
+  exit(status: number): never {
+    const error = new Error(`${this.name} has called process.exit(${status}) at ${userLine()}`);
+    if (this.supervisor === null) this.fail(error);
+    else if (this.life.alive) {
+      this.#stage.recorder?.fault(error.message);
+      if (status === 0) this.supervisor.finish();
+      else void this.#stage.sleep(RESTART_MS).then(this.supervisor.restart);
+      this.kill();
+    }
+    throw error;
+  }
+
+  /** Returns the user's line that makes a request or sets a timer now, or that did so before a retry or a repetition. */
+  lineOf(requestOrTimer: object): string | undefined {
+    const line = this.#lines.get(requestOrTimer) ?? userLine();
+    if (line === undefined) return undefined;
+    this.#lines.set(requestOrTimer, line);
+    this.lastLine = line;
+    return line;
+  }
+
   /** Connects a client that this process is making to the simulated cluster, whatever its options say. */
   adopt(message: NewClientMessage): void {
     message.overrides = {
       endpoints: this.#stage.endpoints,
-      dialer: this.#stage.dialer(this.name, this.net, this.timers),
+      dialer: this.#withLines(this.#stage.dialer(this.name, this.net, this.timers)),
       env: { clock: this.clock, timers: this.timers, rng: this.rng.split(this.rng.u32()) },
+    };
+  }
+
+  /** A stack trace is slow, so a search takes one only where it must know whether a request is the program's own. */
+  #withLines(dialer: Dialer): Dialer {
+    const { recorder } = this.#stage;
+    return {
+      dial: (endpoint) => {
+        const connection = dialer.dial(endpoint);
+        const unary = connection.unary.bind(connection);
+        connection.unary = (path, request, ...rest) => {
+          if (recorder !== null) this.linesOnWire.set(wireKey(path, request), this.lineOf(request));
+          if (this.hasReturned && userLine() !== undefined) this.lateRequests.add(wireKey(path, request));
+          return unary(path, request, ...rest);
+        };
+        return connection;
+      },
     };
   }
 
   /** Each call of a client reads the clock of the process that has made the client. */
   #readClock(): number {
     const caller = currentProcess();
-    if (caller !== undefined && !this.life.alive) {
-      const maker = caller.#stage === this.#stage ? `${this.name} made before its crash` : 'an earlier run has made';
-      caller.fail(
-        new Error(
-          `${caller.name} uses a client that ${maker}. Make each client inside of its process, and keep it in no global`,
-        ),
-      );
-    }
+    if (caller !== undefined && !this.life.alive) caller.#callDead(this);
     if (++this.#clockReads > CLOCK_READS_MAX) {
       throw new Error(
         `${this.name} waits for the clock in a busy loop, but virtual time passes only while code awaits a timer or a call`,
       );
     }
     return this.#stage.now();
+  }
+
+  /** The test may call a service's handler, which then dies with the service. Any other use of a dead client is a mistake. */
+  #callDead(maker: SimProcess): void {
+    const isSameRun = maker.#stage === this.#stage;
+    if (isSameRun && maker.name !== this.name) {
+      this.deadCallee = maker.name;
+      return;
+    }
+    const made = isSameRun ? `${this.name} made before its crash` : 'an earlier run has made';
+    this.fail(
+      new Error(
+        `${this.name} uses a client that ${made}. Make each client inside of its process, and keep it in no global`,
+      ),
+    );
   }
 }

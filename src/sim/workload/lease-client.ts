@@ -113,7 +113,7 @@ export class LeaseClient {
     const stalled = this.#work.cluster.nodes.some((node) => node.stalledSince(over?.askedAt ?? 0));
     if (over?.id === id && askedAt > over.at && this.#work.leaderChanges() === this.#leadersThen && !stalled) {
       const lateMs = Math.round((askedAt - over.at) / 1000);
-      this.#work.report('I12 leases', `lease ${id} was renewed ${lateMs} ms after its end`);
+      this.#work.report('I12 leases', `lease ${id} was renewed ${lateMs} ms after its end`, [{ lease: String(id) }]);
     }
     this.#over = { id, at: this.#work.port.now + this.#latest(ttl), askedAt };
   }

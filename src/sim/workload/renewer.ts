@@ -84,6 +84,7 @@ class Renewer implements SimClient {
     this.#work.report(
       'I19 renewed lease',
       `lease ${this.#id} expired, although it was renewed at ${this.#node.name} every ${this.#electionMs} ms; the last renewal that succeeded began ${ago} ms ago`,
+      [{ lease: String(this.#id) }],
     );
   }
 

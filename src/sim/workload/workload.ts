@@ -1,7 +1,7 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { SimCluster } from '../env/cluster.js';
 import type { SimNode } from '../env/node.js';
-import type { LogRevision } from '../history/index.js';
+import type { LogRevision, Subject } from '../history/index.js';
 import type { Rule } from '../history/rules.js';
 import type { SimOptions } from '../options.js';
 import type { ClientPort } from './client-port.js';
@@ -22,7 +22,7 @@ export interface Workload {
   /** Returns the number of leaders elected so far. */
   leaderChanges(): number;
   /** Reports a violation. */
-  report(rule: Rule, message: string): void;
+  report(rule: Rule, message: string, subjects?: Subject[]): void;
   /** Whether a lease exists, as the cluster has applied it. */
   hasLease(id: bigint): boolean;
   /** Returns the current compact revision. */

@@ -6,11 +6,11 @@ import type { KeelClient } from '../../../src/client/index.js';
 import { Compare, KeelError, Op, Txn } from '../../../src/client/index.js';
 import type { Simulation } from '../../../src/sim/index.js';
 
-const numberAt = async (client: KeelClient, key: string) => Number((await client.get(key)).kvs[0]?.value ?? 0);
-const keysIn = async (client: KeelClient, prefix: string) =>
+export const numberAt = async (client: KeelClient, key: string) => Number((await client.get(key)).kvs[0]?.value ?? 0);
+export const keysIn = async (client: KeelClient, prefix: string) =>
   (await client.get(prefix, { prefix: true })).kvs.map(({ key }) => String(key));
 
-async function retry<T>(work: () => Promise<T>): Promise<T> {
+export async function retry<T>(work: () => Promise<T>): Promise<T> {
   for (; ; await sleep(300)) {
     try {
       return await work();

@@ -11,6 +11,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
 import type { Fault, Simulation, SimulationError } from '../../../src/sim/index.js';
 import { checkUnderFaults, schedules, simulate } from '../../../src/sim/index.js';
+import { SERVICE_PROGRAMS } from '../support/service-programs.js';
 import { PROGRAMS } from '../support/user-programs.js';
 
 const failureOf = (run: Promise<unknown>) =>
@@ -150,6 +151,8 @@ describe('a run that could mislead', () => {
     ['a timer', () => setTimeout(raise, 1)],
     ['a promise that nobody awaits', () => void Promise.reject(error)],
     ['process.nextTick', () => process.nextTick(raise)],
+    ['a microtask', () => queueMicrotask(raise)],
+    ['the listener of a signal', () => AbortSignal.timeout(1).addEventListener('abort', raise)],
   ])('fails if a process throws in %s', async (_, main) => {
     const failure = await failureOf(simulate((sim) => Promise.allSettled([sim.process('a', main), sleep(100)])));
     expect(failure.cause).toBe(error);
@@ -214,13 +217,21 @@ describe('a run that could mislead', () => {
   });
 });
 
-test.for(Object.keys(PROGRAMS))('a search finds %s, and its failure replays', { timeout: 300_000 }, async (name) => {
-  const program = (isMended: boolean) => (sim: Simulation) => PROGRAMS[name]!(sim, isMended);
-  const { schedule, cause, message, picture } = await failureOf(checkUnderFaults(program(false), { seed: 2 }));
-  expect([1, 2, 3]).toContain(schedule.faults.length);
-  expect(cause).toMatchObject({ code: 'ERR_ASSERTION' });
-  expect(readFileSync(picture!, 'utf8')).toContain('AssertionError');
-  const replay = JSON.parse(/replay: (.*)/.exec(message)![1]!);
-  expect(String((await failureOf(checkUnderFaults(program(false), { replay }))).cause)).toBe(String(cause));
-  await checkUnderFaults(program(true), { seed: 2, runs: 5 });
-});
+const ALL_PROGRAMS = { ...PROGRAMS, ...SERVICE_PROGRAMS };
+
+test.for(Object.keys(ALL_PROGRAMS))(
+  'a search finds %s, and its failure replays',
+  { timeout: 300_000 },
+  async (name) => {
+    const program = (isMended: boolean) => (sim: Simulation) => ALL_PROGRAMS[name]!(sim, isMended);
+    const { schedule, cause, message, picture } = await failureOf(
+      checkUnderFaults(program(false), { seed: 2, runs: 400 }),
+    );
+    expect([1, 2, 3]).toContain(schedule.faults.length);
+    expect(cause).toMatchObject({ code: 'ERR_ASSERTION' });
+    expect(readFileSync(picture!, 'utf8')).toContain('AssertionError');
+    const replay = JSON.parse(/replay: (.*)/.exec(message)![1]!);
+    expect(String((await failureOf(checkUnderFaults(program(false), { replay }))).cause)).toBe(String(cause));
+    await checkUnderFaults(program(true), { seed: 2, runs: 5 });
+  },
+);
