@@ -17,18 +17,23 @@ const WAYS_OUT = {
   response: 'Replace that server with an object in memory',
 };
 
+/** No public property of a timer tells its delay, whether it is over, or whether it was cleared. */
+type RealTimer = NodeJS.Timeout & { _idleTimeout: number; _destroyed: boolean; _onTimeout: unknown };
+
 export interface RealWait {
   readonly kind: keyof typeof WAYS_OUT;
   readonly line: string | undefined;
   isPending(): boolean;
+  /** Whether the program has canceled it because virtual time ran ahead, as a service's `stop()` or a timeout does. */
+  wasGivenUp?(): boolean;
 }
 
-/** Says what the process still waits for in real time, if anything. */
-export function realWaitOf({ name, life, realWaits }: SimProcess): string | undefined {
-  const wait = realWaits.find((candidate) => candidate.isPending());
+/** Says what the process still waits for in real time, if anything. Without faults, a wait that it has given up counts too. */
+export function realWaitOf({ name, life, realWaits }: SimProcess, hasFaults: boolean): string | undefined {
+  const wait = realWaits.find((candidate) => candidate.isPending() || (!hasFaults && candidate.wasGivenUp?.()));
   if (wait === undefined || !life.alive) return undefined;
   return (
-    `${name} still waits for a real ${wait.kind}, which it started at ${wait.line ?? 'an unknown line'}. ` +
+    `${name} ${wait.isPending() ? 'still waits' : 'has waited in vain'} for a real ${wait.kind}, which it started at ${wait.line ?? 'an unknown line'}. ` +
     `Virtual time does not wait for that, so the code after it was not tested. ${WAYS_OUT[wait.kind]}. ` +
     'If the wait is harmless, set the option allowRealWaits'
   );
@@ -37,7 +42,7 @@ export function realWaitOf({ name, life, realWaits }: SimProcess): string | unde
 const hook = createHook({
   init(_id, type, _trigger, resource) {
     if (type === 'PROMISE') return;
-    if (type === 'Timeout') noteTimer(resource as NodeJS.Timeout);
+    if (type === 'Timeout') noteTimer(resource as RealTimer);
     else if (REAL.test(type)) currentProcess()?.realIo.add(type);
   },
 });
@@ -52,17 +57,25 @@ export function watchRealIo(): () => void {
   };
 }
 
-function noteTimer(timer: NodeJS.Timeout & { _destroyed?: boolean }): void {
+function noteTimer(timer: RealTimer): void {
   const caller = currentProcess();
   if (caller === undefined) return;
   const lines = stackLines();
   // Node sets timers of its own, for example while it connects a socket.
   if (lines.find((line) => !isKeel(line) && !TIMER_FRAME.test(line))?.startsWith('node:')) return;
-  caller.realWaits.push({ kind: 'timer', line: userLine(lines), isPending: () => timer.hasRef() && !timer._destroyed });
+  const isPending = () => timer.hasRef() && !timer._destroyed;
+  let wasOverdue = false;
+  caller.timers.set(timer._idleTimeout, () => (wasOverdue = isPending()));
+  caller.realWaits.push({
+    kind: 'timer',
+    line: userLine(lines),
+    isPending,
+    wasGivenUp: () => wasOverdue && !timer._onTimeout,
+  });
 }
 
-function noteResponse(isPending: () => boolean): void {
-  currentProcess()?.realWaits.push({ kind: 'response', line: userLine(), isPending });
+function noteResponse(isPending: () => boolean, wasGivenUp = () => false): void {
+  currentProcess()?.realWaits.push({ kind: 'response', line: userLine(), isPending, wasGivenUp });
 }
 
 let isInGlobalFetch = false;
@@ -77,6 +90,7 @@ function noteFetch(message: unknown): void {
 export function watchedFetch(realFetch: () => unknown): Promise<unknown> {
   let isAwaited = false;
   let isSettled = false;
+  let isAborted = false;
   class WatchedPromise<T> extends Promise<T> {
     // biome-ignore lint/suspicious/noThenProperty: this is a promise.
     override then<A, B>(...handlers: Parameters<Promise<T>['then']>): Promise<A | B> {
@@ -84,10 +98,15 @@ export function watchedFetch(realFetch: () => unknown): Promise<unknown> {
       return super.then(...handlers) as Promise<A | B>;
     }
   }
-  noteResponse(() => isAwaited && !isSettled);
+  noteResponse(
+    () => isAwaited && !isSettled,
+    () => isAwaited && isAborted,
+  );
   isInGlobalFetch = true;
   try {
-    return WatchedPromise.resolve(Promise.resolve(realFetch()).finally(() => (isSettled = true)));
+    const response = Promise.resolve(realFetch());
+    response.catch((error) => (isAborted = /^(Abort|Timeout)Error$/.test(error?.name)));
+    return WatchedPromise.resolve(response.finally(() => (isSettled = true)));
   } finally {
     isInGlobalFetch = false;
   }

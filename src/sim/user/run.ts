@@ -85,7 +85,9 @@ class Run {
         (error) => ({ error }),
       );
     const warnings = this.#realIoWarnings();
-    const realWait = this.#processes.map((process) => process.supervisor && realWaitOf(process)).find(Boolean);
+    const realWait = this.#processes
+      .map((process) => process.supervisor && realWaitOf(process, this.#injector.struck.length > 0))
+      .find(Boolean);
     if (realWait && 'error' in result) warnings.push(realWait);
     else if (realWait && !this.#allowRealWaits) result = { error: new Error(realWait) };
     for (const { life } of this.#processes) life.end();
