@@ -174,10 +174,10 @@ class Run {
       : TURN_MS.usual;
     if (Math.max(nowMs, this.#turnsMs) < this.#timeLimitMs + faultsMs) return;
     const names = [...this.#unfinished].join(', ');
-    const caller = this.#processes.find(({ life, deadCallee }) => life.alive && deadCallee !== undefined);
+    const caller = this.#processes.find(({ life, callee }) => life.alive && callee?.life.alive === false);
     const died =
       caller &&
-      `A call from ${caller.name} into ${caller.deadCallee} has died with that process, so give such a call a timeout. `;
+      `A call from ${caller.name} into ${caller.callee!.name} may have died with that process, so give such a call a timeout. `;
     throw new Error(
       `the run has not ended after ${Math.round(nowMs / 1000)} virtual seconds and ${this.#turns} turns of the event loop. ` +
         `${names === '' ? 'No process is running, but the test itself still waits' : `These processes still wait: ${names}`}. ${died ?? ''}` +

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { Clock, Net, Timers } from '../../base/util/interfaces/env.js';
+import type { Clock, Net, TimerHandle, Timers } from '../../base/util/interfaces/env.js';
 import type { Rng } from '../../base/util/rng.js';
 import type { NewClientMessage } from '../../client/calls/diagnostics.js';
 import { newClient } from '../../client/calls/diagnostics.js';
@@ -60,8 +60,8 @@ export class SimProcess {
   readonly lateRequests = new Set<string>();
   /** The last line of the user's code that has made a request or set a timer. Only a recorded run follows it. */
   lastLine: string | undefined;
-  /** The name of a process whose client this one has called after its end. */
-  deadCallee: string | undefined;
+  /** The other process whose client this one has called last, as a test does through a service's handler. */
+  callee: SimProcess | undefined;
   /** Maps each request or timer to the user's line that has made it. The client's own requests have none. */
   readonly #lines = new WeakMap<object, string>();
   /** The same for requests by `wireKey`, since only their copies reach the wire. */
@@ -132,7 +132,34 @@ export class SimProcess {
     message.overrides = {
       endpoints: this.#stage.endpoints,
       dialer: this.#withLines(this.#stage.dialer(this.name, this.net, this.timers)),
-      env: { clock: this.clock, timers: this.timers, rng: this.rng.split(this.rng.u32()) },
+      env: { clock: this.clock, timers: this.#clientTimers(), rng: this.rng.split(this.rng.u32()) },
+    };
+  }
+
+  /** The timeout of a call that the test has made through a service's handler outlives that service, so the call fails after a crash. */
+  #clientTimers(): Timers {
+    const { timers, life } = this;
+    const pending = new Set<TimerHandle>();
+    return {
+      defer: timers.defer,
+      set: (delayMs, fire) => {
+        const caller = currentProcess();
+        if (caller === undefined || caller === this || caller.#stage !== this.#stage) return timers.set(delayMs, fire);
+        const fireOnce = () => pending.delete(handle) && fire();
+        const handle = timers.set(delayMs, fireOnce);
+        pending.add(handle);
+        // A service that is paused may still crash.
+        const check = (): void => {
+          if (!life.alive) fireOnce();
+          else if (pending.has(handle)) caller.timers.set(RESTART_MS, check);
+        };
+        caller.timers.set(delayMs, check);
+        return handle;
+      },
+      clear(handle) {
+        pending.delete(handle);
+        timers.clear(handle);
+      },
     };
   }
 
@@ -156,7 +183,7 @@ export class SimProcess {
   /** Each call of a client reads the clock of the process that has made the client. */
   #readClock(): number {
     const caller = currentProcess();
-    if (caller !== undefined && !this.life.alive) caller.#callDead(this);
+    if (caller !== undefined && caller !== this) caller.#noteCall(this);
     if (++this.#clockReads > CLOCK_READS_MAX) {
       throw new Error(
         `${this.name} waits for the clock in a busy loop, but virtual time passes only while code awaits a timer or a call`,
@@ -165,13 +192,11 @@ export class SimProcess {
     return this.#stage.now();
   }
 
-  /** The test may call a service's handler, which then dies with the service. Any other use of a dead client is a mistake. */
-  #callDead(maker: SimProcess): void {
+  /** The test may call a service's handler, also after that service has crashed. Any other use of a dead client is a mistake. */
+  #noteCall(maker: SimProcess): void {
     const isSameRun = maker.#stage === this.#stage;
-    if (isSameRun && maker.name !== this.name) {
-      this.deadCallee = maker.name;
-      return;
-    }
+    if (isSameRun && maker.name !== this.name) this.callee = maker;
+    if (maker.life.alive || this.callee === maker) return;
     const made = isSameRun ? `${this.name} made before its crash` : 'an earlier run has made';
     this.fail(
       new Error(

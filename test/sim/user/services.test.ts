@@ -166,22 +166,36 @@ describe('a service', () => {
     expect(await messageOf(simulate(() => process.exit()))).toContain('the test has called process.exit(0)');
   });
 
-  test('takes a call of the test with it when it crashes', async () => {
-    const program = (timeoutMs: number) => async (sim: Simulation) => {
-      const handle = await sim.process(
-        'api',
-        ({ client }) =>
-          () =>
-            client.put('key', ''),
-      );
-      const first = Promise.race([handle(), sleep(100)]);
-      return first.then(() => Promise.race([handle(), sleep(timeoutMs, 'timed out')]));
+  test('fails the calls of the test when it crashes, and no search takes that for a bug', async () => {
+    const program = async (sim: Simulation) => {
+      let handle: () => Promise<unknown>;
+      await sim.process('api', ({ client }) => {
+        handle = () =>
+          client
+            .get('key')
+            .then(() => sleep(200))
+            .then(() => client.put('key', ''));
+      });
+      const outcomes: string[] = [];
+      for (let i = 0; i < 2; i++) outcomes.push((await Promise.allSettled([handle!()]))[0].status);
+      return outcomes;
     };
-    const faults = [{ kind: 'crash', call: 1 }] as const;
-    expect((await simulate(program(3000), { faults })).value).toBe('timed out');
-    expect(await messageOf(simulate(program(1e6), { faults }, { timeLimitMs: 9000 }))).toContain(
-      'A call from the test into api has died',
+    for (const at of ['before-answer', 'after-answer'] as const) {
+      const { value } = await simulate(program, { faults: [{ kind: 'crash', call: 1, at }] });
+      expect(value).toEqual(['rejected', 'fulfilled']);
+    }
+    expect((await checkUnderFaults(program, { seed: 1, runs: 10, kinds: ['crash', 'pause'] })).faults).toBeGreaterThan(
+      0,
     );
+  });
+
+  test('is named if the test waits for ever in a call that has died with it', async () => {
+    const program = async (sim: Simulation) => {
+      const client = await sim.process('api', ({ client }) => client);
+      await client.put('key', '').catch(() => client.put('key', '', { timeoutMs: 0 }));
+    };
+    const run = simulate(program, { faults: [{ kind: 'crash', call: 1 }] }, { timeLimitMs: 20_000 });
+    expect(await messageOf(run)).toContain('A call from the test into api may have died');
   });
 
   test('fails if it uses the client that it made before its crash', async () => {
