@@ -20,14 +20,6 @@ const WAYS_OUT = {
 /** No public property of a timer tells its delay, whether it is over, or whether it was cleared. */
 type RealTimer = NodeJS.Timeout & { _idleTimeout: number; _destroyed: boolean; _onTimeout: unknown };
 
-export interface RealWait {
-  readonly kind: keyof typeof WAYS_OUT;
-  readonly line: string | undefined;
-  isPending(): boolean;
-  /** Whether the program has canceled it because virtual time ran ahead, as a service's `stop()` or a timeout does. */
-  wasGivenUp?(): boolean;
-}
-
 /** Says what the process still waits for in real time, if anything. Without faults, a wait that it has given up counts too. */
 export function realWaitOf({ name, life, realWaits }: SimProcess, hasFaults: boolean): string | undefined {
   const wait = realWaits.find((candidate) => candidate.isPending() || (!hasFaults && candidate.wasGivenUp?.()));

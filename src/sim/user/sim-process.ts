@@ -7,7 +7,6 @@ import type { Dialer } from '../../client/index.js';
 import type { Incarnation } from '../env/engine.js';
 import { WALL_START } from '../env/objects.js';
 import type { ClientStage } from '../stage/client-stage.js';
-import type { RealWait } from './real-io.js';
 import { userLine } from './user-line.js';
 
 /** Code takes no virtual time, so a loop that waits for the clock without an `await` would never end. */
@@ -22,6 +21,15 @@ export function currentProcess(): SimProcess | undefined {
 
 // The subscription stays after the runs, since real I/O can wake their code later.
 newClient.subscribe((message) => currentProcess()?.adopt(message as NewClientMessage));
+
+/** A wait of a process in real time. */
+export interface RealWait {
+  readonly kind: 'timer' | 'response';
+  readonly line: string | undefined;
+  isPending(): boolean;
+  /** Whether the program has canceled it because virtual time ran ahead, as a service's `stop()` or a timeout does. */
+  wasGivenUp?(): boolean;
+}
 
 export interface Supervisor {
   /** Starts the function of the process again. */
