@@ -36,7 +36,7 @@ export interface CheckResult {
 }
 
 const TIME_LIMIT_MS = 300_000;
-const EARLIER_WAITS_MAX = 16;
+const EARLIER_POINTS_MAX = 16;
 
 const checkOptions = optionCheck<CheckOptions>(
   'checkUnderFaults',
@@ -160,7 +160,7 @@ async function shrink(test: Test, finding: Finding, options: RunOptions): Promis
   const shorter = [
     ...singles,
     ...faults.map((_, i) => faults.toSpliced(i, 1)),
-    ...(faults.length > 1 ? faults.flatMap(atEarlierWaits) : []),
+    ...faults.flatMap((_, i) => earlierAlone(faults, i)),
   ];
   // A fault may be needed only because it shifts the delays of the network, which another seed does too.
   const seeds = faults.length > 2 ? [seed, seed + 1] : [seed];
@@ -171,10 +171,20 @@ async function shrink(test: Test, finding: Finding, options: RunOptions): Promis
   return finding;
 }
 
-/** Other faults add waits, so a fault that is alone needs a lower number to strike at the same line. */
-function atEarlierWaits(fault: Fault): Fault[][] {
-  const length = Math.min(fault.wait ?? 0, EARLIER_WAITS_MAX);
-  return Array.from({ length }, (_, i) => [{ ...fault, wait: i + 1 }]);
+/**
+ * Other faults add calls and waits, so a fault that is alone needs a lower number to strike at the same place.
+ * @returns the fault with this index at each earlier point, together with the compaction that follows it
+ */
+function earlierAlone(faults: readonly Fault[], index: number): Fault[][] {
+  const { call, wait } = faults[index]!;
+  const next = faults[index + 1];
+  const group = faults.slice(
+    index,
+    index + (next?.kind === 'compact' && call !== undefined && next.call === call ? 2 : 1),
+  );
+  if (group.length === faults.length) return [];
+  const length = Math.min(call ?? wait ?? 0, EARLIER_POINTS_MAX);
+  return Array.from({ length }, (_, i) => group.map((fault) => ({ ...fault, [call ? 'call' : 'wait']: i + 1 })));
 }
 
 /** Replays a failure with the recorder, and explains it if the replay is the same run. */

@@ -227,7 +227,7 @@ test.for(Object.keys(ALL_PROGRAMS))(
     const { schedule, cause, message, picture } = await failureOf(
       checkUnderFaults(program(false), { seed: 2, runs: 400 }),
     );
-    if (name in PROGRAMS) expect([1, 2, 3]).toContain(schedule.faults.length);
+    expect([1, 2, 3]).toContain(schedule.faults.length);
     expect(cause).toMatchObject({ code: 'ERR_ASSERTION' });
     expect(readFileSync(picture!, 'utf8')).toContain('AssertionError');
     const replay = JSON.parse(/replay: (.*)/.exec(message)![1]!);
