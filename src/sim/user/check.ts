@@ -190,6 +190,8 @@ function earlierAlone(faults: readonly Fault[], index: number): Fault[][] {
 /** Replays a failure with the recorder, and explains it if the replay is the same run. */
 async function confirmed(test: Test, { schedule, error, outcome }: Finding, options: RunOptions): Promise<Error> {
   const replayed = await runOnce(test, schedule, { ...options, isRecorded: true });
-  const isSame = 'error' in replayed.result && replayed.traceHash === outcome.traceHash;
+  // Real I/O makes runs differ. For example, only the first `fetch` sets the timers of its library.
+  const waitsAgain = outcome.hasFailedByRealWait && replayed.hasFailedByRealWait;
+  const isSame = waitsAgain || ('error' in replayed.result && replayed.traceHash === outcome.traceHash);
   return isSame ? explained(error, schedule, replayed) : notReplayed(error, schedule, outcome);
 }

@@ -28,6 +28,8 @@ export interface Outcome<T = unknown> {
   readonly names: readonly string[];
   /** The real I/O and the real waits that may have caused a failure, in sentences. */
   readonly warnings: readonly string[];
+  /** Whether the run has failed only because a process waits in real time. */
+  readonly hasFailedByRealWait: boolean;
   readonly recording: Recording | undefined;
 }
 
@@ -88,8 +90,9 @@ class Run {
     const realWait = this.#processes
       .map((process) => process.supervisor && realWaitOf(process, this.#injector.struck.length > 0))
       .find(Boolean);
+    const hasFailedByRealWait = Boolean(realWait) && 'value' in result && !this.#allowRealWaits;
     if (realWait && 'error' in result) warnings.push(realWait);
-    else if (realWait && !this.#allowRealWaits) result = { error: new Error(realWait) };
+    else if (realWait && hasFailedByRealWait) result = { error: new Error(realWait) };
     for (const { life } of this.#processes) life.end();
     const { struck, targets, waits } = this.#injector;
     const { traceHash } = stage.cluster.engine;
@@ -102,6 +105,7 @@ class Run {
       traceHash,
       names: this.#processes.map(({ name }) => name),
       warnings,
+      hasFailedByRealWait,
       recording: stage.recorder?.recording(),
     };
   }

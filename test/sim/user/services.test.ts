@@ -68,6 +68,14 @@ describe('a process that waits in real time', () => {
     expect(await messageOf(simulate(program))).toContain(`a has waited in vain for a real ${kind}`);
   });
 
+  test('explains the wait even if the runs differ, as they do when the first fetch loads its library', async () => {
+    let runs = 0;
+    const program = service(() => sleep(++runs).then(() => fetch(url())));
+    const message = await messageOf(checkUnderFaults(program, { seed: 1 }));
+    expect(message).toMatch(/^Error: a still waits for a real response/);
+    expect(message).not.toContain('does not replay');
+  });
+
   test('fails the search if only a retry reaches the timer', async () => {
     const controller = new AbortController();
     onTestFinished(() => controller.abort());
