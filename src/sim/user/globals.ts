@@ -8,7 +8,7 @@ import promisedTimers from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
 import { noteHttpRequest, noteSocketWrite, watchedFetch, watchRealIo } from './real-io.js';
 import type { SimProcess } from './sim-process.js';
-import { currentProcess } from './sim-process.js';
+import { currentProcess, exitCodeHook } from './sim-process.js';
 import { fill, fractionOf, intOf, uuidOf } from './virtual-random.js';
 import { delayOf, IMMEDIATE_MS, ticks, timeoutSignal, VirtualTimer, wait } from './virtual-timers.js';
 
@@ -81,7 +81,7 @@ const PROCESS: Record<string, Virtual> = {
     return [Math.floor(elapsed / 1e9), elapsed % 1e9];
   },
   uptime: ({ clock }) => clock.now() / 1000,
-  exit: (caller, [status]) => caller.exit(Number(status ?? 0)),
+  exit: (caller, [status]) => caller.exit(status),
 };
 
 const REAL_REQUESTS: [object, Record<string, Virtual>][] = [
@@ -133,7 +133,8 @@ export async function withVirtualGlobals<T>(work: () => Promise<T>): Promise<T> 
 }
 
 function install(): void {
-  restores.push(watchRealIo());
+  exitCodeHook.enable();
+  restores.push(watchRealIo(), () => exitCodeHook.disable());
   for (const [owner, virtuals] of REAL_REQUESTS) divert(owner, virtuals);
   divert(globalThis, { ...TIMERS, queueMicrotask: microtask });
   divert(nodeTimers, TIMERS);

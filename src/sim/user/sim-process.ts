@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import type { Clock, Net, TimerHandle, Timers } from '../../base/util/interfaces/env.js';
 import type { Rng } from '../../base/util/rng.js';
 import type { NewClientMessage } from '../../client/calls/diagnostics.js';
@@ -21,6 +21,25 @@ export function currentProcess(): SimProcess | undefined {
 
 // The subscription stays after the runs, since real I/O can wake their code later.
 newClient.subscribe((message) => currentProcess()?.adopt(message as NewClientMessage));
+
+let realExitCode: typeof process.exitCode;
+
+function noteExitCode(): void {
+  realExitCode = process.exitCode;
+}
+
+/** Gives the running process the `process.exitCode` that it has set, which would otherwise become that of the test runner. */
+function claimExitCode(): void {
+  if (process.exitCode === realExitCode) return;
+  const caller = currentProcess();
+  if (caller?.supervisor) {
+    caller.exitCode = Number(process.exitCode ?? 0);
+    process.exitCode = realExitCode;
+  } else noteExitCode();
+}
+
+/** Node does not let anybody replace `process.exitCode`, so this hook compares it before and after each callback. */
+export const exitCodeHook = createHook({ before: noteExitCode, after: claimExitCode });
 
 /** A wait of a process in real time. */
 export interface RealWait {
@@ -64,6 +83,7 @@ export class SimProcess {
   /** It is null for the test's own code. */
   supervisor: Supervisor | null = null;
   hasReturned = false;
+  exitCode = 0;
   /** The requests that its own code has made since its function returned, by `wireKey`. The client's renewals are not among them. */
   readonly lateRequests = new Set<string>();
   /** The last line of the user's code that has made a request or set a timer. Only a recorded run follows it. */
@@ -85,7 +105,9 @@ export class SimProcess {
     this.cryptoRng = this.rng.split('crypto');
     const { life, timers, net } = stage.addHost(host, (event) => {
       this.#clockReads = 0;
+      noteExitCode();
       this.enter(event);
+      this.enter(claimExitCode);
     });
     this.life = life;
     this.timers = timers;
@@ -114,7 +136,9 @@ export class SimProcess {
   }
 
   /** `process.exit`. Only an exception can stop the running code, and `fail` ignores it. */
-  exit(status: number): never {
+  exit(code: number | string | undefined): never {
+    claimExitCode();
+    const status = Number(code ?? this.exitCode);
     const error = new Error(`${this.name} has called process.exit(${status}) at ${userLine()}`);
     if (this.supervisor === null) this.fail(error);
     else if (this.life.alive) {

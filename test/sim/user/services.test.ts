@@ -174,6 +174,39 @@ describe('a service', () => {
     expect(await messageOf(simulate(() => process.exit()))).toContain('the test has called process.exit(0)');
   });
 
+  test.each<[string, () => unknown]>([
+    ['at once', () => {}],
+    ['after a timer', () => sleep(10)],
+  ])('keeps its process.exitCode from the test runner, and exits with it %s', async (_, pause) => {
+    const before = process.exitCode;
+    onTestFinished(() => void (process.exitCode = before));
+    const starts: number[] = [];
+    await simulate(async (sim) => {
+      await sim.process('a', async ({ restarts }) => {
+        starts.push(restarts);
+        if (restarts === 0) process.exitCode = 3;
+        await pause();
+        process.exit();
+      });
+      await sim.process('b', async () => {
+        await pause();
+        process.exitCode = 4;
+      });
+    });
+    expect([starts, process.exitCode]).toEqual([[0, 1], before]);
+  });
+
+  test("does not undo the test's own process.exitCode", async () => {
+    const before = process.exitCode;
+    onTestFinished(() => void (process.exitCode = before));
+    await simulate(async (sim) => {
+      await sim.process('a', () => sleep(10));
+      process.exitCode = 5;
+      await sim.process('b', () => sleep(10).then(() => (process.exitCode = 0)));
+    });
+    expect(process.exitCode).toBe(5);
+  });
+
   test('fails the calls of the test when it crashes, and no search takes that for a bug', async () => {
     const program = async (sim: Simulation) => {
       let handle: () => Promise<unknown>;
