@@ -21,8 +21,8 @@ export const wal = stepsLayer<model.Step>(VERDICT, (seed) => {
 function describe(step: model.Step): string {
   switch (step.kind) {
     case 'save': {
-      const replacing = step.overwrite > 0 ? ` in place of the last ${step.overwrite}` : '';
-      return `save ${step.count} entries${replacing}${step.state ? ' and a hard state' : ''}, ${step.sync ? 'with' : 'without'} a sync`;
+      const replacing = step.overwrite > 0 ? ` in place of up to ${step.overwrite} uncommitted entries` : '';
+      return `save ${step.count} entries${replacing}${step.state ? ' and a hard state' : ''}, ${step.sync ? 'with a sync' : 'with a sync only for a new term'}`;
     }
     case 'run':
       return `the disk completes up to ${step.events} operations`;

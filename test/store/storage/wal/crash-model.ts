@@ -7,6 +7,9 @@ import { Wal } from '../../../../src/store/storage/wal/index.js';
 import type { Written } from './harness.js';
 import { DIR, entry, expected, IDENTITY, show, simDisk } from './harness.js';
 
+/** The number of entries at the end of the log that a hard state leaves uncommitted, so that a save can replace them. */
+const UNCOMMITTED_MAX = 3;
+
 /**
  * A log under crashes, against the list of the records it was given. After each crash it must give back what some
  * prefix of that list adds up to, and the prefix must contain every record whose callback said that it is durable.
@@ -23,6 +26,10 @@ export class Scenario {
   /** A cluster first votes in term 2; a vote in term 1 marks a restore. */
   term = 2;
   index = 0;
+  /** As in raft, the commit index never falls while a process runs, and no entry up to it is replaced. */
+  #commit = 0;
+  /** The term of the last hard state that was saved. */
+  #savedTerm = 0;
   /** Torn tails met so far. */
   cuts = 0;
   from: WalPoint = { index: 0, term: 0 };
@@ -54,15 +61,21 @@ export class Scenario {
     }
   }
 
-  save(count: number, overwrite: number, state: boolean, sync: boolean): void {
-    if (overwrite > 0 && count > 0 && this.index > this.from.index) {
-      this.index = Math.max(this.from.index, this.index - overwrite);
+  save(count: number, overwrite: number, state: boolean, wantsSync: boolean): void {
+    if (overwrite > 0 && count > 0 && this.index > this.#commit) {
+      this.index = Math.max(this.#commit, this.index - overwrite);
       this.term++;
     }
     const entries = Array.from({ length: count }, () =>
       entry(++this.index, this.term, (this.index * 137) % 1500, this.term),
     );
-    const hs = state ? { term: this.term, vote: 7n, commit: Math.max(0, this.index - 2) } : null;
+    // Raft always has a new term synced.
+    const sync = wantsSync || (state && this.term > this.#savedTerm);
+    if (state) {
+      this.#commit = Math.max(this.#commit, this.index - UNCOMMITTED_MAX);
+      this.#savedTerm = this.term;
+    }
+    const hs = state ? { term: this.term, vote: 7n, commit: this.#commit } : null;
     for (const e of entries) this.records.push({ kind: 'entry', entry: e });
     if (hs !== null) this.records.push({ kind: 'state', state: hs });
     const end = this.records.length;
@@ -79,6 +92,7 @@ export class Scenario {
     // Applied entries are committed, so they are never overwritten.
     if (expected(this.records, this.from).entries[e.index - this.from.index - 1] !== e) return;
     this.from = { index: e.index, term: e.term };
+    this.#commit = Math.max(this.#commit, e.index);
     const snapshot = { index: e.index, term: e.term, confState: null };
     this.records.push({ kind: 'snapshot', snapshot });
     const end = this.records.length;
@@ -115,6 +129,7 @@ export class Scenario {
     this.records.length = survived;
     this.acked = survived;
     this.index = opened.entries.at(-1)?.index ?? this.from.index;
+    this.#commit = opened.hardState?.commit ?? this.from.index;
     this.term = Math.max(opened.hardState?.term ?? 1, opened.entries.at(-1)?.term ?? 1, this.from.term) + 1;
   }
 }
@@ -129,7 +144,7 @@ export const MODES: CrashMode[] = ['process', 'none', 'prefix', 'sectors', 'mixe
 const save = fc.record({
   kind: fc.constant('save' as const),
   count: fc.nat(4),
-  overwrite: fc.oneof(fc.constant(0), fc.nat(3)),
+  overwrite: fc.oneof(fc.constant(0), fc.nat(UNCOMMITTED_MAX)),
   state: fc.boolean(),
   sync: fc.oneof({ weight: 4, arbitrary: fc.constant(true) }, fc.constant(false)),
 });
