@@ -14,6 +14,7 @@ const anyExpiry = fc.record({
   key: anyKey,
   ttl: fc.integer({ min: 1, max: 3 }),
   extensions: fc.array(fc.constantFrom('renewal', 'renewal', 'new leader'), { maxLength: 2 }),
+  isRenewedLate: fc.boolean(),
 });
 const anyApiStep = fc.oneof(
   { weight: 93, arbitrary: anyCall },

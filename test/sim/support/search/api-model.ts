@@ -35,6 +35,8 @@ interface Expiry {
   readonly key: string;
   readonly ttl: number;
   readonly extensions: readonly ('renewal' | 'new leader')[];
+  /** Whether a renewal arrives just after the lease's end, when the leader has usually not revoked the lease yet. */
+  readonly isRenewedLate: boolean;
 }
 
 export type ApiStep =
@@ -147,7 +149,7 @@ export class ApiModel {
     same(seen, this.#twin.grant(id) ? { id, ttl: Math.max(ttl, TTL_MIN) } : 'lease-exists');
   }
 
-  #expiry(node: SimNode, { key, ttl: asked, extensions }: Expiry): void {
+  #expiry(node: SimNode, { key, ttl: asked, extensions, isRenewedLate }: Expiry): void {
     const cluster = this.#cluster;
     const ttl = Math.max(asked, TTL_MIN);
     // The lease's time begins between the call and the leader's next check of leases.
@@ -167,6 +169,13 @@ export class ApiModel {
       const lifeMs = 1000 * ttl + (hasNewLeader ? ELECTION_MS : 0);
       earliest = began + lifeMs;
       latest = cluster.nowMs + lifeMs;
+    }
+    if (isRenewedLate) {
+      // A renewal in time fixes the lease's end to within the duration of that call.
+      this.#renew(node, ttl);
+      latest = cluster.nowMs + 1000 * ttl;
+      cluster.waitUntil(latest + 1);
+      this.#renew(node, 0);
     }
     cluster.waitUntil(latest + 2 * LEASE_CHECK_MS + MARGIN_MS);
     this.#twin.revoke(SHORT_LEASE);
@@ -193,6 +202,7 @@ export class ApiModel {
     same(
       stream.received().map(({ id, ttl }) => ({ id, ttl })),
       [{ id: SHORT_LEASE, ttl: expectedTtl }],
+      `the response to a renewal ${expectedTtl === 0 ? 'after' : 'before'} the end of lease ${SHORT_LEASE}`,
     );
   }
 

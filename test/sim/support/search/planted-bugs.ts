@@ -99,6 +99,8 @@ const tuning = [
   bug('watch-cancel-ignored', 'rpc/services/watch', 'this.#watchers.cancel(id);', ''),
   bug('put-keeps-old-lease', 'mvcc/write-txn', 'if (live) leases.detach(key);', ''),
   bug('renewal-does-not-extend', 'lease/lessor', 'Math.max(lease.expiry, from + this.#lifeMs(lease))', 'lease.expiry'),
+  bug('expired-lease-is-renewed', 'lease/lessor', "if (lease.expiry <= now) return 'expired-pending-revoke';", ''),
+  bug('expired-lease-is-held', 'lease/lessor', 'if (lease.expiry > now)', ''),
   bug('new-leader-expires-leases', 'lease/lessor', 'now + lease.restartTtl * 1000 + extendMs', 'now + extendMs'),
   bug('revoked-lease-stays-on-disk', 'lease/lessor', 'delLeaseRow(this.#backend, id);', ''),
 ];
