@@ -112,6 +112,7 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
         injector.start(drawFaults(options, rng.split('fault list')), rng.split('fault draws'));
         await stage.sleep(options.loadMs);
         injector.healAll();
+        while (injector.isStalling) await stage.sleep(100);
         faults = injector.total;
       });
       expect(violation).toBeNull();

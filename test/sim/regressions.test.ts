@@ -2,6 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { CompactionRequest, encodePutRequest, makePutRequest } from '../../src/base/wire/index.js';
 import { SimCluster } from '../../src/sim/env/cluster.js';
 import type { SimNode } from '../../src/sim/env/node.js';
+import { drawOptions } from '../../src/sim/run/draw-options.js';
+import { run } from '../../src/sim/run/run.js';
 import { dataDirScenario } from '../../src/sim/scenarios/data-dir/scenario.js';
 import type { Member } from '../../src/store/server/index.js';
 import { Bucket } from '../../src/store/storage/backend/index.js';
@@ -179,4 +181,27 @@ describe('a member removed from a cluster of two', () => {
       expect(leaves.gone).toBe(true);
     },
   );
+});
+
+describe('the final checks of a run', () => {
+  test('begin only when a stalled fsync has ended', () => {
+    const options = drawOptions(582_228, {
+      profile: 'swarm',
+      aimed: true,
+      sideScenarios: false,
+      progress: false,
+      backup: 'none',
+      beginning: 'together',
+      keys: 4,
+      members: 1,
+      clients: 1,
+      watchers: 0,
+      leaseHolders: 0,
+      others: { verifiers: 1 },
+      loadMs: 2600,
+      faultKinds: ['stall'],
+    });
+    const stall = { id: 12_934, at: 100, kind: 'stall', who: [-1], forMs: 30_000, n: 12_934 };
+    expect(run({ options, faults: [stall] }).violations).toEqual([]);
+  });
 });

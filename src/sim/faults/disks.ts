@@ -10,9 +10,8 @@ export const stall: FaultSpec = {
   name: 'stall',
   victims: 'some',
   durations: [10, 100, 1000, 3000, 30_000],
-  act(scene, { forMs }, nodes) {
+  act(_scene, { forMs }, nodes) {
     // The stall begins with the next fsync.
-    scene.stalledUntil = Math.max(scene.stalledUntil, scene.cluster.engine.now + (forMs + 2000) * 1000);
     for (const victim of nodes) victim.disk.inject({ kind: 'stall', path: inLog, us: forMs * 1000 });
   },
 };

@@ -29,9 +29,9 @@ export class FaultInjector {
     return this.#scene.cutFromClients;
   }
 
-  /** Returns how many ms the current stalls may still last. */
-  stalledForMs(): number {
-    return Math.max(0, this.#scene.stalledUntil - this.#cluster.engine.now) / 1000;
+  /** Whether an fsync still stalls. It outlasts `healAll`, and no check of progress may begin before it has ended. */
+  get isStalling(): boolean {
+    return this.#cluster.nodes.some((node) => node.diskHangs);
   }
 
   /** Restarts a member that stopped because it found damage, as systemd would. */

@@ -16,7 +16,6 @@ export const lateSnapshot: FaultSpec = {
     const victim = nodes.find((node) => node !== leader);
     if (victim === undefined) return;
     const stallMs = 200 + (n % 8) * 300;
-    scene.stalledUntil = Math.max(scene.stalledUntil, scene.cluster.engine.now + (forMs + stallMs + 5000) * 1000);
     scene.cut(scene.pairs([victim], scene.others([victim])), forMs);
     // Late answers to heartbeats let the leader go on sending while the member installs and says nothing.
     if (leader !== null && n & 8) {

@@ -12,8 +12,6 @@ export class FaultScene {
   readonly note: (text: string) => void;
   /** Members that clients cannot reach. */
   readonly cutFromClients = new Set<string>();
-  /** Virtual time in µs when the last stall ends. */
-  stalledUntil = 0;
   /** Virtual time in µs until which a conf-race runs. */
   racesUntil = 0;
   /** Whether the load has ended: faults neither begin nor end any more. */

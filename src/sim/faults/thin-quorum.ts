@@ -28,7 +28,6 @@ function thin(
   // In half of the cases its disk stalls near the end, so that many of its writes are unsynced.
   if (n & 16) {
     const stallMs = 500;
-    scene.stalledUntil = Math.max(scene.stalledUntil, cluster.engine.now + (forMs + 2000) * 1000);
     scene.later(forMs - stallMs, () => survivor.disk.inject({ kind: 'stall', path: inLog, us: 2 * stallMs * 1000 }));
   }
   scene.later(forMs, () => {

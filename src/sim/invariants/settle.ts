@@ -1,7 +1,6 @@
 import { AlarmType } from '../../store/server/state/alarms.js';
 import type { SimCluster } from '../env/cluster.js';
 import type { SimNode } from '../env/node.js';
-import type { FaultInjector } from '../faults/injector.js';
 import { skewed } from '../faults/skew.js';
 import { listText } from '../history/words.js';
 import type { ClientPort } from '../workload/client-port.js';
@@ -15,7 +14,6 @@ const FIRST_LEADER_MS = 30_000;
 export class Settle {
   readonly #cluster: SimCluster;
   readonly #oracle: Oracle;
-  readonly #injector: FaultInjector;
   readonly #work: { port: ClientPort };
   readonly #watches: readonly WatchClient[];
   readonly #others: readonly SimClient[];
@@ -23,14 +21,12 @@ export class Settle {
   constructor(
     cluster: SimCluster,
     oracle: Oracle,
-    injector: FaultInjector,
     work: { port: ClientPort },
     watches: readonly WatchClient[],
     others: readonly SimClient[] = [],
   ) {
     this.#cluster = cluster;
     this.#oracle = oracle;
-    this.#injector = injector;
     this.#work = work;
     this.#watches = watches;
     this.#others = others;
@@ -43,8 +39,8 @@ export class Settle {
   afterFaults(failed: () => boolean): boolean {
     const electionMs = Math.max(...this.#cluster.nodes.map((node) => node.config.electionMs));
     const requestMs = 5000 + 2 * electionMs;
-    // Stalled disks delay everything, and leases that nobody renews take their time to expire.
-    const ms = this.#injector.stalledForMs() + 20 * electionMs + requestMs + 15_000;
+    // Leases that nobody renews take their time to expire.
+    const ms = 20 * electionMs + requestMs + 15_000;
     const wrong = (): string | null => this.#notReady() ?? this.#notEqual() ?? this.#notIdle(requestMs + 5000);
     return this.#within(ms, failed, wrong, 'after the faults') && this.#watchersCaughtUp(failed);
   }

@@ -200,7 +200,7 @@ class Run {
   }
 
   #execute(): void {
-    const settle = new Settle(this.#cluster, this.#oracle, this.#injector, this.#work, this.#watches, this.#others);
+    const settle = new Settle(this.#cluster, this.#oracle, this.#work, this.#watches, this.#others);
     const backups =
       this.#options.backup === 'none'
         ? null
@@ -239,6 +239,7 @@ class Run {
     this.#note(`progress: ${this.#progress}; the load ends, and everything is healed`);
     this.#injector.healAll();
     backups?.heal();
+    while (this.#injector.isStalling && !this.#failed) this.#cluster.run(100, () => this.#failed);
     this.#lists?.finish(() => this.#failed);
     if (!settle.afterFaults(() => this.#failed)) return;
     this.#versions.end(() => this.#failed);
