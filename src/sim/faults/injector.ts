@@ -1,4 +1,5 @@
 import type { Rng } from '../../base/util/rng.js';
+import type { Message, Raft } from '../../store/raft/index.js';
 import type { SimCluster } from '../env/cluster.js';
 import type { SimNode } from '../env/node.js';
 import type { FaultEvent, FaultKind } from './kinds.js';
@@ -56,6 +57,11 @@ export class FaultInjector {
   /** Sets off the faults that are aimed at this event. */
   happened(event: RaftEvent | null, node: SimNode): void {
     if (event !== null) this.#scene.happened(event, node);
+  }
+
+  /** Whether a message that a member sends is lost because that member runs on an old copy. */
+  drops(node: SimNode, raft: Raft, message: Message): boolean {
+    return this.#scene.lostLogs.get(node)?.drops(raft, message) === true;
   }
 
   /** Keeps members and lines as they are: faults neither begin nor end any more. */

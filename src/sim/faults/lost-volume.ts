@@ -4,10 +4,6 @@ import type { SimNode } from '../env/node.js';
 import type { FaultSpec } from './kinds.js';
 import type { FaultScene } from './scene.js';
 
-/** Interval and number of the looks for a step of the rejoin. */
-const LOOK_MS = 5;
-const LOOKS = 3000;
-
 /**
  * A machine gets an empty volume, and its member starts with the same flags. In most cases a second fault hits a step of its
  * rejoin. Only in seeds with --auto-rejoin, and only while a majority keeps its data.
@@ -31,20 +27,17 @@ export const lostVolume: FaultSpec = {
       case 0:
         return scene.later(forMs + 1, () => crash(node, rng.between(1, 150)));
       case 1:
-        return when(
-          scene,
+        return scene.when(
           () => node.member !== null,
           () => crash(node, rng.between(1, 20)),
         );
       case 2:
-        return when(
-          scene,
+        return scene.when(
           () => node.member !== null,
           () => scene.later(rng.pick([0, 5, 20, 100, 1000]), wipeAgain),
         );
       case 3:
-        return when(
-          scene,
+        return scene.when(
           () => scene.cluster.nodes.some(hasRemoved),
           () => crash(scene.cluster.nodes.find(hasRemoved) as SimNode, 1),
         );
@@ -58,11 +51,6 @@ function wipe(scene: FaultScene, node: SimNode, downMs: number): void {
   scene.note(`${node.name} loses its volume`);
   node.loseVolume();
   scene.restart(node, downMs);
-}
-
-function when(scene: FaultScene, isDue: () => boolean, then: () => void, looks = LOOKS): void {
-  if (isDue()) then();
-  else if (looks > 0) scene.later(LOOK_MS, () => when(scene, isDue, then, looks - 1));
 }
 
 /** A rejoin is over when every member would count the new voter even after a power cut. */

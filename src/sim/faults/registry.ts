@@ -7,6 +7,7 @@ import { lateSnapshot } from './late-snapshot.js';
 import { longLine, slowName, thinLine } from './lines.js';
 import { breakLinks, clientCut, clog, flap, isolate, oneWay, split, swamp, swizzle } from './links.js';
 import { lostVolume } from './lost-volume.js';
+import { oldCopy } from './old-copy.js';
 import { clockRate, crash, crashAcked, crashAll, crashBusy, pause, wallJump } from './processes.js';
 import { skew } from './skew.js';
 import { thinQuorum, thinRot } from './thin-quorum.js';
@@ -54,6 +55,7 @@ export const FAULTS: readonly FaultSpec[] = [
   lossyLine,
   partialCut,
   stutter,
+  oldCopy,
   lostVolume,
 ];
 

@@ -2,8 +2,13 @@ import type { Rng } from '../../base/util/rng.js';
 import type { SimCluster } from '../env/cluster.js';
 import type { LineShape } from '../env/net/net-line.js';
 import type { SimNode } from '../env/node.js';
+import type { LostLog } from './lost-log.js';
 import type { RaftEvent } from './raft-events.js';
 import { mayStillDiverge } from './skew-row.js';
+
+/** Interval and number of the looks for a condition that a fault waits for. */
+const LOOK_MS = 5;
+const LOOKS = 3000;
 
 /** Access of faults to the cluster, with helpers for effects that end by themselves. */
 export class FaultScene {
@@ -12,6 +17,8 @@ export class FaultScene {
   readonly note: (text: string) => void;
   /** Members that clients cannot reach. */
   readonly cutFromClients = new Set<string>();
+  /** Members that have been started on an old copy. */
+  readonly lostLogs = new Map<SimNode, LostLog>();
   /** Virtual time in µs until which a conf-race runs. */
   racesUntil = 0;
   /** Whether the load has ended: faults neither begin nor end any more. */
@@ -28,6 +35,12 @@ export class FaultScene {
     this.cluster.engine.schedule(ms * 1000, () => {
       if (!this.over) fn();
     });
+  }
+
+  /** Calls `then` as soon as a condition holds, unless that takes too long or the load ends. */
+  when(isDue: () => boolean, then: () => void, looks = LOOKS): void {
+    if (isDue()) then();
+    else if (looks > 0) this.later(LOOK_MS, () => this.when(isDue, then, looks - 1));
   }
 
   /** Lets `skip` such events pass, and calls `hit` in the middle of the next one. */

@@ -29,6 +29,7 @@ export function watchRaft(
     };
     const send = hub.send.bind(hub);
     hub.send = (message) => {
+      if (injector.drops(node, raft, message)) return;
       messages.sent(message);
       injector.happened(eventOfMessage(message), node);
       send(message);

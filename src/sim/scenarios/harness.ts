@@ -1,6 +1,8 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { Completion, Member } from '../../store/server/index.js';
 import { SimCluster } from '../env/cluster.js';
+import type { Copy } from '../env/copies.js';
+import { copyFiles, filesBelow, writeFiles } from '../env/copies.js';
 import type { SimNode } from '../env/node.js';
 import type { Response } from '../history/index.js';
 import { send } from '../workload/requests.js';
@@ -134,48 +136,24 @@ export class DataDirHarness {
   }
 
   /** Lists a member's files in the order of their names, with the mark last wherever the log is. */
-  files({ disk, config }: SimNode): string[] {
-    const below = (path: string): string[] =>
-      disk.isDirectory(path) ? disk.list(path).flatMap((name) => below(`${path}/${name}`)) : [path];
-    const files = [config.dataDir, WAL_DIR].filter((dir) => disk.isDirectory(dir)).flatMap(below);
+  files(node: SimNode): string[] {
+    const dirs = [node.config.dataDir, WAL_DIR].filter((dir) => node.disk.isDirectory(dir));
+    const files = dirs.flatMap((dir) => filesBelow(node, dir));
     return files.sort((a, b) => Number(a.endsWith('.synced')) - Number(b.endsWith('.synced')));
   }
 
-  /** Copies files one after the other, as cp does, and calls `between` before each but the first. */
-  copy(node: SimNode, paths: readonly string[], between = (): void => {}): Map<string, Buffer> {
-    const { disk, stores } = node;
-    const copy = new Map<string, Buffer>();
-    for (const path of paths) {
-      if (copy.size > 0) between();
-      if (disk.size(path) < 0) continue;
-      const isStore = path.endsWith('/CURRENT');
-      copy.set(path, isStore ? stores.copy(parentOf(path)) : Buffer.from(disk.read(path, 0, disk.size(path))));
-    }
-    return copy;
-  }
+  readonly copy = copyFiles;
 
   /** Stops a member, and replaces all its files. */
-  putBack(node: SimNode, files: ReadonlyMap<string, Buffer>): void {
+  putBack(node: SimNode, files: Copy): void {
     node.crash('process');
     for (const dir of [node.config.dataDir, WAL_DIR]) node.disk.removeTree(dir);
     this.putOver(node, files);
   }
 
   /** Stops a member, and writes these files into its directory. Its other files stay. */
-  putOver(node: SimNode, files: ReadonlyMap<string, Buffer>): void {
-    const { disk } = node;
+  putOver(node: SimNode, files: Copy): void {
     node.crash('process');
-    for (const [path, bytes] of files) {
-      disk.mkdirp(parentOf(path));
-      disk.removeTree(path);
-      const file = disk.open(path, { create: true });
-      file.writeSync(0, bytes);
-      // A close would wait in the disk's queue, which runs only while the machine has a process.
-      file.syncSync();
-    }
+    writeFiles(node, files);
   }
-}
-
-function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf('/'));
 }
