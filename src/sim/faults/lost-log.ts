@@ -9,29 +9,30 @@ const ELECTION_KINDS: readonly MessageKind[] = [
 ];
 
 /**
- * Keeps a member on an old copy out of elections, by losing its messages, for as long as it cannot know of its loss. No Raft keeps
- * its promises if such a member votes: it may elect a leader that lacks acknowledged entries, or vote twice in a term.
+ * Loses those messages of a member on an old copy with which no Raft could keep its promises. A member that cannot know of its loss
+ * yet might elect a leader that lacks acknowledged entries, or vote twice. In a term that it had left, it might serve a deposed leader.
  */
 export class LostLog {
-  readonly #term: number;
+  readonly term: number;
   readonly #lastIndex: number;
   #isOver = false;
 
-  /** @param leader leads in the member's term or a later one, so its log has all that the member must not forget */
+  /** @param leader leads in the highest term that the member has had, or a later one, so its log has all that the member must not forget */
   constructor(leader: Raft) {
-    this.#term = leader.term;
+    this.term = leader.term;
     this.#lastIndex = leader.lastIndex;
   }
 
   /** Whether the member has withheld its vote, and so answers for its loss itself, or has been caught up without noticing it. */
-  isOver(raft: Raft): boolean {
+  isOver(raft: Raft | null): boolean {
+    if (this.#isOver || raft === null) return this.#isOver;
     const term = raft.termAt(raft.stableIndex);
-    const isCaughtUp = term > this.#term || (term === this.#term && raft.stableIndex >= this.#lastIndex);
-    this.#isOver ||= isCaughtUp || raft.status().withheld;
+    const isCaughtUp = term > this.term || (term === this.term && raft.stableIndex >= this.#lastIndex);
+    this.#isOver = isCaughtUp || raft.withholdsVote;
     return this.#isOver;
   }
 
-  drops(raft: Raft, message: Message): boolean {
-    return !this.isOver(raft) && ELECTION_KINDS.includes(message.kind);
+  drops(raft: Raft, { kind, term }: Message): boolean {
+    return (!this.isOver(raft) && ELECTION_KINDS.includes(kind)) || term < this.term;
   }
 }

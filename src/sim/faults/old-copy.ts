@@ -1,3 +1,4 @@
+import type { Raft } from '../../store/raft/index.js';
 import { copyFiles, filesBelow, writeFiles } from '../env/copies.js';
 import type { SimNode } from '../env/node.js';
 import type { FaultSpec } from './kinds.js';
@@ -26,7 +27,7 @@ export const oldCopy: FaultSpec = {
       case 3:
         // The second copy is taken during the repair of the first.
         copy();
-        return scene.when(() => node.member?.inside.raft.status().withheld === true, copy);
+        return scene.when(() => node.member?.withholdsVote === true, copy);
     }
   },
 };
@@ -40,7 +41,7 @@ function copyAndPutBack(scene: FaultScene, node: SimNode, afterMs: number): void
   scene.note(`the data directory of ${node.name} is copied`);
   const putBack = (): void => {
     scene.note(`${node.name} starts on the old copy`);
-    scene.lostLogs.set(node, new LostLog(scene.cluster.leader()!.member!.inside.raft));
+    scene.lostLogs.set(node, new LostLog(leaderOf(scene, node)!));
     node.rotten = true;
     node.crash('process');
     node.disk.removeTree(dataDir);
@@ -49,7 +50,8 @@ function copyAndPutBack(scene: FaultScene, node: SimNode, afterMs: number): void
     node.start();
   };
   // A member that forgets a change of members would count the wrong majority.
-  const mayPutBack = (): boolean => scene.mayDamage(node) && membersOf(node) === copied.members && hasOneTerm(scene);
+  const mayPutBack = (): boolean =>
+    scene.mayDamage(node) && membersOf(node) === copied.members && leaderOf(scene, node) !== null;
   scene.later(afterMs, () => scene.when(mayPutBack, putBack));
 }
 
@@ -57,8 +59,9 @@ function membersOf({ member }: SimNode): string {
   return `${member?.memberId} ${member?.configuration.voters} ${member?.configuration.learners}`;
 }
 
-/** Whether all members that run are in the leader's term. A member that has forgotten its term could otherwise serve a deposed leader. */
-function hasOneTerm({ cluster }: FaultScene): boolean {
-  const term = cluster.leader()?.member?.raftTerm;
-  return cluster.members().every((member) => member.raftTerm === term);
+/** Returns the leader's raft, unless the member has been in a later term. */
+function leaderOf({ cluster, lostLogs }: FaultScene, node: SimNode): Raft | null {
+  const raft = cluster.leader()?.member?.inside.raft;
+  const term = Math.max(node.member?.raftTerm ?? 0, lostLogs.get(node)?.term ?? 0);
+  return raft !== undefined && raft.term >= term ? raft : null;
 }

@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { check } from '../../support/vitest/fc.js';
 import type { Action, Step } from './support/chaos.js';
-import { BASE_WEIGHTS, Chaos, FAULTS, longRun, REPAIRS } from './support/chaos.js';
+import { BASE_WEIGHTS, Chaos, ETCD_PROTOCOL, FAULTS, longRun, OLD_COPIES, REPAIRS } from './support/chaos.js';
 
 /** A run has some kinds of faults and not others: all at once hide one another. */
-const faults = fc.subarray(FAULTS, { minLength: 0 });
+const faults = fc.subarray([...FAULTS, ...OLD_COPIES, ETCD_PROTOCOL], { minLength: 0 });
 
 const settings = fc.record({
   preVote: fc.boolean(),

@@ -5,6 +5,7 @@ import type { NodeId } from '../../../../src/store/raft/index.js';
 import { ConfChange, ConfChangeType } from '../../../../src/store/raft/index.js';
 import { Cluster } from './cluster.js';
 import { Invariants } from './invariants.js';
+import { Losses } from './losses.js';
 import type { Member, Settings } from './member.js';
 import { historyOf } from './member.js';
 
@@ -50,6 +51,10 @@ export const ACTIONS = [
   'depose',
   'askLeaders',
   'slowDisk',
+  'copy',
+  'putBack',
+  'putBackTail',
+  'etcdProtocol',
 ] as const;
 export type Action = (typeof ACTIONS)[number];
 
@@ -93,6 +98,14 @@ export const AIMED: [Action, number][] = [
   ['askLeaders', 6],
   ['slowDisk', 1],
 ];
+/** Old copies of a disk, taken at any moment. */
+export const OLD_COPIES: [Action, number][] = [
+  ['copy', 3],
+  ['putBack', 2],
+  ['putBackTail', 1],
+];
+/** From this action on, the members talk as they do with etcd, or through a proxy. */
+export const ETCD_PROTOCOL: [Action, number] = ['etcdProtocol', 1];
 /** Actions that end faults, in every run. */
 export const REPAIRS: [Action, number][] = [
   ['restart', 6],
@@ -109,7 +122,7 @@ export class Chaos {
   #proposals = 0;
   #reads = 0;
   #changes = 0;
-  #amnesias = 0;
+  readonly #losses: Losses;
   /** The fault that waits for an event, and the member at which that event has happened. */
   #aim: { event: RaftEvent; variant: number; victim?: Member } | null = null;
   /** The member whose disk lags behind the others. */
@@ -120,16 +133,23 @@ export class Chaos {
   constructor(size: number, settings: Settings, seed: number, slowDisks: boolean, note?: (text: string) => void) {
     this.#note = note;
     const inv = this.invariants;
+    const losses = new Losses(() => this.cluster, note);
+    this.#losses = losses;
+    inv.hasLost = (m) => losses.affects(m);
     this.cluster = new Cluster({
       voters: Array.from({ length: size }, (_, i) => i + 1),
       settings,
       seed,
       traced: note !== undefined,
+      carry: (from, message) => losses.carry(from, message),
       events: {
         trace: (m, text) => {
           if (!text.startsWith('ignores Msg')) note?.(`member ${m.id} ${text}`);
         },
-        received: (m, message, commitBefore) => inv.onReceived(m, message, commitBefore),
+        received: (m, message, commitBefore) => {
+          inv.onReceived(m, message, commitBefore);
+          losses.onReceived(m);
+        },
         start: (m) => {
           if (m.disk.hardState.term > 0) note?.(`member ${m.id} restarts`);
           inv.onStart(m);
@@ -217,7 +237,20 @@ export class Chaos {
         for (const m of all) m.start();
         break;
       case 'amnesia':
-        this.#amnesia(member, step.b);
+        if (this.#changes === 0) this.#losses.damage(member, step.b % 5);
+        break;
+      case 'copy':
+        this.#losses.copyAll();
+        break;
+      case 'putBack':
+        if (this.#changes === 0) this.#losses.putBack(member, step.b % 2 === 0 ? 0 : step.b >> 1);
+        break;
+      case 'putBackTail':
+        if (this.#changes === 0) this.#putBackTail(member, step.b);
+        break;
+      case 'etcdProtocol':
+        if (!this.#losses.isEtcdProtocol) this.#note?.("the members use etcd's protocol from now on");
+        this.#losses.isEtcdProtocol = true;
         break;
       case 'restart':
         if (member.raft === null) member.start();
@@ -294,6 +327,7 @@ export class Chaos {
         member.raft?.campaign();
         break;
     }
+    this.#losses.restartStopped();
     for (const m of all) m.pump();
     this.#hitVictim();
   }
@@ -311,14 +345,20 @@ export class Chaos {
     const { cluster } = this;
     const leader = cluster.leader();
     cluster.heal();
-    if (leader !== null) {
-      this.#note?.(`only the leader, member ${leader.id}, is cut off`);
-      cluster.isolate(Number(leader.id));
-      leader.up.propose(Array.from({ length: variant % 5 }, () => Buffer.from(`p${++this.#proposals}`)));
-    }
+    if (leader !== null) this.#cutOff(leader, variant % 5);
     rival.raft?.campaign();
     for (const m of cluster.members.values()) m.raft?.peerDown(m.raft.leader);
-    for (let round = variant % 13; round > 0; round--) {
+    this.#exchange(variant % 13);
+  }
+
+  #cutOff(leader: Member, proposals: number): void {
+    this.#note?.(`the leader, member ${leader.id}, is cut off`);
+    this.cluster.isolate(Number(leader.id));
+    leader.up.propose(Array.from({ length: proposals }, () => Buffer.from(`p${++this.#proposals}`)));
+  }
+
+  #exchange(rounds: number): void {
+    for (let round = rounds; round > 0; round--) {
       for (const what of ['persistAll', 'deliverAll'] as const) this.do({ what, a: 0, b: 0 });
     }
   }
@@ -366,7 +406,8 @@ export class Chaos {
 
   #confChange(a: number, b: number): void {
     const leader = this.cluster.leader();
-    if (leader === null || this.#amnesias > 0) return;
+    // A member that has lost entries counts as down, so the configuration must not shrink to where it is needed.
+    if (leader === null || this.#losses.hasHappened) return;
     const type = b % 4;
     const id = BigInt((a % IDS_MAX) + 1);
     if (this.#removed.has(id)) return;
@@ -381,25 +422,22 @@ export class Chaos {
     else if (!this.cluster.members.has(id)) this.#manual(this.cluster.add(Number(id)));
   }
 
-  /**
-   * The end of a log that was acknowledged is gone: one member at a time, and it knows that it lost something. Until
-   * it has a leader again it counts as down, so the configuration must not shrink to where it is needed.
-   */
-  #amnesia(member: Member, b: number): void {
-    // With two voters, the other needs this one's vote and this one needs a leader. Only an operator can resolve that.
-    if (this.#changes > 0 || this.cluster.members.size < 3) return;
-    const others = [...this.cluster.members.values()].filter((m) => m !== member);
-    if (others.some((m) => m.raft === null || m.disk.lost) || member.disk.lost) return;
-    this.#amnesias++;
-    this.#note?.(`member ${member.id} crashes, and the end of its log is damaged`);
-    member.crash();
-    const { disk } = member;
-    const min = disk.machine.applied - disk.offset;
-    disk.entries = disk.entries.slice(0, Math.max(min, disk.entries.length - (b % 5)));
-    // A reconnect: packets sent on the old connection do not arrive after those of the new one.
-    this.cluster.packets = this.cluster.packets.filter((p) => p.message.from !== member.id || p.snapshot !== null);
-    disk.lost = true;
-    member.start();
+  /** Makes a copy of the leader with entries that only it has, and puts it back when a rival has replaced them. */
+  #putBackTail(rival: Member, variant: number): void {
+    const leader = this.cluster.leader();
+    if (leader === null) return;
+    this.#cutOff(leader, 1 + (variant % 16));
+    leader.pump();
+    this.do({ what: 'persistAll', a: 0, b: 0 });
+    if (variant % 5 === 0) this.#losses.damage(leader, 0);
+    this.#losses.copyAll();
+    this.#depose(rival, 12);
+    this.cluster.packets = this.cluster.packets.filter((p) => !this.cluster.isCut(p.message) || p.snapshot !== null);
+    for (const what of ['heal', 'tickAll', 'deliverAll', 'persistAll'] as const) this.do({ what, a: 0, b: 0 });
+    // Only a heartbeat has arrived, so this copy has the same entries and the rival's term.
+    if (variant % 3 > 0) this.#losses.copyAll();
+    this.#exchange(2 + (variant % 7));
+    this.#losses.putBack(leader, 0);
   }
 
   /** Everything is repaired; then the cluster must find a leader, commit, and agree (I15, I5). */
@@ -421,6 +459,7 @@ export class Chaos {
     let ticks = 0;
     for (; ticks < 200; ticks++) {
       cluster.tick();
+      this.#losses.restartStopped();
       // The server of a removed member stops it.
       for (const m of cluster.members.values()) {
         const { voters, learners } = this.conf();
@@ -432,9 +471,13 @@ export class Chaos {
         leader.up.propose([Buffer.from(done)]);
         continue;
       }
+      this.#losses.moveLeaderIfNeeded();
       const target = leader.machine.applied;
       const { voters, learners } = this.conf();
-      const late = [...voters, ...learners].filter((id) => cluster.get(id).machine.applied < target);
+      const late = [...voters, ...learners].filter((id) => {
+        const { machine, raft } = cluster.get(id);
+        return machine.applied < target || raft?.withholdsVote;
+      });
       if (late.length === 0) break;
     }
     if (ticks === 200)

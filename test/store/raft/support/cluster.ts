@@ -18,6 +18,8 @@ export interface ClusterOptions {
   seed?: number;
   /** Optional hooks for the events of members. */
   events?: Partial<MemberEvents>;
+  /** Returns a message as it will arrive, or null if it is lost. */
+  carry?: (from: Member, message: Message) => Message | null;
 }
 
 /** Members and the messages between them. Nothing moves by itself. */
@@ -47,7 +49,7 @@ export class Cluster {
 
   /** A member that starts with an empty disk; at index 0 the configuration is the first one for all. */
   add(id: number): Member {
-    const { events = {}, traced = false, seed = 1 } = this.options;
+    const { events = {}, traced = false, seed = 1, carry = (_, message) => message } = this.options;
     const settings = { ...this.options.settings, ...this.options.special?.get(id) };
     const member = new Member(
       BigInt(id),
@@ -55,8 +57,9 @@ export class Cluster {
       {
         send: (from: Member, message: Message, snapshot: Machine | null) => {
           events.send?.(from, message, snapshot);
-          if (!this.holds && this.isCut(message)) this.lost({ message, snapshot });
-          else this.packets.push({ message, snapshot });
+          const carried = carry(from, message);
+          if (carried === null || (!this.holds && this.isCut(message))) this.lost({ message, snapshot });
+          else this.packets.push({ message: carried, snapshot });
         },
         received: (m, message, commitBefore) => events.received?.(m, message, commitBefore),
         start: (m: Member) => events.start?.(m),

@@ -21,13 +21,15 @@ export class Invariants {
   readonly #messages = new Map<Member, DurableMessages>();
   readsAnswered = 0;
   snapshotsInstalled = 0;
+  /** Whether a member's disk may lack entries that it has acknowledged, because the test has damaged or replaced it. */
+  hasLost = (member: Member): boolean => member.disk.lost;
 
   onStart(member: Member): void {
     const report = (message: string): never => {
       throw new Error(`I28 durable messages: member ${member.id} ${message}`);
     };
     if (!this.#messages.has(member)) this.#messages.set(member, new DurableMessages(report));
-    this.#messages.get(member)!.started(member.up, !member.disk.lost);
+    this.#messages.get(member)!.started(member.up, !this.hasLost(member));
   }
 
   onSend(member: Member, m: Message): void {
@@ -58,11 +60,11 @@ export class Invariants {
         `${what} of term ${leader.up.termAt(index)} by counting replicas, although a later leader may still replace an entry of an earlier term`,
       );
     }
-    const holders = [...this.#messages.keys()].filter(
-      ({ id, disk }) =>
-        voters.includes(id) &&
-        (disk.lost || index <= disk.offset || disk.entries[index - disk.offset - 1]?.term === term),
-    );
+    const holders = [...this.#messages.keys()].filter((member) => {
+      const { id, disk } = member;
+      const hasEntry = index <= disk.offset || disk.entries[index - disk.offset - 1]?.term === term;
+      return voters.includes(id) && (hasEntry || this.hasLost(member));
+    });
     if (2 * holders.length <= voters.length) {
       throw new Error(`${what}, which ${holders.length} of ${voters.length} voters have on disk; it needs a majority`);
     }
