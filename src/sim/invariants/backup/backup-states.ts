@@ -19,11 +19,15 @@ interface Modelled {
 const LACKS_MS = 2200;
 /** It may have the writes of this long after it, for the drift alone. */
 const EXCEEDS_MS = 200;
+/** By the manual, an error of a member's clock may go unnoticed up to this size. */
+const UNNOTICED_MS = 3000;
 
 /** The model after each entry, with which exports are compared. Its methods return what is wrong, or null. */
 export class BackupStates {
   readonly #oracle: Oracle;
   readonly #states: Modelled[] = [];
+  /** The largest error that a clock has had and that may have gone unnoticed, in ms. */
+  #clockErrorMs = 0;
 
   constructor(oracle: Oracle, wall: () => number) {
     this.#oracle = oracle;
@@ -33,6 +37,10 @@ export class BackupStates {
       const leases = [...model.leases].sort().join(' ');
       this.#states[index] = { revision, compactRevision, leases, auth: model.auth.text, time: wall() };
     };
+  }
+
+  noteClockError(offsetMs: number): void {
+    if (Math.abs(offsetMs) <= UNNOTICED_MS) this.#clockErrorMs = Math.max(this.#clockErrorMs, Math.abs(offsetMs));
   }
 
   /** Returns the time at which an entry was first applied; undefined if it was not. */
@@ -46,8 +54,8 @@ export class BackupStates {
 
   /** @param first,last the revision of an export at the time, or those between which it could not decide */
   wrongAtTime(time: number, first: number, last: number, { newest }: Catalog): string | null {
-    const least = Math.min(this.#revisionAt(time - LACKS_MS), newest?.revision ?? 0);
-    const most = this.#revisionAt(time + EXCEEDS_MS);
+    const least = Math.min(this.#revisionAt(time - LACKS_MS - this.#clockErrorMs), newest?.revision ?? 0);
+    const most = this.#revisionAt(time + EXCEEDS_MS + this.#clockErrorMs);
     if (first <= Math.max(most, this.#states.find(Boolean)?.revision ?? 0) && least <= last) return null;
     return `gives revision ${first === last ? first : `${first} to ${last}`}, and the cluster had ${this.#revisionAt(time)}`;
   }

@@ -86,6 +86,7 @@ export class Backups {
   #noteClocks(): void {
     const { nodes, objects } = this.#cluster;
     for (const { name, wallOffsetMs } of [...nodes, { name: '', wallOffsetMs: objects.wallOffsetMs }]) {
+      this.#states.noteClockError(wallOffsetMs);
       if (wallOffsetMs !== 0)
         this.#wrongClocks.set(wallOffsetMs, (this.#wrongClocks.get(wallOffsetMs) ?? new Set()).add(name));
     }
