@@ -479,6 +479,8 @@ export class Chaos {
         return machine.applied < target || raft?.withholdsVote;
       });
       if (late.length === 0) break;
+      // The server of a member that withholds its vote proposes an entry, and repeats that.
+      if (late.some((id) => cluster.get(id).raft?.withholdsVote)) leader.up.propose([Buffer.from('published')]);
     }
     if (ticks === 200)
       throw new Error(`I15 liveness: the members do not agree 200 ticks after the last fault:${this.describe()}`);
