@@ -59,7 +59,7 @@ export class FaultInjector {
     if (event !== null) this.#scene.happened(event, node);
   }
 
-  /** Whether a message that a member sends is lost because that member runs on an old copy. */
+  /** Whether a message from or to a member is lost because that member runs on an old copy. */
   drops(node: SimNode, raft: Raft, message: Message): boolean {
     return this.#scene.lostLogs.get(node)?.drops(raft, message) === true;
   }

@@ -10,7 +10,8 @@ const ELECTION_KINDS: readonly MessageKind[] = [
 
 /**
  * Loses those messages of a member on an old copy with which no Raft could keep its promises. A member that cannot know of its loss
- * yet might elect a leader that lacks acknowledged entries, or vote twice. In a term that it had left, it might serve a deposed leader.
+ * yet might elect a leader that lacks acknowledged entries, vote twice, or win a term a second time with a late vote. In a term that it
+ * had left, it might serve a deposed leader.
  */
 export class LostLog {
   readonly term: number;
@@ -32,7 +33,8 @@ export class LostLog {
     return this.#isOver;
   }
 
-  drops(raft: Raft, { kind, term }: Message): boolean {
-    return (!this.isOver(raft) && ELECTION_KINDS.includes(kind)) || term < this.term;
+  /** Whether a message from or to the member is lost. */
+  drops(raft: Raft, { kind, term, from }: Message): boolean {
+    return (!this.isOver(raft) && ELECTION_KINDS.includes(kind)) || (from === raft.id && term < this.term);
   }
 }

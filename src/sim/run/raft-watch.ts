@@ -6,7 +6,8 @@ import { eventOfMessage, eventOfReady } from '../faults/raft-events.js';
 import { DurableMessages } from '../invariants/durable-messages.js';
 
 /**
- * Shows a machine's raft events to the aimed faults, and its messages to the check of I28.
+ * Shows a machine's raft events to the aimed faults, and its messages to the check of I28. Drops the messages that an old copy must not
+ * send or get.
  * @returns the function to call with each member that opens on the machine
  */
 export function watchRaft(
@@ -33,6 +34,10 @@ export function watchRaft(
       messages.sent(message);
       injector.happened(eventOfMessage(message), node);
       send(message);
+    };
+    const step = raft.step.bind(raft);
+    raft.step = (message) => {
+      if (!injector.drops(node, raft, message)) step(message);
     };
     const ready = raft.ready.bind(raft);
     raft.ready = () => {

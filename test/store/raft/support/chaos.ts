@@ -142,6 +142,7 @@ export class Chaos {
       seed,
       traced: note !== undefined,
       carry: (from, message) => losses.carry(from, message),
+      drops: (to, message) => losses.drops(to, message),
       events: {
         trace: (m, text) => {
           if (!text.startsWith('ignores Msg')) note?.(`member ${m.id} ${text}`);

@@ -20,6 +20,8 @@ export interface ClusterOptions {
   events?: Partial<MemberEvents>;
   /** Returns a message as it will arrive, or null if it is lost. */
   carry?: (from: Member, message: Message) => Message | null;
+  /** Whether a message is lost just before it reaches a member that runs. */
+  drops?: (to: Member, message: Message) => boolean;
 }
 
 /** Members and the messages between them. Nothing moves by itself. */
@@ -96,7 +98,7 @@ export class Cluster {
   /** Hands a packet to its receiver; the receiver acts when it is pumped. */
   arrive(p: Packet): void {
     const to = this.members.get(p.message.to);
-    if (to?.raft == null || this.isCut(p.message)) {
+    if (to?.raft == null || this.isCut(p.message) || this.options.drops?.(to, p.message)) {
       this.lost(p);
       return;
     }

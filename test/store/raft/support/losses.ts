@@ -67,9 +67,14 @@ export class Losses {
     member.start();
   }
 
+  /** Whether a message from or to a member is lost because that member runs on an old copy. */
+  drops(member: Member, message: Message): boolean {
+    return this.#lostLogs.get(member)?.drops(member.up, message) === true;
+  }
+
   /** Returns a message as it will arrive, or null if it is lost. */
   carry(from: Member, message: Message): Message | null {
-    if (this.#lostLogs.get(from)?.drops(from.up, message)) return null;
+    if (this.drops(from, message)) return null;
     if (!this.isEtcdProtocol) return message;
     const { kind, to, term } = message;
     const report = kind === MessageKind.HeartbeatResp ? { reject: false, index: 0 } : {};
