@@ -27,6 +27,7 @@ const CONTROL_PLANE = ['kube-apiserver', 'kubectl', 'kube-controller-manager', '
 const NODE_PROGRAMS = ['kubeadm', 'kubelet', 'kube-proxy'];
 
 const TOOLS = {
+  'etcd-3.4': { version: '3.4.16', install: fromConda('etcd') },
   'etcd-3.5': { version: '3.5.16', install: installOldEtcd },
   'etcd-3.6': { version: '3.6.18', install: buildEtcd },
   'etcd-3.7': { version: '3.7.5', install: buildEtcd },

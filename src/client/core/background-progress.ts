@@ -1,5 +1,5 @@
 import type { ResponseHeader } from '../../base/wire/index.js';
-import { Maintenance, StatusResponse } from '../../base/wire/index.js';
+import { Health, Maintenance, StatusResponse } from '../../base/wire/index.js';
 import { AuthRetries } from './auth-retries.js';
 import type { Status } from './status.js';
 import { isLoginDelayed, judge } from './status.js';
@@ -8,7 +8,7 @@ import { callMetadata } from './token.js';
 import type { Call, Connection } from './transport.js';
 
 export const BACKGROUND_PROGRESS_MS = 5000;
-const STATUS_TIMEOUT_MS = 30_000;
+const PROBE_TIMEOUT_MS = 30_000;
 
 /**
  * Whether a server's answers to progress requests can be trusted. Before 3.4.25 and 3.5.8, etcd sends them ahead of events
@@ -30,6 +30,8 @@ export class BackgroundProgress {
   readonly #connection: Connection;
   readonly #send: () => void;
   #state: 'unverified' | 'verified' | 'stopped' = 'unverified';
+  /** The connection has shown that it ends at a member, and not at a proxy. */
+  #isMember = false;
   /** The member that serves the stream, and the highest revision that it has shown. */
   #memberId = 0n;
   #revision = 0;
@@ -55,17 +57,19 @@ export class BackgroundProgress {
   }
 
   /**
-   * Asks for progress if the member is known to answer correctly, and otherwise reads its status first.
+   * Asks for progress if the member is known to answer correctly, and otherwise finds that out first.
    * @param startRevision the highest of the stream's watches. A member ignores requests until it has reached that revision, and
    *   each ignored request makes later watches distrust one answer: see `Watcher.earlierProgressRequests`.
    */
   tick(startRevision: number): void {
     if (this.#isProbing || this.#maybeSend(startRevision)) return;
     this.#isProbing = true;
-    this.#readStatus(new AuthRetries(this.#link), () => {
+    const done = (): void => {
       this.#isProbing = false;
       this.#maybeSend(startRevision);
-    });
+    };
+    if (this.#isMember) this.#readStatus(new AuthRetries(this.#link), done);
+    else this.#probeMember(done);
   }
 
   programAsked(): void {
@@ -102,6 +106,22 @@ export class BackgroundProgress {
     return true;
   }
 
+  /**
+   * `etcd grpc-proxy` logs an error at each progress request, and panics before 3.4.19. It passes Status on to a member, but has no
+   * health service, which every member has.
+   */
+  #probeMember(done: () => void): void {
+    if (this.#state === 'stopped') return;
+    const options = { timeoutMs: PROBE_TIMEOUT_MS, metadata: null };
+    this.#probe = this.#connection.unary(Health.Check.path, Buffer.alloc(0), options, (status, reply) => {
+      this.#probe = null;
+      this.#isMember = reply !== null;
+      if (this.#isMember) this.#readStatus(new AuthRetries(this.#link), done);
+      else if (judge(status, 'read') === 'retry') done();
+      else this.stop();
+    });
+  }
+
   #readStatus(retries: AuthRetries, done: () => void): void {
     if (this.#state === 'stopped') return;
     const { tokens } = this.#link;
@@ -110,7 +130,7 @@ export class BackgroundProgress {
     if (!tokens.ready)
       return tokens.fetch((status) => (status === null ? this.#readStatus(retries, done) : failed(status)));
     const { generation } = tokens;
-    const options = { timeoutMs: STATUS_TIMEOUT_MS, metadata: callMetadata(tokens, false) };
+    const options = { timeoutMs: PROBE_TIMEOUT_MS, metadata: callMetadata(tokens, false) };
     this.#probe = this.#connection.unary(Maintenance.Status.path, Buffer.alloc(0), options, (status, reply) => {
       this.#probe = null;
       if (reply !== null) {

@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { Timers } from '../../base/util/interfaces/env.js';
-import { LeaseGrantRequest } from '../../base/wire/index.js';
+import { Health, LeaseGrantRequest } from '../../base/wire/index.js';
 import type { KeelClient } from '../../client/index.js';
 import { methodOf, requestText } from '../report/wire-words.js';
 import type { ClientStage } from '../stage/client-stage.js';
@@ -95,6 +95,7 @@ export class Injector {
     const tap: CallTap = new CallTap(victim.net, {
       onRequest: (message) => {
         if (!life.alive) return tap.hold();
+        if (isProbe(message)) return;
         this.#noteLease(name, message);
         const faults = this.#due(name, 'before-request', message);
         const crash = this.#lateCrashes.get(victim);
@@ -102,6 +103,7 @@ export class Injector {
         strikeAtRest(faults, message);
       },
       onAnswer: (message, deliver) => {
+        if (isProbe(message)) return life.runFirst(deliver);
         this.#countAnswer(name, methodOf(message.path));
         const faults = this.#due(name, 'before-answer', message);
         for (const fault of faults) this.#strike(fault, victim, message);
@@ -226,4 +228,9 @@ function placeText(victim: SimProcess, point: Message | Wait | null, at: Fault['
   if (!('path' in point)) return ` (in a wait of ${name} for ${point.delayMs} ms${lineText(point.line)})`;
   const line = linesOnWire.get(wireKey(point.path, point.request));
   return ` (in a ${methodOf(point.path)} of ${name}${lineText(line)}, ${MOMENTS[at]})`;
+}
+
+/** The client's test for a proxy is not counted, so that the schedules of 0.9.0, which had none, aim at the same calls. */
+function isProbe({ path }: Message): boolean {
+  return path === Health.Check.path;
 }

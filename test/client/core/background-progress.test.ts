@@ -17,8 +17,12 @@ import { FakeNetwork } from '../fake.js';
 function setUp(options: Partial<KeelClientOptions> = {}, startRevision = 0) {
   const time = new VirtualTime();
   const network = new FakeNetwork(time.env());
-  const status = { version: '3.6.0', memberId: 2n, revision: 5, refusals: [] as string[] };
+  const status = { version: '3.6.0', memberId: 2n, revision: 5, refusals: [] as string[], healthCodes: [] as number[] };
   network.answer.set('a', (call) => {
+    if (call.path.endsWith('Health/Check')) {
+      const code = status.healthCodes.shift();
+      return code === undefined ? call.ok(Buffer.from([8, 1])) : call.fail(code, 'no health');
+    }
     if (!call.path.endsWith('Status')) return call.ok(AuthenticateResponse.encode({ token: 'new' }));
     const refusal = status.refusals.shift();
     if (refusal !== undefined) return call.fail(3, refusal);
@@ -54,6 +58,16 @@ describe('background progress (W5)', () => {
     status.version = version;
     expect(requestsIn(10_000)).toBe(count);
     expect(network.calls.filter(({ path }) => path.endsWith('Status'))).toHaveLength(1);
+  });
+
+  test.each([
+    [0, 'has no health service, as a proxy', 12],
+    [0, 'may not use the health service', 7],
+    [3, 'is unavailable once', 14],
+  ])('makes %i requests in 20 s on a connection that %s', (count, _, code) => {
+    const { status, requestsIn } = setUp();
+    status.healthCodes.push(code);
+    expect(requestsIn(20_000)).toBe(count);
   });
 
   test('trusts neither the status of another member, nor that of an earlier stream', () => {

@@ -37,6 +37,7 @@ const PROGRAMS = {
   etcd: { tool: 'etcd-3.5', variable: 'KEEL_TEST_ETCD_BIN' },
   etcdctl: { tool: 'etcd-3.5', variable: 'KEEL_TEST_ETCDCTL_BIN' },
   etcdutl: { tool: 'etcd-3.5' },
+  'etcd-3.4': { tool: 'etcd-3.4', names: [] },
   'etcd-3.6': { tool: 'etcd-3.6', names: [] },
   'etcd-3.7': { tool: 'etcd-3.7', names: [] },
   'keel-0.1.0': { tool: 'keel-0.1.0', names: [] },
