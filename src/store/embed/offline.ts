@@ -3,4 +3,10 @@ export * from '../server/backup/index.js';
 export { inspect } from '../server/data-dir/inspect.js';
 export { ownPaths } from '../server/data-dir/own-files.js';
 export { lockFile, logFolder, storeFolder } from '../server/data-dir/paths.js';
-export { openClientSnapshot, openPinSnapshot, readCheckpointBlocks } from '../server/index.js';
+export {
+  COPIES_HAVE_NO_KEYS,
+  isMarker,
+  openClientSnapshot,
+  openPinSnapshot,
+  readCheckpointBlocks,
+} from '../server/index.js';

@@ -10,6 +10,7 @@ export {
   validate,
 } from './config.js';
 export { inspect } from './data-dir/inspect.js';
+export { COPIES_HAVE_NO_KEYS, isMarker } from './data-dir/markers.js';
 export { refusal, ServerError, type ServerErrorCode } from './errors.js';
 export { clusterIdOf, memberIdOf } from './ids.js';
 export { readCheckpointBlocks } from './maintenance/checkpoint-file.js';

@@ -1,6 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { Sha256 } from '../../base/util/bytes/sha.js';
 import { causeOf, onFile } from '../../base/util/files/system-error.js';
+import { COPIES_HAVE_NO_KEYS, isMarker } from '../../store/embed/offline.js';
 import type { RandomRead } from '../../store/storage/bbolt/index.js';
 import { BboltError, hasTrailer, TRAILER_BYTES } from '../../store/storage/bbolt/index.js';
 import { formatBytes } from '../terminal/format-bytes.js';
@@ -116,6 +117,7 @@ export class HashedFile implements RandomRead {
 export async function withDatabaseFile<T>(path: string, use: (file: DatabaseFile) => T | Promise<T>): Promise<T> {
   const file = new DatabaseFile(path);
   try {
+    if (isMarker(file)) throw new Error(`${path} is Keel's marker, and has no keys. ${COPIES_HAVE_NO_KEYS}`);
     return await use(file);
   } catch (err) {
     const isAboutContent = err instanceof BboltError && (err.code === 'ERR_FORMAT' || err.code === 'ERR_CORRUPT');

@@ -1,5 +1,6 @@
 import { formatDurationMs } from '../../base/go/duration.js';
 import { compareVersions } from '../../base/release/versions.js';
+import { COPIES_HAVE_NO_KEYS } from '../../store/embed/offline.js';
 import type { Dispute } from '../../store/embed/trial.js';
 import { agrees, DISPUTES, defaultQuotaBytes } from '../../store/embed/trial.js';
 import { formatBytes } from '../terminal/format-bytes.js';
@@ -85,7 +86,10 @@ function coverageText(coverage: Coverage | null): string {
 }
 
 function differencesOf(facts: Facts, { disputes }: Findings): string[] {
-  const differences = ["etcd cannot open Keel's data directory. The way back is a new etcd member, or a snapshot."];
+  const differences = [
+    "etcd cannot open Keel's data directory. The way back is a new etcd member, or a snapshot.",
+    COPIES_HAVE_NO_KEYS,
+  ];
   for (const dispute of new Set([...disputes, ...DISPUTES])) {
     const version = versionsOf(facts).find((one) => !agrees(dispute, one));
     if (version === undefined) continue;

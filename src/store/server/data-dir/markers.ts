@@ -61,6 +61,15 @@ const MARKERS = {
 
 export type Marker = keyof typeof MARKERS;
 
+/** The warning for operators who come from etcd, whose manual allows a copy of that file as a backup. */
+export const COPIES_HAVE_NO_KEYS =
+  'A job that copies member/snap/db saves no key from Keel, where that file is only a marker. Use "keelctl snapshot save" or --backup-url.';
+
+/** Whether a file that should be a database is a copy of a marker. */
+export function isMarker(file: { readonly size: number; read(offset: number, length: number): Buffer }): boolean {
+  return Object.values(MARKERS).some((text) => file.size === text.length && String(file.read(0, file.size)) === text);
+}
+
 export function readMarker(disk: Disk, dataDir: string): Marker | null {
   const text = readText(disk, `${snapFolder(dataDir)}/db`);
   return text === MARKERS.own ? 'own' : text === MARKERS.imported ? 'imported' : null;

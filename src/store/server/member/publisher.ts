@@ -2,6 +2,9 @@ import { hex } from '../../../base/util/bytes/hex.js';
 import type { Timers } from '../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import { ClusterMemberAttrSetRequest, InternalKind } from '../../../base/wire/index.js';
+import type { PeerHub } from '../../peer/index.js';
+import type { MemberConfig } from '../config.js';
+import { COPIES_HAVE_NO_KEYS } from '../data-dir/markers.js';
 import type { ServerError } from '../errors.js';
 import type { Propose } from '../state/results.js';
 
@@ -10,7 +13,9 @@ export interface PublisherParts {
   readonly log: Logger;
   readonly clusterId: bigint;
   readonly memberId: bigint;
-  readonly config: { readonly name: string; readonly advertiseClientUrls: readonly string[] };
+  readonly config: Pick<MemberConfig, 'name' | 'advertiseClientUrls' | 'trial'>;
+  readonly raft: { readonly lastIndex: number };
+  readonly hub: Pick<PeerHub, 'metrics' | 'runsEtcd'>;
   readonly proposer: { readonly propose: Propose };
 }
 
@@ -27,6 +32,7 @@ export class Publisher {
   readonly #parts: PublisherParts;
   readonly #body: Buffer;
   readonly #published: () => void;
+  readonly #isJoining: boolean;
   #stopped = false;
 
   constructor(parts: PublisherParts, published: () => void) {
@@ -37,6 +43,7 @@ export class Publisher {
       memberAttributes: { name: config.name, clientUrls: [...config.advertiseClientUrls] },
     });
     this.#published = published;
+    this.#isJoining = parts.raft.lastIndex === 0 && !config.trial;
   }
 
   start(): void {
@@ -53,12 +60,13 @@ export class Publisher {
   ok(): void {
     if (this.isDone || this.#stopped) return;
     this.isDone = true;
-    const { log, clusterId, memberId, config } = this.#parts;
+    const { log, clusterId, memberId, config, hub } = this.#parts;
     log.info('published local member to cluster through raft', {
       'local-member-id': hex(memberId),
       'cluster-id': hex(clusterId),
       attributes: { name: config.name, clientURLs: config.advertiseClientUrls },
     });
+    if (this.#isJoining && hub.metrics().some(({ id }) => hub.runsEtcd(id))) log.warn(COPIES_HAVE_NO_KEYS);
     this.#published();
   }
 

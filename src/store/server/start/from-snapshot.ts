@@ -8,6 +8,7 @@ import { wait } from '../../../base/util/time/task.js';
 import { BboltReader, blockReader, hasTrailer, TRAILER_BYTES } from '../../storage/bbolt/index.js';
 import { REVISION_BUMP } from '../backup/read/source.js';
 import type { MemberConfig } from '../config.js';
+import { COPIES_HAVE_NO_KEYS, isMarker } from '../data-dir/markers.js';
 import { downloadedStore, downloadFolder } from '../data-dir/paths.js';
 import { buildStore } from './build-store.js';
 import { bumpRevisionTo, CLUSTER_BUCKETS, checkSnapshot } from './restore.js';
@@ -27,7 +28,9 @@ export function* buildFromSnapshot(env: Env, config: MemberConfig, store: Object
   const path = `${downloadFolder(config.dataDir)}/snapshot.db`;
   disk.mkdirp(downloadFolder(config.dataDir));
   yield* download(env, store, name, path);
-  const database = new BboltReader(blockReader(disk, path, BLOCK_BYTES));
+  const file = blockReader(disk, path, BLOCK_BYTES);
+  if (isMarker(file)) throw new Error(`the file is Keel's marker, and has no keys. ${COPIES_HAVE_NO_KEYS}`);
+  const database = new BboltReader(file);
   const { revision } = checkSnapshot(database, REVISION_BUMP);
   yield* buildStore(env, downloadedStore(config.dataDir), {
     database,

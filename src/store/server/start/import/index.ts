@@ -11,7 +11,7 @@ import type { MemberConfig } from '../../config.js';
 import { ConfigError } from '../../config.js';
 import { bestEffort } from '../../data-dir/damage.js';
 import { inspect, unfinishedTask } from '../../data-dir/inspect.js';
-import { lockFolder, writeFile, writeMarker } from '../../data-dir/markers.js';
+import { COPIES_HAVE_NO_KEYS, lockFolder, writeFile, writeMarker } from '../../data-dir/markers.js';
 import type { Folders } from '../../data-dir/paths.js';
 import * as paths from '../../data-dir/paths.js';
 import { decideByFiles } from '../decide.js';
@@ -91,6 +91,7 @@ function* convertAndSwitch(env: Env, config: MemberConfig, isConverted: boolean)
     kept: [paths.keptSnapFolder(dataDir), paths.keptLogFolder(config)],
     took: `${((clock.now() - began) / 1000).toFixed(1)}s`,
   });
+  log.warn(COPIES_HAVE_NO_KEYS);
 }
 
 /** Throws if etcd is running. A running etcd locks its database, and the WAL segments from its last snapshot on. */
