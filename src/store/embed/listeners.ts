@@ -90,7 +90,7 @@ export async function openClientPorts(
 export interface PeerAddresses {
   /** Bound addresses as host:port, for `Member.listen`. */
   readonly addresses: readonly string[];
-  /** The same addresses as URLs. */
+  /** The same addresses as URLs, and the URLs of Unix sockets. */
   readonly urls: readonly string[];
 }
 
@@ -107,19 +107,26 @@ export async function reservePeerPorts(
   const tls = settingsOf(options, 'peer', targets, dataDir, log);
   env.net.dialWith(new TlsDialer(tls, log));
   const addresses: string[] = [];
+  const bound: string[] = [];
   for (const [i, target] of targets.entries()) {
-    if (target.kind !== 'tcp') throw new ListenError('unix', target.path, new Error('peers are reached by TCP only'));
+    // No peer can dial a socket, so nothing listens there.
+    if (target.kind === 'unix') {
+      bound.push(urlOf(target, ''));
+      continue;
+    }
     const address = bindAddress(target);
     if (target.secure && tls.certFile === '' && tls.keyFile === '') {
       throw new TlsError(`cannot listen on TLS for ${address}: KeyFile and CertFile are not presented`);
     }
     if (!target.secure) warnPlain(tls, options, 'peer-url', urls[i] as string, log);
     const server = target.secure ? new TlsServer(tls, { side: 'peer', protocols: PEER_PROTOCOLS, log }) : null;
-    addresses.push(await reserve(env, address, server));
+    const reserved = await reserve(env, address, server);
+    addresses.push(reserved);
+    bound.push(urlOf(target, reserved));
   }
   if (tls.certFile !== '') logTls('peer', tls, log);
   expiries.add(tls.certFile, tls.clientCertFile, tls.trustedCaFile);
-  return { addresses, urls: addresses.map((address, i) => urlOf(targets[i] as ListenTarget, address)) };
+  return { addresses, urls: bound };
 }
 
 function settingsOf(

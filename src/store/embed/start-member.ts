@@ -37,6 +37,7 @@ import {
   KEEL_VERSION,
   memberDefaults,
   openMember,
+  TCP_ONLY,
   TlsWait,
 } from '../server/index.js';
 import { warnOfBackupMemory } from './backup-budget.js';
@@ -451,7 +452,7 @@ interface PeerPorts {
   /** URLs to listen on; undefined for the default. */
   readonly asked: readonly string[] | undefined;
   readonly peers: PeerAddresses;
-  /** The listen error if another program uses the default peer port. Only a member without peers may start without that port. */
+  /** Why no peer can reach this member: the default port is in use, or it has only Unix sockets. It then starts only without peers. */
   readonly taken: ListenError | null;
 }
 
@@ -465,7 +466,11 @@ async function takePeerPorts(
   const { config = {}, listenPeerUrls: asked, peerTls = {} } = options;
   try {
     const peers = await reservePeerPorts(env, asked ?? moved.listenPeerUrls, peerTls, dataDir, expiries);
-    return { asked, peers, taken: null };
+    const hasOnlySockets = peers.addresses.length === 0 && peers.urls.length > 0;
+    if (!hasOnlySockets) return { asked, peers, taken: null };
+    const taken = new ListenError('unix', peers.urls.join(), new Error(TCP_ONLY));
+    if ((config.initialCluster?.length ?? 0) > 1) throw taken;
+    return { asked, peers, taken };
   } catch (err) {
     const hasPeers = asked ?? config.advertisePeerUrls ?? config.initialCluster ?? (config.membersFile || undefined);
     if (hasPeers !== undefined || !(err instanceof ListenError) || err.code !== 'EADDRINUSE') throw err;

@@ -21,7 +21,7 @@ export { type Phase, Phases } from './phases.js';
 export { TlsWait } from './reconcile/tls-wait.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
 export { ANONYMOUS } from './requests/call-identity.js';
-export { checkPeerUrls, findSameUrls } from './requests/peer-urls.js';
+export { checkPeerUrls, findSameUrls, TCP_ONLY } from './requests/peer-urls.js';
 export { asListed } from './start/bootstrap.js';
 export { beginRestore, mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './start/restore.js';
 export { openMember } from './start/run.js';

@@ -2,6 +2,9 @@ import { memberUrlError } from '../../../base/go/url.js';
 import type { Env, Net, TimerHandle } from '../../../base/util/interfaces/env.js';
 import { canonicalHost, canonicalUrl, hostOfUrl } from '../../../base/util/net/addresses.js';
 
+export const TCP_ONLY =
+  'peers are reached by TCP only, so only a member without peers may have a Unix socket as its peer URL';
+
 /**
  * Checks the peer URLs of a client's request: http or https with host:port and no path, or a unix socket.
  * @returns the trimmed URLs, sorted; null if the list is empty or any URL is invalid

@@ -5,15 +5,14 @@ import type { ConfChange, Raft } from '../../raft/index.js';
 import { ConfChangeType } from '../../raft/index.js';
 import type { Completion, MemberInfo } from '../api.js';
 import type { MemberConfig } from '../config.js';
-import type { ServerError } from '../errors.js';
-import { refusal } from '../errors.js';
+import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import { memberIdOf } from '../ids.js';
 import type { Proposals } from '../replication/proposals.js';
 import { isApplicable } from '../state/conf-changes.js';
 import { MemberRecord, withMaxLearners } from '../state/member-record.js';
 import type { Membership } from '../state/membership.js';
-import { isRespelled } from './peer-urls.js';
+import { isRespelled, TCP_ONLY } from './peer-urls.js';
 import type { ReadRequests } from './reads.js';
 import type { ClusterHealth, StrictRule } from './strict-reconfig.js';
 import { HEALTH_MS, strictRefusal } from './strict-reconfig.js';
@@ -77,6 +76,10 @@ export class Reconfiguration implements ClusterHealth {
     done: Completion<{ member: MemberInfo; members: MemberInfo[] }>,
   ): void {
     const { env } = this.#parts;
+    if (this.membership.get(this.memberId)?.peerUrls.every((url) => url.startsWith('unix'))) {
+      const wayOut = 'first give this member an http URL with "member update", and restart it with that URL';
+      return done.fail(new ServerError('ERR_INTERNAL', `keel: ${TCP_ONLY}; ${wayOut}`));
+    }
     this.addAs(memberIdOf(peerUrls, '', Math.floor(env.clock.wall() / 1000)), peerUrls, isLearner, done);
   }
 
