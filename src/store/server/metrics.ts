@@ -52,6 +52,7 @@ export interface MemberMetrics {
   /** Watchers that are catching up. */
   readonly watchersSlow: number;
   readonly eventsSent: number;
+  readonly eventsPending?: number;
   readonly traffic: StoreTraffic;
   readonly leasesGranted: number;
   /** Granted TTLs, seconds. */

@@ -322,6 +322,16 @@ function storeMetrics(metrics: Metrics, member: MemberApi): void {
     () => current().eventsSent,
   );
   metrics.gauge(
+    'etcd_debugging_mvcc_pending_events_total',
+    'Total number of pending events to be sent.',
+    () => current().eventsPending ?? 0,
+  );
+  metrics.counter(
+    'etcd_debugging_store_expires_total',
+    'Total number of expired keys of the v2 store. It stays 0, as in an etcd without v2 clients.',
+    () => 0,
+  );
+  metrics.gauge(
     'etcd_debugging_mvcc_slow_watcher_total',
     'Total number of unsynced slow watchers.',
     () => current().watchersSlow,

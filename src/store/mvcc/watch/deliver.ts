@@ -81,5 +81,6 @@ export class Delivery {
     if (large !== undefined) stream.send(largePart(id, upTo, large, { fragment: watcher.fragment }));
     else if (needsFragments) sendFragments(stream, id, upTo, events, this.#fragmentBytes);
     else stream.send(eventsPart(id, upTo, events, bytes));
+    if (stream.full) stream.pendingEvents = count;
   }
 }

@@ -105,6 +105,13 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     return this.delivery.eventsSent;
   }
 
+  /** Events that wait in memory for a client, for metrics. Later events stay in the store, like those of etcd's unsynced watchers. */
+  get pendingEvents(): number {
+    let count = 0;
+    for (const stream of this.#streams) count += stream.pendingEvents;
+    return count;
+  }
+
   /** Number of watchers that are not live, for metrics. */
   get unsyncedCount(): number {
     return this.watcherCount - this.roster.liveCount;

@@ -32,6 +32,8 @@ export class WatchStream implements WatcherStream {
   /** Time of the next progress notification, ms on the monotonic clock. */
   nextProgress: number;
   full = false;
+  /** Events of the response that has filled the sink, and that waits there for the client. */
+  pendingEvents = 0;
   closed = false;
   readonly #hub: StreamHub;
   #nextId = 0;
@@ -114,6 +116,7 @@ export class WatchStream implements WatcherStream {
   resume(): void {
     if (this.closed || !this.full) return;
     this.full = false;
+    this.pendingEvents = 0;
     for (const watcher of this.blocked) this.#hub.roster.move(watcher, 'behind');
   }
 

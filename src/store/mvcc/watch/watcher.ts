@@ -17,6 +17,7 @@ export interface WatcherStream {
   readonly sink: WatchSink;
   /** The sink is full, so that no events are sent. */
   readonly full: boolean;
+  pendingEvents: number;
   /** The stream's watchers that are in the state 'blocked'. */
   readonly blocked: Set<Watcher>;
   /** Sends a response, even if the sink is full. */

@@ -75,6 +75,7 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     watchers: mvcc.watch.watcherCount,
     watchersSlow: mvcc.watch.unsyncedCount,
     eventsSent: mvcc.watch.eventsSent,
+    eventsPending: mvcc.watch.pendingEvents,
     traffic: mvcc.traffic,
     leasesGranted: lessor.granted,
     leaseTtls: lessor.ttls,

@@ -76,6 +76,17 @@ describe('the hub', () => {
     expect(hub).toMatchObject({ streamCount: 1, watcherCount: 1, unsyncedCount: 0, eventsSent: 3 });
   });
 
+  it('counts the events that wait for a slow client, until that client reads or leaves', () => {
+    const subject = new WatchedStore();
+    const [reads, leaves] = [subject.watch().slowDown(), subject.watch().slowDown()];
+    subject.fill(1);
+    expect(subject.hub.pendingEvents).toBe(2);
+    reads.resume();
+    expect(subject.hub.pendingEvents).toBe(1);
+    leaves.stream.close();
+    expect(subject.hub.pendingEvents).toBe(0);
+  });
+
   it('tells its owner when the first stream opens', () => {
     const subject = new WatchedStore();
     let calls = 0;
