@@ -33,6 +33,7 @@ export interface ControlReply {
 }
 
 const LINE_MAX = 4096;
+const ACKNOWLEDGE_MS = 8000;
 
 /** Listens on a free port of 127.0.0.1. Each connection carries one request and one reply, each a line of JSON. */
 export function listenControl(
@@ -79,6 +80,27 @@ function parseRequest(line: string): ControlRequest | null {
   } catch {
     return null; // another program connected: the connection is closed
   }
+}
+
+/**
+ * Checks that the cluster's process reads its connections. A command must be sent only afterwards, because a suspended process would
+ * find it in its socket and run it later. The probe is an empty line, at which every release closes the connection.
+ */
+export function awaitAcknowledgement({ pid, port }: RunFile): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const socket = connect({ host: '127.0.0.1', port, timeout: ACKNOWLEDGE_MS }, () => socket.write('\n'));
+    // The command that follows reports a connection that fails.
+    socket.on('error', () => {}).once('close', () => resolve());
+    socket.resume().once('timeout', () => {
+      reject(
+        new Error(
+          `the cluster's process ${pid} has not responded for ${ACKNOWLEDGE_MS / 1000} s, so the command was not sent. ` +
+            `If it is suspended, as by Ctrl-Z, resume it with "fg" or "kill -CONT ${pid}"`,
+        ),
+      );
+      socket.destroy();
+    });
+  });
 }
 
 /** Sends a command to the running cluster. */

@@ -6,8 +6,10 @@ export {
   loadClusterConfig,
 } from './cluster-config.js';
 export { writeDefaultConfig } from './config-file.js';
-export { type ControlRequest, sendControl, stopCluster } from './control.js';
+export { awaitAcknowledgement, type ControlRequest, sendControl, stopCluster } from './control.js';
 export { describeFault, Faults, type FaultTarget } from './faults.js';
 export { SUPERVISED } from './member-channel.js';
 export { findCluster, logFilePath, mustNotRun, readRunFile, runFilePath } from './run-file.js';
+export { hasData } from './stored-members.js';
 export { Supervisor } from './supervisor.js';
+export { mustNotServeDeletedData } from './taken-ports.js';

@@ -1,8 +1,9 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
+import type { BigIntStats } from 'node:fs';
+import { closeSync, fstatSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { makeFolderDurably } from '../base/util/files/durable-file.js';
 import { dataDirOf } from './cluster-config.js';
+import { isListening } from './taken-ports.js';
 
 /** Address of a running `keel cluster up` for the other commands, in `<dataDir>/cluster.run.json`. */
 export interface RunFile {
@@ -14,6 +15,8 @@ export interface RunFile {
   /** The configuration file. Releases before 0.9.0 wrote neither this field nor the next. */
   readonly file?: string;
   readonly isDetached?: boolean;
+  /** The device and inode of the data directory, which a rename keeps and a copy does not. Written since 0.10.0. */
+  readonly directoryId?: string;
 }
 
 export function runFilePath(dataDir: string): string {
@@ -39,7 +42,11 @@ export async function findCluster(file: string): Promise<{ run: RunFile; dataDir
   const named = dataDirOf(file);
   const folder = dirname(resolve(file));
   for (const dataDir of [named.dataDir, folder, ...entriesOf(folder)]) {
-    const run = await readRunFile(dataDir);
+    const run = await readRunFile(dataDir).catch((err) => {
+      // The other directories may belong to anybody.
+      if (dataDir === named.dataDir) throw err;
+      return null;
+    });
     const isNamed = dataDir === named.dataDir && !named.isGuess;
     if (run !== null && (isNamed || run.file === resolve(file))) return { run, dataDir };
   }
@@ -54,45 +61,95 @@ function entriesOf(folder: string): string[] {
   }
 }
 
-/** Claims the folder. @throws Error if a cluster is running there */
-export async function claimFolder(dataDir: string, run: RunFile): Promise<void> {
-  makeFolderDurably(dataDir);
-  for (;;) {
-    try {
-      writeFileSync(runFilePath(dataDir), `${JSON.stringify(run)}\n`, { mode: 0o600, flag: 'wx' });
-      return;
-    } catch (err) {
-      if ((err as NodeJS.ErrnoException).code !== 'EEXIST') throw err;
-    }
-    await mustNotRun(dataDir);
-    removeRunFile(dataDir);
-  }
-}
+/** The run file of this process. It stays open, because only then can a deleted file be told from a moved one. */
+export class OwnRunFile {
+  readonly #path: string;
+  readonly #fd: number;
 
-export function removeRunFile(dataDir: string): void {
-  rmSync(runFilePath(dataDir), { force: true });
+  /** @throws Error if a cluster is running in the directory */
+  static async create(dataDir: string, run: RunFile): Promise<OwnRunFile> {
+    makeFolderDurably(dataDir);
+    for (;;) {
+      try {
+        return new OwnRunFile(runFilePath(dataDir), { ...run, directoryId: idAt(dataDir) });
+      } catch (err) {
+        if ((err as NodeJS.ErrnoException).code !== 'EEXIST') throw err;
+      }
+      await mustNotRun(dataDir);
+      rmSync(runFilePath(dataDir), { force: true });
+    }
+  }
+
+  private constructor(path: string, run: RunFile) {
+    this.#path = path;
+    this.#fd = openSync(path, 'wx', 0o600);
+    try {
+      // An empty file, which a full disk or a power cut could leave, would block the next start.
+      writeFileSync(this.#fd, `${JSON.stringify(run)}\n`, { flush: true });
+    } catch (err) {
+      this.remove();
+      throw err;
+    }
+  }
+
+  get isDeleted(): boolean {
+    try {
+      return fstatSync(this.#fd).nlink === 0;
+    } catch {
+      return false; // An I/O error does not show that the file is gone.
+    }
+  }
+
+  get isInPlace(): boolean {
+    return idAt(this.#path) === idOf(fstatSync(this.#fd, { bigint: true }));
+  }
+
+  /** After a move or a deletion, the file at the old path may be that of another cluster, and stays. */
+  remove(): void {
+    if (this.isInPlace) rmSync(this.#path, { force: true });
+    closeSync(this.#fd);
+  }
 }
 
 /**
  * Reads the run file; null if no cluster is running on this folder. A stale file is recognized by its port, on which
  * nothing listens. Its process id may belong to another process by now, in a container almost certainly.
+ * @throws Error if the file exists, but cannot be read
  */
 export async function readRunFile(dataDir: string): Promise<RunFile | null> {
+  const path = runFilePath(dataDir);
   try {
-    const run = JSON.parse(readFileSync(runFilePath(dataDir), 'utf8')) as RunFile;
-    return (await isListening(run.port)) ? run : null;
-  } catch {
-    return null;
+    const run = JSON.parse(readFileSync(path, 'utf8')) as RunFile;
+    return !isCopy(run, dataDir) && (await isListening('127.0.0.1', run.port)) ? run : null;
+  } catch (err) {
+    const { code, message } = err as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') return null;
+    throw new Error(
+      `cannot tell whether a cluster is running, because ${path} cannot be read (${message}). ` +
+        'Run the command as the user who started the cluster, or delete the file, which stops the cluster',
+    );
   }
 }
 
-function isListening(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, '127.0.0.1');
-    socket.once('error', () => resolve(false));
-    socket.once('connect', () => {
-      socket.destroy();
-      resolve(true);
-    });
-  });
+function isCopy(run: RunFile, dataDir: string): boolean {
+  if (run.directoryId !== undefined) return run.directoryId !== idAt(dataDir);
+  if (run.file === undefined) return false;
+  // A file of 0.9.0 is a copy if the directory in which the cluster was started is another one, and still has the file.
+  const original = dataDirOf(run.file).dataDir;
+  try {
+    return idAt(original) !== idAt(dataDir) && readFileSync(runFilePath(original), 'utf8').includes(run.token);
+  } catch {
+    return false;
+  }
+}
+
+const idOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;
+
+/** @returns the device and inode of a path, or '' if it cannot be reached */
+function idAt(path: string): string {
+  try {
+    return idOf(statSync(path, { bigint: true }));
+  } catch {
+    return '';
+  }
 }

@@ -38,7 +38,9 @@ export function statusLine({ leader, term, revision, members, otherMembers, faul
   const parts = [leader === null ? 'no leader' : `leader ${leader}, term ${term}, revision ${revision}`];
   for (const { name, state, role, lag } of members) {
     if (name === leader) continue;
-    const progress = state === 'up' && lag !== null ? `lag ${lag}` : state;
+    let progress: string = state;
+    if (state === 'up' && role === 'leaderless') progress = 'has no leader';
+    else if (state === 'up' && lag !== null) progress = `lag ${lag}`;
     parts.push(`${name} ${progress}${role === 'learner' ? ' (learner)' : ''}`);
   }
   for (const { name, peerUrls } of otherMembers) parts.push(`${name || peerUrls.join()} not in the file`);

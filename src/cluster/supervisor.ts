@@ -9,7 +9,7 @@ import { LocalMembers } from './local-members.js';
 import type { ProcessState } from './member-process.js';
 import { add, remove } from './membership.js';
 import { restart } from './restart.js';
-import { claimFolder, mustNotRun, removeRunFile } from './run-file.js';
+import { mustNotRun, OwnRunFile, runFilePath } from './run-file.js';
 import { StatusNews, statusLine } from './status.js';
 import { askStoredLists, compareMembers, hasData } from './stored-members.js';
 import type { PortClaim } from './taken-ports.js';
@@ -27,6 +27,7 @@ export interface SupervisorOptions {
 }
 
 const STATUS_MS = 1000;
+const RUN_FILE_POLL_MS = 200;
 /** Time that members have to elect a leader before their state is printed. */
 const FIRST_STATUS_MS = 10_000;
 
@@ -39,7 +40,9 @@ export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #members: LocalMembers;
   #server: Server | null = null;
+  #runFile: OwnRunFile | undefined;
   #timer: NodeJS.Timeout | undefined;
+  #runFileTimer: NodeJS.Timeout | undefined;
   readonly #news = new StatusNews(Date.now() + FIRST_STATUS_MS);
   /** The members that still run in the process which the cluster's start gave them. Their failure to start ends the cluster. */
   readonly #inFirstRun = new Set<string>();
@@ -50,7 +53,7 @@ export class Supervisor {
   #stopping: Promise<void> | null = null;
   #ended!: (failed: boolean) => void;
   #failed = false;
-  /** Settles when the cluster has stopped: true if a member failed before it served. */
+  /** Settles when the cluster has stopped: true if a member failed before it served, or the run file was deleted. */
   readonly ended: Promise<boolean>;
 
   constructor(config: ClusterConfig, options: SupervisorOptions) {
@@ -83,7 +86,7 @@ export class Supervisor {
     const { port, server } = await listenControl(token, (request) => this.#control(request));
     try {
       if (this.#stopping !== null) return false;
-      await claimFolder(dataDir, {
+      this.#runFile = await OwnRunFile.create(dataDir, {
         pid: process.pid,
         port,
         token,
@@ -103,6 +106,7 @@ export class Supervisor {
     this.#admitted = old.length > 0 ? this.#admitOthers(old) : Promise.resolve(members);
     this.#lastChange = this.#admitted;
     this.#watch();
+    this.#runFileTimer = setInterval(() => this.#stopIfDeleted(), RUN_FILE_POLL_MS).unref();
     return true;
   }
 
@@ -181,6 +185,14 @@ export class Supervisor {
     void this.stop();
   }
 
+  /** Without the run file, no command could reach the cluster any more. */
+  #stopIfDeleted(): void {
+    if (this.#stopping !== null || !this.#runFile?.isDeleted) return;
+    this.#options.write(`keel: ${runFilePath(this.#members.config.dataDir)} was deleted, so the cluster stops`);
+    this.#failed = true;
+    void this.stop();
+  }
+
   #watch(): void {
     const look = async (): Promise<void> => {
       await this.#printNews();
@@ -212,7 +224,15 @@ export class Supervisor {
 
   #change(request: ControlRequest): Promise<string> {
     const members = this.#members;
-    const reread = () => this.#options.reread?.(members.config) ?? members.config;
+    const reread = (): ClusterConfig => {
+      // The paths of the members and of the file may now lead into another cluster's directory.
+      if (!this.#runFile?.isInPlace) {
+        throw new Error(
+          `${members.config.dataDir} was moved while the cluster ran; run "keel cluster stop" and "keel cluster up" first`,
+        );
+      }
+      return this.#options.reread?.(members.config) ?? members.config;
+    };
     switch (request.command) {
       case 'kill':
       case 'stop':
@@ -255,15 +275,14 @@ export class Supervisor {
 
   async #stop(): Promise<void> {
     clearTimeout(this.#timer);
-    const { faults, config } = this.#members;
+    clearInterval(this.#runFileTimer);
+    const { faults } = this.#members;
     // A member that does not answer is killed in the end.
     if (faults.list().length > 0) await faults.heal().catch(() => {});
     await this.#options.beforeStop?.();
     await this.#members.close();
-    if (this.#server !== null) {
-      removeRunFile(config.dataDir);
-      this.#server.close();
-    }
+    this.#runFile?.remove();
+    this.#server?.close();
     this.#ended(this.#failed);
   }
 }

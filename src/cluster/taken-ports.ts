@@ -1,5 +1,6 @@
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import type { ClusterConfig } from './cluster-config.js';
+import { hasData } from './stored-members.js';
 
 /** A port that a member will listen on. */
 export interface PortClaim {
@@ -11,6 +12,7 @@ export interface PortClaim {
 
 /** Flags with further URLs on which a member listens. */
 const MORE_URLS = ['listen-metrics-urls', 'listen-client-http-urls'];
+const CONNECT_MS = 3000;
 
 export function claimsOf(config: ClusterConfig): PortClaim[] {
   return config.members.flatMap(({ name, clientUrls, peerUrls, flags }) =>
@@ -39,4 +41,34 @@ function isTaken(address: string): Promise<boolean> {
       server.close(() => resolve(false)),
     );
   });
+}
+
+/** The backlog of a suspended process may be full, so a connection that is not refused in time counts as accepted. */
+export function isListening(host: string, port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: CONNECT_MS });
+    const accept = (): void => {
+      socket.destroy();
+      resolve(true);
+    };
+    socket.once('error', () => resolve(false));
+    socket.once('connect', accept).once('timeout', accept);
+  });
+}
+
+/**
+ * Members whose directory was deleted have no run file and no lock that could be found, so only their ports show them.
+ * This connects to the ports, because binding them could make a concurrent start fail.
+ * @throws Error if the members have no data, but their addresses are served
+ */
+export async function mustNotServeDeletedData({ dataDir, members }: ClusterConfig): Promise<void> {
+  if (members.some(hasData)) return;
+  for (const url of members.flatMap(({ clientUrls }) => clientUrls)) {
+    const { hostname, port } = new URL(url);
+    if (!(await isListening(hostname.replace(/^\[|\]$/g, ''), Number(port || 80)))) continue;
+    throw new Error(
+      `${dataDir} has no data, but a program serves ${url}. If you have just deleted the data of a running cluster, ` +
+        'wait until it has stopped by itself. Otherwise stop that program, or give this cluster other ports',
+    );
+  }
 }

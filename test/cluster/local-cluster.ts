@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
@@ -24,8 +24,11 @@ export function runIn(cwd: string, program: string, args: readonly string[]): Pr
 
 /** A folder, whose path has a space, in which a test gives the commands of `keel cluster`. */
 export class LocalCluster {
-  readonly dir = realpathSync(mkdtempSync(join(tmpdir(), 'keel local-')));
-  readonly file = join(this.dir, 'cluster.config.json');
+  dir = realpathSync(mkdtempSync(join(tmpdir(), 'keel local-')));
+
+  get file(): string {
+    return join(this.dir, 'cluster.config.json');
+  }
 
   static async of(names: readonly string[], more: object = {}): Promise<LocalCluster> {
     const cluster = new LocalCluster();
@@ -38,6 +41,18 @@ export class LocalCluster {
     }));
     writeFileSync(cluster.file, JSON.stringify({ dataDir: 'data', flags: {}, members, ...more }, null, 2));
     return cluster;
+  }
+
+  /** A running member may delete a file while it is copied, so the status of `cp` does not count. */
+  async copy(): Promise<LocalCluster> {
+    const copy = new LocalCluster();
+    await runIn(this.dir, 'cp', ['-a', '.', copy.dir]);
+    return copy;
+  }
+
+  rename(): void {
+    renameSync(this.dir, `${this.dir}+`);
+    this.dir += '+';
   }
 
   run(line: string): Promise<Ran> {

@@ -1,6 +1,6 @@
 // @module-tag extended
 /** Gives drawn commands to a local cluster under a writer. Linux and etcdctl judge what `status --json` says. */
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
@@ -25,6 +25,16 @@ const command = fc.oneof(
   one('heal', 'heal', 'resume', 'logs', 'stop'),
   one('add d', 'add a', 'remove a', 'remove b', 'remove d'),
 );
+
+/** Each sequence has these three accidents at drawn places. It ends with the deletion of the whole directory. */
+const ACCIDENTS = ['copy the directory', 'rename the directory', 'delete the run file'];
+
+function sequenceOf(length: number): fc.Arbitrary<string[]> {
+  return fc.array(command, { minLength: length, maxLength: length }).chain((commands) => {
+    const lines = [...commands, ...ACCIDENTS];
+    return fc.shuffledSubarray(lines, { minLength: lines.length });
+  });
+}
 
 /** The reasons for which a drawn command may not fit the state of the cluster. */
 const REFUSALS =
@@ -113,6 +123,25 @@ class Judge {
   }
 }
 
+async function playAccident(line: string, cluster: LocalCluster, judge: Judge): Promise<void> {
+  if (line === 'copy the directory') {
+    const before = judge.processes();
+    await using copy = await cluster.copy();
+    for (const line of ['remove a', 'stop']) expect(await copy.refused(line)).toContain('no cluster is running');
+    expect(judge.processes()).toEqual(before);
+    return;
+  }
+  if (line === 'rename the directory') {
+    cluster.rename();
+    await cluster.ok('stop');
+    expect(judge.processes()).toEqual([]);
+  } else {
+    rmSync(join(cluster.dir, 'data', 'cluster.run.json'));
+    await until(() => judge.processes().length === 0, 'the cluster to stop by itself');
+  }
+  await cluster.ok('up -d');
+}
+
 async function play(lines: readonly string[], setup: Setup): Promise<void> {
   await using cluster = await LocalCluster.of(['a', 'b', 'c'], { flags: { 'bcrypt-cost': 4 } });
   const judge = new Judge(cluster, setup);
@@ -136,6 +165,11 @@ async function play(lines: readonly string[], setup: Setup): Promise<void> {
   try {
     await until(() => acknowledged.length > 0, 'a first write');
     for (const line of lines) {
+      if (ACCIDENTS.includes(line)) {
+        await playAccident(line, cluster, judge);
+        await judge.checkStatus();
+        continue;
+      }
       const needsUser = setup.hasAuth && /^(add|remove)/.test(line);
       const { code, text } = await cluster.run(needsUser ? `${line} --user root:secret` : line);
       if (code !== 0) expect(text, line).toMatch(REFUSALS);
@@ -158,8 +192,9 @@ async function play(lines: readonly string[], setup: Setup): Promise<void> {
     const keys = new Set((await untilPasses(() => judge.etcdctl(member, 'get key/ --prefix --keys-only'))).split('\n'));
     expect(acknowledged.filter((key) => !keys.has(key))).toEqual([]);
   }
-  await cluster.ok('stop');
-  expect(judge.processes()).toEqual([]);
+  const pids = judge.processes().map(({ pid }) => pid);
+  rmSync(cluster.dir, { recursive: true, maxRetries: 10 });
+  await until(() => pids.every((pid) => processState(pid) === 'gone'), 'the cluster to stop by itself');
 }
 
 describe('drawn commands of keel cluster', needsSystem('linux'), () => {
@@ -170,7 +205,7 @@ describe('drawn commands of keel cluster', needsSystem('linux'), () => {
     async (setup) => {
       const length = TESTS_ALL ? 12 : 6;
       // Under a fixed seed, each setup takes another one of the drawn sequences.
-      const sequences = fc.array(fc.array(command, { minLength: length, maxLength: length }), {
+      const sequences = fc.array(sequenceOf(length), {
         minLength: 4,
         maxLength: 4,
       });

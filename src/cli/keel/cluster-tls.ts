@@ -1,8 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { shellWord } from '../../base/util/text/shell-word.js';
 import type { ClusterConfig } from '../../cluster/index.js';
-import { ClusterConfigError } from '../../cluster/index.js';
+import { ClusterConfigError, hasData, readRunFile } from '../../cluster/index.js';
 import { clientFlagsOf, STORE_PKI, storePki } from './kube/kube-store.js';
 
 export interface SecuredCluster {
@@ -20,7 +20,7 @@ export interface SecuredCluster {
  */
 export function secured(config: ClusterConfig): SecuredCluster {
   const { dataDir, members } = config;
-  const old = members.find((member) => existsSync(join(member.dataDir, 'member')));
+  const old = members.find(hasData);
   if (old !== undefined && !existsSync(join(dataDir, STORE_PKI))) {
     throw new ClusterConfigError(
       `--tls: ${old.dataDir} belongs to a cluster that began without TLS; begin a new one with another "dataDir"`,
@@ -62,4 +62,23 @@ export function secured(config: ClusterConfig): SecuredCluster {
 export function securedAs(running: ClusterConfig, file: ClusterConfig): ClusterConfig {
   const { members } = secured({ ...running, members: [...running.members, ...file.members] }).config;
   return { ...file, members: members.slice(running.members.length) };
+}
+
+/**
+ * Certificates that a failed start leaves behind would turn TLS on at the next start. Call this before `secured`.
+ * @returns a function that removes the certificates made since this call, unless a member has data or a cluster runs
+ */
+export function certificateRemover({ dataDir, members }: ClusterConfig): () => Promise<void> {
+  const dir = join(dataDir, STORE_PKI);
+  const pathsNow = (): string[] => {
+    const files = existsSync(dir) ? readdirSync(dir).map((name) => join(dir, name)) : [];
+    return [...files, dir, dirname(dir)].filter(existsSync);
+  };
+  const before = pathsNow();
+  return async () => {
+    // A cluster that was started at the same moment uses the same certificates.
+    const mayRun = (await readRunFile(dataDir).catch(() => 'unknown')) !== null;
+    if (mayRun || members.some(hasData)) return;
+    for (const path of pathsNow()) if (!before.includes(path)) rmSync(path, { recursive: true, force: true });
+  };
 }

@@ -1,6 +1,12 @@
 import { nodeProblem } from '../../base/release/node-version.js';
 import type { ControlRequest } from '../../cluster/index.js';
-import { findCluster, sendControl, stopCluster } from '../../cluster/index.js';
+import {
+  awaitAcknowledgement,
+  findCluster,
+  mustNotServeDeletedData,
+  sendControl,
+  stopCluster,
+} from '../../cluster/index.js';
 import { processIo } from '../../tools/terminal/io.js';
 import { askPassword } from '../../tools/terminal/password.js';
 import type { CommandLine } from './cluster/command-line.js';
@@ -42,8 +48,13 @@ async function send(command: ControlRequest['command'], line: CommandLine): Prom
   const [member, peer] = names;
   const byMs = command === 'slow' ? delayMsOf(line) : undefined;
   const { run } = (await findCluster(file)) ?? {};
-  if (run === undefined)
-    throw new Error(`no cluster is running on ${loadConfig(file).dataDir}; start it with "keel cluster up"`);
+  if (run === undefined) {
+    const config = loadConfig(file);
+    await mustNotServeDeletedData(config);
+    throw new Error(`no cluster is running on ${config.dataDir}; start it with "keel cluster up"`);
+  }
+  const user = await loginOf(flags.get('user'));
+  await awaitAcknowledgement(run);
   if (command === 'stop' && member === undefined) {
     await stopCluster(run);
     return 'stopped the cluster';
@@ -55,7 +66,6 @@ async function send(command: ControlRequest['command'], line: CommandLine): Prom
       'an earlier release has started this cluster, and lacks this command; run "keel cluster stop" and "keel cluster up"',
     );
   }
-  const user = await loginOf(flags.get('user'));
   const request = { command, member, peer, json, oneWay: flags.has('one-way'), byMs, disk: flags.has('disk'), user };
   process.once('SIGINT', () => {
     process.stderr.write(

@@ -48,9 +48,8 @@ export async function detach({ file, dataDir }: ClusterConfig, args: readonly st
 }
 
 /** The log may belong to a cluster that was started at the same moment, so a refused start is not written there. */
-export function reportRefusal({ message }: Error): false {
+export function reportRefusal({ message }: Error): void {
   process.send?.({ refusal: message } satisfies Outcome, () => {});
-  return false;
 }
 
 /** A cluster that does not come to serve, or whose command is interrupted before that, stops again. */

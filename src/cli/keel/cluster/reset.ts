@@ -3,7 +3,7 @@ import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RealDisk } from '../../../base/env/disk/real-disk.js';
 import type { ClusterConfig } from '../../../cluster/index.js';
-import { findCluster, logFilePath, runFilePath } from '../../../cluster/index.js';
+import { findCluster, logFilePath, mustNotServeDeletedData, runFilePath } from '../../../cluster/index.js';
 import { lockFile, ownPaths } from '../../../store/embed/offline.js';
 import { processIo } from '../../../tools/terminal/io.js';
 import { readLine } from '../../../tools/terminal/password.js';
@@ -60,10 +60,11 @@ export async function reset({ file, flags }: CommandLine): Promise<void> {
   io.out(`deleted the cluster's data${rest}\n`);
 }
 
-async function mustBeStopped({ file }: ClusterConfig): Promise<void> {
-  const found = await findCluster(file);
+async function mustBeStopped(config: ClusterConfig): Promise<void> {
+  const found = await findCluster(config.file);
   if (found !== null)
     throw new Error(`the cluster is running (process ${found.run.pid}); run "keel cluster stop" first`);
+  await mustNotServeDeletedData(config);
 }
 
 function pathsOf({ dataDir, members }: ClusterConfig): string[] {

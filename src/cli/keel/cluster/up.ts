@@ -67,6 +67,7 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
   const { file, dataDir } = plain;
   // A cluster created with TLS keeps it: its members know each other by https URLs.
   const tls = hasTls || existsSync(join(dataDir, 'pki', 'etcd')) ? await import('../cluster-tls.js') : null;
+  const removeUnusedCertificates = tls?.certificateRemover(plain);
   const { config = plain, kubeFlags = [], note } = tls?.secured(plain) ?? {};
   const write = (line: string) => process.stdout.write(`${line.startsWith('keel: ') ? pasteable(line, file) : line}\n`);
   let api: Promise<{ stop(): Promise<void> } | null> = Promise.resolve(null);
@@ -79,7 +80,15 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
   });
   for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => void supervisor.stop());
   outliveReaders();
-  if (!(await supervisor.start().catch(isDetached ? reportRefusal : null))) return;
+  let hasStarted: boolean;
+  try {
+    hasStarted = await supervisor.start();
+  } catch (err) {
+    await removeUnusedCertificates?.();
+    if (!isDetached) throw err;
+    return reportRefusal(err as Error);
+  }
+  if (!hasStarted) return removeUnusedCertificates?.();
   const clients = config.members.flatMap((member) => member.clientUrls);
   write(`keel: starting ${config.members.length} members; clients: ${clients.join(',')}`);
   const page = pageOf(config);
@@ -100,6 +109,7 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
   };
   const isComplete = startKube();
   if (isDetached) void reportToStarter(supervisor, isComplete);
+  if (!(await supervisor.untilAnyIsUp())) await supervisor.ended.then(removeUnusedCertificates);
   process.exit((await supervisor.ended) ? 1 : 0);
 }
 
