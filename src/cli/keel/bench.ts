@@ -12,6 +12,7 @@ import { tell } from '../../tools/bench/text.js';
 import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
 import type { CommandOptions } from './bench-flags.js';
 import { parseOptions, USAGE } from './bench-flags.js';
+import { outliveReaders } from './closed-pipes.js';
 
 /** `keel bench ...`. Sets the exit status. @param keel path of this program */
 export async function benchCommand(args: readonly string[], keel: string): Promise<void> {
@@ -24,6 +25,8 @@ export async function benchCommand(args: readonly string[], keel: string): Promi
     process.exitCode = 2;
     return;
   }
+  // Ctrl-C also ends a reader such as tee, and the keys and the data must still be removed.
+  outliveReaders();
   const stop = new AbortController();
   for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => stop.abort());
   stop.signal.addEventListener('abort', () => tell('Stopping.'));
@@ -32,14 +35,16 @@ export async function benchCommand(args: readonly string[], keel: string): Promi
   const fail = (err: Error): undefined => void session.errors.push(err.message);
   const startedAt = new Date().toISOString();
   const measured = await runBench(options, keel, session).catch(fail);
+  const isPartial = stop.signal.aborted;
+  if (isPartial) session.errors.push('the run was interrupted, so its figures are partial');
   for (const step of cleanUp) await step().catch(fail);
-  if (measured !== undefined) print(measured, startedAt, options, session);
+  if (measured !== undefined) print({ ...measured, ...(isPartial && { isPartial }) }, startedAt, options, session);
   if (measured !== undefined || !stop.signal.aborted) for (const error of session.errors) tell(`Error: ${error}`);
   if (session.errors.length > 0) process.exitCode = 1;
 }
 
 function print(
-  { work, ...measured }: Awaited<ReturnType<typeof runBench>>,
+  { work, ...measured }: Awaited<ReturnType<typeof runBench>> & Pick<Result, 'isPartial'>,
   startedAt: string,
   options: CommandOptions,
   { notes, errors }: Session,
@@ -51,13 +56,14 @@ function print(
   const tables = tablesOf(work.rows, result, baseline);
   if (report !== undefined) {
     try {
-      writeFileSync(report, reportOf(result, baseline, tables));
+      writeFileSync(report, reportOf(work, result, baseline));
       tell(`The report is in ${report}`);
     } catch (err) {
       errors.push(`--report ${report}: ${(err as Error).message}`);
     }
   }
   const json = { ...result, ...(baseline && { baseline: { startedAt: baseline.startedAt, stores: baseline.stores } }) };
-  process.stdout.write(isJson ? `${JSON.stringify(json)}\n` : tables.map(textOf).join('\n'));
+  const heading = result.isPartial ? 'Partial figures, until the interruption:\n' : '';
+  process.stdout.write(isJson ? `${JSON.stringify(json)}\n` : heading + tables.map(textOf).join('\n'));
   for (const note of notes) tell(note);
 }

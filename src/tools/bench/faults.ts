@@ -39,16 +39,17 @@ export async function injectFaults(
     const end = await begin(fault, member, members, faults);
     site.tell(`fault at ${fromSecond} s: ${label}`);
     while (!isOver() && elapsedMs() < 1000 * fromSecond + (fault.forMs ?? Infinity)) await sleep(POLL_MS);
-    if (signal.aborted) return;
     marks.push({ label, fromSecond, toSecond: second() });
+    if (signal.aborted) return;
     site.tell(`end of the fault at ${second()} s: ${label}`);
     await end();
     affected.delete(member);
   };
+  const fail = (line: string) => signal.aborted || site.fail(line);
   await Promise.all(
-    load.faults.map((fault) => inject(fault).catch((err) => site.fail(`--fault ${fault.text}: ${err.message}`))),
+    load.faults.map((fault) => inject(fault).catch((err) => fail(`--fault ${fault.text}: ${err.message}`))),
   );
-  await members.ready(signal).catch((err) => site.fail(`after the faults, ${err.message}`));
+  if (!signal.aborted) await members.ready(signal).catch((err) => fail(`after the faults, ${err.message}`));
   return marks.sort((a, b) => a.fromSecond - b.fromSecond);
 }
 

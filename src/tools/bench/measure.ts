@@ -30,7 +30,8 @@ export async function measure(work: Work, stores: readonly Store[]): Promise<Sli
     // After a fault, the background work is that of a member that catches up.
     return work.hasFaults ? turn : turn.with(-1, withBackground(turn.at(-1)!, background));
   };
-  const turns = await inSlices(stores, { isPaced: work.isPaced, slices }, { load, finish });
+  const isEnough = () => stores[0]!.site.signal.aborted;
+  const turns = await inSlices(stores, { isPaced: work.isPaced, slices, isEnough }, { load, finish });
   return stores.map(({ site }, i) => {
     const all = turns[i]!.flat();
     const limit = generatorLimit(all);

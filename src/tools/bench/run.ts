@@ -49,6 +49,7 @@ async function warmStores<R extends Run>(
   }
   session.signal.throwIfAborted();
   await warmUp(stores);
+  session.signal.throwIfAborted();
   return stores;
 }
 

@@ -40,6 +40,7 @@ export interface Run {
   warmUp(): Promise<void>;
   /**
    * Does the next part of the work. A work that must not be interrupted has one part, whose results it may cut into slices.
+   * After Ctrl-C it returns what it has measured so far.
    * @param slices the number of such parts in all
    */
   slice(slices: number): Promise<Slice[]>;
@@ -132,3 +133,10 @@ export const rateOf = (slices: readonly Slice[]): number =>
 /** Options for a call that cleans up. It is made after Ctrl-C too, but does not keep the user waiting then. */
 export const cleaningUp = (signal: AbortSignal): CallOptions =>
   signal.aborted ? { timeoutMs: HURRIED_MS } : { signal };
+
+/** @returns a handler that ignores an error after Ctrl-C, which ends the calls and may also end the members */
+export function ignoreIfAborted(signal: AbortSignal): (err: unknown) => undefined {
+  return (err) => {
+    if (!signal.aborted) throw err;
+  };
+}

@@ -19,6 +19,15 @@ export interface Band {
   readonly to: number;
 }
 
+/** A symbol on a point. A point without a value is marked at the top. */
+export interface Mark {
+  readonly symbol: string;
+  readonly label: string;
+  readonly color: string;
+  readonly x: number;
+  readonly y: number | null;
+}
+
 export interface Scale {
   readonly label: string;
   readonly isLog?: boolean;
@@ -32,6 +41,8 @@ interface Props {
   readonly y: Scale;
   readonly lines: readonly Line[];
   readonly bands?: readonly Band[];
+  readonly marks?: readonly Mark[];
+  readonly caption?: string;
 }
 
 export function Chart(props: Props) {
@@ -41,11 +52,12 @@ export function Chart(props: Props) {
     <figure>
       <h2>{props.title}</h2>
       <div ref={box} />
+      {props.caption && <figcaption>{props.caption}</figcaption>}
     </figure>
   );
 }
 
-function draw(box: HTMLElement, { x, y, lines, bands = [] }: Props): void {
+function draw(box: HTMLElement, { x, y, lines, bands = [], marks = [] }: Props): void {
   const shown = lines.filter(({ points }) => points.length > 0);
   if (shown.length === 0) return box.append('Nothing was measured.');
   const size = () => ({ width: box.clientWidth, height: HEIGHT });
@@ -69,7 +81,7 @@ function draw(box: HTMLElement, { x, y, lines, bands = [] }: Props): void {
         }),
       ),
     ],
-    hooks: { draw: [(plot) => drawBands(plot, bands)] },
+    hooks: { draw: [(plot) => drawBands(plot, bands), (plot) => drawMarks(plot, marks)] },
   };
   const data = uPlot.join(shown.map(({ points }) => [points.map(([at]) => at), points.map(([, value]) => value)]));
   const plot = new uPlot(options, data, box);
@@ -101,6 +113,23 @@ function drawBands(plot: uPlot, bands: readonly Band[]): void {
     ctx.fillStyle = color;
     ctx.fillRect(left, bbox.top, devicePixelRatio, bbox.height);
     ctx.fillText(` ${label}`, left, bbox.top + lineHeight * (i + 0.6));
+  }
+  ctx.restore();
+}
+
+function drawMarks(plot: uPlot, marks: readonly Mark[]): void {
+  const { ctx, bbox } = plot;
+  const size = 16 * devicePixelRatio;
+  ctx.save();
+  ctx.font = `bold ${size}px system-ui, sans-serif`;
+  ctx.textAlign = 'center';
+  ctx.textBaseline = 'middle';
+  for (const { symbol, label, color, x, y } of marks) {
+    const left = plot.valToPos(x, 'x', true);
+    const top = y === null ? bbox.top : plot.valToPos(y, 'y', true);
+    ctx.fillStyle = color;
+    ctx.fillText(symbol, left, top);
+    ctx.fillText(label, left, top + 1.3 * size);
   }
   ctx.restore();
 }

@@ -1,14 +1,15 @@
 /** The report of `keel bench`. Its data is the `Result` of src/tools/bench/results/result.ts, which the page holds as JSON. */
 import { render } from 'preact';
-import type { Line, Scale } from './chart.js';
+import type { Line, Mark, Scale } from './chart.js';
 import { Chart } from './chart.js';
 
 interface Store {
   readonly name: string;
+  readonly figures: { rateWithinLimit?: number | null };
   readonly percentiles: { percent: number; ms: number }[];
-  readonly seconds: { second: number; perSecond: number; p50Ms: number | null; p99Ms: number | null }[];
+  readonly seconds: { second: number; perSecond: number; failed: number; p50Ms: number | null; p99Ms: number | null }[];
   readonly faults: { label: string; fromSecond: number; toSecond: number }[];
-  readonly steps: { rate: number; p99Ms: number | null }[];
+  readonly steps: { rate: number; outcome: string; p99Ms: number | null }[];
 }
 
 interface Result {
@@ -18,6 +19,14 @@ interface Result {
   readonly stores: Store[];
   readonly notes: string[];
   readonly errors: string[];
+}
+
+interface Page {
+  readonly summary: string;
+  readonly flags: string;
+  readonly result: Result;
+  readonly baseline: Result | null;
+  readonly tables: string[][][];
 }
 
 const COLORS = ['#0b62c4', '#c4570b'];
@@ -31,7 +40,7 @@ const NINES: Scale = {
   text: (nines) => `${Number((100 - 100 / 10 ** nines).toFixed(2))} %`,
 };
 
-function Report({ result, baseline, tables }: { result: Result; baseline: Result | null; tables: string[][][] }) {
+function Report({ summary, flags, result, baseline, tables }: Page) {
   const stores = [
     ...result.stores.map((store, i) => ({ ...store, label: store.name, color: COLORS[i]!, isDashed: false })),
     ...(baseline?.stores ?? []).map((store, i) => ({
@@ -43,7 +52,7 @@ function Report({ result, baseline, tables }: { result: Result; baseline: Result
   ];
   const linesOf = (points: (store: Store) => Line['points']): Line[] =>
     stores.map((store) => ({ ...store, points: points(store) }));
-  const overTime = (figure: 'perSecond' | 'p50Ms' | 'p99Ms') =>
+  const overTime = (figure: 'perSecond' | 'failed' | 'p50Ms' | 'p99Ms') =>
     linesOf(({ seconds }) => seconds.map((one) => [one.second, one[figure]]));
   const bands = stores.flatMap(({ faults, label, color }) =>
     faults.map((fault) => ({ label: `${label}: ${fault.label}`, color, from: fault.fromSecond, to: fault.toSecond })),
@@ -60,11 +69,18 @@ function Report({ result, baseline, tables }: { result: Result; baseline: Result
   const percentiles = linesOf((store) =>
     store.percentiles.map(({ percent, ms }) => [Math.log10(100 / (100 - percent)), ms]),
   );
+  const hasFailures = stores.some(({ seconds }) => seconds.some(({ failed }) => failed > 0));
   const remarks = [...bands.map(({ label, from, to }) => `${label}, from ${from} s to ${to} s`), ...result.notes];
   return (
     <main>
-      <h1>{result.title}</h1>
-      <p>{`keel bench, ${result.startedAt}, on ${machine}`}</p>
+      <h1>{summary}</h1>
+      <p>
+        {result.title}
+        <br />
+        <code>{`keel bench ${flags}`}</code>
+        <br />
+        {`Started at ${result.startedAt}, on ${machine}.`}
+      </p>
       {result.errors.map((error) => (
         <p key={error} role="alert">{`Error: ${error}`}</p>
       ))}
@@ -76,9 +92,11 @@ function Report({ result, baseline, tables }: { result: Result; baseline: Result
       {p99LimitMs && (
         <Chart
           title="99th percentile by rate"
-          x={{ label: 'puts due a second' }}
+          x={{ label: 'puts due per second' }}
           y={LATENCY}
           lines={[...curves, limit]}
+          marks={result.stores.flatMap((store, i) => marksOf(store, COLORS[i]!))}
+          caption="◯ is the highest rate within the limit. ✕ is a step that fell behind its rate, or in which puts failed."
         />
       )}
       <section>
@@ -89,10 +107,13 @@ function Report({ result, baseline, tables }: { result: Result; baseline: Result
       <Chart
         title="Rate over time"
         x={TIME}
-        y={{ label: 'writes a second' }}
+        y={{ label: 'writes per second' }}
         lines={overTime('perSecond')}
         bands={bands}
       />
+      {hasFailures && (
+        <Chart title="Failed puts" x={TIME} y={{ label: 'failed puts' }} lines={overTime('failed')} bands={bands} />
+      )}
       <Chart title="99th percentile over time" x={TIME} y={LATENCY} lines={overTime('p99Ms')} bands={bands} />
       <Chart title="Median over time" x={TIME} y={LATENCY} lines={overTime('p50Ms')} bands={bands} />
       <Chart
@@ -103,6 +124,15 @@ function Report({ result, baseline, tables }: { result: Result; baseline: Result
       />
     </main>
   );
+}
+
+function marksOf({ steps, figures }: Store, color: string): Mark[] {
+  return steps.flatMap(({ rate, p99Ms, outcome }): Mark[] => {
+    const place = { x: rate, y: p99Ms, color };
+    if (rate === figures.rateWithinLimit)
+      return [{ ...place, symbol: '◯', label: `${rate.toLocaleString('en-US')}/s` }];
+    return outcome === 'fell behind' || outcome === 'puts failed' ? [{ ...place, symbol: '✕', label: '' }] : [];
+  });
 }
 
 function Table({ rows }: { rows: string[][] }) {

@@ -111,13 +111,24 @@ describe('the report of keel bench', () => {
       `--rate=100 --duration=4s ${faults} --etcd=${findProgram('etcd-3.7')} --report=report.html`,
     );
     const page = await openReport();
-    expect(await page.evaluate(HAS_LINES)).toEqual([true, true, true, true]);
+    const hasFailures = stores.some(({ seconds }) => seconds.some(({ failed }) => failed > 0));
+    expect(await page.evaluate(HAS_LINES)).toEqual(Array(hasFailures ? 5 : 4).fill(true));
+    expect(await page.textContent('h1')).toMatch(/^Keel handled \d+ puts\/s .*paused for up to .*; etcd handled .*\.$/);
+    expect(await page.textContent('code')).toMatch(/--duration 4000ms .*--fault pause:leader@0s\+300ms --fault kill/);
     for (const { name, figures } of stores) {
       expect(figures.longestPauseMs).toBeGreaterThan(100);
       expect(await page.textContent('ul')).toContain(`${name}: kill follower m`);
       expect(await page.textContent('figure')).toContain(name);
     }
     expect(await page.textContent('table')).toMatch(/missing puts00$/);
+  });
+
+  test('draws the puts that have failed', needs('chromium'), async () => {
+    const store = new StandIn((n) => (n % 2 === 0 ? { applied: 0, error: [14, 'etcdserver: no leader'] } : {}));
+    await bench(`--endpoints=${await store.listen()} --clients=4 --duration=1s --report=report.html`);
+    const page = await openReport();
+    expect(await page.textContent('h1')).toMatch(/^The run had errors: .* failed [\d,]+ of the puts\.$/);
+    expect(await page.locator('figure', { hasText: 'Failed puts' }).locator('canvas').count()).toBe(1);
   });
 
   test("draws a sweep beside a baseline, and keeps the baseline's text as text", needs('chromium'), async () => {
@@ -128,10 +139,12 @@ describe('the report of keel bench', () => {
     writeFileSync(join(dir, 'old.json'), JSON.stringify({ ...earlier, errors: [text] }));
     const { out, err } = await bench(`${flags} --keys=5 --baseline=old.json --report=report.html`);
     expect(out).toMatch(/the endpoints +baseline +ratio\nputs\/s within a p99 of 100 ms/);
-    expect(err).toMatch(/only roughly comparable.*\n.*keys was 10000 and is 5/);
+    expect(err).toMatch(/only roughly comparable.*\n.*--keys was 10000 and is 5/);
     const page = await openReport();
     expect(await page.textContent('figure')).toMatch(/99th percentile by rate.*the endpoints, baseline.*limit/s);
     expect(await page.textContent('ul')).toContain(text);
+    expect(await page.textContent('h1')).toMatch(/^The endpoints sustained .* within a p99 of 100 ms\.$/);
+    expect(await page.getByRole('cell', { name: 'acknowledged puts' }).count()).toBe(1);
     writeFileSync(join(dir, 'old.json'), JSON.stringify({ ...earlier, stores: [{ name: 'Keel' }] }));
     expect((await bench(`${flags} --baseline=old.json`)).code).toBe(2);
   });

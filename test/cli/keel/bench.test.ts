@@ -3,9 +3,10 @@
 import type { ChildProcess } from 'node:child_process';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
 import { startTestMember } from '../../../src/testing/index.js';
@@ -133,22 +134,24 @@ describe('keel bench', () => {
 
   test.each([
     [
+      'without figures',
       'another client writes below its prefix',
+      /^$/,
       /Error: the watch of leases at \S+ got a change that the benchmark has not/,
     ],
-    ['the user presses Ctrl-C', /\nStopping\.\n/],
-  ])('ends the traffic of Kubernetes without figures and removes its keys if %s', async (cause, message) => {
+    ['with partial figures', 'the user presses Ctrl-C', /^Partial figures.*\n.*\nwrites\/s +[1-9]/, /\nStopping\.\n/],
+  ])('ends the traffic of Kubernetes %s and removes its keys if %s', async (_, cause, figures, message) => {
     const member = await startTestMember();
     onTestFinished(() => member.stop());
     const args = ['bench', ...KUBERNETES, `--endpoints=${member.endpoints}`, '--writes=200000', '--clients=2'];
     const child = spawn(process.execPath, [KEEL_PROGRAM, ...args]);
     onTestFinished(() => void child.kill('SIGKILL'));
     const said = stderrOf(child);
-    const ended = Promise.all([once(child, 'close'), child.stdout.toArray()]);
-    await expect.poll(said, { timeout: 90_000 }).toContain('writes/s');
+    const ended = Promise.all([once(child, 'close'), textOf(child.stdout)]);
+    await expect.poll(said, { timeout: 90_000 }).toMatch(/ [1-9][\d,]* writes\/s/);
     if (cause.includes('Ctrl-C')) child.kill('SIGINT');
     else await member.client.put(`${/keel-bench\/\w+\//.exec(said())}leases/kube-node-lease/foreign`, 'value');
-    expect(await ended).toEqual([[1, null], []]);
+    expect(await ended).toEqual([[1, null], expect.stringMatching(figures)]);
     expect(said()).toMatch(message);
     expect((await member.client.get('', { prefix: true })).kvs).toEqual([]);
   });
@@ -167,17 +170,44 @@ describe('keel bench', () => {
     expect(readdirSync(dir)).toEqual(['etcd']);
   });
 
-  test.each(['starting three members', 'puts/s'])('ends at Ctrl-C after "%s", and leaves nothing', async (moment) => {
-    // A terminal sends the signal to the members too.
-    const child = spawn(process.execPath, [KEEL_PROGRAM, 'bench', '--dir', dir, '--clients=1', '--duration=1h'], {
-      detached: true,
-    });
+  /** Presses Ctrl-C when the progress matches `moment`. A terminal sends the signal to the members too. */
+  async function interrupt(flags: string[], moment: RegExp, { closesPipes = false } = {}) {
+    const args = [KEEL_PROGRAM, 'bench', '--dir', dir, '--clients=1', '--duration=1h', ...flags];
+    const child = spawn(process.execPath, args, { detached: true });
     const said = stderrOf(child);
-    await expect.poll(said, { timeout: 90_000 }).toContain(moment);
+    let out = '';
+    child.stdout.on('data', (chunk) => (out += chunk));
+    await expect.poll(said, { timeout: 90_000 }).toMatch(moment);
+    if (closesPipes) for (const pipe of [child.stdout, child.stderr]) pipe.destroy();
     process.kill(-child.pid!, 'SIGINT');
     expect((await once(child, 'close'))[0]).toBe(1);
-    expect(said()).toMatch(/\nStopping\.\n$/);
+    return { out, err: said() };
+  }
+
+  test('ends at Ctrl-C while its members start, and leaves nothing', async () => {
+    const { out, err } = await interrupt([], /starting three members/);
+    expect([out, err]).toEqual(['', expect.stringMatching(/\nStopping\.\n$/)]);
     expect(readdirSync(dir)).toEqual([]);
+  });
+
+  test('prints the figures so far at Ctrl-C, with the fault that still lasts', async () => {
+    const flags = ['--json', '--rate=20', '--fault=pause:follower@0s', '--fault=kill:leader@50m'];
+    const { out } = await interrupt(flags, /fault at.* [1-9]\d* puts\/s/s);
+    const { isPartial, errors, stores } = JSON.parse(out);
+    expect([isPartial, errors]).toEqual([true, [expect.stringContaining('interrupted')]]);
+    const { figures, seconds, faults } = stores[0];
+    expect(figures).toMatchObject({ missing: null });
+    expect(figures.acknowledged).toBeGreaterThan(0);
+    // The rate counts the time until Ctrl-C, and not the hour that was planned.
+    expect(figures.acknowledged / figures.perSecond).toBeLessThan(seconds.length + 1);
+    expect(faults).toMatchObject([{ label: expect.stringContaining('pause follower') }]);
+  });
+
+  test('writes its report and removes its data at Ctrl-C, even if nobody reads its output', async () => {
+    const report = join(dir, 'report.html');
+    await interrupt(['--members=1', `--report=${report}`], / [1-9][\d,]* puts\/s/, { closesPipes: true });
+    expect(readdirSync(dir)).toEqual(['report.html']);
+    expect(readFileSync(report, 'utf8')).toMatch(/Partial result: Keel handled [1-9]/);
   });
 
   test('does not wait for a frozen endpoint after Ctrl-C, and says how to remove its keys', async () => {

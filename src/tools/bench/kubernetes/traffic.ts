@@ -9,7 +9,7 @@ import { arrivals, sleepUntil } from '../method/slices.js';
 import type { KubernetesLoad, Target } from '../options.js';
 import type { Timeline } from '../timeline.js';
 import type { Timed } from '../work.js';
-import { ROW_BYTES } from '../work.js';
+import { ignoreIfAborted, ROW_BYTES } from '../work.js';
 import { ApiServer } from './api-server.js';
 import type { Write } from './ledger.js';
 import { Ledger, noteRevision } from './ledger.js';
@@ -110,7 +110,7 @@ export class Traffic {
   }
 
   /**
-   * Sends the next part of the measured writes.
+   * Sends the next part of the measured writes. After Ctrl-C it returns what it has measured so far.
    * @param slices the number of such parts in all
    */
   async slice(slices: number): Promise<TrafficSlice> {
@@ -140,10 +140,11 @@ export class Traffic {
       this.#startWorkBeside(first + i);
       return this.#writeNext(server, first + i, dueAt);
     });
-    await tasks.until(() => tasks.isIdle, 'the writes, the list or the compaction');
+    const keepFigures = ignoreIfAborted(this.#options.signal);
+    await tasks.until(() => tasks.isIdle, 'the writes, the list or the compaction').catch(keepFigures);
     const overdueMs = this.#answeredAt - origin - (1000 * count) / rate;
     this.#overdueMs = overdueMs > OVERDUE_MS_MIN ? overdueMs : 0;
-    await this.#awaitEvents({ isLast: this.#slices === slices });
+    await this.#awaitEvents({ isLast: this.#slices === slices }).catch(keepFigures);
     return { latency: this.#latency, lag: this.#lag, lateness, elapsedMs: performance.now() - began };
   }
 
@@ -201,6 +202,7 @@ export class Traffic {
     const previous = resource === this.#resources.events ? null : resource.reserve(this.#rng);
     const write = await this.#write(server, resource, previous, dueAt);
     resource.measured.push(write);
+    if (this.#options.signal.aborted) return;
     const now = performance.now();
     this.#answeredAt = now;
     this.#latency.record(now - write.dueAt);

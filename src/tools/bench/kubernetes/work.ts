@@ -5,7 +5,7 @@ import type { KubernetesLoad } from '../options.js';
 import { COST_ROWS, LATENCY_ROWS, latencyRow, rateRow } from '../rows.js';
 import { whole } from '../text.js';
 import type { Run, Site, Work } from '../work.js';
-import { cleaningUp } from '../work.js';
+import { cleaningUp, ignoreIfAborted } from '../work.js';
 import { bytesOf, EVENT_TTL_SECONDS, largestValueBytes, slicesOf, Traffic } from './traffic.js';
 
 /** `--work kubernetes`: a given number of guarded writes, beside watches, a list and a compaction. */
@@ -52,10 +52,11 @@ async function open(load: KubernetesLoad, site: Site): Promise<Run> {
       return traffic.warmUp();
     },
     async slice(slices) {
-      const costs = hasCosts ? await countCosts(pids, target) : undefined;
+      const costs =
+        hasCosts && !signal.aborted ? await countCosts(pids, target).catch(ignoreIfAborted(signal)) : undefined;
       const slice = await timeline.during(() => traffic.slice(slices));
       events += slice.lag.count;
-      return [{ ...slice, costs: await costs?.() }];
+      return [{ ...slice, costs: signal.aborted ? undefined : await costs?.().catch(ignoreIfAborted(signal)) }];
     },
     async finish() {
       tell(`the watchers got all ${whole(events)} events, in order and with the right previous values.`);

@@ -22,8 +22,8 @@ export async function rest(pids: readonly number[], flushMs: number, signal?: Ab
   const began = performance.now();
   const written = total(writtenBytes);
   let cpuMicros = 0;
-  for (let before = total(threadsMicros); ; ) {
-    await sleep(WINDOW_MS, null, signal && { signal });
+  for (let before = total(threadsMicros); !signal?.aborted; ) {
+    await sleep(WINDOW_MS);
     const now = total(threadsMicros);
     const isBusy = now - before > BUSY_MICROS;
     if (isBusy) cpuMicros += now - before;

@@ -68,7 +68,7 @@ export class PutGenerator {
     if (site.members) site.members.onLeader = ({ clientUrl }) => this.pool.moveTo([clientUrl]);
   }
 
-  /** Resolves when every put that was sent has ended. */
+  /** Resolves when every put that was sent has ended, or at Ctrl-C with the puts that have ended until then. */
   async send({ durationMs, rate, putsMax = Infinity, slices = 1 }: Burst): Promise<Slice[]> {
     const began = performance.now();
     const tally = new Tally(began, durationMs, slices);
@@ -77,8 +77,9 @@ export class PutGenerator {
     const running = { tally, schedule, putsMax, sendsUntil: endsAt + (schedule ? BACKLOG_MS : 0), sent: 0 };
     this.#running = running;
     tally.waitingSince = schedule?.dueAt(0) ?? began;
-    for (let now = began; ; now = performance.now()) {
-      this.#site.signal.throwIfAborted();
+    let lastPollAt = began;
+    for (let now = began; !this.#site.signal.aborted; now = performance.now()) {
+      lastPollAt = now;
       this.allowance.maybeCompact(this.sent - this.#inFlight);
       this.#followLeader(now);
       this.#sendDue(now);
@@ -92,6 +93,7 @@ export class PutGenerator {
       }
       await sleep(Math.min(POLL_MS, (schedule?.notice(now) ?? Infinity) - now));
     }
+    if (this.#site.signal.aborted) endsAt = Math.min(endsAt, lastPollAt);
     const endedAt = Math.max(endsAt, tally.lastEndAt);
     if (schedule === null) return tally.finish(endedAt);
     const due = endsAt < began + durationMs ? schedule.countUntil(endsAt) : schedule.count;
@@ -143,6 +145,8 @@ export class PutGenerator {
     const { tally, schedule, sent } = this.#running;
     const latencyMs = error === null ? now - call.at : null;
     this.#inFlight--;
+    // Ctrl-C also reaches the members that the benchmark has started, so later results say nothing about them.
+    if (this.#site.signal.aborted) return;
     this.versions.record(call.tag, error);
     this.#site.timeline.record(now, latencyMs);
     tally.record(now, latencyMs);

@@ -67,7 +67,7 @@ export class PutsRun implements Run {
   }
 
   get isCutShort(): boolean {
-    return this.#generator.cutShortBy !== null;
+    return this.#generator.cutShortBy !== null || this.#site.signal.aborted;
   }
 
   async warmUp(): Promise<void> {
@@ -109,7 +109,7 @@ export class PutsRun implements Run {
 
   async finish(): Promise<Findings> {
     const { failures, cutShortBy, pool, allowance } = this.#generator;
-    const { note, fail, members } = this.#site;
+    const { note, fail, members, signal } = this.#site;
     if (cutShortBy === 'bytes') note('ended early, at the limit of bytes.');
     if (cutShortBy === 'silence') fail(`ended early, since no put was acknowledged for ${SILENCE_MS / 1000} s`);
     for (const [endpoint, why] of pool.unreached)
@@ -118,7 +118,7 @@ export class PutsRun implements Run {
     const areFailuresExpected = this.#failedBeforeFaults === 0;
     if (failures.count > 0) (areFailuresExpected ? note : fail)(`puts failed: ${causesOf(failures)}`);
     const missing = await this.#checkVersions();
-    if (members === undefined && this.#load.compacts)
+    if (members === undefined && this.#load.compacts && !signal.aborted)
       await allowance.compact().catch((err) => fail(`the last compaction failed: ${err.message}`));
     return { missing, failures: Object.fromEntries(failures.byCause), faults: this.#faults };
   }
@@ -131,6 +131,7 @@ export class PutsRun implements Run {
   async #checkVersions(): Promise<number | null> {
     const { note, fail, signal } = this.#site;
     try {
+      signal.throwIfAborted();
       const { missing, surplus, example } = await this.#generator.versions.check(this.#generator.sent);
       if (missing > 0) fail(`the store has lost ${whole(missing)} of the acknowledged puts`);
       if (surplus > 0)
@@ -138,7 +139,7 @@ export class PutsRun implements Run {
       if (example !== undefined) fail(example);
       return missing;
     } catch (err) {
-      signal.throwIfAborted();
+      if (signal.aborted) return null;
       const isWriteOnly = err instanceof KeelError && err.code === 'ERR_PERMISSION_DENIED';
       (isWriteOnly ? note : fail)(`the keys could not be checked for lost puts: ${(err as Error).message}`);
       return null;

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Result } from './result.js';
 import { FORMAT } from './result.js';
+import { flagOf, settingText } from './settings.js';
 
 type Check = (value: unknown) => boolean;
 
@@ -43,11 +44,9 @@ export function readBaseline(path: string): Result {
 
 /** What the user must know before comparing a run with the baseline. */
 export function caveatsOf(baseline: Result, settings: Result['settings']): string[] {
-  const differences = Object.entries(settings).flatMap(([name, value]) => {
-    const [then, now] = [baseline.settings[name], value].map((one) =>
-      JSON.stringify(one ?? null).replace(/^null$/, 'not set'),
-    );
-    return then === now ? [] : [`${name} was ${then} and is ${now}`];
+  const differences = Object.keys(settings).flatMap((name) => {
+    const [then, now] = [settingText(name, baseline.settings), settingText(name, settings)];
+    return then === now ? [] : [`${flagOf(name)} was ${then} and is ${now}`];
   });
   return [
     `The baseline is from ${baseline.startedAt}. Runs at different times are only roughly comparable.`,

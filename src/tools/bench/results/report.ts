@@ -1,13 +1,18 @@
 import { readPageFile } from '../../../base/release/page-file.js';
-import type { Result } from './result.js';
-import type { Table } from './tables.js';
+import { millis, whole } from '../text.js';
+import type { Work } from '../work.js';
+import type { Result, StoreResult } from './result.js';
+import { flagsOf } from './settings.js';
+import { reportTablesOf } from './tables.js';
 
 /** @returns a page that needs no other file. src/ui/bench/ draws it from the data inside. */
-export function reportOf(result: Result, baseline: Result | null, tables: readonly Table[]): string {
+export function reportOf(work: Work, result: Result, baseline: Result | null): string {
   const [script, style] = ['bench.js', 'bench.css'].map(readPageFile);
   if (!script || !style) throw new Error('the report is not built; "npm run build" does');
+  const tables = reportTablesOf(work.rows, result, baseline);
+  const page = { summary: summaryOf(work, result), flags: flagsOf(result.settings), result, baseline, tables };
   // The text of a server's error could otherwise close the script element.
-  const data = JSON.stringify({ result, baseline, tables }).replaceAll('<', '\\u003c');
+  const data = JSON.stringify(page).replaceAll('<', '\\u003c');
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -21,4 +26,24 @@ export function reportOf(result: Result, baseline: Result | null, tables: readon
 <script type="module">${script}</script>
 </html>
 `;
+}
+
+function summaryOf({ unit }: Work, { stores, settings, isPartial, errors }: Result): string {
+  const clauseOf = ({ name, figures, faults }: StoreResult): string => {
+    const { rateWithinLimit, perSecond, p99Ms, longestPauseMs, failed, missing } = figures;
+    const parts = [];
+    if (rateWithinLimit !== undefined) {
+      const rate = rateWithinLimit === null ? 'none of the rates tried' : `${whole(rateWithinLimit)} ${unit}`;
+      parts.push(`sustained ${rate} within a p99 of ${settings.p99LimitMs} ms`);
+    } else if (perSecond && p99Ms) parts.push(`handled ${whole(perSecond)} ${unit} with a p99 of ${millis(p99Ms)} ms`);
+    else parts.push('acknowledged no write');
+    if (faults.length > 0 && longestPauseMs) parts.push(`paused for up to ${whole(longestPauseMs)} ms`);
+    if (failed) parts.push(`failed ${whole(failed)} of the puts`);
+    if (missing) parts.push(`lost ${whole(missing)} of the acknowledged puts`);
+    return `${name} ${new Intl.ListFormat('en').format(parts)}`;
+  };
+  let text = stores.map(clauseOf).join('; ');
+  if (isPartial) text = `partial result: ${text}`;
+  else if (errors.length > 0) text = `the run had errors: ${text}`;
+  return `${text[0]!.toUpperCase()}${text.slice(1)}.`;
 }

@@ -17,6 +17,8 @@ export interface Result {
   readonly format: typeof FORMAT;
   readonly title: string;
   readonly startedAt: string;
+  /** Present if a signal has ended the run early. */
+  readonly isPartial?: true;
   /** Everything that two runs must share to be comparable. */
   readonly settings: Readonly<Record<string, unknown>>;
   readonly stores: readonly StoreResult[];
@@ -56,14 +58,19 @@ export async function resultOfRun(
   slices: readonly Slice[][],
 ): Promise<Measured> {
   const [ours, theirs] = slices as [Slice[], Slice[]?];
+  const isPartial = stores[0]!.site.signal.aborted;
   // A cluster that was running already has no figures of costs.
   const known = rows.filter(({ figure }) => !Number.isNaN(figure.of(ours)));
   const resultOf = (store: Store, own: readonly Slice[]) => {
     const hasLatency = latencyOf(own).count > 0;
-    const figures = known.map(({ key, figure }) => [key, hasLatency || key === 'perSecond' ? figure.of(own) : null]);
+    const figures = known.map(({ key, figure }) => {
+      const value = hasLatency || (key === 'perSecond' && !isPartial) ? figure.of(own) : Number.NaN;
+      return [key, Number.isNaN(value) ? null : value];
+    });
     return storeResult(store, Object.fromEntries(figures), own, own);
   };
-  const compared = theirs?.length === ours.length && ours.length > 1 ? known : [];
+  // The last slices of an interrupted run are no pair.
+  const compared = !isPartial && theirs?.length === ours.length && ours.length > 1 ? known : [];
   return {
     stores: await Promise.all(stores.map((store, i) => resultOf(store, slices[i]!))),
     comparisons: Object.fromEntries(compared.map(({ key, figure }) => [key, compare(pairsOf(ours, theirs!), figure)])),
@@ -101,7 +108,7 @@ async function storeResult(
 ): Promise<StoreResult> {
   const seconds = site.timeline.finish();
   const findings = await run.finish();
-  if (site.members?.failure) site.fail(site.members.failure.message);
+  if (site.members?.failure && !site.signal.aborted) site.fail(site.members.failure.message);
   const figures = { ...main };
   const lateness = latenessOf(shown);
   if (lateness.count > 0) figures.latenessP99Ms = lateness.quantile(0.99);
@@ -111,7 +118,7 @@ async function storeResult(
     figures.failed = total(all, 'failed');
     if (lateness.count > 0 && shown === all) figures.unsent = total(all, 'unsent');
     figures.missing = findings.missing;
-    if (figures.acknowledged === 0) site.fail('no put was acknowledged');
+    if (figures.acknowledged === 0 && !site.signal.aborted) site.fail('no put was acknowledged');
   }
   const latency = latencyOf(shown);
   const percents = latency.count === 0 ? [] : PERCENTS;

@@ -22,21 +22,42 @@ const FACTS: readonly Line[] = [
 ];
 
 export function tablesOf(rows: readonly Row[], result: Result, baseline: Result | null): Table[] {
-  const { stores, comparisons, settings } = result;
+  const { steps, figures, verdicts, baselines } = partsOf(rows, result, baseline);
+  return [...steps, figures, verdicts, ...baselines].filter(hasRows);
+}
+
+/** A page is wider than a terminal, so each figure gets one row with its verdict and its baselines. */
+export function reportTablesOf(rows: readonly Row[], result: Result, baseline: Result | null): Table[] {
+  const { steps, figures, verdicts, baselines } = partsOf(rows, result, baseline);
+  const baselineColumns = baselines.map((table) => {
+    const head = ['', `${table[0]![1]}, baseline`, 'ratio'];
+    return table.map((row, i) => (i === 0 ? head : row.toSpliced(1, 1)));
+  });
+  return [[verdicts, ...baselineColumns].filter(hasRows).reduce(joinByLabel, figures), ...steps].filter(hasRows);
+}
+
+const hasRows = (table: Table): boolean => table.length > 1;
+
+function joinByLabel(left: Table, right: Table): Table {
+  return left.map((row) => {
+    const added = right.find(([label]) => label === row[0])?.slice(1) ?? [];
+    return [...left[0]!.map((_, i) => row[i] ?? ''), ...added];
+  });
+}
+
+function partsOf(rows: readonly Row[], { stores, comparisons, settings }: Result, baseline: Result | null) {
   const answer = { key: 'rateWithinLimit', label: `puts/s within a p99 of ${settings.p99LimitMs} ms`, text: whole };
   const lines = [answer, ...rows];
   const steps = stores[0]!.steps.map(({ rate }) => ({ key: `${rate}`, label: `99 % at ${whole(rate)}/s` }));
-  const tables = [
-    ...stores.map(stepsTable),
-    verdictsTable(steps, comparisons),
-    figuresTable(lines, stores),
-    verdictsTable(rows, comparisons),
-  ];
-  for (const [i, store] of stores.entries()) {
-    const earlier = baseline?.stores[i];
-    if (earlier) tables.push(figuresTable(lines, [store, { ...earlier, name: 'baseline' }]));
-  }
-  return tables.filter((table) => table.length > 1);
+  return {
+    steps: [...stores.map(stepsTable), verdictsTable(steps, comparisons)],
+    figures: figuresTable(lines, stores),
+    verdicts: verdictsTable(rows, comparisons),
+    baselines: stores.flatMap((store, i) => {
+      const earlier = baseline?.stores[i];
+      return earlier ? [figuresTable(lines, [store, { ...earlier, name: 'baseline' }])] : [];
+    }),
+  };
 }
 
 const cell = (value: number | null | undefined, text: Line['text']): string =>
