@@ -24,6 +24,16 @@ test('the page says "live" only with a quorum, and leaves a member that is cut o
     cluster.client.setEndpoints(others.map(({ endpoint }) => endpoint));
     await cluster.client.put('behind', 'the cut');
     await second.getByRole('button', { name: 'behind the cut' }).waitFor();
+
+    await cluster.heal();
+    const rows = second.getByRole('region', { name: 'Members' }).getByRole('row');
+    await expect.poll(() => rows.filter({ hasText: /\d ms/ }).count()).toBe(2);
+    const leader = await cluster.leader();
+    await cluster.cut(cluster.members.find((member) => member !== leader)!);
+    const cutOff = rows.filter({ hasText: 'Knows no leader' });
+    expect(await cutOff.textContent()).not.toMatch(/\d ms/);
+    const background = "getComputedStyle(document.querySelector('.members .leaderless')).backgroundColor";
+    expect(await second.evaluate(background)).not.toBe('rgba(0, 0, 0, 0)');
   } finally {
     await Promise.all([browser.close(), cluster.stop()]);
   }

@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../support/servers/cluster.js';
@@ -95,8 +96,16 @@ describe("the store's page", needs('chromium'), () => {
     expect(await health.textContent()).toContain(await world.cluster.leader());
     await ctl('put', '/after', 'the election');
     await page.getByRole('button', { name: '/after the election' }).waitFor(WAIT);
+    const heading = page.getByRole('heading', { level: 1 });
+    expect(await heading.textContent()).not.toContain('since');
+    // The page's clock shows seconds, and the end of the trouble must differ from the election.
+    await sleep(1000);
     await world.cluster.restart(dying);
-    await health.getByText('all 3 members are well').waitFor(WAIT);
+    await heading.getByText(/^since/).waitFor(WAIT);
+    const [, wellSince, electedAt] = /are well since (.+) \(m\d took over from m\d at (.+)\)/.exec(
+      (await heading.textContent())!,
+    )!;
+    expect(wellSince).not.toBe(electedAt);
     await page.close();
   });
 

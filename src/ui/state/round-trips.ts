@@ -10,6 +10,7 @@ export const roundTrips = signal<ReadonlyMap<string, number>>(new Map());
 
 const POLL_MS = 5000;
 const HISTOGRAM = /^etcd_network_peer_round_trip_time_seconds_(sum|count)\{To="([0-9a-f]+)"\} (\S+)$/gm;
+const DISCONNECTED = /^etcd_network_active_peers\{.*Remote="([0-9a-f]+)"\} 0$/gm;
 
 interface Totals {
   seconds: number;
@@ -45,6 +46,7 @@ async function poll(): Promise<void> {
     if (Number.isFinite(mean)) means.set(id, mean);
     else if (last !== undefined) means.set(id, last);
   }
+  for (const [, remote] of metrics.matchAll(DISCONNECTED)) means.delete(String(BigInt(`0x${remote}`)));
   before = now;
   roundTrips.value = means;
 }

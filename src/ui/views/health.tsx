@@ -1,17 +1,31 @@
+import { computed, effect, signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { needsLogin } from '../api/call.js';
 import { degraded } from '../state/degraded.js';
 import type { Leadership, MemberRow } from '../state/members.js';
 import { leaderId, leadership, members, membersError, roleOf } from '../state/members.js';
+import { samples } from '../state/samples.js';
 import type { Role } from '../state/spans.js';
 import { clock } from './number-formats.js';
 
 type Tone = 'good' | 'warn' | 'bad' | 'none';
 
+const verdict = computed(() => judge(members.value, leaderId.value, membersError.value));
+/** When the last trouble ended. It is null during trouble, and if the page has not watched the cluster since that end. */
+const wellSince = signal<Date | null>(null);
+
+let wasInTrouble = false;
+effect(() => {
+  const [tone] = verdict.value;
+  if (samples.value.at(-1)?.afterGap || tone !== 'good') wellSince.value = null;
+  else if (wasInTrouble) wellSince.value = new Date();
+  wasInTrouble = tone === 'warn' || tone === 'bad';
+});
+
 /** State of the whole cluster in a sentence. */
 export function Health(): JSX.Element {
-  const [tone, text] = judge(members.value, leaderId.value, membersError.value);
-  const since = leaderId.value === null ? '' : history(leadership.value);
+  const [tone, text] = verdict.value;
+  const since = leaderId.value === null ? '' : history(wellSince.value, leadership.value);
   return (
     <h1 class="health">
       <span class={`dot ${tone}`} aria-hidden="true" />
@@ -43,6 +57,8 @@ function judge(all: readonly MemberRow[], leader: string | null, error: string):
   return ['good', all.length === 1 ? `${name} is well` : `${name} leads, all ${all.length} members are well`];
 }
 
-function history(leader: Leadership | null): string {
-  return leader === null || leader.after === '' ? '' : `since ${clock(leader.since)}, after ${leader.after}`;
+function history(wellSince: Date | null, leader: Leadership | null): string {
+  const parts = wellSince === null ? [] : [`since ${clock(wellSince)}`];
+  if (leader?.after) parts.push(`(${leader.name} took over from ${leader.after} at ${clock(leader.since)})`);
+  return parts.join(' ');
 }

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
+import { degraded } from '../state/degraded.js';
 import type { MemberRow } from '../state/members.js';
-import { commitIndex, members, roleOf } from '../state/members.js';
+import { commitIndex, leaderId, members, roleOf } from '../state/members.js';
 import { roundTrips } from '../state/round-trips.js';
 import { BackupLine } from './backup-line.js';
 import { grouped, size } from './number-formats.js';
@@ -51,10 +52,12 @@ function Row({ member }: { member: MemberRow }): JSX.Element {
     );
   }
   const lag = Math.max(0, commitIndex.value - status.appliedIndex);
-  const trip = roundTrips.value.get(id);
+  // The last round trip says nothing about a member that has lost the leader since.
+  const trip = status.leader === leaderId.value ? roundTrips.value.get(id) : undefined;
+  const isImpaired = status.alarms.length > 0 || degraded.value.includes(name);
   const full = status.quota > 0 ? status.bytes / status.quota : 0;
   return (
-    <tr class={role}>
+    <tr class={isImpaired ? `${role} impaired` : role}>
       <th scope="row">{name}</th>
       <td>
         {ROLE_NAMES[role]}
