@@ -119,16 +119,19 @@ function drawBands(plot: uPlot, bands: readonly Band[]): void {
 
 function drawMarks(plot: uPlot, marks: readonly Mark[]): void {
   const { ctx, bbox } = plot;
-  const size = 16 * devicePixelRatio;
+  const size = 20 * devicePixelRatio;
   ctx.save();
   ctx.font = `bold ${size}px system-ui, sans-serif`;
   ctx.textAlign = 'center';
   ctx.textBaseline = 'middle';
+  ctx.lineWidth = 2 * devicePixelRatio;
+  ctx.setLineDash([]);
   for (const { symbol, label, color, x, y } of marks) {
     const left = plot.valToPos(x, 'x', true);
     const top = y === null ? bbox.top : plot.valToPos(y, 'y', true);
     ctx.fillStyle = color;
-    ctx.fillText(symbol, left, top);
+    ctx.strokeStyle = color;
+    ctx.strokeText(symbol, left, top);
     ctx.fillText(label, left, top + 1.3 * size);
   }
   ctx.restore();
