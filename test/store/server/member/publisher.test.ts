@@ -15,6 +15,8 @@ function setup() {
     clusterId: 1n,
     memberId: 1n,
     config: { name: 'a', advertiseClientUrls: [] },
+    raft: { lastIndex: 1 },
+    hub: { metrics: () => [], runsEtcd: () => false },
     proposer: {
       propose: (_kind: number, _body: Buffer, done: Completion<never>) =>
         void attempts.push({ at: time.now, done: done as Completion<unknown> }),
