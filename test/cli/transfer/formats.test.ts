@@ -85,6 +85,16 @@ test.each([
   ['// note\n{"value":"","key":"a"}\n\n\ufeff{"key_base64":"Yg==","value":"x","lease":"1f"}', ['a=', 'b=x (leased)']],
   ['{"kvs":[{"key":"YQ=="},{"key":"Yg==","value":"eA==","lease":7587869753155676421}]}', ['a=', 'b=x (leased)']],
   ['[{"key":"a/","flags":4,"value":null}]', ['a/=', "Consul's flags are not imported; they are set on 1 of the keys"]],
+  [
+    '[{"LockIndex":0,"Key":"a/","Flags":0,"Value":null},{"Key":"b","Flags":0,"Value":"eA==","Session":"s"}]',
+    ['a/=', 'b=x'],
+  ],
+  ['[\n{"key":"YQ==","create_revision":2,"mod_revision":2,"version":1,"value":"eA=="}\n]', ['a=x']],
+  [
+    '{"header":{"revision":1}}\n{"kvs":[{"key":"YQ==","value":"eA=="}]}\n{"kvs":[{"key":"Yg==","value":"eQ=="}]}',
+    ['a=x', 'b=y'],
+  ],
+  ['[{"Key":"a","Flags":0,"Value":"eA=="}]\n[{"Key":"b","Flags":0,"Value":"eQ=="}]\n', ['a=x', 'b=y']],
   ['{"header":{"revision":1}}', []],
   ['# nothing\n', []],
   ['', []],
@@ -126,9 +136,46 @@ test.each([
   ['{"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}', /says "more"/],
   ['{"kvs":[{"key":"YQ=="}]}', /no value at all/],
   ['{"header":{"revision":1},"count":3}', /no value at all/],
+  ['{"header":{"revision":1}}\n{"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}', /^line 2: the file says "more"/],
+  ['{"key":"YQ==","mod_revision":2,"value":"eA=="}', /import the whole list$/],
+  ['["a/","b"]', /is not a record/],
+  ['null\n', /only null/],
   ['['.repeat(20), /nested too deeply/],
 ])('the file %j is refused', async (file, cause) => {
   await expect(read(file, { chunkBytes: 2 })).rejects.toThrow(cause);
+});
+
+test.each(['keys.json', 'KEYS.JSONL'])('an error message in %s is not taken for YAML', async (name) => {
+  for (const text of ['404: Not Found', 'Error: context deadline exceeded\n', '<html>\n</html>']) {
+    await expect(read(text, { name })).rejects.toThrow(/^line 1: .*error message/);
+  }
+  expect(await read('a: 1', { name, format: 'yaml' })).toEqual(['a=1']);
+  expect(await read('{"key":"a","value":"1"}\n{"key":"b","value":"2"}', { name })).toEqual(['a=1', 'b=2']);
+});
+
+test('a format that an error advises reads the file', async () => {
+  const lines = [
+    ...[
+      'a: 1',
+      '<html>',
+      '# note',
+      '{a: 1}',
+      '{a: {b: 1}}',
+      '{"a":"1"}',
+      '{"key":"a"}',
+      '{"key":"a","value":"b","c":[]}',
+    ],
+    ...['{"key":"a","value":"b"}', '[{"key":"a","value":"eA=="}]', '[{"key":"a","value":"x y"}]', '[{"name":"a"}]'],
+  ];
+  const advised = new Set<string>();
+  for (const file of lines.flatMap((first) => ['', ...lines].map((second) => `${first}\n${second}`))) {
+    const message = await read(file, { name: 'keys.json' }).then(() => '', String);
+    const format = /--format (\w+)/.exec(message)?.[1] as Format | undefined;
+    if (format === undefined) continue;
+    advised.add(format);
+    await expect(read(file, { format }), file).resolves.not.toEqual([]);
+  }
+  expect(advised).toEqual(new Set(['yaml', 'json', 'consul']));
 });
 
 test('text in a code page of Windows and broken UTF-16 are refused', async () => {

@@ -1,3 +1,5 @@
+import type { Format } from './names.js';
+
 /** A key of a file. */
 export interface Entry {
   /** The key's bytes as Latin-1. */
@@ -10,8 +12,12 @@ export interface Entry {
 
 /** A fault of the file. The command adds the file's name. */
 export class InputError extends Error {
-  constructor(line: number, cause: string) {
+  /** A format that the file may have instead. The reader advises it only if the file can be read that way. */
+  readonly otherFormat: Format | undefined;
+
+  constructor(line: number, cause: string, otherFormat?: Format) {
     super(`line ${line}: ${cause}`);
+    this.otherFormat = otherFormat;
   }
 }
 

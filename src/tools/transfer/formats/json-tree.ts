@@ -50,7 +50,8 @@ export function parseJson(source: string, firstLine: number): JsonNode {
         const isCutOff =
           (open.length > 1 || token === '') && !/^[}\]]$/.test(token) && source.slice(offset + length).trim() === '';
         const cause = isCutOff ? 'it is cut off within a record' : causeText(printParseErrorCode(code), token);
-        throw new InputError(firstLine + row, `invalid JSON at column ${column + 1}: ${cause}`);
+        const otherFormat = !isCutOff && printParseErrorCode(code) === 'InvalidSymbol' ? 'yaml' : undefined;
+        throw new InputError(firstLine + row, `invalid JSON at column ${column + 1}: ${cause}`, otherFormat);
       },
     },
     { allowTrailingComma: true },
@@ -60,8 +61,7 @@ export function parseJson(source: string, firstLine: number): JsonNode {
 
 function causeText(code: string, token: string): string {
   if (token.includes('\u00a0') && code === 'InvalidSymbol') return 'a no-break space; type a plain one';
-  if (code === 'InvalidSymbol') return 'a text needs double quotes; if the file is YAML, give --format yaml';
-  if (code === 'EndOfFileExpected')
-    return 'more follows after the end; JSON Lines has one record on each line, as from "jq -c"';
+  if (code === 'InvalidSymbol') return 'a text needs double quotes';
+  if (code === 'EndOfFileExpected') return 'more follows after the end; several records or outputs need one line each';
   return code.replace(/\B[A-Z]/g, ' $&').toLowerCase();
 }

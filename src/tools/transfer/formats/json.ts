@@ -10,24 +10,58 @@ const RECORD_FIELDS = ['key', 'key_base64', 'value', 'value_base64', 'lease'];
 const RESPONSE_FIELDS = ['header', 'kvs', 'more', 'count'];
 const KV_FIELDS = ['key', 'value', 'lease', 'create_revision', 'mod_revision', 'version'];
 const CONSUL_FIELDS = ['key', 'value', 'flags', 'namespace', 'partition'];
+const CONSUL_API_FIELDS = [
+  'Key',
+  'Value',
+  'Flags',
+  'Namespace',
+  'Partition',
+  'Session',
+  'LockIndex',
+  'CreateIndex',
+  'ModifyIndex',
+];
+/** These fields show that a record comes from etcdctl or Consul, which encode it in base64. */
+const FOREIGN_FIELDS = ['create_revision', 'mod_revision', 'flags', 'Flags'];
 /** A record in printable ASCII without escapes needs no parser, which would take half of the time to check a file. */
 const PLAIN_RECORD = /^\{"key":"([ !#-[\]-~]*)","value":"([ !#-[\]-~]*)"\}$/;
 
 type Fields = Partial<Record<string, JsonNode>>;
 
 /** Tells the format of a file that is one JSON value. */
-export function formatOf({ type, children }: JsonNode): 'jsonl' | 'etcdctl' | 'consul' | 'json' {
-  if (type === 'list') {
-    // A list of our own records looks the same but for the flags, and a text such as "true" is valid base64.
-    const other = children.find((item) => !item.children.some(({ name }) => name === 'flags'));
-    if (other === undefined) return 'consul';
+export function formatOf({ type, text, line, children }: JsonNode): 'jsonl' | 'etcdctl' | 'consul' | 'json' {
+  if (type === 'literal' && text === 'null')
     throw new InputError(
-      other.line,
-      `an item of the list lacks Consul's field "flags"; if the values are base64, give --format consul, and otherwise make JSON Lines with "jq -c '.[]'"`,
+      line,
+      'the file has only null, which jq prints for a missing field, as when a get finds no keys',
     );
-  }
+  if (type === 'list') return formatOfList(children);
   if (children.some(isPartOfResponse)) return 'etcdctl';
   return isRecord(children.map(({ name }) => name)) ? 'jsonl' : 'json';
+}
+
+function formatOfList(items: readonly JsonNode[]): 'etcdctl' | 'consul' {
+  if (items.some((item) => hasField(item, 'create_revision', 'mod_revision'))) return 'etcdctl';
+  // A list of our own records looks like Consul's but for the flags, and a text such as "true" is valid base64.
+  const other = items.find((item) => !hasField(item, 'flags', 'Flags'));
+  if (other === undefined) return 'consul';
+  if (!hasField(other, 'key', 'Key', 'key_base64'))
+    throw new InputError(other.line, 'an item of the list is not a record with "key" and "value"');
+  const advice = areRecords(items) ? `; if the values are plain text, make JSON Lines with "jq -c '.[]'"` : '';
+  throw new InputError(other.line, `an item of the list lacks Consul's field "flags"${advice}`, 'consul');
+}
+
+function areRecords(items: readonly JsonNode[]): boolean {
+  try {
+    for (const item of items) recordEntry(item);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function hasField({ children }: JsonNode, ...names: string[]): boolean {
+  return children.some(({ name }) => names.includes(name));
 }
 
 function isPartOfResponse({ name, type, children }: JsonNode): boolean {
@@ -51,11 +85,12 @@ export function lineEntry(text: string, line: number): Entry {
 /** Reads one record of an export. */
 export function recordEntry(node: JsonNode): Entry {
   const { line } = node;
-  const hint = '; if the file is a flat map, give --format json';
-  const fields = fieldsOf(node, RECORD_FIELDS, hint);
+  if (hasField(node, ...FOREIGN_FIELDS))
+    throw new InputError(line, 'this is one item from a list of etcdctl or Consul; import the whole list');
+  const fields = fieldsOf(node, RECORD_FIELDS, 'json');
   const bytes = (name: string, text: JsonNode | undefined, base64: JsonNode | undefined): Buffer => {
     if (base64 && !text) return base64Bytes(base64);
-    if (!text || base64) throw new InputError(line, `a record needs either "${name}" or "${name}_base64"${hint}`);
+    if (!text || base64) throw new InputError(line, `a record needs either "${name}" or "${name}_base64"`, 'json');
     if (isNull(text)) throw new InputError(line, `"${name}" is null; an empty text is ""`);
     return scalarBytes(text);
   };
@@ -63,9 +98,9 @@ export function recordEntry(node: JsonNode): Entry {
   return { key, value: bytes('value', fields.value, fields.value_base64), line, isLeased: isSet(fields.lease) };
 }
 
-/** Reads the output of `etcdctl get -w json`, which leaves out every field that is empty. */
+/** Reads the output of `etcdctl get -w json`, or only its list `kvs`. etcdctl leaves out every field that is empty. */
 export function* etcdctlEntries(root: JsonNode): Generator<Entry> {
-  const { kvs, more, count } = fieldsOf(root, RESPONSE_FIELDS);
+  const { kvs, more, count }: Fields = root.type === 'list' ? { kvs: root } : fieldsOf(root, RESPONSE_FIELDS);
   if (more && isSet(more))
     throw new InputError(more.line, 'the file says "more", so it lacks some keys; repeat the get without --limit');
   const items = kvs ? childrenOf(kvs, 'list') : [];
@@ -83,11 +118,12 @@ export function* etcdctlEntries(root: JsonNode): Generator<Entry> {
     );
 }
 
-/** Reads the output of `consul kv export`. A folder is a key like any other there, and stays one. */
+/** Reads the output of `consul kv export` or of Consul's HTTP API. A folder is a key like any other there, and stays one. */
 export function* consulEntries(root: JsonNode, warn: (text: string) => void): Generator<Entry> {
   let flagged = 0;
   for (const item of childrenOf(root, 'list')) {
-    const { key, value, flags } = fieldsOf(item, CONSUL_FIELDS);
+    const fields = fieldsOf(item, hasField(item, 'Key') ? CONSUL_API_FIELDS : CONSUL_FIELDS);
+    const { key = fields.Key, value = fields.Value, flags = fields.Flags } = fields;
     if (!key || isNull(key) || !value) throw new InputError(item.line, 'a record needs "key" and "value"');
     if (isSet(flags)) flagged++;
     yield { key: scalarBytes(key).toString('latin1'), value: base64Bytes(value), line: key.line, isLeased: false };
@@ -114,12 +150,12 @@ function childrenOf(node: JsonNode, type: 'map' | 'list'): JsonNode[] {
   return node.children;
 }
 
-function fieldsOf(node: JsonNode, known: readonly string[], hint = ''): Fields {
+function fieldsOf(node: JsonNode, known: readonly string[], otherFormat?: 'json'): Fields {
   const fields: Fields = {};
   for (const field of childrenOf(node, 'map')) {
     const { name, line } = field;
     if (!known.includes(name))
-      throw new InputError(line, `unknown field ${quote(name)}; the fields are ${known.join(', ')}${hint}`);
+      throw new InputError(line, `unknown field ${quote(name)}; the fields are ${known.join(', ')}`, otherFormat);
     if (fields[name]) throw new InputError(line, `duplicate field ${quote(name)}`);
     fields[name] = field;
   }

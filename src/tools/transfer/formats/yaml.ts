@@ -21,7 +21,7 @@ export function* yamlEntries(source: string, { isGuessed }: { readonly isGuessed
   if (!isMap(root))
     throw new InputError(lineAt(root.range[0]), 'expected JSON, or a YAML map with lines such as "key: value"');
   if (isGuessed && root.flow && isRecord(root.items.map(({ key }) => String(key))))
-    throw new InputError(lineAt(root.range[0]), 'this may be a record or a flat map; give --format');
+    throw new InputError(lineAt(root.range[0]), 'this may be a record or a flat map', 'yaml');
 
   // The library would search the whole document for each alias.
   const anchors = new Map<string, Scalar.Parsed>();
