@@ -75,6 +75,18 @@ describeStores('keelctl', (kind) => {
     expect((await sent()) - before).toBeLessThan(10_000);
   });
 
+  test('ls needs few requests for many folders, since etcd walks the rest of the range for each', async () => {
+    await store(numbered('d', 100).flatMap((folder) => numbered(`${folder}/`, 70)));
+    const ranges = async (): Promise<number> => {
+      const metrics = await (await fetch(`http://${cluster.endpoints[0]!.replace('http://', '')}/metrics`)).text();
+      return Number(/^grpc_server_started_total\{grpc_method="Range".* (\d+)$/m.exec(metrics)![1]);
+    };
+    await ctl('get', 'd');
+    const before = await ranges();
+    expect((await ctl('ls')).out.match(/\t70 keys\n/g)).toHaveLength(100);
+    expect((await ranges()) - before).toBeLessThan(25);
+  });
+
   test('ls escapes control characters on a terminal, and gives exact names in JSON', async () => {
     await store(['\x1b[2J/k']);
     const { out } = await runKeelctl({ args: ['ls'], env: env(), screen: { rows: 24, columns: 80 } });

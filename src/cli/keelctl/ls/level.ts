@@ -5,6 +5,8 @@ import { groupName } from '../usage/tally.js';
 
 const PAGE_KEYS_MIN = 64;
 const PAGE_KEYS_MAX = 10_000;
+/** etcd walks past about this many keys of its index in the time in which it reads one key. */
+const WALKS_PER_READ = 30;
 
 export interface Entry {
   /** A whole key, or the prefix of a folder with its last slash. */
@@ -25,7 +27,7 @@ export async function* listLevel(read: ReadRange, prefix: string, parts: readonl
   for (const part of parts) {
     let limit = PAGE_KEYS_MIN;
     for (let rest: KeyRange | null = part; rest !== null; ) {
-      const { kvs, more } = await read({ ...onWire(rest), limit, keysOnly: true });
+      const { kvs, more, count } = await read({ ...onWire(rest), limit, keysOnly: true });
       for (const { key } of kvs) add(entries, key, prefix);
       if (!more) break;
       rest = { start: kvs.at(-1)!.key + ZERO, end: part.end };
@@ -35,7 +37,10 @@ export async function* listLevel(read: ReadRange, prefix: string, parts: readonl
         last.keys += (await read({ ...onWire(overlap(rest, folder)!), countOnly: true })).count;
         rest = overlap(rest, { start: folder.end!, end: null });
       }
-      limit = Math.min(PAGE_KEYS_MAX, Math.max(PAGE_KEYS_MIN, 16 * entries.length));
+      // For every page, etcd walks the whole rest of the range. So pages grow, unless a folder was cheaper to skip than to read.
+      const wasWorthSkipping = last.keys > Math.min(PAGE_KEYS_MAX, count / WALKS_PER_READ);
+      const adapted = wasWorthSkipping ? Math.floor(limit / 2) : 2 * limit;
+      limit = Math.min(PAGE_KEYS_MAX, Math.max(PAGE_KEYS_MIN, 16 * entries.length, adapted));
       // The last folder may go on in the next part.
       yield entries.splice(0, entries.length - 1);
     }
