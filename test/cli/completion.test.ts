@@ -83,6 +83,9 @@ describe('completion in bash', skipFor(missing), () => {
     ['a', 'a', 'a $(b);c', 'a\\ \\$\\(b\\)\\;c'],
     ['a\\ ', 'a\\ ', 'a b', 'a\\ b'],
     ['user:4', '4', 'user:42', '42'],
+    ['"user:4', 'user:4', 'user:4 $(b)!c', 'user:4 \\$(b)"\\!"c'],
+    ["'a", 'a', "a'b $c", "a'\\''b $c"],
+    ['"', '', '!a;b!', '""\\!"a;b"\\!""'],
   ])('after "%s", replaces "%s" so that the key "%s" stays one word', async (typed, replaced, key, inserted) => {
     // The real program gives up on a busy machine, so a function answers in its place.
     const script = `
@@ -93,6 +96,18 @@ describe('completion in bash', skipFor(missing), () => {
       printf %s "\${COMPREPLY[@]}"`;
     const args = ['-c', script, 'bash', `keelctl get ${typed}`, replaced, key];
     expect(execFileSync('bash', args, { encoding: 'utf8' })).toBe(inserted);
+  });
+  test.each([
+    [`--user 'root:p! w' get "/a`, '[--user][root:p! w][get][/a]'],
+    ['--cacert ~/ca.pem --key "~/k" get ', '[--cacert][/h/ca.pem][--key][~/k][get][]'],
+    ['put "$(echo ran)\\"\\n" a\\ b', '[put][$(echo ran)"\\n][a b]'],
+  ])('asks the program about %s without quotes, and runs nothing in it', async (typed, asked) => {
+    const script = `
+      ${(await runKeelctl({ args: ['completion', 'bash'] })).out}
+      keelctl() { shift; printf '[%s]' "$@" >&3; echo :4; }
+      HOME=/h COMP_LINE=$1 COMP_POINT=\${#1}
+      _keelctl_complete 3>&1`;
+    expect(execFileSync('bash', ['-c', script, 'bash', `keelctl ${typed}`], { encoding: 'utf8' })).toBe(asked);
   });
   test.each(['%', '*'])('inserts no description with the kind of completion that readline calls %s', async (kind) => {
     const script = `

@@ -5,15 +5,58 @@ type Script = (program: string, verb: string) => string;
 
 const bash: Script = (program, verb) => `# bash completion for ${program}
 
+# Splits a line as bash would, but runs nothing in it. Sets "words", and "quote" to a quote that is still open.
+# COMP_WORDS would not do, since it splits flags at "=" and endpoints at ":".
+_${program}_split() {
+    local i char word= begun=
+    words=() quote=
+    for (( i = 0; i < \${#1}; i++ )); do
+        char=\${1:i:1}
+        if [[ -z $quote && $char == [[:space:]] ]]; then
+            [[ -n $begun ]] && words+=("$word")
+            word= begun=
+            continue
+        elif [[ $char == '\\' && ( -z $quote || $quote\${1:i+1:1} == '"'[\\\\\\"\\$\\\`] ) ]]; then
+            i=$(( i + 1 ))
+            word+=\${1:i:1}
+        elif [[ $char == "$quote" ]]; then
+            quote=
+        elif [[ -z $quote && $char == [\\"\\'] ]]; then
+            quote=$char
+        elif [[ -z $begun && \${1:i:2} == '~/' ]]; then
+            word=$HOME
+        else
+            word+=$char
+        fi
+        begun=1
+    done
+    words+=("$word")
+}
+
+# A key can hold any text, which the shell must not run. Escapes "name" for the place after "quote".
+_${program}_escape() {
+    local char escaped
+    case $quote in
+        '') printf -v name %q "$name"; return ;;
+        \\') escaped="'\\\\''"; name=\${name//\\'/"$escaped"} ;;
+        *)  for char in '\\' '"' '$' '\`'; do escaped=\\\\$char; name=\${name//"$char"/"$escaped"}; done
+            escaped='"\\!"'; name=\${name//!/"$escaped"} ;;
+    esac
+    # Readline takes a quote at either end for the opening or the closing one.
+    [[ $name == "$quote"* ]] && name=$quote$name
+    [[ $name == *"$quote" ]] && name+=$quote
+}
+
 _${program}_complete() {
-    local line=\${COMP_LINE:0:COMP_POINT} words=() cur tail answer directive candidate name width=0
-    local -a candidates=()
-    # Not COMP_WORDS, which splits flags at "=" and endpoints at ":".
-    read -a words <<< "$line"
-    [[ $line == *[^\\\\][[:space:]] ]] && words+=("")
+    local line=\${COMP_LINE:0:COMP_POINT} quote cur kept= answer directive candidate name width=0
+    local -a words candidates=()
+    # Bash replaces only the part of the word after an open quote, or after its last ":" or "=".
+    if [[ $# -gt 1 && $line == *"$2" ]]; then
+        _${program}_split "\${line%"$2"}"
+        kept=\${words[\${#words[@]}-1]}
+    fi
+    _${program}_split "$line"
     cur=\${words[\${#words[@]}-1]}
-    # Bash replaces only the part of the word after its last ":" or "=".
-    IFS= read tail <<< "\${2-$cur}"
     answer=$("\${words[0]}" ${verb} "\${words[@]:1}" 2>/dev/null) || return
     directive=\${answer##*:}
     COMPREPLY=()
@@ -25,9 +68,8 @@ _${program}_complete() {
     done <<< "\${answer%:*}"
     for candidate in "\${candidates[@]}"; do
         name=\${candidate%%$'\\t'*}
-        # A key can hold any text, which the shell must not run.
-        name=\${name#"\${cur%"$tail"}"}
-        [[ -n $name ]] && printf -v name %q "$name"
+        name=\${name#"$kept"}
+        [[ -n $name ]] && _${program}_escape
         # What is inserted has no description: a single candidate, and those of menu-complete (37) and insert-completions (42).
         if [[ \${#candidates[@]} -gt 1 && ! \${COMP_TYPE-} =~ ^(37|42)$ && $candidate == *$'\\t'* ]]; then
             printf -v name '%-*s  (%s)' "$width" "$name" "\${candidate#*$'\\t'}"
@@ -48,8 +90,11 @@ compdef _${program} ${program}
 
 _${program}() {
     local answer directive candidate
-    local -a candidates suffix
-    answer=$("\${words[1]}" ${verb} "\${(@Q)words[2,CURRENT]}" 2>/dev/null) || return 1
+    local -a candidates suffix before
+    before=("\${(@Q)\${(@)words[1,CURRENT-1]/#\\~\\//\${(q)HOME}/}}")
+    # A quote that is still open has to be closed before it can be removed.
+    local cur=$compstate[quote]$PREFIX$compstate[quote]
+    answer=$("\${before[1]}" ${verb} "\${(@)before[2,-1]}" "\${(Q)cur}" 2>/dev/null) || return 1
     directive=\${answer##*:}
     (( directive & 2 )) && suffix=(-S '')
     for candidate in \${(f)"\${answer%:*}"}; do
@@ -76,7 +121,7 @@ fi
 const fish: Script = (program, verb) => `# fish completion for ${program}
 
 function __${program}_ask
-    set -l words (commandline -opc)
+    set -l words (commandline -opc | string replace -r '^~/' $HOME/)
     set -l answer ($words[1] ${verb} $words[2..-1] (commandline -ct | string unescape) 2>/dev/null)
     set -g __${program}_answer
     if test (count $answer) -gt 1
@@ -95,9 +140,16 @@ const powershell: Script = (program, verb) => `# powershell completion for ${pro
 
 Register-ArgumentCompleter -Native -CommandName '${program}' -ScriptBlock {
     param($wordToComplete, $commandAst, $cursorPosition)
-    $words = @($commandAst.CommandElements | ForEach-Object { $_.ToString() })
+    $elements = @($commandAst.CommandElements | Where-Object { $_.Extent.StartOffset -lt $cursorPosition })
+    $words = @($elements | ForEach-Object {
+        if ($_.StringConstantType -eq 'BareWord' -and $_.Value -match '^~[/\\\\]') { $HOME + $_.Value.Substring(1) }
+        elseif ($null -ne $_.StringConstantType) { $_.Value }
+        else { $_.ToString() }
+    })
+    if ($elements[-1].Extent.EndOffset -lt $cursorPosition) { $words += '' }
     $rest = @($words | Select-Object -Skip 1)
-    if ($wordToComplete -eq '') { $rest += '""' }
+    # Before 7.3, PowerShell drops an empty argument of a program.
+    if ($PSNativeCommandArgumentPassing -in $null, 'Legacy') { $rest = @($rest -replace '^$', '""') }
     foreach ($line in @(& $words[0] ${verb} @rest 2>$null)) {
         if ($line -match '^:\\d+$') { continue }
         $name, $text = $line -split "\`t", 2
