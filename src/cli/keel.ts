@@ -11,23 +11,27 @@ obeyStopSignalsAsPid1();
 showAs('keel');
 const isEtcd = isStartedAs('etcd');
 
+const COMMANDS = [
+  ['server', '[flags]', 'start a member; also plain "keel --name ..." with etcd\'s own flags'],
+  ['init', 'DIR ...', 'write a cluster for production, with TLS, users and a backup: DIR NAME=HOST...'],
+  ['try', '[flags]', 'try Keel on the data of a running etcd, as a learner that leaves again'],
+  ['cluster', 'COMMAND', 'the local cluster of cluster.config.json'],
+  ['kube', '[flags]', 'a Kubernetes API for kubectl, on a member of its own or on any etcd v3'],
+  ['bench', '[flags]', 'measure writes: of three members that it starts, beside an etcd, or of a running cluster'],
+  ['ui', '[URL...]', 'serve the web UI for a running etcd'],
+  ['envtest', 'DIR', 'programs with which envtest runs tests of operators on Keel'],
+  ['sim', '[flags]', 'the simulator: production code under every fault, from one seed'],
+  ['completion', 'SHELL', 'print the completion script for bash, zsh, fish or powershell'],
+  ['version', '', 'print the version'],
+].map(([name = '', args, short = '']) => ({ name, use: `${name} ${args}`, short }));
+
 const USAGE = `keel: an etcd v3 in TypeScript
 
 Usage:
 
-  keel server [flags]    start a member; also plain "keel --name ..." with etcd's own flags
-  keel init DIR ...      write a cluster for production, with TLS, users and a backup: DIR NAME=HOST...
-  keel try [flags]       try Keel on the data of a running etcd, as a learner that leaves again
-  keel cluster COMMAND   the local cluster of cluster.config.json
-  keel kube [flags]      a Kubernetes API for kubectl, on a member of its own or on any etcd v3
-  keel bench [flags]     measure writes: of three members that it starts, beside an etcd, or of a running cluster
-  keel ui [URL...]       serve the web UI for a running etcd
-  keel envtest DIR       programs with which envtest runs tests of operators on Keel
-  keel sim [flags]       the simulator: production code under every fault, from one seed
-  keel completion SHELL  print the completion script for bash, zsh, fish or powershell
-  keel version           print the version
+${COMMANDS.map(({ use, short }) => `  keel ${use.padEnd(17)} ${short}`).join('\n')}
 
-Use "keel server --help", "keel init --help", "keel try --help", "keel cluster --help" and "keel kube --help" for more.
+Use "keel COMMAND --help" for more.
 `;
 
 let words = process.argv.slice(2);
@@ -68,7 +72,7 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
   await serverCommand(['--version']);
 } else if (['completion', '__complete', '__completeNoDesc'].includes(command)) {
   const { completionCommand } = await import('./keel/completion.js');
-  await completionCommand(words, USAGE);
+  await completionCommand(words, COMMANDS);
 } else if (command === 'gateway' || command === 'grpc-proxy') {
   process.stderr.write(
     `Error: keel has no ${command}, since etcd's own works in front of Keel: run "etcd ${command} start --endpoints HOST:2379,..."\n`,
@@ -92,19 +96,6 @@ async function unknown(word: string): Promise<string> {
   const isClients = ROOT.commands?.some(({ name }) => name === word);
   const meant = isClients
     ? `\nDid you mean keelctl ${word}?`
-    : didYouMean(word, [
-        'server',
-        'init',
-        'try',
-        'cluster',
-        'kube',
-        'bench',
-        'ui',
-        'envtest',
-        'sim',
-        'completion',
-        'version',
-        'help',
-      ]);
+    : didYouMean(word, [...COMMANDS.map(({ name }) => name), 'help']);
   return `Error: unknown command "${word}"${meant}\nUse "keel --help" for the commands there are.\n`;
 }

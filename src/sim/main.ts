@@ -1,6 +1,8 @@
 /** `npm run sim`: the simulator as a command. */
 import { existsSync } from 'node:fs';
 import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
+import { FlagError, wantsHelp } from '../cli/common/flags.js';
+import { usageErrorText } from '../cli/common/keel-flags.js';
 import { importMutated } from './mutants/build-copy.js';
 import { CHECKOUT_COMMAND, parseArguments, USAGE } from './runner/arguments.js';
 import { printHashes } from './runner/hashes.js';
@@ -13,7 +15,7 @@ process.stdout.on('error', () => process.exit(1));
 // An installation has no npm scripts.
 const command = existsSync(new URL('../../scripts/sim.mjs', import.meta.url)) ? CHECKOUT_COMMAND : 'keel sim';
 const argv = process.argv.slice(2);
-if (argv.includes('--help') || argv.includes('-h')) {
+if (wantsHelp(argv)) {
   process.stdout.write(USAGE);
 } else {
   try {
@@ -27,7 +29,7 @@ if (argv.includes('--help') || argv.includes('-h')) {
         : new (await sessionOf(args.mutants))(args, print, command).run();
     process.exitCode = failures === 0 ? 0 : 1;
   } catch (err) {
-    process.stderr.write(`${(err as Error).message}\n`);
+    process.stderr.write(err instanceof FlagError ? usageErrorText('sim', err) : `${(err as Error).message}\n`);
     process.exitCode = 2;
   }
 }

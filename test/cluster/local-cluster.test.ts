@@ -134,7 +134,7 @@ describe('keel cluster', () => {
     ],
     [['server', '--heartbeat-interval=500'], 1, 'should be at least as 5 times as --heartbeat-interval[500ms]'],
     [['sever'], 1, 'unknown command "sever"\nDid you mean server?'],
-    [['cluster', 'up', '--confg=x'], 2, 'unknown flag: --confg=x\nDid you mean --config?'],
+    [['cluster', 'up', '--confg=x'], 2, 'unknown flag: --confg\nDid you mean --config?'],
     [['kube', '--secure-port=99999'], 1, '--secure-port: "99999" is not a port'],
     [['put', 'a', '1'], 1, 'Did you mean keelctl put?'],
     [['kube', '--nodez=3'], 2, 'unknown flag: --nodez\nDid you mean --node, --nodes?'],

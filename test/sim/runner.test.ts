@@ -57,7 +57,7 @@ describe('arguments of the simulator', () => {
       overrides: { clients: 1, profile: 'calm' },
     });
     expect(parseArguments(['--speed'])).toMatchObject({ speed: true, seeds: 20 });
-    expect(() => parseArguments(['--haste'])).toThrow('unknown flag --haste');
+    expect(() => parseArguments(['--haste'])).toThrow('unknown flag: --haste');
     expect(() => parseArguments(['--seeds', 'many'])).toThrow('no number');
   });
 });

@@ -3,7 +3,7 @@ import type { Candidates, Command, Path } from './command.js';
 import { allFlags, findCommand, inheritedFlags, leafOf, localFlags, match, summaryOf } from './command.js';
 import { candidatesFromStore } from './complete-from-store.js';
 import type { FlagSpec } from './flags.js';
-import { FlagError, Flags, HelpRequested, takesNext } from './flags.js';
+import { FlagError, Flags, HelpRequested, takesNext, withJson } from './flags.js';
 import { byName, helpFlag } from './help.js';
 
 /** Directives for the shell, with the numbers of cobra, etcdctl's command library. */
@@ -98,8 +98,10 @@ function parse(path: Path, rest: readonly string[], io: Io): { flags: Flags; arg
 /** @returns inherited flags first, without those already set, except lists */
 function flagNames(path: Path, word: string, given: Flags | undefined): Candidates {
   const help = helpFlag(leafOf(path));
-  return [...byName(inheritedFlags(path)), ...byName([...localFlags(path), help])]
-    .filter((spec) => spec === help || spec.type === 'strings' || given?.changed(spec.name) !== true)
+  return withJson([...byName(inheritedFlags(path)), ...byName([...localFlags(path), help])])
+    .filter(
+      (spec) => spec === help || ['strings', 'stringArray'].includes(spec.type) || given?.changed(spec.name) !== true,
+    )
     .flatMap((spec) =>
       [`--${spec.name}`, ...(spec.short === undefined ? [] : [`-${spec.short}`])].map((n) => [n, spec.usage] as const),
     )

@@ -1,8 +1,10 @@
 import { parseDurationMs } from '../../base/go/duration.js';
 import { quote } from '../../base/go/quote.js';
 import { parseBool, parseInteger } from '../../base/go/strconv.js';
+import { didYouMean } from '../../base/util/text/did-you-mean.js';
 
-export type FlagType = 'bool' | 'string' | 'int' | 'uint' | 'duration' | 'strings';
+/** Both kinds of list grow when their flag is repeated. Only `strings` splits a value at its commas. */
+export type FlagType = 'bool' | 'string' | 'int' | 'uint' | 'duration' | 'strings' | 'stringArray';
 
 /** A flag as a command declares it. */
 export interface FlagSpec {
@@ -12,6 +14,8 @@ export interface FlagSpec {
   /** Default, as written on a command line; `strings` are separated by commas. */
   readonly value: string;
   readonly usage: string;
+  /** What help calls the value, such as FILE. By default, help shows the type. */
+  readonly valueName?: string;
   /** Values that a shell offers. */
   readonly choices?: readonly string[];
 }
@@ -25,8 +29,23 @@ export const WRITE_OUT: FlagSpec = {
   choices: ['fields', 'json', 'protobuf', 'simple', 'table'],
 };
 
+const JSON_FLAG = flag('json', 'bool', 'false', 'the same as -w json');
+
+/** Adds --json wherever --write-out is. It is only another spelling, with no value or environment variable of its own. */
+export function withJson(specs: readonly FlagSpec[]): FlagSpec[] {
+  return specs.flatMap((spec) => (spec.name === WRITE_OUT.name ? [spec, JSON_FLAG] : spec));
+}
+
 /** Invalid command line. Texts are those of pflag, etcdctl's flag library. */
-export class FlagError extends Error {}
+export class FlagError extends Error {
+  /** A line to go below the message, or ''. */
+  readonly suggestion: string;
+
+  constructor(message: string, suggestion = '') {
+    super(message);
+    this.suggestion = suggestion;
+  }
+}
 
 /** Thrown for --help and -h. */
 export class HelpRequested extends Error {}
@@ -42,8 +61,9 @@ export class Flags {
   #help = false;
 
   constructor(specs: readonly FlagSpec[]) {
-    this.specs = specs;
-    for (const spec of specs) this.#values.set(spec.name, convert(spec, spec.value) as Value);
+    this.specs = withJson(specs);
+    for (const spec of specs)
+      this.#values.set(spec.name, spec.type === 'stringArray' ? [] : (convert(spec, spec.value) as Value));
   }
 
   /** Whether a flag was set on the command line or by the environment. */
@@ -57,6 +77,11 @@ export class Flags {
 
   string(name: string): string {
     return this.#values.get(name) as string;
+  }
+
+  /** @returns undefined if the flag was not given */
+  optional(name: string): string | undefined {
+    return this.changed(name) ? this.string(name) : undefined;
   }
 
   /** @returns the value, limited to the safe integers, which suffice for revisions and limits */
@@ -77,8 +102,9 @@ export class Flags {
   set(spec: FlagSpec, text: string): string | undefined {
     const value = convert(spec, text);
     if (value instanceof FlagError) return value.message;
+    if (spec === JSON_FLAG) return this.set(WRITE_OUT, value ? 'json' : 'simple');
     // A repeated list flag appends. The first one replaces the default.
-    const before = spec.type === 'strings' && this.#changed.has(spec.name) ? this.strings(spec.name) : [];
+    const before = Array.isArray(value) && this.#changed.has(spec.name) ? this.strings(spec.name) : [];
     this.#values.set(spec.name, Array.isArray(value) ? [...before, ...value] : value);
     this.#changed.add(spec.name);
     return undefined;
@@ -118,7 +144,8 @@ export class Flags {
         this.#help = given === undefined || parseBool(given) === true;
         return i;
       }
-      throw new FlagError(`unknown flag: --${name}`);
+      const names = [...this.specs.map((s) => `--${s.name}`), '--help'];
+      throw new FlagError(`unknown flag: --${name}`, didYouMean(`--${name}`, names));
     }
     if (given !== undefined) this.#set(spec, given, `--${name}`);
     else if (spec.type === 'bool') this.#set(spec, 'true', `--${name}`);
@@ -169,12 +196,16 @@ export class Flags {
   }
 }
 
+export function wantsHelp(args: readonly string[]): boolean {
+  return args.includes('--help') || args.includes('-h');
+}
+
 /** @returns whether the next word is the value of this flag. True for unknown flags */
 export function takesNext(specs: readonly FlagSpec[], word: string): boolean {
   if (word.includes('=')) return false;
   if (word.startsWith('--')) {
     if (word === '--help') return false;
-    return specs.find((s) => s.name === word.slice(2))?.type !== 'bool';
+    return withJson(specs).find((s) => s.name === word.slice(2))?.type !== 'bool';
   }
   if (word.length !== 2 || word === '-h') return false;
   return specs.find((s) => s.short === word[1])?.type !== 'bool';
@@ -195,6 +226,8 @@ function convert(spec: FlagSpec, text: string): Value | FlagError {
       return text;
     case 'strings':
       return text === '' ? [] : text.split(',');
+    case 'stringArray':
+      return [text];
     case 'bool': {
       const value = parseBool(text);
       return typeof value === 'string' ? new FlagError(value) : value;

@@ -49,9 +49,13 @@ function commandSections(path: Path): [string, string[]][] {
 }
 
 export function flagLines(specs: readonly FlagSpec[]): string[] {
-  const heads = byName(specs).map((spec) => {
+  return unsortedFlagLines(byName(specs));
+}
+
+export function unsortedFlagLines(specs: readonly FlagSpec[]): string[] {
+  const heads = specs.map((spec) => {
     const short = spec.short === undefined ? '    ' : `-${spec.short}, `;
-    const kind = spec.type === 'bool' ? '' : ` ${spec.type}`;
+    const kind = spec.type === 'bool' ? '' : ` ${spec.valueName ?? spec.type}`;
     return [`  ${short}--${spec.name}${kind}`, `${spec.usage}${defaultOf(spec)}`] as const;
   });
   const width = Math.max(...heads.map(([head]) => head.length)) + 3;

@@ -3,12 +3,66 @@ import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { parseArgs } from 'node:util';
 import type { BenchOptions, KubernetesLoad, PutsLoad, SizeRange, Target } from '../../tools/bench/options.js';
 import { addressOf, VALUE_BYTES_MAX } from '../../tools/bench/options.js';
 import { readBaseline } from '../../tools/bench/results/baseline.js';
 import type { Result } from '../../tools/bench/results/result.js';
+import type { FlagSpec } from '../common/flags.js';
+import {
+  boolFlag,
+  flagsHelp,
+  formatFlag,
+  parseFlags,
+  repeatedFlag,
+  textFlag,
+  wantsJson,
+} from '../common/keel-flags.js';
 import { checkFaults, millisecondsOf, parseFault } from './bench-faults.js';
+
+const COMMON_FLAGS = [
+  {
+    ...textFlag('work', 'WORK', 'puts, kubernetes for the traffic of its API servers, or ordinary. Default puts'),
+    choices: ['puts', 'kubernetes', 'ordinary'],
+  },
+  textFlag('rate', 'N', 'measured writes per second, at random moments. Default: as many as the members take'),
+  textFlag(
+    'clients',
+    'N',
+    'writes in flight. Default 1000 for puts, 200 for kubernetes; fewer for large or few objects',
+  ),
+  textFlag('members', 'N', 'the number of members. Default 3'),
+  boolFlag('tls', 'clients and peers of the members use TLS, with certificates on both sides'),
+  textFlag('etcd', 'PATH', 'run members of this etcd beside them, and compare the two with confidence intervals'),
+  textFlag('dir', 'FOLDER', "for the members' data: the disk that is measured. Default: the one for temporary files"),
+  formatFlag('print the results as simple or json'),
+  textFlag('report', 'FILE.html', 'also write them as a page with charts'),
+  textFlag('baseline', 'FILE.json', 'show the --json of an earlier run beside them'),
+];
+const TARGET_FLAGS = [
+  textFlag('user', 'NAME:PASSWORD', 'log in as this user'),
+  textFlag('cacert', 'FILE', "the CA of the members' certificates"),
+  textFlag('cert', 'FILE', 'the client certificate'),
+  textFlag('key', 'FILE', 'the key of that certificate'),
+  boolFlag('compact', 'compact that cluster too. This discards the history of ALL its keys'),
+];
+const ENDPOINTS_FLAG = textFlag('endpoints', 'URL,...', 'the client URLs of its members');
+const PUTS_FLAGS = [
+  textFlag('value-size', 'SIZE', 'of each value: 256, 4KiB, 1MiB. Default 256'),
+  textFlag('duration', 'TIME', 'of the measurement: 30s, 2m. Default 8s, after 2s to warm up'),
+  textFlag('keys', 'N', 'keys that are overwritten in turn. Default 10000'),
+  textFlag('connections', 'N', 'shared by the clients. Default: one for 20 clients, equally many for each endpoint'),
+  boolFlag('sweep', 'find the highest rate within --p99. --duration is then that of each step. Default 4.5s'),
+  textFlag('p99', 'TIME', "the sweep's limit on the 99th percentile. Default 100ms"),
+  repeatedFlag('fault', 'FAULT', 'KIND:WHO@TIME[+LENGTH], such as kill:leader@3s or pause:follower@2s+4s'),
+];
+const KUBERNETES_FLAGS = [
+  textFlag('nodes', 'N', 'nodes, each of which renews a lease. Default 5000'),
+  textFlag('pods', 'N', 'pods. Default 20000'),
+  textFlag('pod-size', 'SIZE', 'of each pod, or a range such as 1KB-20KB from which each size is drawn. Default 6000'),
+  textFlag('writes', 'N', 'measured writes, after the node leases and the pods have been created. Default 40000'),
+  textFlag('warm', 'N', 'writes at full speed before the measured ones, so that Node has compiled its code. Default 0'),
+];
+export const BENCH_FLAGS = [...COMMON_FLAGS, ENDPOINTS_FLAG, ...TARGET_FLAGS, ...PUTS_FLAGS, ...KUBERNETES_FLAGS];
 
 export const USAGE = `Usage:
 
@@ -16,43 +70,20 @@ export const USAGE = `Usage:
 
 Without --endpoints it starts three members on this machine, and removes them afterwards.
 
-  --work WORK           puts, kubernetes for the traffic of its API servers, or ordinary. Default puts
-  --rate N              measured writes a second, at random moments. Default: as many as the members take
-  --members N           the number of members. Default 3
-  --tls                 clients and peers of the members use TLS, with certificates on both sides
-  --etcd PATH           run members of this etcd beside them, and compare the two with confidence intervals
-  --dir FOLDER          for the members' data: the disk that is measured. Default: the one for temporary files
+${flagsHelp(COMMON_FLAGS)}
 
-  --endpoints URL,...   measure a running Keel or etcd instead, below a prefix that is removed afterwards
-  --user NAME:PASSWORD  for those endpoints; so are --cacert FILE, --cert FILE and --key FILE
-  --compact             compact the cluster of --endpoints too. This discards the history of ALL its keys
+With --endpoints it measures a running Keel or etcd instead, below a prefix that is removed afterwards.
 
-  --json                print the results as JSON
-  --report FILE.html    also write them as a page with charts
-  --baseline FILE.json  show the --json of an earlier run beside them
+${flagsHelp([ENDPOINTS_FLAG, ...TARGET_FLAGS])}
 
---work puts sends plain puts.
+--work puts sends plain puts. A fault's KIND is kill, pause, cut, slow[=100ms] or slow-disk[=100ms], and WHO is leader or follower.
 
-  --value-size SIZE     of each value: 256, 4KiB, 1MiB. Default 256
-  --clients N           puts in flight. Default 1000, and fewer for values above 16 KiB
-  --duration TIME       of the measurement: 30s, 2m. Default 8s, after 2s to warm up
-  --keys N              keys that are overwritten in turn. Default 10000
-  --connections N       shared by the clients. Default: one for 20 clients, and equally many for each endpoint
-  --sweep               find the highest rate within --p99. --duration is then that of each step. Default 4.5s
-  --p99 TIME            the sweep's limit on the 99th percentile. Default 100ms
-  --fault KIND:WHO@TIME[+LENGTH]
-                        KIND is kill, pause, cut, slow[=100ms] or slow-disk[=100ms], and WHO is leader or follower.
-                        For example kill:leader@3s or pause:follower@2s+4s. May be repeated
+${flagsHelp(PUTS_FLAGS)}
 
 --work kubernetes sends guarded writes of node leases, pods and events to all members, beside watches, a list and a
 compaction. It fails unless every watcher gets every event once and in order, with the right previous value.
 
-  --nodes N             nodes, each of which renews a lease. Default 5000
-  --pods N              pods. Default 20000
-  --pod-size SIZE       of each pod, or a range such as 1KB-20KB from which each size is drawn. Default 6000
-  --writes N            measured writes, after the node leases and the pods have been created. Default 40000
-  --clients N           writes in flight. Default 200, and fewer for few nodes, few pods or large pods
-  --warm N              writes at full speed before the measured ones, so that Node has compiled its code. Default 0
+${flagsHelp(KUBERNETES_FLAGS)}
 
 --work ordinary is that traffic as most clusters have it, and takes about a minute. Its defaults are --tls --nodes 100
 --pods 2000 --pod-size 1KB-20KB --rate 40 --writes 1600 --warm 20000 --clients 50.
@@ -81,42 +112,12 @@ const IN_FLIGHT_BYTES = 16 << 20;
 const POD_BYTES_MIN = 16;
 /** Most nodes, pods or writes. The checks keep a record of every write in memory. */
 const COUNT_MAX = 2_000_000;
-const TEXT = { type: 'string' } as const;
-const FLAGS = {
-  work: TEXT,
-  clients: TEXT,
-  etcd: TEXT,
-  dir: TEXT,
-  endpoints: TEXT,
-  user: TEXT,
-  cacert: TEXT,
-  cert: TEXT,
-  key: TEXT,
-  'value-size': TEXT,
-  duration: TEXT,
-  nodes: TEXT,
-  pods: TEXT,
-  'pod-size': TEXT,
-  writes: TEXT,
-  rate: TEXT,
-  warm: TEXT,
-  keys: TEXT,
-  connections: TEXT,
-  members: TEXT,
-  p99: TEXT,
-  report: TEXT,
-  baseline: TEXT,
-  fault: { type: 'string', multiple: true },
-  sweep: { type: 'boolean' },
-  json: { type: 'boolean' },
-  tls: { type: 'boolean' },
-  compact: { type: 'boolean' },
-} as const;
 const ORDINARY = { nodes: '100', pods: '2000', 'pod-size': '1KB-20KB', rate: '40', writes: '1600', warm: '20000' };
 const ORDINARY_CLIENTS = 50;
 const KUBERNETES_CLIENTS = 200;
 
-type Given = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>['values'];
+/** The text of each flag that was given. A boolean that is false counts as not given. */
+type Given = Readonly<Partial<Record<string, string>>>;
 
 export interface CommandOptions extends BenchOptions {
   readonly isJson: boolean;
@@ -126,10 +127,12 @@ export interface CommandOptions extends BenchOptions {
 
 /** @throws Error with a line for the user */
 export function parseOptions(args: readonly string[]): CommandOptions {
-  const given: Given = parseArgs({ args: [...args], options: FLAGS }).values;
+  const { flags } = parseFlags(BENCH_FLAGS, args, 0);
+  const names = namesOf(BENCH_FLAGS).filter((name) => flags.changed(name) && flags.bool(name) !== false);
+  const given: Given = Object.fromEntries(names.map((name) => [name, String(flags.string(name))]));
   const { work = 'puts', endpoints } = given;
-  const load = loadOf(work, given);
-  if (endpoints === undefined) refuse(given, ['user', 'cacert', 'cert', 'key', 'compact'], 'without --endpoints');
+  const load = loadOf(work, given, flags.strings('fault'));
+  if (endpoints === undefined) refuse(given, namesOf(TARGET_FLAGS), 'without --endpoints');
   else refuse(given, ['dir', 'tls'], 'with --endpoints');
   if (endpoints !== undefined && given.etcd === undefined) refuse(given, ['members'], 'with --endpoints');
   const target = endpoints === undefined ? null : { endpoints: endpoints.split(','), ...accessOf(given) };
@@ -139,21 +142,21 @@ export function parseOptions(args: readonly string[]): CommandOptions {
   if (etcd !== undefined) checkEtcd(etcd);
   if (report !== undefined) checkReport(report);
   const members = countOf('members', given.members ?? 3, MEMBERS_MAX);
-  const options = { load, etcd, dir, members, hasTls: given.tls === true || work === 'ordinary', target };
+  const options = { load, etcd, dir, members, hasTls: flags.bool('tls') || work === 'ordinary', target };
   checkFaults(options);
   const baseline = given.baseline === undefined ? null : readBaseline(given.baseline);
-  return { ...options, report, baseline, isJson: given.json === true };
+  return { ...options, report, baseline, isJson: wantsJson(flags) };
 }
 
-function loadOf(work: string, given: Given): PutsLoad | KubernetesLoad {
-  if (work === 'puts') return putsLoad(given);
+function loadOf(work: string, given: Given, faults: readonly string[]): PutsLoad | KubernetesLoad {
+  if (work === 'puts') return putsLoad(given, faults);
   if (work === 'kubernetes') return kubernetesLoad(given, KUBERNETES_CLIENTS);
   if (work === 'ordinary') return kubernetesLoad({ ...ORDINARY, ...given }, ORDINARY_CLIENTS);
   throw new Error(`--work ${work}: write puts, kubernetes or ordinary`);
 }
 
-function putsLoad(given: Given): PutsLoad {
-  refuse(given, ['nodes', 'pods', 'pod-size', 'writes', 'warm'], 'without --work kubernetes');
+function putsLoad(given: Given, faults: readonly string[]): PutsLoad {
+  refuse(given, namesOf(KUBERNETES_FLAGS), 'without --work kubernetes');
   if (given.sweep) refuse(given, ['rate', 'fault'], 'with --sweep');
   else refuse(given, ['p99'], 'without --sweep');
   const { 'value-size': size = '256', duration = given.sweep ? '4.5s' : '8s', p99 = '100ms' } = given;
@@ -174,14 +177,14 @@ function putsLoad(given: Given): PutsLoad {
     keys: countOf('keys', given.keys ?? 10_000, KEYS_MAX),
     rate: rateOf(given),
     p99LimitMs: given.sweep ? p99LimitMs : null,
-    faults: (given.fault ?? []).map(parseFault),
+    faults: faults.map(parseFault),
     compacts: mayCompact(given),
   };
 }
 
 const rateOf = ({ rate }: Given): number => (rate === undefined ? Infinity : countOf('rate', rate, COUNT_MAX));
 
-const mayCompact = ({ endpoints, compact }: Given): boolean => endpoints === undefined || compact === true;
+const mayCompact = ({ endpoints, compact }: Given): boolean => endpoints === undefined || compact !== undefined;
 
 function connectionsOf({ connections, endpoints = '' }: Given): number | null {
   if (connections === undefined) return null;
@@ -192,11 +195,7 @@ function connectionsOf({ connections, endpoints = '' }: Given): number | null {
 }
 
 function kubernetesLoad(given: Given, usualClients: number): KubernetesLoad {
-  refuse(
-    given,
-    ['value-size', 'duration', 'keys', 'connections', 'sweep', 'p99', 'fault'],
-    `with --work ${given.work}`,
-  );
+  refuse(given, namesOf(PUTS_FLAGS), `with --work ${given.work}`);
   const nodes = countOf('nodes', given.nodes ?? 5000, COUNT_MAX);
   const pods = countOf('pods', given.pods ?? 20_000, COUNT_MAX);
   const writes = countOf('writes', given.writes ?? 40_000, COUNT_MAX);
@@ -219,8 +218,10 @@ function podSizesOf(text: string): SizeRange {
   throw new Error(`--pod-size ${text}: write 6000, 20KiB, 1KB-20KB or so, from ${POD_BYTES_MIN} up to 10MiB`);
 }
 
+const namesOf = (specs: readonly FlagSpec[]): string[] => specs.map(({ name }) => name);
+
 /** @throws if one of these flags is given */
-function refuse(given: Given, names: readonly (keyof Given)[], when: string): void {
+function refuse(given: Given, names: readonly string[], when: string): void {
   const name = names.find((one) => given[one] !== undefined);
   if (name !== undefined) throw new Error(`--${name} has no effect ${when}`);
 }

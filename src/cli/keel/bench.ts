@@ -10,18 +10,20 @@ import { runBench, settingsOf } from '../../tools/bench/run.js';
 import type { Session } from '../../tools/bench/store.js';
 import { tell } from '../../tools/bench/text.js';
 import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
+import { wantsHelp } from '../common/flags.js';
+import { usageErrorText } from '../common/keel-flags.js';
 import type { CommandOptions } from './bench-flags.js';
 import { parseOptions, USAGE } from './bench-flags.js';
 import { outliveReaders } from './closed-pipes.js';
 
 /** `keel bench ...`. Sets the exit status. @param keel path of this program */
 export async function benchCommand(args: readonly string[], keel: string): Promise<void> {
-  if (args.some((arg) => arg === '-h' || arg === '--help')) return void process.stdout.write(USAGE);
+  if (wantsHelp(args)) return void process.stdout.write(USAGE);
   let options: CommandOptions;
   try {
     options = parseOptions(args);
   } catch (err) {
-    tell(`Error: ${(err as Error).message}\nUse "keel bench --help" for the flags there are.`);
+    process.stderr.write(usageErrorText('bench', err as Error));
     process.exitCode = 2;
     return;
   }

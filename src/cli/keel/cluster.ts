@@ -9,18 +9,17 @@ import {
 } from '../../cluster/index.js';
 import { processIo } from '../../tools/terminal/io.js';
 import { askPassword } from '../../tools/terminal/password.js';
+import { FlagError, wantsHelp } from '../common/flags.js';
+import { reportError } from '../common/keel-flags.js';
 import type { CommandLine } from './cluster/command-line.js';
 import { DEFAULT_FILE, delayMsOf, parseCommandLine, USAGE } from './cluster/command-line.js';
 import { logs } from './cluster/logs.js';
 import { pasteable } from './cluster/pasteable.js';
 import { loadConfig, up } from './cluster/up.js';
-import { UsageError } from './flags/flag-set.js';
-
-export { USAGE };
 
 /** `keel cluster …`. Sets the process's exit status. */
 export async function clusterCommand(args: readonly string[]): Promise<void> {
-  if (args.includes('-h') || args.includes('--help')) return void process.stdout.write(USAGE);
+  if (wantsHelp(args)) return void process.stdout.write(USAGE);
   let file = DEFAULT_FILE;
   try {
     const line = parseCommandLine(args);
@@ -33,12 +32,7 @@ export async function clusterCommand(args: readonly string[]): Promise<void> {
     const { message } = err as Error;
     // The launcher says which Node is needed.
     if (message === nodeProblem()) throw err;
-    const isUsage = err instanceof UsageError;
-    const text = isUsage
-      ? `${message}\n\nUse "keel cluster --help" for the commands and their flags.`
-      : pasteable(message, file);
-    process.stderr.write(`Error: ${text}\n`);
-    process.exitCode = isUsage ? 2 : 1;
+    reportError('cluster', err instanceof FlagError ? err : new Error(pasteable(message, file)));
   }
 }
 

@@ -8,40 +8,27 @@ import type { Flag } from './flags/flag-set.js';
 import { kubeFlags } from './kube/kube-flags.js';
 import { currentFlags } from './server/server-flags.js';
 
-/**
- * `keel completion`, and the hidden commands that its scripts call. Sets the process's exit status.
- * @param usage the program's help. Commands, and flags without a table, are taken from the texts of help.
- */
-export async function completionCommand(words: readonly string[], usage: string): Promise<void> {
-  const cluster = words[1] === 'cluster' ? (await import('./cluster.js')).USAGE : '';
-  const init = words[1] === 'init' ? (await import('./init.js')).USAGE : '';
-  const tryFlags = words[1] === 'try' ? (await import('./try.js')).TRY_FLAGS : [];
-  const details: Readonly<Record<string, Partial<Command>>> = {
-    server: { flags: specsOf(currentFlags) },
-    kube: { flags: specsOf(kubeFlags) },
-    cluster: { commands: commandsIn(cluster, 'keel cluster'), persistent: flagsIn(cluster) },
-    init: { flags: flagsIn(init) },
-    try: { flags: tryFlags },
-    ui: { flags: [flag('port', 'string', '', 'Port of the page.')] },
-    completion: completionOf('keel'),
-  };
-  const commands = commandsIn(usage, 'keel').map((command) => ({ ...command, ...details[command.name] }));
+/** The flags and subcommands of each command. Only the command on the line is loaded. */
+const DETAILS = new Map<string | undefined, () => Promise<Partial<Command>>>([
+  ['server', async () => ({ flags: specsOf(currentFlags) })],
+  ['kube', async () => ({ flags: specsOf(kubeFlags) })],
+  ['cluster', async () => (await import('./cluster/command-line.js')).CLUSTER],
+  ['init', async () => ({ flags: (await import('./init.js')).INIT_FLAGS })],
+  ['try', async () => ({ flags: (await import('./try.js')).TRY_FLAGS })],
+  ['bench', async () => ({ flags: (await import('./bench-flags.js')).BENCH_FLAGS })],
+  ['ui', async () => ({ flags: (await import('./ui.js')).UI_FLAGS })],
+  ['envtest', async () => ({ flags: (await import('./envtest.js')).ENVTEST_FLAGS })],
+  ['sim', async () => ({ flags: (await import('../common/sim-flags.js')).SIM_FLAGS })],
+  ['completion', async () => completionOf('keel')],
+]);
+
+/** `keel completion`, and the hidden commands that its scripts call. Sets the process's exit status. */
+export async function completionCommand(words: readonly string[], summaries: readonly Command[]): Promise<void> {
+  const name = words[0] === 'completion' ? words[0] : words[1];
+  const details = await DETAILS.get(name)?.();
+  const commands = summaries.map((command) => (command.name === name ? { ...command, ...details } : command));
   const root: Command = { name: 'keel', use: 'keel', short: '', flags: specsOf(currentFlags), commands };
   process.exitCode = await runUtility(root, words, processIo());
-}
-
-/** Reads lines such as `  keel ui [URL...]   the page of a member`. */
-function commandsIn(usage: string, parent: string): Command[] {
-  const lines = usage.matchAll(new RegExp(`^ {2}${parent} ([a-z-]+).*? {2,}(.*)`, 'gm'));
-  return [...lines].map(([, name = '', short = '']) => ({ name, use: name, short }));
-}
-
-/** Reads lines such as `  --user NAME   issue a certificate`. */
-function flagsIn(usage: string): FlagSpec[] {
-  const lines = usage.matchAll(/^ {2}--([a-z-]+)( [A-Z]+)? {2,}(.*)/gm);
-  return [...lines].map(([, name, value, text]) =>
-    flag(name!, value === undefined ? 'bool' : 'string', 'false', text!),
-  );
 }
 
 function specsOf(flags: readonly Flag[]): FlagSpec[] {

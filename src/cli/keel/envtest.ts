@@ -3,14 +3,19 @@ import { chmodSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { writeDurably } from '../../base/util/files/durable-file.js';
+import { FlagError, wantsHelp } from '../common/flags.js';
+import { boolFlag, flagsHelp, parseFlags, reportError } from '../common/keel-flags.js';
 import { hostCommand, TAKE_OFFER } from './envtest-host.js';
 import { kubeUsage } from './kube/kube-flags.js';
 import { serverUsage } from './server/server-flags.js';
 
+export const ENVTEST_FLAGS = [boolFlag('cluster', 'add controllers, the scheduler and a simulated node')];
+
 const USAGE = `Usage:
 
-  keel envtest DIR              write etcd, kube-apiserver and kubectl for envtest, which then tests operators on Keel
-  keel envtest DIR --cluster    the same, with controllers, the scheduler and a simulated node
+  keel envtest DIR [flags]    write etcd, kube-apiserver and kubectl for envtest, which then tests operators on Keel
+
+${flagsHelp(ENVTEST_FLAGS)}
 
   export KUBEBUILDER_ASSETS=DIR                               tests of controller-runtime take them from there
   tar -C DIR -c . | gzip | setup-envtest sideload 1.37.2      or from the store of setup-envtest
@@ -54,32 +59,20 @@ function programs(isCluster: boolean): Record<string, string> {
 
 export async function envtestCommand(args: readonly string[]): Promise<void> {
   if (args[0] === AS_ETCD) return hostCommand(args.slice(1));
-  if (args.some((arg) => arg === '-h' || arg === '--help')) return void process.stdout.write(USAGE);
-  const words = args.filter((arg) => arg !== '--cluster');
-  const [folder] = words;
-  const unknown = words.find((word) => word.startsWith('-'));
-  if (unknown !== undefined || folder === undefined || words.length > 1) {
-    const fault = unknown === undefined ? 'keel envtest takes one folder' : `unknown flag: ${unknown}`;
-    process.stderr.write(`Error: ${fault}\n\n${USAGE}`);
-    process.exitCode = 2;
-    return;
-  }
-  if (process.platform === 'win32') {
-    process.stderr.write('Error: keel envtest writes shell scripts, which Windows does not run; use it in WSL\n');
-    process.exitCode = 1;
-    return;
-  }
-  const dir = resolve(folder);
+  if (wantsHelp(args)) return void process.stdout.write(USAGE);
   try {
+    const { flags, words } = parseFlags(ENVTEST_FLAGS, args);
+    if (words.length !== 1) throw new FlagError('keel envtest takes one folder');
+    if (process.platform === 'win32')
+      throw new Error('keel envtest writes shell scripts, which Windows does not run; use it in WSL');
+    const dir = resolve(words[0]!);
     mkdirSync(dir, { recursive: true });
-    for (const [name, text] of Object.entries(programs(args.includes('--cluster')))) {
+    for (const [name, text] of Object.entries(programs(flags.bool('cluster')))) {
       writeDurably(join(dir, name), text);
       chmodSync(join(dir, name), 0o755);
     }
+    process.stdout.write(`export KUBEBUILDER_ASSETS=${quoted(dir)}\n`);
   } catch (err) {
-    process.stderr.write(`Error: ${(err as Error).message}\n`);
-    process.exitCode = 1;
-    return;
+    reportError('envtest', err as Error);
   }
-  process.stdout.write(`export KUBEBUILDER_ASSETS=${quoted(dir)}\n`);
 }

@@ -13,9 +13,10 @@ import { runTrial } from '../../tools/trial/trial.js';
 import { messageOf } from '../../tools/trial/trial-error.js';
 import { Context } from '../common/context.js';
 import type { FlagSpec } from '../common/flags.js';
-import { FlagError, Flags, flag, HelpRequested } from '../common/flags.js';
+import { FlagError, Flags, flag, HelpRequested, withJson } from '../common/flags.js';
 import { applyEnv, GLOBAL_FLAGS } from '../common/globals.js';
 import { flagLines } from '../common/help.js';
+import { formatFlag, usageErrorText, wantsJson } from '../common/keel-flags.js';
 import { outliveReaders } from './closed-pipes.js';
 
 const OWN_FLAGS: readonly FlagSpec[] = [
@@ -28,10 +29,7 @@ const OWN_FLAGS: readonly FlagSpec[] = [
   flag('yes', 'bool', 'false', 'do not ask for a confirmation', 'y'),
   flag('data-dir', 'string', 'keel-try.etcd', 'directory for the copy of the data; give a later run the same one'),
   flag('compare-interval', 'duration', '1m', 'shortest pause between two comparisons of the hashes'),
-  {
-    ...flag('write-out', 'string', 'simple', 'output format: simple, or json for one object a line', 'w'),
-    choices: ['simple', 'json'],
-  },
+  formatFlag('output format: simple, or json for one object a line'),
   flag('debug', 'bool', 'false', "write the learner's log to stderr"),
   flag(
     'initial-advertise-peer-urls',
@@ -71,7 +69,7 @@ It leaves early if etcd nears its quota, or if etcd's delays near --command-time
 The exit status is 0 if the learner kept up and all hashes agreed, 1 if any differed, and 2 if the trial failed or is inconclusive.
 
 Flags:
-${flagLines(OWN_FLAGS).join('\n')}
+${flagLines(withJson(OWN_FLAGS)).join('\n')}
 
 Flags of etcdctl, which also come from ETCDCTL_ variables. With authentication on, the user must have the role root.
 ${flagLines(CLIENT_FLAGS.filter(({ name }) => name !== 'hex')).join('\n')}
@@ -88,13 +86,14 @@ export async function tryCommand(args: readonly string[]): Promise<never> {
   let status: number = EXIT.unknown;
   try {
     const flags = parse(args, io);
+    const isJson = wantsJson(flags);
     requireNode();
     const context = new Context(flags, io, -1, args);
     await context.discover();
     await context.askCredentials();
     const stop = new AbortController();
     for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => stop.abort());
-    const output = new Output(io, flags.string('write-out') === 'json');
+    const output = new Output(io, isJson);
     status =
       EXIT[
         await runTrial(
@@ -109,8 +108,8 @@ export async function tryCommand(args: readonly string[]): Promise<never> {
       process.stdout.write(USAGE);
       status = 0;
     } else {
-      const hint = err instanceof FlagError ? 'Use "keel try --help" for the flags.\n' : '';
-      await printWithFallback(`Error: ${messageOf(err)}\n${hint}`, [process.stderr]);
+      const text = err instanceof FlagError ? usageErrorText('try', err) : `Error: ${messageOf(err)}\n`;
+      await printWithFallback(text, [process.stderr]);
     }
   }
   await new Promise((flushed) => process.stdout.write('', flushed));
@@ -125,8 +124,6 @@ function parse(args: readonly string[], io: Io): Flags {
   const conflict = applyEnv(flags, CLIENT_FLAGS, io.env, []).find(({ level }) => level === 'fatal');
   if (conflict !== undefined)
     throw new FlagError(`${conflict.variable} and its flag are both set; give only one of them`);
-  if (!['simple', 'json'].includes(flags.string('write-out')))
-    throw new FlagError('--write-out must be simple or json');
   if (flags.string('data-dir') === '') throw new FlagError('--data-dir must not be empty');
   for (const name of ['for', 'compare-interval']) {
     if (flags.duration(name) < 0) throw new FlagError(`--${name} must not be negative`);

@@ -5,14 +5,19 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { PageFile } from '../../base/release/page-file.js';
 import { requestMember } from '../../tools/members/member-request.js';
+import { FlagError, wantsHelp } from '../common/flags.js';
+import { flagsHelp, parseFlags, reportError, textFlag } from '../common/keel-flags.js';
 import { outliveReaders } from './closed-pipes.js';
+
+export const UI_FLAGS = [textFlag('port', 'N', 'the port of the web UI. Default: any free one')];
 
 const USAGE = `Usage:
 
   keel ui [--port N] [URL...]    serve the web UI for a running etcd, to browsers on this machine
 
-  URL       client URL of a member. Default: http://127.0.0.1:2379
-  --port    default: any free one
+Each URL is the client URL of a member. Default: http://127.0.0.1:2379
+
+${flagsHelp(UI_FLAGS)}
 
 The browser calls the members itself. Over https it must trust their authority, and so must this program
 (NODE_EXTRA_CA_CERTS=ca.pem). Members that require a client certificate cannot be shown.
@@ -24,29 +29,20 @@ const ANSWER_MS = 20_000;
 
 /** `keel ui ...`. Serves until the process is stopped; sets its exit status if it cannot. */
 export async function uiCommand(args: readonly string[]): Promise<void> {
-  if (args.some((arg) => arg === '-h' || arg === '--help')) return void process.stdout.write(USAGE);
+  if (wantsHelp(args)) return void process.stdout.write(USAGE);
   outliveReaders();
-  const urls: string[] = [];
-  let port = '0';
-  for (let i = 0; i < args.length; i++) {
-    const arg = args[i] as string;
-    if (arg === '--port') port = args[++i] ?? '';
-    else if (arg.startsWith('--port=')) port = arg.slice('--port='.length);
-    else if (/^https?:\/\//.test(arg) && URL.canParse(arg)) urls.push(new URL(arg).origin);
-    else return fail(`${JSON.stringify(arg)} is neither a URL nor a flag\n\n${USAGE}`, 2);
-  }
-  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) return fail(`--port: ${JSON.stringify(port)} is not a port`, 2);
-  if (urls.length === 0) urls.push('http://127.0.0.1:2379');
   try {
+    const { flags, words } = parseFlags(UI_FLAGS, args);
+    const wrong = words.find((word) => !/^https?:\/\//.test(word) || !URL.canParse(word));
+    if (wrong !== undefined) throw new FlagError(`${JSON.stringify(wrong)} is neither a URL nor a flag`);
+    const port = flags.optional('port') ?? '0';
+    if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535)
+      throw new FlagError(`--port: ${JSON.stringify(port)} is not a port`);
+    const urls = words.length === 0 ? ['http://127.0.0.1:2379'] : words.map(originOf);
     serve(urls, await membersOf(urls), Number(port));
   } catch (err) {
-    fail((err as Error).message, 1);
+    reportError('ui', err as Error);
   }
-}
-
-function fail(message: string, status: number): void {
-  process.stderr.write(`Error: ${message.trimEnd()}\n`);
-  process.exitCode = status;
 }
 
 /** Origins at which all members serve clients. The page may call these alone. @throws if no member answers */
@@ -67,7 +63,7 @@ async function membersOf(urls: readonly string[]): Promise<readonly string[]> {
       reasons.push(whyNot(url, ((err as Error).cause ?? err) as NodeJS.ErrnoException));
     }
   }
-  throw new Error(reasons.join('\n'));
+  throw new Error(reasons.join('\n').trimEnd());
 }
 
 function whyNot(url: string, { code = '', message }: NodeJS.ErrnoException): string {
@@ -109,7 +105,7 @@ function serve(urls: readonly string[], members: readonly string[], port: number
     const text = url === '/' ? body.toString().replace('name="members" content=""', told(urls)) : body;
     response.writeHead(status, { ...headers, 'Cache-Control': 'no-store' }).end(text);
   });
-  server.on('error', (err) => fail(err.message, 1));
+  server.on('error', (err) => reportError('ui', err));
   server.listen(port, '127.0.0.1', () => {
     const { port: bound } = server.address() as AddressInfo;
     process.stdout.write(`keel: to look at ${urls[0]}, open http://127.0.0.1:${bound}/\n`);

@@ -3,7 +3,7 @@ import type { Io } from '../../tools/terminal/io.js';
 import type { Command, Path } from '../common/command.js';
 import { allFlags, findCommand, inheritedFlags, leafOf, pathName, suggestions } from '../common/command.js';
 import { Context, errorText } from '../common/context.js';
-import { FlagError, Flags, HelpRequested } from '../common/flags.js';
+import { FlagError, Flags, HelpRequested, wantsHelp } from '../common/flags.js';
 import { applyEnv } from '../common/globals.js';
 import { byName, helpText, usageText } from '../common/help.js';
 
@@ -62,10 +62,6 @@ const LOGIN_FAILED: readonly string[] = [
   'auth: authentication failed, password was given for no password user',
 ];
 
-function wantsHelp(args: readonly string[]): boolean {
-  return args.includes('--help') || args.includes('-h');
-}
-
 function help(root: Command, words: string[], io: Io): number {
   const found = findCommand(root, words);
   if (found.unknown === null) {
@@ -83,7 +79,7 @@ function usageProblem(err: unknown, path: Path, io: Io): number {
     return Exit.OK;
   }
   if (!(err instanceof FlagError)) throw err;
-  io.err(`Error: ${err.message}\n${usageText(path)}\n`);
+  io.err(`Error: ${err.message}${err.suggestion}\n${usageText(path)}\n`);
   return Exit.ERROR;
 }
 

@@ -3,7 +3,7 @@ import type { Io } from '../../tools/terminal/io.js';
 import type { Command, Path } from '../common/command.js';
 import { allFlags, findCommand, leafOf, suggestions } from '../common/command.js';
 import { Context } from '../common/context.js';
-import { FlagError, Flags, HelpRequested } from '../common/flags.js';
+import { FlagError, Flags, HelpRequested, wantsHelp } from '../common/flags.js';
 import { usageText } from '../common/help.js';
 
 /** Runs a command line of keelutl, with help and errors as in etcdutl. @returns the exit code */
@@ -15,7 +15,7 @@ export async function runUtility(root: Command, argv: readonly string[], io: Io)
   const found = findCommand(root, argv);
   const { path } = found;
   if (leafOf(path).name === 'help') return help(root, found.rest, io);
-  if (found.unknown !== null && !found.rest.includes('--help') && !found.rest.includes('-h')) {
+  if (found.unknown !== null && !wantsHelp(found.rest)) {
     return unknownCommand(root, found.unknown, io);
   }
   const flags = new Flags(allFlags(path));

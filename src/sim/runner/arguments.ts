@@ -1,3 +1,5 @@
+import { flagsHelp, parseFlags } from '../../cli/common/keel-flags.js';
+import { SIM_FLAGS } from '../../cli/common/sim-flags.js';
 import type { FaultEvent } from '../faults/kinds.js';
 import { faultOf } from '../faults/registry.js';
 import { mutantNamed } from '../mutants/index.js';
@@ -31,71 +33,40 @@ export interface SimArguments {
 
 export const CHECKOUT_COMMAND = 'npm run sim --';
 
-export const USAGE = `keel sim [flags]
-
-  --seeds N         run N new seeds (default 20)
-  --from S          first seed, instead of a new one
-  --seed S          run one seed
-  --trace           print the members' logs, the faults and the clients' calls; --debug adds raft's decisions
-  --report FILE     with --seed: draw the run as an HTML page. A failure is always drawn, by default in a temporary file
-  --set K=V[,K=V]   change drawn options: clients=1,watchers=0,faultKinds=crash+rot,others=none
-  --faults 1,4,7    apply only these of the drawn faults; --faults none
-  --steps A,B       apply these faults instead, each AT_MS:KIND:WHO:FOR_MS:VARIANT, as 1200:pause:leader+m2:3000:0
-  --mutant NAME     put a known bug back; two: A,B
-  --keep-going      do not stop at the first failing seed
-  --no-shrink       report a failing seed as it is
-  --speed           print how much simulated time runs per second; --seeds N of each kind (default 20)
-  --hashes          print only the trace hash of each seed, for comparison with another machine or Node
-  --ledger FILE     append a line for each run to FILE (default sim-ledger.jsonl)
-`;
+export const USAGE = `keel sim [flags]\n\n${flagsHelp(SIM_FLAGS)}\n`;
 
 /** @throws Error with a message for the user */
 export function parseArguments(argv: readonly string[]): SimArguments {
-  const found = new Map<string, string>();
-  const flags = new Set(['--trace', '--debug', '--no-shrink', '--keep-going', '--speed', '--hashes']);
-  const valued = new Set([
-    '--seeds',
-    '--seed',
-    '--from',
-    '--set',
-    '--faults',
-    '--steps',
-    '--mutant',
-    '--ledger',
-    '--report',
-  ]);
-  for (let i = 0; i < argv.length; i++) {
-    const [name, inline] = (argv[i] as string).split(/=(.*)/s) as [string, string | undefined];
-    if (flags.has(name)) found.set(name, '');
-    else if (valued.has(name)) {
-      const value = inline ?? argv[++i];
-      if (value === undefined) throw new Error(`${name} needs a value`);
-      found.set(name, value);
-    } else throw new Error(`unknown flag ${name}\n\n${USAGE}`);
-  }
-  const seed = found.get('--seed');
-  if (found.has('--report') && (seed === undefined || found.has('--speed') || found.has('--hashes'))) {
+  const { flags } = parseFlags(SIM_FLAGS, argv.map(withoutIgnoredValue), 0);
+  const seed = flags.optional('seed');
+  if (flags.changed('report') && (seed === undefined || flags.bool('speed') || flags.bool('hashes'))) {
     throw new Error('--report draws one run: use it with --seed S, and without --speed or --hashes');
   }
-  const from = seed ?? found.get('--from');
-  const faults = found.get('--faults');
-  const mutant = found.get('--mutant');
+  const from = seed ?? flags.optional('from');
+  const faults = flags.optional('faults');
+  const mutant = flags.optional('mutant');
   return {
-    seeds: seed === undefined ? count('--seeds', found.get('--seeds') ?? '20') : 1,
+    seeds: seed === undefined ? count('--seeds', flags.optional('seeds') ?? '20') : 1,
     from: from === undefined ? null : count('--seed', from),
-    trace: found.has('--trace') || found.has('--debug'),
-    report: found.get('--report') ?? null,
-    debug: found.has('--debug'),
+    trace: flags.bool('trace') || flags.bool('debug'),
+    report: flags.optional('report') ?? null,
+    debug: flags.bool('debug'),
     mutants: mutant === undefined ? [] : mutant.split(',').map((name) => mutantNamed(name).name),
     faults: faults === undefined ? null : faults === 'none' ? [] : faults.split(',').map((id) => count('--faults', id)),
-    steps: found.get('--steps')?.split(',').map(parseStep) ?? null,
-    overrides: parseOverrides(found.get('--set')),
-    ledger: found.get('--ledger') ?? 'sim-ledger.jsonl',
-    noShrink: found.has('--no-shrink'),
-    keepGoing: found.has('--keep-going'),
-    speed: found.has('--speed'),
-    hashes: found.has('--hashes'),
+    steps: flags.optional('steps')?.split(',').map(parseStep) ?? null,
+    overrides: parseOverrides(flags.optional('set')),
+    ledger: flags.optional('ledger') ?? 'sim-ledger.jsonl',
+    noShrink: flags.bool('no-shrink'),
+    keepGoing: flags.bool('keep-going'),
+    speed: flags.bool('speed'),
+    hashes: flags.bool('hashes'),
   };
+}
+
+/** The simulator has always taken `--trace=yes`, or any other value, for `--trace`. Only `false` and `0` turn a boolean off. */
+function withoutIgnoredValue(arg: string): string {
+  const spec = SIM_FLAGS.find(({ name, type }) => type === 'bool' && arg.startsWith(`--${name}=`));
+  return spec === undefined || /=(false|0)$/.test(arg) ? arg : `--${spec.name}`;
 }
 
 /** @throws Error with a message for the user */

@@ -253,7 +253,7 @@ describe('keel bench', () => {
     ['--baseline package.json', 'name a file with the output of keel bench --json'],
     ['--report no-such-folder/a.html', 'name a folder that exists'],
     ['--work ordinary --rate 0', '--rate 0: write a whole number'],
-    ['--speed 5', "Unknown option '--speed'"],
+    ['--speed 5', 'unknown flag: --speed'],
   ])('refuses %s before it starts', async (line, text) => {
     expect(await bench(...line.split(' '))).toMatchObject({ code: 2, err: expect.stringContaining(text) });
   });

@@ -5,6 +5,7 @@ import { requireNode } from '../../../base/release/node-version.js';
 import type { ClusterConfig } from '../../../cluster/index.js';
 import { loadClusterConfig, Supervisor, writeDefaultConfig } from '../../../cluster/index.js';
 import { TERMINAL_STOP_SIGNALS } from '../../../tools/terminal/stop-signals.js';
+import { FlagError } from '../../common/flags.js';
 import { outliveReaders } from '../closed-pipes.js';
 import { FlagValueError, parseLine, UsageError } from '../flags/flag-set.js';
 import { acceptedKubeFlags } from '../kube/kube-flags.js';
@@ -44,7 +45,7 @@ export async function up(line: CommandLine, args: readonly string[]): Promise<vo
   else await supervise(config, { hasTls: flags.has('tls'), kube, isDetached });
 }
 
-/** @throws UsageError */
+/** @throws FlagError */
 function withNodes(given: readonly string[]): readonly string[] {
   try {
     const { given: told } = parseLine(acceptedKubeFlags, given);
@@ -52,7 +53,7 @@ function withNodes(given: readonly string[]): readonly string[] {
   } catch (err) {
     if (!(err instanceof UsageError) && !(err instanceof FlagValueError)) throw err;
     const message = err.message.replace(/^flag provided but not defined/, 'unknown flag');
-    throw new UsageError(message.replace(/(?<= )--?(?=[a-z])/g, '--kube-'));
+    throw new FlagError(message.replace(/(?<= )--?(?=[a-z])/g, '--kube-'));
   }
 }
 

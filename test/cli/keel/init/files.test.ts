@@ -233,7 +233,7 @@ describe('a mistake', () => {
     [['a=one', '--backup-url', '/mnt/backup'], '--backup-url must be file:///DIR or s3://'],
     [['a=one', '--backup-url', 'file:///a%0Ab'], 'control characters'],
     [['a=one', '--backup-url', 'file:///a%ff'], 'not UTF-8'],
-    [['a=one', '--backupurl'], 'Did you mean --backup-url?'],
+    [['a=one', '--backupurl'], 'unknown flag: --backupurl'],
   ])('in %j is named, and nothing is written', async (args, error) => {
     await expect(run(...args)).rejects.toThrow(error);
     expect(fs.readdirSync(parent)).toEqual([]);
