@@ -147,12 +147,12 @@ function jsonEntries(root: JsonNode, format: Format | null, warn: (text: string)
   }
 }
 
-/** Whether an import with this format would accept the text, which includes that no key is empty or repeated. */
+/** Whether an import with this format would find keys in the text, none of them empty or repeated. */
 async function isReadable(source: string, format: Format): Promise<boolean> {
   const keys: string[] = [];
   const reader = new FileReader({ name: '', format, onEntry: ({ key }) => keys.push(key), onWarning: () => {} });
   return reader.read([Buffer.from(source)]).then(
-    () => !keys.includes('') && new Set(keys).size === keys.length,
+    () => keys.length > 0 && !keys.includes('') && new Set(keys).size === keys.length,
     () => false,
   );
 }
