@@ -39,13 +39,13 @@ const COMMON_FLAGS = [
   textFlag('baseline', 'FILE.json', 'show the --json of an earlier run beside them'),
 ];
 const TARGET_FLAGS = [
+  textFlag('endpoints', 'URL,...', 'the client URLs of its members'),
   textFlag('user', 'NAME:PASSWORD', 'log in as this user'),
   textFlag('cacert', 'FILE', "the CA of the members' certificates"),
   textFlag('cert', 'FILE', 'the client certificate'),
   textFlag('key', 'FILE', 'the key of that certificate'),
   boolFlag('compact', 'compact that cluster too. This discards the history of ALL its keys'),
 ];
-const ENDPOINTS_FLAG = textFlag('endpoints', 'URL,...', 'the client URLs of its members');
 const PUTS_FLAGS = [
   textFlag('value-size', 'SIZE', 'of each value: 256, 4KiB, 1MiB. Default 256'),
   textFlag('duration', 'TIME', 'of the measurement: 30s, 2m. Default 8s, after 2s to warm up'),
@@ -62,7 +62,7 @@ const KUBERNETES_FLAGS = [
   textFlag('writes', 'N', 'measured writes, after the node leases and the pods have been created. Default 40000'),
   textFlag('warm', 'N', 'writes at full speed before the measured ones, so that Node has compiled its code. Default 0'),
 ];
-export const BENCH_FLAGS = [...COMMON_FLAGS, ENDPOINTS_FLAG, ...TARGET_FLAGS, ...PUTS_FLAGS, ...KUBERNETES_FLAGS];
+export const BENCH_FLAGS = [...COMMON_FLAGS, ...TARGET_FLAGS, ...PUTS_FLAGS, ...KUBERNETES_FLAGS];
 
 export const USAGE = `Usage:
 
@@ -74,7 +74,7 @@ ${flagsHelp(COMMON_FLAGS)}
 
 With --endpoints it measures a running Keel or etcd instead, below a prefix that is removed afterwards.
 
-${flagsHelp([ENDPOINTS_FLAG, ...TARGET_FLAGS])}
+${flagsHelp(TARGET_FLAGS)}
 
 --work puts sends plain puts. A fault's KIND is kill, pause, cut, slow[=100ms] or slow-disk[=100ms], and WHO is leader or follower.
 
