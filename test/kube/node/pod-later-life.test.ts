@@ -12,10 +12,15 @@ import { checkAsync } from '../../support/vitest/fc.js';
 import { HandClock } from '../support/hand-clock.js';
 import { podOf } from './pod-of.js';
 
+/** A container with this argument exits with 0 when it is stopped, like a program that handles SIGTERM. */
+const EXITS_WITH_0 = 'exits-with-0';
+
 class PodOnNode {
   readonly clock = new HandClock();
   /** Why statuses were refused, and what the worker has logged as an error. */
   readonly errors: unknown[] = [];
+  /** Names of the containers in the order of their starts. */
+  readonly starts: string[] = [];
   pod: Pod;
   isRemoved = false;
   #worker: PodWorker | undefined;
@@ -28,6 +33,15 @@ class PodOnNode {
   restartKubelet({ losesContainers }: { losesContainers: boolean }): void {
     const runtime = new SimRuntime(this.clock, () => 0);
     if (losesContainers) runtime.adopt = () => null;
+    const start = runtime.start.bind(runtime);
+    runtime.start = async (request) => {
+      const { name, args } = request.container;
+      this.starts.push(name);
+      const running = await start(request);
+      if (!args?.includes(EXITS_WITH_0)) return running;
+      const exited = running.exited.then((exit) => ({ ...exit, exitCode: 0 }));
+      return { id: running.id, startedAt: running.startedAt, exited, stop: (graceMs) => running.stop(graceMs) };
+    };
     const ips = new PodIps('10.0.0.0/24');
     this.#worker?.stop();
     this.#worker = new PodWorker(this.pod, {
@@ -89,7 +103,7 @@ const EXTRAS = fc.oneof(
   fc.record({ lifecycle: fc.record({ postStart: HANDLER, preStop: HANDLER }, { requiredKeys: [] }) }),
 );
 const CONTAINER = fc.record(
-  { image: IMAGE, command: COMMAND, restartPolicy: POLICY },
+  { image: IMAGE, command: COMMAND, restartPolicy: POLICY, args: fc.constant([EXITS_WITH_0]) },
   { requiredKeys: ['image', 'command'] },
 );
 const containers = (prefix: string, minLength: number) =>
@@ -166,4 +180,30 @@ test('a simulated server with its own policy Always keeps running in a pod with 
   );
   await node.clock.pass(10_000);
   expect(mainOf(node)).toMatchObject({ restartCount: 0, ready: true });
+});
+
+function hungTask(probe: string, restartPolicy: string, initialDelaySeconds: number): PodOnNode {
+  const main = { name: 'main', image: 'app:1', command: ['sh', '-c', 'sleep 1000'], args: [EXITS_WITH_0] };
+  const failing = { exec: { command: ['false'] }, failureThreshold: 1, initialDelaySeconds };
+  return new PodOnNode(podOf([{ ...main, [probe]: failing }], { restartPolicy }));
+}
+
+test.each(['livenessProbe', 'startupProbe'])('a failed %s restarts a task that exits with 0', async (probe) => {
+  const node = hungTask(probe, 'OnFailure', 60);
+  await node.clock.pass(250_000);
+  expect(node.pod.status.phase).toBe('Running');
+  expect(mainOf(node)).toMatchObject({ restartCount: 3, lastState: { terminated: { exitCode: 0 } } });
+  expect(node.errors).toEqual([]);
+});
+
+// A kubelet 1.37 ended such pods with these counts.
+test.each([
+  ['Never', 0],
+  ['OnFailure', 2],
+])('with the policy %s, a task whose probe always fails at once ends after %i restarts', async (policy, restarts) => {
+  const node = hungTask('livenessProbe', policy, 2);
+  await node.clock.pass(60_000);
+  expect(node.pod.status.phase).toBe('Succeeded');
+  expect(mainOf(node)?.restartCount).toBe(restarts);
+  expect(node.errors).toEqual([]);
 });

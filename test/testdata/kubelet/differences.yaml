@@ -20,6 +20,10 @@
   pods: [sidecar-ends-with-task]
   simulated: Succeeded, not ready; sidecar ended with 0 (Completed); c ended with 0 (Completed); events Created Killing Pulled Started
 
+- manual: a script that is only partly understood succeeds
+  pods: [polite-after-liveness, polite-after-startup, polite-with-own-never]
+  simulated: Succeeded, not ready; c ended with 0 (Completed); events Created Pulled Started
+
 - manual: only warns of a sysctl that it ignores
   pods: [sysctl-safe-with-a-word]
   process: Running, ready; c is ready; events Created Pulled Started

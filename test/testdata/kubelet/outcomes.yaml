@@ -193,6 +193,9 @@ after:
   own-never-running-gets-new-image: Running, ready; c is ready, restarted once; events Created Killing Pulled Started
   own-on-failure-beside-new-image: Running, not ready; c is ready, restarted once; once ended with 0 (Completed); events Created Killing Pulled Started
   own-on-failure-completes-the-pod: Succeeded, not ready; c ended with 0 (Completed); events Created Pulled Started
+  polite-after-liveness: Running, ready; c is ready, restarted once; events Created Killing Pulled Started Unhealthy
+  polite-after-startup: Running, ready; c is ready, restarted once; events Created Killing Pulled Started Unhealthy
+  polite-with-own-never: Succeeded, not ready; c ended with 0 (Completed); events Created Killing Pulled Started Unhealthy
   port-absent-in-http-readiness: Running, not ready; c runs; events Created Pulled Started Unhealthy
   port-absent-in-liveness: Running, ready; c is ready; events Created Pulled Started Unhealthy
   port-absent-in-sidecar: Pending, not ready; sidecar runs; c waits (PodInitializing); events Created Pulled Started Unhealthy

@@ -90,6 +90,21 @@ commands in probes:
       startupProbe: { exec: { command: ['false'] }, failureThreshold: 1000 }
       livenessProbe: { exec: { command: ['false'] }, failureThreshold: 1 }
 
+a container that exits with 0 when a failed probe stops it:
+  polite-after-liveness:
+    container:
+      command: &polite [sh, -c, 'trap "touch stopped; exit 0" TERM; sleep 86400 & wait']
+      workingDir: /notes
+      volumeMounts: &notes [{ name: notes, mountPath: /notes }]
+      livenessProbe: &fails-in-first-run { exec: { command: [test, -e, stopped] }, initialDelaySeconds: 5, failureThreshold: 1 }
+    spec: &on-failure { restartPolicy: OnFailure, terminationGracePeriodSeconds: 60, volumes: [{ name: notes, emptyDir: {} }] }
+  polite-after-startup:
+    container: { command: *polite, workingDir: /notes, volumeMounts: *notes, startupProbe: *fails-in-first-run }
+    spec: *on-failure
+  polite-with-own-never:
+    container: { command: *polite, workingDir: /notes, volumeMounts: *notes, livenessProbe: *fails-in-first-run, restartPolicy: Never }
+    spec: *on-failure
+
 hooks:
   post-start-true: { container: { lifecycle: { postStart: { exec: { command: ['true'] } } } } }
   post-start-sleep: { container: { lifecycle: { postStart: { sleep: { seconds: 1 } } } } }

@@ -15,6 +15,8 @@ export interface ContainerFacts {
   readonly isOutdated: boolean;
   /** The container was told to stop for a new image, and no start has been tried since. */
   readonly isReplaced: boolean;
+  /** A failed probe has stopped the container, so its run counts as failed with any exit code. */
+  readonly hasFailedProbe: boolean;
   /** Exit code of the last run. Undefined while the container is active, and before its first run. */
   readonly exitCode: number | undefined;
 }
@@ -70,11 +72,15 @@ export function podActions<C extends ContainerFacts>(
   };
 }
 
+export function restartPolicyOf(pod: Pod, container: Container): string {
+  return container.restartPolicy ?? pod.spec.restartPolicy ?? 'Always';
+}
+
 /** Whether a container that has exited runs again. A new image gets one attempt under any policy. */
-function restarts(pod: Pod, { role, spec, exitCode, isReplaced }: ContainerFacts): boolean {
+function restarts(pod: Pod, { role, spec, exitCode, isReplaced, hasFailedProbe }: ContainerFacts): boolean {
   if (role === 'ephemeral' || (role === 'init' && exitCode === 0)) return false;
-  const policy = spec.restartPolicy ?? pod.spec.restartPolicy ?? 'Always';
-  return isReplaced || policy === 'Always' || (policy === 'OnFailure' && exitCode !== 0);
+  const policy = restartPolicyOf(pod, spec);
+  return isReplaced || policy === 'Always' || (policy === 'OnFailure' && (exitCode !== 0 || hasFailedProbe));
 }
 
 /** Counts the init containers and sidecars whose turn is over. A sidecar's turn does not return once a later one has begun. */

@@ -13,6 +13,7 @@ import { RuntimeError } from '../runtime/runtime.js';
 import { expandAll, variablesOf } from '../spec/environment.js';
 import { ContainerProbes, PROOF_MS } from './container-probes.js';
 import type { ContainerFacts } from './pod-actions.js';
+import { restartPolicyOf } from './pod-actions.js';
 
 export interface RestartBackoff {
   readonly firstMs: number;
@@ -69,6 +70,7 @@ export class PodContainer implements ContainerFacts {
   started = false;
   hasBegun = false;
   isReplaced = false;
+  hasFailedProbe = false;
   readonly #host: ContainerHost;
   #lastState: ContainerState = {};
   /** Status from before the present start, which is shown until the container has proved that it runs. */
@@ -197,6 +199,7 @@ export class PodContainer implements ContainerFacts {
     }
     this.#before = before;
     this.isReplaced = false;
+    this.hasFailedProbe = false;
     this.#starting = this.#start().finally(() => {
       this.#starting = null;
       this.#host.sync();
@@ -426,14 +429,21 @@ export class PodContainer implements ContainerFacts {
 
   #restart(kind: ProbeKind): void {
     const probe = kind === 'startup' ? this.spec.startupProbe : this.spec.livenessProbe;
-    const message = `Container ${this.name} failed ${kind} probe, will be restarted`;
-    this.#stop(graceOf(this.#host.pod(), probe?.terminationGracePeriodSeconds), message);
+    const { clock, backoff, pod } = this.#host;
+    // A kubelet forgets the failed probe if the run was shorter than the previous back-off (its doBackOff).
+    const ranMs = clock.now() - (this.#running?.startedAt ?? 0);
+    const previousBackoffMs = this.#backoffMs > backoff.firstMs ? this.#backoffMs / 2 : 0;
+    this.hasFailedProbe = previousBackoffMs === 0 || ranMs >= previousBackoffMs;
+    const outlook = restartPolicyOf(pod(), this.spec) === 'Never' ? '' : ', will be restarted';
+    const message = `Container ${this.name} failed ${kind} probe${outlook}`;
+    this.#stop(graceOf(pod(), probe?.terminationGracePeriodSeconds), message);
   }
 
   #onExit({ exitCode, signal, reason, message, startedAt, finishedAt }: Exit): void {
-    // A kubelet reports nothing between an old image and a new one, unless a readiness probe fails. The API server would
-    // also let no container leave the state `terminated` against its restart policy.
-    this.#before = this.isReplaced ? { ...this.status, ready: this.ready && !this.spec.readinessProbe } : null;
+    // A kubelet does not report the exit of a container that it stops for a new image or after a failed probe. The API
+    // server would also let no container leave the state `terminated` against its restart policy.
+    const ready = this.isReplaced && this.ready && !this.spec.readinessProbe;
+    this.#before = this.isReplaced || this.hasFailedProbe ? { ...this.status, ready } : null;
     this.#host.clock.clearTimeout(this.#timers.get('proof'));
     this.#running = null;
     this.hasBegun = true;
