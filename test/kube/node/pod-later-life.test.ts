@@ -30,9 +30,10 @@ class PodOnNode {
     this.restartKubelet({ losesContainers: false });
   }
 
-  restartKubelet({ losesContainers }: { losesContainers: boolean }): void {
+  restartKubelet({ losesContainers, keptSince }: { losesContainers: boolean; keptSince?: number }): void {
     const runtime = new SimRuntime(this.clock, () => 0);
     if (losesContainers) runtime.adopt = () => null;
+    if (keptSince !== undefined) runtime.openPod = async () => ({ ip: '10.0.0.2', keptSince });
     const start = runtime.start.bind(runtime);
     runtime.start = async (request) => {
       const { name, args } = request.container;
@@ -206,4 +207,55 @@ test.each([
   expect(node.pod.status.phase).toBe('Succeeded');
   expect(mainOf(node)?.restartCount).toBe(restarts);
   expect(node.errors).toEqual([]);
+});
+
+/** Returns a pod whose main container runs, and forgets the starts that led there. */
+async function initializedPod(restartPolicy: string): Promise<PodOnNode> {
+  const init = (name: string) => ({ name, image: 'app:1', command: ['sleep', '4'] });
+  const main = { name: 'main', image: 'app:1', command: ['sleep', '1000'] };
+  const initContainers = [init('first'), SIDECAR, init('second')];
+  const node = new PodOnNode(podOf([main], { restartPolicy, initContainers }));
+  await node.clock.pass(20_000);
+  node.starts.length = 0;
+  return node;
+}
+
+// A kubelet 1.37 did the same when all processes of these pods were killed.
+test.each([
+  { policy: 'Always', during: 'Pending', after: 'Running', starts: ['first', 'sidecar', 'second', 'main'] },
+  { policy: 'OnFailure', during: 'Running', after: 'Running', starts: ['first', 'sidecar', 'second', 'main'] },
+  { policy: 'Never', during: 'Failed', after: 'Failed', starts: [] },
+])('a pod with the policy $policy that has lost its sandbox starts $starts', async (expected) => {
+  const node = await initializedPod(expected.policy);
+  node.restartKubelet({ losesContainers: true });
+  await node.clock.pass(3000);
+  expect(node.pod.status.phase).toBe(expected.during);
+  await node.clock.pass(20_000);
+  expect(node.pod.status.phase).toBe(expected.after);
+  expect(node.starts).toEqual(expected.starts);
+  expect(node.errors).toEqual([]);
+});
+
+test.each(['Always', 'OnFailure'])(
+  'with the policy %s, a kubelet that restarts during the second initialization skips no init container',
+  async (policy) => {
+    const node = await initializedPod(policy);
+    const keptSince = node.clock.now();
+    node.restartKubelet({ losesContainers: true });
+    await node.clock.pass(3000);
+    node.restartKubelet({ losesContainers: false, keptSince });
+    await node.clock.pass(30_000);
+    expect(node.starts.slice(-4)).toEqual(['first', 'sidecar', 'second', 'main']);
+    expect(node.errors).toEqual([]);
+  },
+);
+
+test('a restarted kubelet runs no init container of a simulated pod that waits in a crash loop', async () => {
+  const init = { name: 'init', image: 'app:1' };
+  const node = new PodOnNode(podOf([{ name: 'main', image: 'app:crash' }], { initContainers: [init] }));
+  await node.clock.pass(8000);
+  expect(mainOf(node)?.state.waiting?.reason).toBe('CrashLoopBackOff');
+  node.restartKubelet({ losesContainers: false });
+  await node.clock.pass(30_000);
+  expect(node.starts.lastIndexOf('init')).toBe(0);
 });

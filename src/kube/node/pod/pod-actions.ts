@@ -77,8 +77,10 @@ export function restartPolicyOf(pod: Pod, container: Container): string {
 }
 
 /** Whether a container that has exited runs again. A new image gets one attempt under any policy. */
-function restarts(pod: Pod, { role, spec, exitCode, isReplaced, hasFailedProbe }: ContainerFacts): boolean {
-  if (role === 'ephemeral' || (role === 'init' && exitCode === 0)) return false;
+function restarts(pod: Pod, { role, spec, exitCode, hasBegun, isReplaced, hasFailedProbe }: ContainerFacts): boolean {
+  if (role === 'ephemeral') return false;
+  // An init container has to succeed once in each sandbox.
+  if (role === 'init' && exitCode === 0) return !hasBegun;
   const policy = restartPolicyOf(pod, spec);
   return isReplaced || policy === 'Always' || (policy === 'OnFailure' && (exitCode !== 0 || hasFailedProbe));
 }
@@ -86,7 +88,9 @@ function restarts(pod: Pod, { role, spec, exitCode, isReplaced, hasFailedProbe }
 /** Counts the init containers and sidecars whose turn is over. A sidecar's turn does not return once a later one has begun. */
 function countPassed(inits: readonly ContainerFacts[]): number {
   const latest = inits.findLastIndex((one) => one.hasBegun);
-  const next = inits.findIndex((one, i) => i >= latest && !(one.role === 'sidecar' ? one.started : one.exitCode === 0));
+  const hasPassed = (one: ContainerFacts): boolean =>
+    one.role === 'sidecar' ? one.started : one.hasBegun && one.exitCode === 0;
+  const next = inits.findIndex((one, i) => i >= latest && !hasPassed(one));
   return next < 0 ? inits.length : next;
 }
 

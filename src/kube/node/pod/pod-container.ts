@@ -75,6 +75,8 @@ export class PodContainer implements ContainerFacts {
   #lastState: ContainerState = {};
   /** Status from before the present start, which is shown until the container has proved that it runs. */
   #before: ContainerStatus | null = null;
+  /** Status of an init container in an earlier sandbox, if the API server lets it leave `terminated` no more. */
+  #completed: ContainerStatus | null = null;
   #restarts = 0;
   #id = '';
   #imageId = '';
@@ -129,6 +131,7 @@ export class PodContainer implements ContainerFacts {
   }
 
   get status(): ContainerStatus {
+    if (this.#completed !== null && this.state.terminated === undefined) return this.#completed;
     if (this.#before !== null) return this.#before;
     const { requests, limits } = this.spec.resources ?? {};
     return {
@@ -174,6 +177,16 @@ export class PodContainer implements ContainerFacts {
     const running = runtime.adopt(this.#request(this.spec), this.#id, startedAt);
     if (running !== null) this.#onRunning(running);
     else this.#onExit({ exitCode: 137, startedAt, finishedAt: clock.now() });
+  }
+
+  /** Ceases to count a run that began before the sandbox was made. @param since ms since the epoch */
+  enterSandbox(since: number): void {
+    const last = this.state.terminated ?? this.#lastState.terminated;
+    // A status has whole seconds.
+    if (this.isActive || Date.parse(last?.startedAt ?? '') + 1000 > since) return;
+    this.hasBegun = false;
+    const mayShowRestart = restartPolicyOf(this.#host.pod(), this.spec) === 'Always';
+    if (this.role === 'init' && this.exitCode === 0 && !mayShowRestart) this.#completed = this.status;
   }
 
   /** Starts the container, or sets a timer for the end of its back-off. */

@@ -65,9 +65,10 @@ export function refusedStatus({ reason, message }: PodFailure, at: number): PodS
   return { phase: 'Failed', reason, message: `Pod was rejected: ${message}`, startTime: timeText(at) };
 }
 
-function phaseOf({ mains, result, failure, isIdle }: PodFacts): string {
+function phaseOf({ inits, mains, result, failure, isIdle }: PodFacts): string {
   if (isIdle && failure !== null) return 'Failed';
   if (isIdle && result !== null) return result;
+  if (inits.some(({ role, status }) => role === 'init' && status.state.running)) return 'Pending';
   return mains.every((one) => one.hasRun) ? 'Running' : 'Pending';
 }
 

@@ -14,7 +14,7 @@ import { sandboxFindings } from '../checks/pod-checks.js';
 import { firstRefusal } from '../runtime/finding.js';
 import { fieldsSet, IGNORED_ON_ALL_NODES } from '../runtime/ignored-fields.js';
 import type { PodIps } from '../runtime/pod-ips.js';
-import type { ContainerRole, Runtime } from '../runtime/runtime.js';
+import type { ContainerRole, Runtime, Sandbox } from '../runtime/runtime.js';
 import { RuntimeError } from '../runtime/runtime.js';
 import { isFinal } from '../spec/phase.js';
 import type { PodActions, PodStage } from './pod-actions.js';
@@ -245,11 +245,12 @@ export class PodWorker {
     const ips = isOnHost ? null : this.#options.ips();
     if (this.#opening !== null || (ips === null && !isOnHost)) return;
     const opened = this.#checkAndOpen(ips).then(
-      ({ ip }) => {
+      ({ ip, keptSince }) => {
         this.#podIp = isOnHost ? hostIp : ip;
         this.#isOpen = true;
-        // If no container has survived the last kubelet, the sandbox is a new one, and sidecars start first again.
-        if (!this.#all().some((one) => one.isActive)) for (const one of this.#all()) one.hasBegun = false;
+        // A container that has survived the last kubelet has kept its sandbox too.
+        const since = keptSince ?? (this.#all().some((one) => one.isActive) ? 0 : Infinity);
+        for (const one of this.#all()) one.enterSandbox(since);
         this.#reportIgnored();
       },
       (err: Error) => {
@@ -266,7 +267,7 @@ export class PodWorker {
     });
   }
 
-  async #checkAndOpen(ips: PodIps | null): Promise<{ readonly ip: string }> {
+  async #checkAndOpen(ips: PodIps | null): Promise<Sandbox> {
     // A pod that has run is not checked again, since an earlier release may have started it.
     const findings = this.#all().some((one) => one.hasRun) ? [] : sandboxFindings(this.#pod);
     const refusal = firstRefusal(this.#pod, findings, this.#options);

@@ -1,6 +1,6 @@
 /** Processes that only keep namespaces alive. Like containers, they go on when this process is killed. */
 import { spawn } from 'node:child_process';
-import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import { isAlive, startTimeOf } from '../host/processes.js';
 import { nsenterArgs, TOOLS_PATH } from './machine.js';
 
@@ -11,10 +11,13 @@ interface HolderRecord {
 
 export class Holder {
   readonly pid: number;
+  /** Time at which the holder was started, in ms since the epoch. Undefined for one that `open` has just started. */
+  readonly keptSince: number | undefined;
   readonly #began: string;
 
-  private constructor({ pid, began }: HolderRecord) {
+  private constructor({ pid, began }: HolderRecord, keptSince?: number) {
     this.pid = pid;
+    this.keptSince = keptSince;
     this.#began = began;
   }
 
@@ -43,7 +46,7 @@ export class Holder {
   static find(file: string): Holder | null {
     try {
       const record = JSON.parse(readFileSync(file, 'utf8')) as HolderRecord;
-      return isAlive(record.pid, record.began) ? new Holder(record) : null;
+      return isAlive(record.pid, record.began) ? new Holder(record, statSync(file).mtimeMs) : null;
     } catch {
       return null;
     }

@@ -22,6 +22,7 @@ import type {
   PulledImage,
   RunningContainer,
   Runtime,
+  Sandbox,
   StartRequest,
 } from '../runtime/runtime.js';
 import { neverPullError, RuntimeError } from '../runtime/runtime.js';
@@ -98,12 +99,12 @@ export class ProcessRuntime implements Runtime {
     return this.#options.images.find(about.image) !== null;
   }
 
-  async openPod(pod: Pod, ips: PodIps | null): Promise<{ ip: string }> {
+  async openPod(pod: Pod, ips: PodIps | null): Promise<Sandbox> {
     const known = this.#of(pod);
     known.ip = ips === null ? this.#options.hostIp : ips.take(pod.metadata.uid ?? '');
     known.holder = await this.#beforeClose(this.#hold(pod, known.ip));
     known.paths = await known.volumes.open(pod);
-    return { ip: ips === null ? '' : known.ip };
+    return { ip: ips === null ? '' : known.ip, keptSince: known.holder?.keptSince };
   }
 
   async #hold(pod: Pod, ip: string): Promise<Holder | null> {

@@ -83,13 +83,19 @@ export interface ContainerUsage extends AgentUsage {
   readonly name: string;
 }
 
+export interface Sandbox {
+  /** The pod's address; '' for a pod on the host network. */
+  readonly ip: string;
+  /** Time at which the sandbox was made, if the runtime has found it in place. A new one runs the init containers again. */
+  readonly keptSince?: number | undefined;
+}
+
 export interface Runtime {
   /**
    * Prepares what the containers of a pod share: address, folders. Idempotent.
    * @param ips null for a pod on the host network
-   * @returns the pod's address; '' for such a pod
    */
-  openPod(pod: Pod, ips: PodIps | null): Promise<{ readonly ip: string }>;
+  openPod(pod: Pod, ips: PodIps | null): Promise<Sandbox>;
   /** Fields that have no effect here, besides those that have none on any node. */
   readonly ignored?: FieldPaths;
   /** No program runs, so the spec alone decides whether a probe or a hook passes. */

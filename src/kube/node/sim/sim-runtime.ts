@@ -14,6 +14,7 @@ import type {
   PulledImage,
   RunningContainer,
   Runtime,
+  Sandbox,
   StartRequest,
 } from '../runtime/runtime.js';
 import { neverPullError, RuntimeError } from '../runtime/runtime.js';
@@ -62,13 +63,15 @@ export class SimRuntime implements Runtime {
     this.#random = random;
   }
 
-  async openPod(pod: Pod, ips: PodIps | null): Promise<{ ip: string }> {
+  async openPod(pod: Pod, ips: PodIps | null): Promise<Sandbox> {
     const { containers } = this.#of(pod);
     // Containers that were adopted have their volumes already.
     const context = this.#context;
     if (context !== undefined && containers.size === 0)
       await excusingSecrets(pod, context, (adapt) => checkVolumes(adapt(pod), context));
-    return { ip: ips === null ? '' : ips.take(pod.metadata.uid ?? '') };
+    // A simulated sandbox lasts as long as its pod, unless the pod has run on another runtime.
+    const isLost = containers.size === 0 && pod.status.containerStatuses?.some(({ state }) => state.running);
+    return { ip: ips === null ? '' : ips.take(pod.metadata.uid ?? ''), keptSince: isLost ? undefined : 0 };
   }
 
   podChanged(pod: Pod): void {

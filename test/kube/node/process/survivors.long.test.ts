@@ -69,13 +69,16 @@ describe('keel kube --node=process', skipFor(reason), () => {
       return isAlive(pid, began) ? [pid] : [];
     });
 
-  test('containers survive a kill -9, are adopted, and end with a clean stop', async () => {
+  test('containers survive a kill -9, and are adopted; after a clean stop the init containers run again', async () => {
     let client = await start();
     await client.resource(PODS).create('default', {
       apiVersion: 'v1',
       kind: 'Pod',
       metadata: { name: 'p', namespace: 'default' },
-      spec: { containers: [{ name: 'c', image: 'busybox', command: ['sleep', '1000'] }] },
+      spec: {
+        initContainers: [{ name: 'init', image: 'busybox', command: ['true'] }],
+        containers: [{ name: 'c', image: 'busybox', command: ['sleep', '1000'] }],
+      },
     });
     const before = await running(client);
     client.close();
@@ -94,5 +97,13 @@ describe('keel kube --node=process', skipFor(reason), () => {
     expect(pidsOf(uid)).toEqual(pids);
     await end('SIGTERM');
     expect(pidsOf(uid)).toEqual([]);
+    client = await start();
+    const restarts = async (): Promise<number[]> => {
+      const { status } = await running(client);
+      return [status.initContainerStatuses[0].restartCount, status.containerStatuses[0].restartCount];
+    };
+    await expect.poll(restarts).toEqual([1, 1]);
+    client.close();
+    await end('SIGTERM');
   });
 });
