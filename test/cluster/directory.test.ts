@@ -45,7 +45,7 @@ async function whileSuspended(pid: number, task: () => Promise<void>): Promise<v
 }
 
 describe('a local cluster', needsSystem('linux'), () => {
-  test('ignores commands in a copy of its directory, and can be stopped after a rename', async () => {
+  test('ignores commands in a copy of its directory, writes nothing at its old path, and can be stopped after a rename', async () => {
     await using cluster = await LocalCluster.of(['a']);
     const pids = await start(cluster, KEEL_PROGRAM);
     await expectNoEffectFromCopy(cluster, pids);
@@ -56,6 +56,8 @@ describe('a local cluster', needsSystem('linux'), () => {
     renameSync(copy.dir, oldPath);
     copy.dir = oldPath;
     expect(await copy.refused('stop')).toContain('no cluster is running');
+    // The member would create its next files in the copy, and damage both directories.
+    await expect.poll(() => pids.map(processState)).toEqual(['runs', 'gone']);
     expect(await cluster.refused('restart a')).toContain('was moved');
     await cluster.ok('stop');
     expect(pids.map(processState)).toEqual(['gone', 'gone']);
