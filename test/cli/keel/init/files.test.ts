@@ -248,7 +248,8 @@ describe('a mistake', () => {
   });
 
   test.each([
-    [['--replace-ca'], 'takes the round'],
+    [['--replace-ca'], 'needs an argument'],
+    [['--replace-ca=first'], 'takes the round'],
     [['--replace-ca=2'], 'the next is --replace-ca 1'],
     [['--replace-ca=1', 'd=10.0.0.4'], 'takes no other change'],
     [['--check', '--renew'], '--check only reads'],
