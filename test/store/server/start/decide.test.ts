@@ -298,7 +298,7 @@ test(
   () => {
     const counts = explore(directories(anyFiles), anyFlags);
     expect(Object.keys(counts).sort().join(' ')).toBe(
-      'accept-copy ask force found give-up import join lock open-log open-store refuse replace-log serve set-aside',
+      'accept-copy ask force found give-up import join lock open-log open-store rebuild refuse replace-log serve set-aside',
     );
   },
 );
