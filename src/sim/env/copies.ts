@@ -10,7 +10,11 @@ export function filesBelow(node: SimNode, path: string): string[] {
 }
 
 /** Copies files one after the other, as cp does, and calls `between` before each but the first. */
-export function copyFiles({ disk, stores }: SimNode, paths: readonly string[], between = (): void => {}) {
+export function copyFiles(
+  { disk, stores }: SimNode,
+  paths: readonly string[],
+  between = (): void => {},
+): Map<string, Buffer> {
   const copy = new Map<string, Buffer>();
   for (const path of paths) {
     if (copy.size > 0) between();
