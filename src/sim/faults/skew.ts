@@ -40,7 +40,6 @@ export const skew: FaultSpec = {
  */
 export function skewed({ nodes, skewed: ever }: SimCluster): string | null {
   if (!ever) return null;
-  for (const node of nodes) emptyIfStuck(node);
   const up = nodes.filter((node) => node.ready && !node.leaving);
   const some = up.filter(hasSkew);
   const none = up.filter((node) => !hasSkew(node));
@@ -62,11 +61,12 @@ function disarm(nodes: readonly SimNode[]): string | null {
  * Empties a member that cannot repair itself, as an operator would. That happens if the diverged state has reached the majority before it
  * was detected: the others then rebuild theirs from their logs, and differ again.
  */
-function emptyIfStuck(node: SimNode): void {
+export function emptyIfStuck(node: SimNode): void {
+  if (!node.member?.isDiverged) return;
   const { disk, config } = node;
   const { dataDir } = config;
   const tried = disk.list(memberFolder(dataDir)).some((name) => name.startsWith('damaged-'));
-  if (!node.member?.isDiverged || !tried || !readNote(disk, dataDir, 'state.diverged')) return;
+  if (!tried || !readNote(disk, dataDir, 'state.diverged')) return;
   node.rotten = true;
   node.crash('process');
   for (const part of ['store', 'log'] as const) noteDamage(disk, dataDir, part, 'an operator wants it empty');

@@ -1,7 +1,7 @@
 import { AlarmType } from '../../store/server/state/alarms.js';
 import type { SimCluster } from '../env/cluster.js';
 import type { SimNode } from '../env/node.js';
-import { skewed } from '../faults/skew.js';
+import { emptyIfStuck, skewed } from '../faults/skew.js';
 import { listText } from '../history/words.js';
 import type { ClientPort } from '../workload/client-port.js';
 import type { SimClient } from '../workload/sim-client.js';
@@ -86,6 +86,8 @@ export class Settle {
 
   #notReady(): string | null {
     const nodes = this.#cluster.nodes.filter((node) => !node.leaving);
+    // Without a planted divergence, a member that reports one has found a bug.
+    if (this.#cluster.skewed) for (const node of nodes) emptyIfStuck(node);
     const down = nodes.filter((node) => !node.ready).map((node) => node.name);
     if (down.length > 0) {
       // A member that stopped over a failed disk may have been restarted on one that failed again.
