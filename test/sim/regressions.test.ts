@@ -1,7 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import { Rng } from '../../src/base/util/rng.js';
 import { CompactionRequest, encodePutRequest, makePutRequest } from '../../src/base/wire/index.js';
 import { SimCluster } from '../../src/sim/env/cluster.js';
 import type { SimNode } from '../../src/sim/env/node.js';
+import { faultOf } from '../../src/sim/faults/registry.js';
+import { FaultScene } from '../../src/sim/faults/scene.js';
 import { drawOptions } from '../../src/sim/run/draw-options.js';
 import { run } from '../../src/sim/run/run.js';
 import { dataDirScenario } from '../../src/sim/scenarios/data-dir/scenario.js';
@@ -204,4 +207,26 @@ describe('the final checks of a run', () => {
     const stall = { id: 12_934, at: 100, kind: 'stall', who: [-1], forMs: 30_000, n: 12_934 };
     expect(run({ options, faults: [stall] }).violations).toEqual([]);
   });
+});
+
+describe('a write that the disk has lost', () => {
+  test.each(['stale-sector', 'misdirected'])(
+    '(%s) is not drawn together with a power cut, after which no member could tell it from a torn write',
+    (kind) => {
+      const cluster = new SimCluster({ seed: 5 });
+      cluster.startAll();
+      cluster.run(20_000, () => cluster.nodes.every((node) => node.ready));
+      cluster.run(5000);
+      const node = cluster.leader() as SimNode;
+      const scene = new FaultScene(cluster, () => {});
+      faultOf(kind).act(scene, { id: 0, at: 0, kind, who: [-1], forMs: 200, n: 0 }, [node], new Rng(1));
+      put(node, 'k');
+      cluster.run(100);
+      const synced = node.member?.inside.raft.stableIndex as number;
+      node.crash('none');
+      scene.keepAway(node, 10_000);
+      cluster.run(5000, () => node.member !== null);
+      expect(node.member?.inside.raft.lastIndex).toBe(synced);
+    },
+  );
 });

@@ -2,7 +2,7 @@ import { diskDefaults } from '../env/disk/disk-faults.js';
 import type { SimNode } from '../env/node.js';
 import type { FaultSpec } from './kinds.js';
 import { LASTING_MS } from './kinds.js';
-import { rotAtRest } from './rot.js';
+import { loseWrite, rotAtRest } from './rot.js';
 import type { FaultScene } from './scene.js';
 
 /** Makes an fsync take 10 ms to 30 s. */
@@ -83,14 +83,13 @@ export const misdirected: FaultSpec = {
   act: (scene, { forMs, n }, [node]) => misplace(scene, node, forMs, 512 * (1 + (n % 16))),
 };
 
-/** Loses or misdirects a write of the log. The process is killed first, so that the mark still covers the write. */
+/** Loses or misdirects the next write of the log. */
 function misplace(scene: FaultScene, node: SimNode, forMs: number, shift: number): void {
   if (!scene.mayDamage(node)) return;
   node.rotten = true;
   node.disk.remember((path) => path.endsWith('.wal'));
   scene.later(forMs, () => {
-    node.crash('process');
-    for (const what of node.disk.undo(shift)) scene.note(`not written on ${node.name}: ${what}`);
+    for (const line of loseWrite(node, shift)) scene.note(line);
     scene.restart(node, 300);
   });
 }

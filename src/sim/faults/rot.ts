@@ -52,7 +52,14 @@ export function rotTail(node: SimNode, rng: Rng): string {
   return `rot in ${path} at ${offset}, ${end - offset} bytes before its end`;
 }
 
-/** After a power cut the mark may lag, and rot behind it cannot be told from a torn write (store/storage/wal/DESIGN.md). */
+/** Kills a member, and undoes the write that its disk has remembered. @returns lines for the timeline */
+export function loseWrite(node: SimNode, shift: number): string[] {
+  node.crash('process');
+  if (node.lostPower) return [spared(node)];
+  return node.disk.undo(shift).map((what) => `not written on ${node.name}: ${what}`);
+}
+
+/** After a power cut the mark may lag, and damage behind it cannot be told from a torn write (store/storage/wal/DESIGN.md). */
 function spared(node: SimNode): string {
   return `the log of ${node.name} is spared, since it has not been opened after a power cut`;
 }
