@@ -9,11 +9,15 @@ const PLACES_MIN = 256;
 const SLACK_BYTES = 1 << 20;
 /** Slots that repacking looks at for each new row. */
 const REPACK_PLACES = 16;
+/** The hand that follows the time visits every slot once in this time. */
+const AGING_MS = 15_000;
+/** Seconds that an unread row stays. A client that lists once a minute still finds its rows. */
+const UNREAD_SECONDS_MAX = 70;
 
 /**
  * Rows by revision, bounded in bytes. The row of a revision never changes, so that no entry is stale. Each row has four
  * slots, chosen by its revision. If the bytes are used up, a clock hand moves over the slots and evicts rows that were
- * not read since its last pass.
+ * not read since its last pass. Another hand moves with the time, and evicts rows that nobody reads although there is room.
  */
 export class RowCache {
   #bytesMax: number;
@@ -25,6 +29,10 @@ export class RowCache {
   #subs = new Uint32Array(PLACES_MIN);
   /** 1: read since the clock hand passed. */
   #hot = new Uint8Array(PLACES_MIN);
+  /** The second in which each row was added or last read. */
+  #usedAt = new Uint32Array(PLACES_MIN);
+  #second = 0;
+  #agedAt = 0;
   /** Holds copies of the cached rows, because the original buffers share their memory with rows that are not cached. */
   readonly #slab = new Slab();
   /** Bytes of cached rows in each slab that has any. */
@@ -54,6 +62,7 @@ export class RowCache {
     const place = this.#find(main, sub);
     if (place < 0) return null;
     this.#hot[place] = 1;
+    this.#usedAt[place] = this.#second;
     return this.#rows[place] as Buffer;
   }
 
@@ -61,9 +70,9 @@ export class RowCache {
     const cost = row.length + OVERHEAD_BYTES;
     if (cost > this.bytesMax || this.#find(main, sub) >= 0) return;
     while (this.#bytes + cost > this.bytesMax) this.#advance();
-    if (this.#length * 2 >= this.#rows.length) this.#grow();
-    if (this.#slabBytes > 2 * this.#bytes + SLACK_BYTES) this.#repack();
-    this.#put(main, sub, this.#copy(row), 0);
+    if (this.#length * 2 >= this.#rows.length) this.#rehash(this.#rows.length * 2);
+    this.#repack(REPACK_PLACES);
+    this.#put(main, sub, this.#copy(row));
   }
 
   /** @returns whether the row was cached */
@@ -73,6 +82,23 @@ export class RowCache {
     return place >= 0;
   }
 
+  /** Evicts rows that nobody has read for long, and gives back their memory. @param now ms on the monotonic clock */
+  age(now: number): void {
+    const places = this.#rows.length;
+    const handAt = (ms: number): number => Math.floor((ms / AGING_MS) * places);
+    const from = handAt(Math.max(this.#agedAt, now - AGING_MS));
+    const to = handAt(now);
+    this.#agedAt = now;
+    this.#second = Math.floor(now / 1000);
+    for (let hand = from; hand < to && this.#length > 0; hand++) {
+      const place = hand % places;
+      const isUnread = this.#second - this.#usedAt[place]! > UNREAD_SECONDS_MAX;
+      if (isUnread && this.#rows[place] !== null) this.#clear(place);
+    }
+    this.#repack(to - from);
+    if (places > PLACES_MIN && this.#length * 16 < places) this.#rehash(places / 2);
+  }
+
   #find(main: number, sub: number): number {
     const first = this.#firstPlace(main, sub);
     for (let place = first; place < first + WAYS; place++)
@@ -80,7 +106,8 @@ export class RowCache {
     return -1;
   }
 
-  #put(main: number, sub: number, row: Buffer, hot: number): void {
+  /** @returns the row's slot */
+  #put(main: number, sub: number, row: Buffer): number {
     const first = this.#firstPlace(main, sub);
     let place = first;
     while (place < first + WAYS && this.#rows[place] !== null) place++;
@@ -94,9 +121,11 @@ export class RowCache {
     this.#rows[place] = row;
     this.#mains[place] = main;
     this.#subs[place] = sub;
-    this.#hot[place] = hot;
+    this.#hot[place] = 0;
+    this.#usedAt[place] = this.#second;
     this.#bytes += row.length + OVERHEAD_BYTES;
     this.#length++;
+    return place;
   }
 
   #clear(place: number): void {
@@ -125,8 +154,9 @@ export class RowCache {
   }
 
   /** Moves some rows out of slabs that are mostly garbage: one row keeps its whole slab alive. */
-  #repack(): void {
-    for (let i = 0; i < REPACK_PLACES; i++) {
+  #repack(places: number): void {
+    if (this.#slabBytes <= 2 * this.#bytes + SLACK_BYTES) return;
+    for (let i = 0; i < places; i++) {
       this.#repackHand = (this.#repackHand + 1) % this.#rows.length;
       const row = this.#rows[this.#repackHand] as Buffer | null;
       if (row === null || 2 * (this.#liveBytes.get(row.buffer) ?? 0) >= row.buffer.byteLength) continue;
@@ -143,19 +173,22 @@ export class RowCache {
     else this.#clear(place);
   }
 
-  #grow(): void {
-    const [rows, mains, subs, hot] = [this.#rows, this.#mains, this.#subs, this.#hot];
-    const places = rows.length * 2;
+  #rehash(places: number): void {
+    const [rows, mains, subs, hot, usedAt] = [this.#rows, this.#mains, this.#subs, this.#hot, this.#usedAt];
     this.#rows = new Array<Buffer | null>(places).fill(null);
     this.#mains = new Float64Array(places);
     this.#subs = new Uint32Array(places);
     this.#hot = new Uint8Array(places);
+    this.#usedAt = new Uint32Array(places);
     this.#bytes = 0;
     this.#length = 0;
     this.#hand = 0;
     for (let i = 0; i < rows.length; i++) {
       const row = rows[i] as Buffer | null;
-      if (row !== null) this.#put(mains[i] as number, subs[i] as number, row, hot[i] as number);
+      if (row === null) continue;
+      const place = this.#put(mains[i] as number, subs[i] as number, row);
+      this.#hot[place] = hot[i] as number;
+      this.#usedAt[place] = usedAt[i] as number;
     }
   }
 

@@ -459,9 +459,10 @@ export class MvccStore {
     return false;
   }
 
-  /** Called now and then, to end waiting reads whose callers have left. */
-  tick(): void {
+  /** Ends waiting reads whose callers have left, and drops cached rows that nobody reads. @param now ms on the monotonic clock */
+  tick(now: number): void {
     this.#reads.tick();
+    this.#space.cache.age(now);
   }
 
   /** A compaction begins once the readers below its revision have copied their part of the index. The copying never waits for a client. */

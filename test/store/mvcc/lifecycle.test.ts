@@ -75,7 +75,7 @@ describe.each<[string, Read, (result: never) => readonly Buffer[]]>([
     const [caller, cb] = [{ isOver: false }, vi.fn()];
     read(subject.store, cb, caller);
     caller.isOver = true;
-    subject.store.tick();
+    subject.store.tick(0);
     expect(cb.mock.calls).toEqual([[null, 'abandoned']]);
   });
 });

@@ -132,3 +132,17 @@ it('the row cache gives back the memory between its rows after most of them were
   const heldBytes = [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
   expect(heldBytes).toBeLessThan(3 * cache.bytes);
 });
+
+it('the row cache keeps a row that is read once a minute, and drops the others within three minutes', () => {
+  const cache = new RowCache(64 << 20);
+  const mains = Array.from({ length: 5000 }, (_, i) => i + 2);
+  for (const main of mains) cache.set(main, 0, ROW);
+  const read = mains.filter((main) => main % 100 === 0 && cache.get(main, 0) !== null);
+  for (let ms = 0; ms <= 300_000; ms += 100) {
+    cache.age(ms);
+    if (ms % 60_000 === 0) expect(read.filter((main) => cache.get(main, 0) === null)).toEqual([]);
+    if (ms === 180_000) expect(cache.bytes).toBe(read.length * 1000);
+  }
+  const slabs = new Set(read.map((main) => cache.get(main, 0)?.buffer));
+  expect(slabs.size).toBeLessThan(40);
+});

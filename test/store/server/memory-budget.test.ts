@@ -98,6 +98,23 @@ describe('the log of a member with a memory budget', () => {
   });
 });
 
+describe('the log of a leader without a memory budget', () => {
+  test('stays in memory for seconds only while a connected follower takes nothing', () => {
+    const cluster = new Cluster({ memoryBudget: 0 });
+    const stuck = cluster.follower;
+    stuck.hangDisk();
+    cluster.fill(40, 100_000);
+    expect(raftOf(cluster.lead).logBytes).toBeGreaterThan(3 << 20);
+    cluster.run(11_000);
+    expect(cluster.lead.member?.inside.hub.activeSince(memberOf(stuck).memberId)).toBeGreaterThanOrEqual(0);
+    expect(raftOf(cluster.lead).logBytes).toBeLessThan(1 << 20);
+    stuck.releaseDisk();
+    cluster.run(20_000, () => raftOf(stuck).appliedIndex === raftOf(cluster.lead).commitIndex);
+    expect(memberOf(stuck).metrics().keys).toBe(40);
+    expect(cluster.lines.filter(({ msg }) => msg === 'receiving database snapshot')).toEqual([]);
+  });
+});
+
 describe('a member with a memory budget', () => {
   test('shrinks its caches while its process is near the budget, and lets them grow again', () => {
     const cluster = new Cluster({}, 1);

@@ -50,10 +50,10 @@ export class EventLog {
     this.trim(bytesMax);
   }
 
-  /** Drops the oldest revisions until the rest fits into `bytesMax`. */
-  trim(bytesMax: number): void {
+  /** Drops the oldest revisions until the rest fits into `bytesMax`, but none after `upTo`. */
+  trim(bytesMax: number, upTo = this.last): void {
     const isTooLarge = (): boolean => this.#revisions.length > this.#revisionsMax || this.#bytes > bytesMax;
-    while (this.#revisions.length > 0 && isTooLarge()) {
+    while (this.#first <= Math.min(upTo, this.last) && isTooLarge()) {
       this.#bytes -= bytesOfChanges(this.#revisions.shift() as Changes);
       this.#first++;
     }

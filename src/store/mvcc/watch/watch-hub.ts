@@ -28,6 +28,8 @@ const LIVE_EVENTS_MAX = 100_000;
 const TURN_EVENTS_MAX = 10_000;
 /** Bytes of the event log while no watcher is late. Events that are dropped this soon cost no full garbage collection. */
 const SYNCED_LOG_BYTES = 512 << 10;
+/** Events that have been in the event log for a whole sweep are dropped, until it is no larger than this. */
+const OLD_LOG_BYTES = 64 << 10;
 /** Interval at which memory and pins are taken from watchers that do not read, ms. */
 const SWEEP_MS = 1000;
 
@@ -62,6 +64,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   #hasEnded = false;
   #now = 0;
   #sweptAt = 0;
+  #revisionAtSweep = 0;
   /** The count of sent events at the end of the last step. */
   #sentAtStep = 0;
 
@@ -244,6 +247,8 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     this.#sweptAt = now;
     this.#retention.sweep(now);
     this.#catchUp.sweep();
+    this.log.trim(OLD_LOG_BYTES, this.#revisionAtSweep);
+    this.#revisionAtSweep = this.revision;
   }
 
   /**

@@ -272,7 +272,7 @@ function makeControl(
 /** Makes the ticker, and the parts that act only on its ticks. */
 function makeTimed(
   base: Base,
-  { kept, memory }: Replication,
+  { trimmed, kept, memory }: Replication,
   { proposer, reads, gate, leases, agreement }: Requests,
   {
     initialAuth,
@@ -319,6 +319,7 @@ function makeTimed(
     finder,
     stalls,
     agreement,
+    trimmed,
     kept,
     // The memory budget resizes its pools before the disk watch reads them.
     memory,

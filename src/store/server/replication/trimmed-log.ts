@@ -7,6 +7,8 @@ import type { Wal, WalCursor } from '../../storage/wal/index.js';
 
 /** Bytes of applied entries that stay in memory although no follower needs them. */
 const REPLICATED_BYTES_MAX = 512 << 10;
+/** A follower that is connected but takes nothing keeps entries in memory for once to twice this time. */
+const RECENT_MS = 5000;
 
 export interface TrimmedLogParts {
   readonly log: Logger;
@@ -35,6 +37,8 @@ export class TrimmedLog implements OlderLog {
   #terms: { readonly index: number; readonly term: number }[] = [];
   /** Bytes of entries left in raft's memory after the last attempt to trim. */
   #left = 0;
+  /** The applied index at the last two moments that were RECENT_MS apart. */
+  #recent = { earlier: 0, later: 0, at: 0 };
   readonly #cursors = new Map<bigint, WalCursor>();
   /** Followers for which entries were read in this turn. */
   readonly #served = new Set<bigint>();
@@ -96,6 +100,12 @@ export class TrimmedLog implements OlderLog {
     }
   }
 
+  tick(now: number): void {
+    if (now - this.#recent.at < RECENT_MS) return;
+    this.#recent = { earlier: this.#recent.later, later: this.appliedIndex, at: now };
+    this.#left = 0;
+  }
+
   turnEnded(): void {
     const { raft, wake } = this.#parts;
     if (this.#served.size > 0) {
@@ -109,7 +119,8 @@ export class TrimmedLog implements OlderLog {
     // The log is trimmed in steps, since each step copies raft's list of entries.
     if (raft.logBytes <= Math.max(wanted, this.#left + wanted / 4)) return;
     const forced = raft.compactableTo((pools.caches / 2) * scale);
-    this.#trim(Math.max(forced, Math.min(raft.compactableTo((3 * wanted) / 4), this.#replicated())));
+    const unneeded = Math.max(this.#replicated(), this.#recent.earlier);
+    this.#trim(Math.max(forced, Math.min(raft.compactableTo((3 * wanted) / 4), unneeded)));
     // If entries stayed only because they are not applied and synced yet, try again next turn, even if no new entries arrive.
     this.#left = forced === raft.appliedStableIndex && forced < raft.commitIndex ? 0 : raft.logBytes;
   }

@@ -118,7 +118,7 @@ class Story {
   #leave({ reader, caller }: Asked): void {
     caller.isOver = true;
     reader.leave();
-    this.subject.store.tick();
+    this.subject.store.tick(0);
   }
 
   #range(): RangeRequest {

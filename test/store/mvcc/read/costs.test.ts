@@ -198,7 +198,7 @@ describe('beside clients that have stopped reading', () => {
     const reader = ask(subject, {}, caller);
     subject.loop.run();
     caller.isOver = true;
-    subject.store.tick();
+    subject.store.tick(0);
     expect(reader.outcome).toBe('abandoned');
   });
 });

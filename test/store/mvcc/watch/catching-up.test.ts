@@ -42,6 +42,19 @@ describe('the rows that late watchers read', () => {
     expect({ events: events.length, rows: subject.disk.rowsFetched }).toEqual({ events: 20, rows: 0 });
   });
 
+  it('include those of the last revisions once a stream has been full for two seconds', () => {
+    const rowsReadAfter = (seconds: number): number => {
+      const subject = new WatchedStore();
+      const client = subject.watch().stall();
+      subject.put('k', 'x'.repeat(100_000), 20).toDisk();
+      for (let second = 1; second <= seconds; second++) subject.store.watch.tick(second * 1000);
+      expect(client.resume().events()).toHaveLength(20);
+      return subject.disk.rowsFetched;
+    };
+    expect(rowsReadAfter(1)).toBe(0);
+    expect(rowsReadAfter(2)).toBe(20);
+  });
+
   it('are read without blocking, and a chunk at a time', () => {
     const subject = filled({ readChunkBytes: 1000 });
     for (const n of numbers(0, 200)) subject.write(opDel(keyAt(n)));
