@@ -1,5 +1,13 @@
 import { diskTimes } from '../../../base/util/collections/histogram.js';
-import type { Env, IoCallback, KvBatch, KvStore, TimerHandle, Timers } from '../../../base/util/interfaces/env.js';
+import type {
+  Clock,
+  Env,
+  IoCallback,
+  KvBatch,
+  KvStore,
+  TimerHandle,
+  Timers,
+} from '../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import { BatchFill } from './batch-fill.js';
 import { Bucket } from './bucket.js';
@@ -13,9 +21,13 @@ import type { BackendOptions } from './options.js';
 import type { Overlay } from './overlay.js';
 import { rowCrc } from './row.js';
 
-/** Once LevelDB's log, and so its memtable, holds this many bytes, they are written to a table after REST_MS without a flush. */
-const REST_BYTES = 4 << 20;
+/**
+ * Once LevelDB's log, and so its memtable, holds this many bytes, they are written to a table after REST_MS without a flush, or with the
+ * first flush that comes MEMTABLE_MS after the last such table.
+ */
+const REST_BYTES = 2 << 20;
 const REST_MS = 2000;
+const MEMTABLE_MS = 30_000;
 /**
  * Once this many bytes of rows are waiting, a flush waits only a tenth of its usual time. The fixed costs of a flush no longer matter at
  * that size, and rows that stay in memory for long are freed only by a full garbage collection.
@@ -49,6 +61,7 @@ export interface FlusherOwner {
  */
 export class Flusher {
   readonly commits = diskTimes();
+  readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #log: Logger;
   readonly #options: BackendOptions;
@@ -64,6 +77,7 @@ export class Flusher {
   #movingLog = false;
   /** Bytes flushed since we last made LevelDB write its log to a table. */
   #logBytes = 0;
+  #movedAt: number;
   #restTimer: TimerHandle | null = null;
 
   /** Whether an apply was closed since the last freeze. */
@@ -81,6 +95,8 @@ export class Flusher {
   #closed = false;
 
   constructor(env: Env, loaded: Loaded, overlay: Overlay, options: BackendOptions, owner: FlusherOwner) {
+    this.#clock = env.clock;
+    this.#movedAt = env.clock.now();
     this.#timers = env.timers;
     this.#log = env.log.with({ caller: 'store/storage/backend/flusher.ts' });
     this.#options = options;
@@ -283,12 +299,15 @@ export class Flusher {
 
   /**
    * Makes LevelDB write its log to a table once many number rows have accumulated, since a number row can be removed only when its flush is
-   * in a table. It does the same in an idle period after heavy writing, which frees memory and shortens the next start.
+   * in a table. It does the same with rows that have been in the memtable for long, which frees memory and shortens the next start.
    */
   #maybeMoveLog(): void {
     const { flush, window } = this.#flushed;
-    if (flush - Math.max(window, this.#tableFlush + 1) >= this.#options.numbersMax) this.#moveLog();
-    else if (this.#logBytes >= REST_BYTES && !this.#closed) {
+    const hasManyNumbers = flush - Math.max(window, this.#tableFlush + 1) >= this.#options.numbersMax;
+    const hasManyRows = this.#logBytes >= REST_BYTES && !this.#closed;
+    const isOld = this.#clock.now() - this.#movedAt >= MEMTABLE_MS;
+    if (hasManyNumbers || (hasManyRows && isOld && !this.#paused)) this.#moveLog();
+    else if (hasManyRows) {
       this.#restTimer = this.#timers.set(REST_MS, () => {
         this.#restTimer = null;
         if (!this.#paused) this.#moveLog();
@@ -300,6 +319,7 @@ export class Flusher {
     if (this.#movingLog) return;
     this.#movingLog = true;
     this.#logBytes = 0;
+    this.#movedAt = this.#clock.now();
     const { flush } = this.#flushed;
     const store = this.#store;
     store.compactRange(NOWHERE_GTE, NOWHERE_LT, (err) => {

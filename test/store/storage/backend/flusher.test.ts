@@ -294,15 +294,15 @@ describe("LevelDB's log", () => {
     expect([flushNumbers(rig), rig.take('compact').length]).toEqual([[2, 3, 4], 2]);
   });
 
-  /** Applies one row, and then replaces it, so that the overlay has 4 MiB and the flush is small. */
+  /** Applies one row, and then replaces it, so that the overlay has 2 MiB and the flush is small. */
   function writeMuch({ rig, backend }: ReturnType<typeof setUp>, less = 0): void {
-    backend.put(Bucket.lease, b('a'), Buffer.alloc((4 << 20) - 201 - less));
+    backend.put(Bucket.lease, b('a'), Buffer.alloc((2 << 20) - 201 - less));
     backend.del(Bucket.lease, b('a'));
     apply(backend, {});
     rig.flush(backend);
   }
 
-  test('goes to a table after 4 MiB of flushes and two seconds without one', () => {
+  test('goes to a table after 2 MiB of flushes and two seconds without one', () => {
     const made = setUp();
     const { rig, backend, flushRow } = made;
     writeMuch(made, 202);
@@ -317,6 +317,20 @@ describe("LevelDB's log", () => {
     expect(rig.take('compact')).toEqual(['compact log']);
     flushRow();
     expect(rig.timers.size).toBe(0);
+  });
+
+  test('goes to a table within half a minute of 2 MiB, even if the flushes never pause', () => {
+    const made = setUp();
+    const { rig, flushRow } = made;
+    const flushFor = (seconds: number): string[] => {
+      for (let second = 0; second < seconds; second++) {
+        rig.pass(1000);
+        flushRow();
+      }
+      return rig.take('compact');
+    };
+    writeMuch(made);
+    expect([flushFor(20), flushFor(12), flushFor(40)]).toEqual([[], ['compact log'], []]);
   });
 
   test('is left alone from the close on', () => {
