@@ -13,6 +13,13 @@ const BUSY_MS = 10;
 const BUSY_BYTES_PER_MS = 1 << 10;
 /** Pause after a full collection while memory is plenty, for each MiB of the heap. It bounds their cost under heavy load. */
 const PAUSE_MS_PER_MIB = 40;
+/**
+ * A full collection also begins when the garbage, added up over time, equals the heap held for this long. With a heap of 20 MiB, that is
+ * 4 MiB for 25 s. It bounds the garbage of a quiet member, while a busy one reaches `garbageBytes` first.
+ */
+const HELD_MS = 5000;
+/** Garbage that is not worth a collection, however long it stays. */
+const GARBAGE_BYTES_IGNORED = 1 << 20;
 /** Part of the budget in use from which memory counts for more than time. */
 const SCARCE = 0.4;
 /** Young objects that V8 collects by itself soon enough, even under the smallest budget. */
@@ -35,6 +42,10 @@ export function collectBuffers(limits: () => { garbageBytes: number; budget: num
   /** Smallest size of the buffers since the last collection of any kind, and since the last full one. */
   let afterAny = last;
   let afterFull = last;
+  let sizeAfterFull = oldBytes();
+  /** What has outlived minor collections since the last full one, and that size added up over time. */
+  let promoted = 0;
+  let heldByteMs = 0;
   let isMarking = false;
   let lookedAt = performance.now();
   let busyAt = lookedAt;
@@ -47,18 +58,24 @@ export function collectBuffers(limits: () => { garbageBytes: number; budget: num
       busyAt = performance.now();
       lookIn(BUSY_MS);
     }
-    if (!kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) return;
-    isMarking = false;
-    markedAt = performance.now();
-    afterFull = bufferBytes();
+    if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) {
+      isMarking = false;
+      markedAt = performance.now();
+      afterFull = bufferBytes();
+      sizeAfterFull = oldBytes();
+      heldByteMs = 0;
+    }
+    promoted = oldBytes() - sizeAfterFull;
   }).observe({ entryTypes: ['gc'] });
 
   const isScarce = (): boolean => budget > 0 && anonymousBytes() > budget * SCARCE;
 
-  const collectSome = (): void => {
+  const mayMark = (hurries: boolean): boolean =>
+    !isMarking && (hurries || lookedAt - markedAt >= (PAUSE_MS_PER_MIB * heapBytes()) / 2 ** 20);
+
+  const collectSome = (isHeldLong: boolean): void => {
     const hurries = isScarce();
-    const pauseMs = hurries ? 0 : (PAUSE_MS_PER_MIB * getHeapStatistics().used_heap_size) / 2 ** 20;
-    const beginsMarking = !isMarking && afterAny - afterFull > garbageBytes / 2 && lookedAt - markedAt >= pauseMs;
+    const beginsMarking = (isHeldLong || afterAny - afterFull > garbageBytes / 2) && mayMark(hurries);
     // V8 looks at this flag after a minor collection. It then marks in the background, where `collect()` would stop the program.
     if (beginsMarking) setFlagsFromString('--stress-incremental-marking');
     collect({ type: 'minor' });
@@ -77,10 +94,12 @@ export function collectBuffers(limits: () => { garbageBytes: number; budget: num
     if (budget > 0 && youngObjectBytes() > Math.max(garbageBytes, YOUNG_BYTES_USUAL) && isScarce()) collect();
     const [now, bytes] = [performance.now(), bufferBytes()];
     if (Math.abs(bytes - last) > (now - lookedAt) * BUSY_BYTES_PER_MS) busyAt = now;
+    heldByteMs += Math.max(0, promoted - GARBAGE_BYTES_IGNORED) * (now - lookedAt);
     [lookedAt, last] = [now, bytes];
     afterAny = Math.min(afterAny, bytes);
     afterFull = Math.min(afterFull, bytes);
-    if (bytes - afterAny > garbageBytes / 3) collectSome();
+    const isHeldLong = heldByteMs > HELD_MS * heapBytes() && mayMark(false);
+    if (isHeldLong || bytes - afterAny > garbageBytes / 3) collectSome(isHeldLong);
     lookIn(Math.min(BUSY_MS + now - busyAt, budget > 0 ? REST_WITH_BUDGET_MS : REST_MS));
   };
 
@@ -93,6 +112,15 @@ export function collectBuffers(limits: () => { garbageBytes: number; budget: num
 
 function youngObjectBytes(): number {
   return getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')?.space_used_size ?? 0;
+}
+
+function heapBytes(): number {
+  return getHeapStatistics().used_heap_size;
+}
+
+/** Right after a minor collection, this is what only a full collection can free. */
+function oldBytes(): number {
+  return heapBytes() - youngObjectBytes() + bufferBytes();
 }
 
 function bufferBytes(): number {

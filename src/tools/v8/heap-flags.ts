@@ -5,6 +5,10 @@ import { usesTrick } from '../../base/util/runtime/tricks.js';
 const GROWTH_PERCENT_MAX = 400;
 /** V8's own rule allows at least this growth too. */
 const GROWTH_PERCENT_MIN = 30;
+/** The young generation grows beyond this size only while BUSY_COLLECTIONS take place within BUSY_MS. V8 hardly ever shrinks it again. */
+const YOUNG_BYTES_QUIET = 8 << 20;
+const BUSY_COLLECTIONS = 20;
+const BUSY_MS = 2000;
 
 /**
  * Stops the growth of the young generation, which costs a member memory. V8's own limit cannot be set after the start.
@@ -14,8 +18,13 @@ const GROWTH_PERCENT_MIN = 30;
 export function keepYoungGenerationSmall(bytesMax: number): void {
   if (!usesTrick('small-young')) return;
   let factor = 2;
-  new PerformanceObserver(() => {
-    const wanted = youngBytes() < bytesMax ? 2 : 1;
+  const collectedAt: number[] = [];
+  new PerformanceObserver((list) => {
+    const now = performance.now();
+    collectedAt.push(...list.getEntries().map(() => now));
+    collectedAt.splice(0, collectedAt.length - BUSY_COLLECTIONS);
+    const isBusy = collectedAt.length === BUSY_COLLECTIONS && now - collectedAt[0]! < BUSY_MS;
+    const wanted = youngBytes() < (isBusy ? bytesMax : Math.min(bytesMax, YOUNG_BYTES_QUIET)) ? 2 : 1;
     if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
     factor = wanted;
   }).observe({ entryTypes: ['gc'] });

@@ -82,6 +82,25 @@ test('the trick small-young keeps the young generation of a member from growing 
   expect(await onAndOff('small-young', program)).toEqual(['true', 'false']);
 });
 
+test('the trick small-young lets the young generation grow further only while collections come in quick succession', async () => {
+  const program = (msPerTurn: number) => `import { getHeapSpaceStatistics } from 'node:v8';
+     import { keepYoungGenerationSmall } from ${built('dist/tools/v8/heap-flags.js')};
+     let now = 0;
+     performance.now = () => now;
+     keepYoungGenerationSmall(32 << 20);
+     const kept = [];
+     let most = 0;
+     for (let turn = 0; turn < 700; turn++) {
+       kept[turn % 100] = Array.from({ length: 5000 }, (_, i) => ({ i }));
+       now += ${msPerTurn};
+       await new Promise(setImmediate);
+       most = Math.max(most, getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size);
+     }
+     console.log(most > 20 << 20);`;
+  expect(await onAndOff('small-young', program(1))).toEqual(['true', 'true']);
+  expect(await onAndOff('small-young', program(1000))).toEqual(['false', 'true']);
+});
+
 test('the trick buffer-gc makes V8 begin to mark the heap after a few MiB of old buffers', async () => {
   const program = `import { constants, PerformanceObserver } from 'node:perf_hooks';
      import { collectBuffers } from ${built('dist/tools/v8/buffer-gc.js')};
@@ -101,6 +120,37 @@ test('the trick buffer-gc makes V8 begin to mark the heap after a few MiB of old
      for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
      console.log(hasBegun);`;
   expect(await onAndOff('buffer-gc', program)).toEqual(['true', 'false']);
+});
+
+test('the trick buffer-gc collects a few MiB of old garbage after some seconds, and leaves a clean heap alone', async () => {
+  const program = `import { constants, PerformanceObserver } from 'node:perf_hooks';
+     import { runInNewContext } from 'node:vm';
+     import { setFlagsFromString } from 'node:v8';
+     import { collectBuffers } from ${built('dist/tools/v8/buffer-gc.js')};
+     let hasBegun = false;
+     new PerformanceObserver((list) => {
+       hasBegun ||= list.getEntries().some(({ detail }) => detail.kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL);
+     }).observe({ entryTypes: ['gc'] });
+     let look = null;
+     let now = 0;
+     globalThis.setTimeout = (fn) => ((look = fn), { unref() {} });
+     performance.now = () => now;
+     collectBuffers(() => ({ garbageBytes: 48 << 20, budget: 0 }));
+     setFlagsFromString('--expose-gc');
+     const collect = runInNewContext('gc');
+     const beginsWithin = async (seconds) => {
+       collect({ type: 'minor' });
+       for (let second = 0; second < seconds; second++) {
+         now += 1000;
+         look?.();
+         for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
+       }
+       return hasBegun;
+     };
+     const whileClean = await beginsWithin(60);
+     globalThis.kept = Buffer.alloc(4 << 20);
+     console.log(whileClean, await beginsWithin(20));`;
+  expect(await onAndOff('buffer-gc', program)).toEqual(['false true', 'false false']);
 });
 
 test('the trick buffer-gc frees young objects that have outgrown the room for garbage in a budget', async () => {
