@@ -184,7 +184,8 @@ export class Cluster {
   /** A new connection, which the caller closes. */
   connect(endpoint: string, user = this.user): RawClient {
     const { caFile } = this;
-    return new RawClient(endpoint, { ...(caFile && { ca: readFileSync(caFile) }), ...(user && { user }) });
+    const own = this.options.clientCertAuth && { cert: readFileSync(this.pki.cert), key: readFileSync(this.pki.key) };
+    return new RawClient(endpoint, { ...(caFile && { ca: readFileSync(caFile) }), ...own, ...(user && { user }) });
   }
 
   /** Status of each member that runs and is not paused. Members that do not answer are left out. */

@@ -167,6 +167,7 @@ export class Layout {
   #tlsFlags(): string[] {
     const forClients = this.hasTls('clients') ? this.pki : this.options.certificate;
     const flags = forClients ? ['--cert-file', forClients.cert, '--key-file', forClients.key] : [];
+    if (this.options.clientCertAuth) flags.push('--client-cert-auth', '--trusted-ca-file', this.pki.authority.caFile);
     return this.hasTls('peers') ? [...flags, ...peerTlsFlags(this.pki), '--peer-client-cert-auth'] : flags;
   }
 }

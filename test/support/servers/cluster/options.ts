@@ -46,6 +46,8 @@ export interface ClusterOptions {
   lossyDisk?: boolean;
   /** The listeners that speak TLS only, with the certificate in `Cluster.pki`. Peers must show one too. */
   tls?: 'clients' | 'peers' | 'both';
+  /** Clients of TLS must show a certificate too. The cluster's own connections show the one in `Cluster.pki`. */
+  clientCertAuth?: boolean;
   /** `Cluster.start` adds the users `ROOT` and `APP` with etcdctl, and enables authentication. */
   users?: boolean;
   /** The prefix of the keys that `APP` may read and write. Default: all keys. */
