@@ -7,7 +7,10 @@ export interface Sample {
   readonly member: string;
   /** ms since the run began */
   readonly at: number;
+  readonly isLeader: boolean;
   readonly residentBytes: number;
+  /** RssAnon: the resident size without mapped files, such as Node's program. */
+  readonly anonymousBytes: number;
   /** Heap size after the last full garbage collection; 0 if there was none yet. */
   readonly heapBytes: number;
   readonly fds: number;
@@ -30,6 +33,7 @@ export async function sampleAll(cluster: Cluster, began: number): Promise<Sample
   return seen.map(({ member, statusMs, status }) => ({
     member: member.name,
     at: performance.now() - began,
+    isLeader: status.leader === status.memberId,
     ...processMetrics(member),
     statusMs,
     revision: status.revision,
@@ -46,14 +50,17 @@ async function look(cluster: Cluster, member: Member) {
   return { member, statusMs: performance.now() - start, status: status.value };
 }
 
+type ProcessMetrics = Pick<Sample, 'residentBytes' | 'anonymousBytes' | 'heapBytes' | 'fds' | 'threads'>;
+
 /** From /proc: Linux only. */
-function processMetrics({ name, process }: Member): Pick<Sample, 'residentBytes' | 'heapBytes' | 'fds' | 'threads'> {
+function processMetrics({ name, process }: Member): ProcessMetrics {
   const { pid } = process;
   if (pid === undefined) throw new Error(`${name} is gone`);
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
   const field = (what: string): number => Number(new RegExp(`^${what}:\\s+(\\d+)`, 'm').exec(status)?.[1] ?? 0);
   return {
     residentBytes: field('VmRSS') * 1024,
+    anonymousBytes: field('RssAnon') * 1024,
     heapBytes: lastHeap(process.log()),
     fds: readdirSync(`/proc/${pid}/fd`).length,
     threads: field('Threads'),
@@ -67,14 +74,22 @@ function lastHeap(log: string): number {
   return match === null ? 0 : Number(match[1]) * 2 ** 20;
 }
 
-/** Blocks that the files take. A file may go between the listing and the look at it. */
 function diskMetrics(folder: string): Pick<Sample, 'storeBytes' | 'logBytes'> {
   const metrics = { storeBytes: 0, logBytes: 0 };
-  for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
-    const blocks = statSync(join(folder, file), { throwIfNoEntry: false })?.blocks ?? 0;
-    metrics[file.endsWith('.wal') ? 'logBytes' : 'storeBytes'] += 512 * blocks;
-  }
+  for (const { path, bytes } of filesUnder(folder)) metrics[path.endsWith('.wal') ? 'logBytes' : 'storeBytes'] += bytes;
   return metrics;
+}
+
+/** Lists a directory and all that is below it, with the bytes of their blocks. Any of them may be deleted meanwhile. */
+export function filesUnder(path: string): { path: string; bytes: number; modifiedAt: number }[] {
+  try {
+    const stats = statSync(path);
+    const below = stats.isDirectory() ? readdirSync(path).flatMap((name) => filesUnder(join(path, name))) : [];
+    return [{ path, bytes: 512 * stats.blocks, modifiedAt: stats.mtimeMs }, ...below];
+  } catch (err) {
+    if ((err as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw err;
+  }
 }
 
 export interface Trend {

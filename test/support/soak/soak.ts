@@ -1,3 +1,4 @@
+import type { Member } from '../servers/cluster.js';
 import { Cluster } from '../servers/cluster.js';
 import { sleep } from '../servers/member-process.js';
 import { Churn } from './churn.js';
@@ -105,7 +106,7 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
 }
 
 /** @returns what differs between the members, at a revision that all have */
-async function differing(cluster: Cluster): Promise<string | undefined> {
+export async function differing(cluster: Cluster): Promise<string | undefined> {
   const statuses = [...(await cluster.statuses(5000)).values()];
   const revision = Math.min(...statuses.map((status) => status.revision));
   const hashes = new Map<string, string>();
@@ -121,8 +122,9 @@ async function differing(cluster: Cluster): Promise<string | undefined> {
 }
 
 function judge(report: SoakReport, cluster: Cluster): void {
-  for (const { name, process } of cluster.members) {
-    const samples = report.samples.filter(({ member }) => member === name);
+  for (const member of cluster.members) {
+    const { name } = member;
+    const samples = report.samples.filter((sample) => sample.member === name);
     const settled = samples.filter(({ at }) => at >= report.settledMs);
     for (const [resource, field, unit, growthMax] of RESOURCES) {
       const points = settled.filter((s) => s[field] > 0).map((s) => ({ at: s.at, value: s[field] / unit }));
@@ -135,12 +137,19 @@ function judge(report: SoakReport, cluster: Cluster): void {
       report.trends.push({ member: name, resource, ...found, verdict });
       if (verdict === 'grows') report.problems.push(`${name}: ${resource} grew by ${found.growth.toFixed(0)}`);
     }
-    const lag = Math.max(...settled.map((s) => s.lag));
-    if (lag > LAG_MAX) report.problems.push(`${name}: ${lag} entries behind`);
-    const line = process.log().match(/^.*(unhandled|cannot go on|"level":"(error|fatal|panic)").*$/im)?.[0];
-    if (line) report.problems.push(`${name} logged: ${line}`);
-    if (!process.running) report.problems.push(`${name} is gone`);
+    report.problems.push(...faultsOf(member, settled));
   }
+}
+
+/** Says whether the member fell behind in these samples, logged an error or exited. */
+export function faultsOf({ name, process }: Member, samples: readonly Sample[]): string[] {
+  const faults: string[] = [];
+  const lag = Math.max(...samples.filter(({ member }) => member === name).map((s) => s.lag));
+  if (lag > LAG_MAX) faults.push(`${name}: ${lag} entries behind`);
+  const line = process.log().match(/^.*(unhandled|cannot go on|"level":"(error|fatal|panic)").*$/im)?.[0];
+  if (line) faults.push(`${name} logged: ${line}`);
+  if (!process.running) faults.push(`${name} is gone`);
+  return faults;
 }
 
 function row(sample: Sample): string {
