@@ -230,3 +230,29 @@ describe('a write that the disk has lost', () => {
     },
   );
 });
+
+describe('an old copy of a data directory', () => {
+  test('can be put back while the disk of its machine is full', () => {
+    const options = drawOptions(116_632, {
+      profile: 'swarm',
+      aimed: true,
+      sideScenarios: false,
+      progress: false,
+      backup: 'none',
+      beginning: 'together',
+      keys: 4,
+      members: 3,
+      clients: 1,
+      watchers: 0,
+      leaseHolders: 0,
+      others: { verifiers: 1 },
+      loadMs: 2600,
+      faultKinds: ['full-disk', 'old-copy'],
+    });
+    const faults = [
+      { id: 113, at: 100, kind: 'full-disk', who: [-1], forMs: 300, n: 113 },
+      { id: 44_895, at: 100, kind: 'old-copy', who: [-1], forMs: 20, n: 44_895 },
+    ];
+    expect(run({ options, faults }).violations).toEqual([]);
+  });
+});

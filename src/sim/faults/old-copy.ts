@@ -1,6 +1,7 @@
 import type { Raft } from '../../store/raft/index.js';
 import { copyFiles, filesBelow, writeFiles } from '../env/copies.js';
 import type { SimNode } from '../env/node.js';
+import { fullDisk } from './disks.js';
 import type { FaultSpec } from './kinds.js';
 import { LostLog } from './lost-log.js';
 import type { FaultScene } from './scene.js';
@@ -44,6 +45,9 @@ function copyAndPutBack(scene: FaultScene, node: SimNode, afterMs: number): void
     scene.lostLogs.set(node, new LostLog(leaderOf(scene, node)!));
     node.rotten = true;
     node.crash('process');
+    // The copy comes on a volume of its own, which has room, and none of the faults that wait for the member.
+    node.disk.clearFaults();
+    fullDisk.heal?.(node);
     node.disk.removeTree(dataDir);
     writeFiles(node, files);
     node.wallOffsetMs = copied.wallOffsetMs + Math.floor(copied.atUs / 1000) - Math.floor(engine.now / 1000);
