@@ -81,8 +81,10 @@ export interface RunningMember {
 
 /** Time that open unary calls get to finish after a stop was requested, in ms. Without a quorum they would run to their timeout of 7 s. */
 const DRAIN_MS = 3000;
-/** LevelDB's buffers stay small: the allocator keeps their pages for each thread, and the row cache has the rows that are read often. */
-const LEVEL_BUFFER_BYTES_MAX = 8 << 20;
+/** LevelDB's buffers stay small, because the allocator keeps their peak for each thread of the pool. */
+const MEMTABLE_BYTES_MAX = 8 << 20;
+/** The block cache serves neighbouring rows. The rows that are read often are in the row cache, which can follow the load. */
+const BLOCK_CACHE_BYTES_MAX = 2 << 20;
 
 /**
  * Starts a member: opens its folder (creates it if needed), binds its ports, and joins its cluster, then resolves. Clients are served
@@ -107,9 +109,12 @@ export async function startMemberOn(
   const configuredLimits = configuredLimitsOf(options);
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
   const { buffer } = poolsOf({ ...options.config, memoryBudget });
-  const levelBytes = Math.min(buffer, LEVEL_BUFFER_BYTES_MAX);
   const env = makeEnv({
-    level: { writeBufferSize: levelBytes, cacheSize: levelBytes, scanBytesMax: Math.ceil(buffer / 4) },
+    level: {
+      writeBufferSize: Math.min(buffer, MEMTABLE_BYTES_MAX),
+      cacheSize: Math.min(buffer, BLOCK_CACHE_BYTES_MAX),
+      scanBytesMax: Math.ceil(buffer / 4),
+    },
     ...(options.logger === undefined ? {} : { log: options.logger }),
     ...(options.onFatal === undefined ? {} : { fatal: options.onFatal }),
   });

@@ -15,9 +15,9 @@ const BUSY_BYTES_PER_MS = 1 << 10;
 const PAUSE_MS_PER_MIB = 40;
 /**
  * A full collection also begins when the garbage, added up over time, equals the heap held for this long. With a heap of 20 MiB, that is
- * 4 MiB for 25 s. It bounds the garbage of a quiet member, while a busy one reaches `garbageBytes` first.
+ * 4 MiB for 40 s. It bounds the garbage of a quiet member, while a busy one reaches `garbageBytes` first.
  */
-const HELD_MS = 5000;
+const HELD_MS = 8000;
 /** Garbage that is not worth a collection, however long it stays. */
 const GARBAGE_BYTES_IGNORED = 1 << 20;
 /** Part of the budget in use from which memory counts for more than time. */

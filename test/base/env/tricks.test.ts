@@ -149,7 +149,7 @@ test('the trick buffer-gc collects a few MiB of old garbage after some seconds, 
      };
      const whileClean = await beginsWithin(60);
      globalThis.kept = Buffer.alloc(4 << 20);
-     console.log(whileClean, await beginsWithin(20));`;
+     console.log(whileClean, await beginsWithin(40));`;
   expect(await onAndOff('buffer-gc', program)).toEqual(['false true', 'false false']);
 });
 

@@ -60,8 +60,6 @@ export const LEVEL_DEFAULTS: LevelOptions = {
  * pile up in the allocator's arena of each reading thread.
  */
 const UNCACHED_ROW_BYTES = 2 << 10;
-/** Rows in each second whose blocks are not cached. They cost little, and would fill the cache of a quiet member, which never shrinks. */
-const UNCACHED_ROWS = 200;
 
 /** Stops the halving of a range whose single row is larger than that size. */
 const HALVINGS_MAX = 60;
@@ -144,11 +142,8 @@ class LevelStore implements KvStore {
   readonly #key = Object.freeze({ keyEncoding: 'buffer', valueEncoding: 'buffer' } as const);
   readonly #reads: GatheredReads;
   readonly #uncached = Object.freeze({ ...this.#key, fillCache: false });
-  /** Whether the rows that were read last were large. */
-  #readsLargeRows = false;
-  /** The second of the last point read, and the rows that were requested in it. */
-  #second = 0;
-  #rowsInSecond = 0;
+  /** Options of point reads, which depend on the size of the rows that were read last. */
+  #reading: { readonly keyEncoding: 'buffer'; readonly valueEncoding: 'buffer' } = this.#key;
   #writes: (() => Promise<void>)[] = [];
   #closing = false;
   /** Open scans and snapshots, and pending operations: a close waits for them. */
@@ -157,22 +152,14 @@ class LevelStore implements KvStore {
 
   constructor(db: Level, folder: OpenFolder, release: () => Promise<void>, options: LevelOptions) {
     this.#db = db;
-    this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#reading(keys.length)).then(this.#noteSizes));
+    this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#reading).then(this.#noteSizes));
     this.#folder = folder;
     this.#release = release;
     this.#options = options;
   }
 
-  /** Returns the options for a point read of this many rows. */
-  #reading(rows: number): { readonly keyEncoding: 'buffer'; readonly valueEncoding: 'buffer' } {
-    const second = Math.floor(performance.now() / 1000);
-    this.#rowsInSecond = rows + (second === this.#second ? this.#rowsInSecond : 0);
-    this.#second = second;
-    return this.#readsLargeRows || this.#rowsInSecond <= UNCACHED_ROWS ? this.#uncached : this.#key;
-  }
-
   #noteSize(rowBytes: number): void {
-    this.#readsLargeRows = rowBytes >= UNCACHED_ROW_BYTES;
+    this.#reading = rowBytes >= UNCACHED_ROW_BYTES ? this.#uncached : this.#key;
   }
 
   readonly #noteSizes = (values: (Buffer | undefined)[]): (Buffer | undefined)[] => {
@@ -182,7 +169,7 @@ class LevelStore implements KvStore {
 
   getSync(key: Buffer): Buffer | undefined {
     try {
-      const value = this.#db.getSync(key, this.#reading(1)) as Buffer | undefined;
+      const value = this.#db.getSync(key, this.#reading) as Buffer | undefined;
       if (value !== undefined) this.#noteSize(value.length);
       return value;
     } catch (err) {
@@ -242,7 +229,7 @@ class LevelStore implements KvStore {
     return {
       getMany: (keys, cb) =>
         void this.#db
-          .getMany(keys, { ...this.#reading(keys.length), snapshot })
+          .getMany(keys, { ...this.#reading, snapshot })
           .then(this.#noteSizes)
           .then(
             (values) => later(() => cb(null, values)),
