@@ -14,6 +14,8 @@ const RESOLUTION = 1.1;
 const TURNS = { min: 3, ms: 3000 };
 /** A store has kept up with a step if it has needed at most this multiple of the step's time. */
 const OVERTIME_MAX = 1.05;
+/** A shorter step may miss the store's periodic work. At 6,000 puts per second, LevelDB merges its tables about every 15 s. */
+const STEADY_MS = 60_000;
 /** The number of steps after which a store that has passed none is given up. */
 const MISSES_MAX = 8;
 
@@ -88,10 +90,15 @@ export async function sweep(load: PutsLoad, stores: readonly Store<PutsRun>[]): 
     if (limit) note(`at ${whole(miss.rate)} a second, ${limit}`);
     if (steps.some(({ rate, outcome }) => outcome !== 'within the limit' && rate < (bestOf(steps)?.rate ?? 0)))
       note('a lower rate missed the limit, so the answer is uncertain. Use a longer --duration, or a quieter machine.');
+    const best = bestOf(steps);
+    if (best !== undefined && durationMs < STEADY_MS)
+      note(
+        `the steps are short, and a longer run may have a higher p99. Check with --rate ${best.rate} --duration 2m.`,
+      );
     if (wanted !== null) {
       const cause = store.run.isCutShort ? '' : ', at the limit of bytes';
       note(`the sweep ended early${cause}, so the store may sustain more than shown.`);
-    } else if (bestOf(steps) === undefined) note('no step was within the limit.');
+    } else if (best === undefined) note('no step was within the limit.');
   }
   return searches.map(({ steps }) => steps);
 }

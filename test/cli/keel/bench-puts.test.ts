@@ -136,6 +136,7 @@ describe('the report of keel bench', () => {
     const flags = `--endpoints=${await store.listen()} --clients=1 --sweep --duration=500ms`;
     const text = '</script><b>bold</b>';
     const earlier = await resultOf(flags);
+    expect(earlier.notes.join('\n')).toMatch(/the steps are short.* --rate \d+ --duration 2m/);
     writeFileSync(join(dir, 'old.json'), JSON.stringify({ ...earlier, errors: [text] }));
     const { out, err } = await bench(`${flags} --keys=5 --baseline=old.json --report=report.html`);
     expect(out).toMatch(/the endpoints +baseline +ratio\nputs\/s within a p99 of 100 ms/);
