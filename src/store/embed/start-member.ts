@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { AuditFile } from '../../base/env/logs/audit-file.js';
 import type { Rotation } from '../../base/env/logs/rotating-file.js';
 import type { RealEnvOptions } from '../../base/env/real-env.js';
@@ -83,6 +84,8 @@ export interface RunningMember {
 const DRAIN_MS = 3000;
 /** LevelDB's buffers stay small, because the allocator keeps their peak for each thread of the pool. */
 const MEMTABLE_BYTES_MAX = 8 << 20;
+/** Each start draws a size. All members get the same writes, so with equal memtables they would all compact at the same moment. */
+const MEMTABLE_BYTES_MIN = 6 << 20;
 /** The block cache serves neighbouring rows. The rows that are read often are in the row cache, which can follow the load. */
 const BLOCK_CACHE_BYTES_MAX = 2 << 20;
 
@@ -111,7 +114,7 @@ export async function startMemberOn(
   const { buffer } = poolsOf({ ...options.config, memoryBudget });
   const env = makeEnv({
     level: {
-      writeBufferSize: Math.min(buffer, MEMTABLE_BYTES_MAX),
+      writeBufferSize: Math.min(buffer, randomInt(MEMTABLE_BYTES_MIN, MEMTABLE_BYTES_MAX)),
       cacheSize: Math.min(buffer, BLOCK_CACHE_BYTES_MAX),
       scanBytesMax: Math.ceil(buffer / 4),
     },
