@@ -7,7 +7,7 @@ import type { Wal, WalCursor } from '../../storage/wal/index.js';
 
 /** Bytes of applied entries that stay in memory although no follower needs them. */
 const REPLICATED_BYTES_MAX = 512 << 10;
-/** A follower that is connected but takes nothing keeps entries in memory for once to twice this time. */
+/** Entries that a connected follower still lacks stay in memory for at least this time, and at most twice as long. */
 const RECENT_MS = 5000;
 
 export interface TrimmedLogParts {
