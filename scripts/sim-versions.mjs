@@ -49,7 +49,7 @@ async function compare(nodes) {
 }
 
 function hashes(node) {
-  const main = join(root, 'dist', 'sim', 'main.js');
+  const main = join(root, 'dist', 'sim', 'selftest', 'main.js');
   const child = spawn(node, [main, '--hashes', '--from', from, '--seeds', seeds], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });

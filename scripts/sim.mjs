@@ -16,7 +16,7 @@ if (first === 'versions') {
   await import(pathToFileURL(process.argv[1]).href);
 } else {
   const mutants = first === 'mutants';
-  const main = join(root, 'dist', 'sim', ...(mutants ? ['runner', 'find-mutants.js'] : ['main.js']));
+  const main = join(root, 'dist', 'sim', 'selftest', ...(mutants ? ['runner', 'find-mutants.js'] : ['main.js']));
   // Nearly all that a run makes is short-lived: with V8's usual young generation a tenth of the time goes into copying it.
   const args = ['--max-semi-space-size=64', main, ...(mutants ? rest : process.argv.slice(2))];
   const child = spawn(process.execPath, args, { stdio: 'inherit' });

@@ -83,8 +83,8 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
 } else if (command === 'sim') {
   // A program of its own: nothing may import the simulator.
   const { fileURLToPath } = await import('node:url');
-  process.argv = [process.execPath, fileURLToPath(new URL('../sim/main.js', import.meta.url)), ...rest];
-  await import(new URL('../sim/main.js', import.meta.url).href);
+  process.argv = [process.execPath, fileURLToPath(new URL('../sim/selftest/main.js', import.meta.url)), ...rest];
+  await import(new URL('../sim/selftest/main.js', import.meta.url).href);
 } else {
   process.stderr.write(await unknown(command));
   process.exitCode = 1;

@@ -8,7 +8,7 @@ import type { Command } from '../../src/cli/common/command.js';
 import { parseOptions } from '../../src/cli/keel/bench-flags.js';
 import { CLUSTER, parseCommandLine } from '../../src/cli/keel/cluster/command-line.js';
 import { ROOT } from '../../src/cli/keelctl/tree.js';
-import { parseArguments } from '../../src/sim/runner/arguments.js';
+import { parseArguments } from '../../src/sim/selftest/runner/arguments.js';
 import { KEEL_PROGRAM, missing } from '../support/programs/binaries.js';
 import { runKeelctl, runProgram } from '../support/programs/ctl.js';
 import { Cluster } from '../support/servers/cluster.js';

@@ -10,10 +10,9 @@ import { importsOf } from './house.js';
  */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   '': ['sim', 'cli', 'tools', 'testing', 'kube', 'cluster', 'index', 'store', 'client', 'base', 'ui'],
-  sim: [
-    'index',
-    'user',
-    'stage',
+  // What users get as keel/sim needs nothing of Keel's own fault tests.
+  sim: ['index selftest', 'user', 'stage', 'report rpc', 'env', 'caller history'],
+  'sim/selftest': [
     'lines',
     'main',
     'runner',
@@ -23,9 +22,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'invariants',
     'workload',
     'options',
-    'faults report rpc',
-    'env',
-    'caller history',
+    'faults',
   ],
   cli: ['launcher keel', 'keelctl', 'keelutl', 'common'],
   tools: ['transfer', 'bench init trial undo', 'offline v8', 'config keys members', 'terminal'],

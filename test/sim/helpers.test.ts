@@ -2,10 +2,10 @@
 /** The client's helpers under faults, with fixed seeds. `npm run test:faults` draws new ones. */
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../src/base/util/rng.js';
-import { FaultInjector } from '../../src/sim/faults/injector.js';
-import { CLIENT_MUTANTS } from '../../src/sim/mutants/client.js';
-import { drawFaults } from '../../src/sim/run/draw-faults.js';
-import { drawOptions } from '../../src/sim/run/draw-options.js';
+import { FaultInjector } from '../../src/sim/selftest/faults/injector.js';
+import { CLIENT_MUTANTS } from '../../src/sim/selftest/mutants/client.js';
+import { drawFaults } from '../../src/sim/selftest/run/draw-faults.js';
+import { drawOptions } from '../../src/sim/selftest/run/draw-options.js';
 import { releasedClient } from '../client/releases/released-client.js';
 import { extended, needs } from '../support/vitest/tiers.js';
 import type { Scenario } from './support/helpers/property.js';

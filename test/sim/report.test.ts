@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import * as api from '../../src/client/index.js';
-import { copyMutated } from '../../src/sim/mutants/build-copy.js';
-import type { Edit } from '../../src/sim/mutants/mutant.js';
 import { explain, markAnsweredAt } from '../../src/sim/report/explain.js';
 import { writePicture } from '../../src/sim/report/picture.js';
 import type { Report } from '../../src/sim/report/report.js';
-import { drawOptions } from '../../src/sim/run/draw-options.js';
-import { parseArguments } from '../../src/sim/runner/arguments.js';
-import { replaySeed } from '../../src/sim/runner/replay.js';
-import { runSeed } from '../../src/sim/runner/seed.js';
+import { copyMutated } from '../../src/sim/selftest/mutants/build-copy.js';
+import type { Edit } from '../../src/sim/selftest/mutants/mutant.js';
+import { drawOptions } from '../../src/sim/selftest/run/draw-options.js';
+import { parseArguments } from '../../src/sim/selftest/runner/arguments.js';
+import { replaySeed } from '../../src/sim/selftest/runner/replay.js';
+import { runSeed } from '../../src/sim/selftest/runner/seed.js';
 import { Browser } from '../support/clients/browser.js';
 import { extended, needs } from '../support/vitest/tiers.js';
 import { SimStage } from './support/helpers/sim-stage.js';
@@ -110,7 +110,7 @@ describe('keel sim outside a checkout', extended, () => {
       '--ledger',
       devNull,
     ];
-    const all = ['dist/sim/main.js', '--seed', '1', '--report', 'run.html', ...small, ...args];
+    const all = ['dist/sim/selftest/main.js', '--seed', '1', '--report', 'run.html', ...small, ...args];
     const { status, stdout, stderr } = spawnSync(process.execPath, all, { cwd: dir, encoding: 'utf8', maxBuffer: 1e8 });
     expect(stdout + stderr).not.toMatch(/npm run|src\/sim/);
     return { status, stdout, picture: () => readFileSync(join(dir, 'run.html'), 'utf8') };
@@ -136,7 +136,7 @@ describe('keel sim outside a checkout', extended, () => {
 
   test('traces the cluster of a side scenario if that has failed', () => {
     const bug = {
-      file: 'sim/scenarios/harness.js',
+      file: 'sim/selftest/scenarios/harness.js',
       from: 'this.acked.push(op.key);',
       to: 'throw new HarnessFailure();',
     };

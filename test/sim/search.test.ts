@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { applyEdit } from '../../src/sim/mutants/mutant.js';
+import { applyEdit } from '../../src/sim/selftest/mutants/mutant.js';
 import { REPO_ROOT } from '../support/programs/binaries.js';
 import { extended } from '../support/vitest/tiers.js';
 import { LAYER_NAMES, LAYERS } from './support/search/layers.js';

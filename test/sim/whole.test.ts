@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { AIMED_KINDS } from '../../src/sim/faults/aimed.js';
-import { FAULT_KINDS } from '../../src/sim/faults/registry.js';
-import { parseArguments } from '../../src/sim/runner/arguments.js';
+import { AIMED_KINDS } from '../../src/sim/selftest/faults/aimed.js';
+import { FAULT_KINDS } from '../../src/sim/selftest/faults/registry.js';
+import { parseArguments } from '../../src/sim/selftest/runner/arguments.js';
 import { REPO_ROOT } from '../support/programs/binaries.js';
 import { TESTS_ALL } from '../support/vitest/slow.js';
 import { extended } from '../support/vitest/tiers.js';
@@ -38,7 +38,9 @@ describe('a whole simulated cluster under the faults that fast-check draws', { t
       ...['--seed', '86936', '--steps', '4100:skew:leader:0:18092,4600:crash:m2:1500:45757', '--ledger', devNull],
       ...['--set', `profile=swarm,aimed=true,sideScenarios=false,members=3,${load},faultKinds=skew+crash`],
     ];
-    const run = spawnSync(process.execPath, [join(REPO_ROOT, 'dist/sim/main.js'), ...args], { encoding: 'utf8' });
+    const run = spawnSync(process.execPath, [join(REPO_ROOT, 'dist/sim/selftest/main.js'), ...args], {
+      encoding: 'utf8',
+    });
     expect(run.status, run.stdout).toBe(0);
   });
 
@@ -59,7 +61,9 @@ describe('a whole simulated cluster under the faults that fast-check draws', { t
     expect(sizes.length).toBeGreaterThan(1);
 
     const args = [...replay.replace('npm run sim -- ', '').split(' '), '--ledger', devNull];
-    const again = spawnSync(process.execPath, [join(REPO_ROOT, 'dist/sim/main.js'), ...args], { encoding: 'utf8' });
+    const again = spawnSync(process.execPath, [join(REPO_ROOT, 'dist/sim/selftest/main.js'), ...args], {
+      encoding: 'utf8',
+    });
     expect(again.stdout).toContain(`FAILED: ${failure.rule}\n${failure.message}`);
     expect(again.stdout).toContain(`reproduce: ${replay}\n`);
     expect(again.status).toBe(1);

@@ -1,10 +1,10 @@
 /** `npm run test:faults`: property-based fault tests in layers, from raft alone to whole clusters, see src/sim/README.md. */
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
-import { faultOf } from '../../src/sim/faults/registry.js';
-import { CLIENT_MUTANTS } from '../../src/sim/mutants/client.js';
-import { mutantNamed } from '../../src/sim/mutants/index.js';
-import { count } from '../../src/sim/runner/arguments.js';
+import { faultOf } from '../../src/sim/selftest/faults/registry.js';
+import { CLIENT_MUTANTS } from '../../src/sim/selftest/mutants/client.js';
+import { mutantNamed } from '../../src/sim/selftest/mutants/index.js';
+import { count } from '../../src/sim/selftest/runner/arguments.js';
 import type { LayerOptions } from '../sim/support/search/layer.js';
 import type { LayerName } from '../sim/support/search/layers.js';
 import { LAYER_NAMES, LAYERS } from '../sim/support/search/layers.js';

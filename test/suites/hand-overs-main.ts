@@ -1,9 +1,9 @@
 /** Runs simulated clusters with the hand-over on and off, and fails if it makes anything worse. */
 import { randomInt } from 'node:crypto';
 import { Rng } from '../../src/base/util/rng.js';
-import { count } from '../../src/sim/runner/arguments.js';
-import { judgeHandOver } from '../../src/sim/scenarios/hand-over/judge.js';
-import { drawLayout } from '../../src/sim/scenarios/hand-over/layouts.js';
+import { count } from '../../src/sim/selftest/runner/arguments.js';
+import { judgeHandOver } from '../../src/sim/selftest/scenarios/hand-over/judge.js';
+import { drawLayout } from '../../src/sim/selftest/scenarios/hand-over/layouts.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- hand-overs [--seeds N] [--from S]

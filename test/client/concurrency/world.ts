@@ -10,7 +10,7 @@ import type { SimTimer } from '../../../src/sim/env/engine.js';
 import { Incarnation } from '../../../src/sim/env/engine.js';
 import { SimDialer } from '../../../src/sim/rpc/dialer.js';
 import { serveClients } from '../../../src/sim/rpc/service.js';
-import { readerOf } from '../../../src/sim/scenarios/restored.js';
+import { readerOf } from '../../../src/sim/selftest/scenarios/restored.js';
 import { Line } from './line.js';
 
 /** A test that has not ended after this much virtual time waits for something that never happens. */

@@ -10,7 +10,7 @@ import {
 } from '../../../src/base/wire/index.js';
 import { SimCluster } from '../../../src/sim/env/cluster.js';
 import type { SimNode } from '../../../src/sim/env/node.js';
-import { restoreMembers } from '../../../src/sim/scenarios/restored.js';
+import { restoreMembers } from '../../../src/sim/selftest/scenarios/restored.js';
 import type { Completion, Member, MemberConfig, MemberTuning } from '../../../src/store/server/index.js';
 
 const NO_DEADLINE = { deadline: 0 };

@@ -1,16 +1,16 @@
 /** The whole cluster as a property: fast-check draws clients and faults, and the simulator runs and checks them. */
 import fc from 'fast-check';
 import { Rng } from '../../../src/base/util/rng.js';
-import type { FaultEvent, FaultKind } from '../../../src/sim/faults/kinds.js';
-import { importMutated } from '../../../src/sim/mutants/build-copy.js';
-import type { Overrides } from '../../../src/sim/options.js';
-import { drawFault } from '../../../src/sim/run/draw-faults.js';
-import { drawOptions, SIZES } from '../../../src/sim/run/draw-options.js';
-import { reproduceLine } from '../../../src/sim/runner/arguments.js';
-import { Coverage } from '../../../src/sim/runner/coverage.js';
-import type { Failure } from '../../../src/sim/runner/seed.js';
-import * as sound from '../../../src/sim/runner/seed.js';
-import { CLIENT_KINDS } from '../../../src/sim/workload/client-kinds.js';
+import type { FaultEvent, FaultKind } from '../../../src/sim/selftest/faults/kinds.js';
+import { importMutated } from '../../../src/sim/selftest/mutants/build-copy.js';
+import type { Overrides } from '../../../src/sim/selftest/options.js';
+import { drawFault } from '../../../src/sim/selftest/run/draw-faults.js';
+import { drawOptions, SIZES } from '../../../src/sim/selftest/run/draw-options.js';
+import { reproduceLine } from '../../../src/sim/selftest/runner/arguments.js';
+import { Coverage } from '../../../src/sim/selftest/runner/coverage.js';
+import type { Failure } from '../../../src/sim/selftest/runner/seed.js';
+import * as sound from '../../../src/sim/selftest/runner/seed.js';
+import { CLIENT_KINDS } from '../../../src/sim/selftest/workload/client-kinds.js';
 
 const FAULTS_MAX = 10;
 const SHRINK_RUNS_MAX = 200;
@@ -71,7 +71,7 @@ export interface Finding {
 export async function searchFaults(search: Search): Promise<{ passed: Coverage; finding: Finding | null }> {
   const { mutants } = search;
   const { runSeed } =
-    mutants.length === 0 ? sound : ((await importMutated(mutants, 'sim/runner/seed.js')) as typeof sound);
+    mutants.length === 0 ? sound : ((await importMutated(mutants, 'sim/selftest/runner/seed.js')) as typeof sound);
   const passed = new Coverage();
   let finding: Finding | null = null;
   /** Replay commands of the scenarios tried while shrinking: fast-check offers many of them again. */

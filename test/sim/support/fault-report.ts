@@ -1,10 +1,10 @@
-import type { FaultEvent } from '../../../src/sim/faults/kinds.js';
-import { importMutated } from '../../../src/sim/mutants/build-copy.js';
 import { explain } from '../../../src/sim/report/explain.js';
 import { writePicture } from '../../../src/sim/report/picture.js';
-import { drawOptions } from '../../../src/sim/run/draw-options.js';
-import { faultText } from '../../../src/sim/runner/fault-words.js';
-import * as sound from '../../../src/sim/runner/replay.js';
+import type { FaultEvent } from '../../../src/sim/selftest/faults/kinds.js';
+import { importMutated } from '../../../src/sim/selftest/mutants/build-copy.js';
+import { drawOptions } from '../../../src/sim/selftest/run/draw-options.js';
+import { faultText } from '../../../src/sim/selftest/runner/fault-words.js';
+import * as sound from '../../../src/sim/selftest/runner/replay.js';
 import type { Finding } from './fault-property.js';
 
 /** Returns a sentence such as "at 1.2 s the leader's disk hangs for 3 s". */
@@ -17,7 +17,7 @@ export function describeStep({ at, kind, who, forMs }: FaultEvent): string {
 export async function explainFinding(finding: Finding, mutants: readonly string[]): Promise<string> {
   const { seed, overrides, steps } = finding.scenario;
   const { replaySeed } =
-    mutants.length === 0 ? sound : ((await importMutated(mutants, 'sim/runner/replay.js')) as typeof sound);
+    mutants.length === 0 ? sound : ((await importMutated(mutants, 'sim/selftest/runner/replay.js')) as typeof sound);
   const replayed = replaySeed({ options: drawOptions(seed, overrides), faults: steps });
   if (replayed.failure === null) return `${describeFinding(finding)}\nThe replay passed, so there is no picture.`;
   const report = { ...replayed.report, replay: finding.replay };

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, test } from 'vitest';
-import { copyMutated } from '../../../src/sim/mutants/build-copy.js';
+import { copyMutated } from '../../../src/sim/selftest/mutants/build-copy.js';
 import { freePorts } from '../../support/network/ports.js';
 import { REPO_ROOT } from '../../support/programs/binaries.js';
 

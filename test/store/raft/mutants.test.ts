@@ -1,7 +1,7 @@
 // @module-tag extended
 import { describe, expect, it } from 'vitest';
 import { Rng } from '../../../src/base/util/rng.js';
-import { RAFT_MUTANTS } from '../../../src/sim/mutants/raft.js';
+import { RAFT_MUTANTS } from '../../../src/sim/selftest/mutants/raft.js';
 import { Raft } from '../../../src/store/raft/index.js';
 import { mutated } from '../../support/programs/mutants.js';
 import { FAULTS, longRun } from './support/chaos.js';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimCluster } from '../../../src/sim/env/cluster.js';
-import { copyDisk, entryOf, giveList } from '../../../src/sim/scenarios/worlds/machines.js';
+import { copyDisk, entryOf, giveList } from '../../../src/sim/selftest/scenarios/worlds/machines.js';
 
 const others = (names: string[]) => names.map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
 

@@ -1,4 +1,4 @@
-import { importMutated } from '../../../src/sim/mutants/build-copy.js';
+import { importMutated } from '../../../src/sim/selftest/mutants/build-copy.js';
 
 /**
  * Imports a module of the build with a known bug put back.

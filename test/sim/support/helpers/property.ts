@@ -2,10 +2,10 @@
 
 import fc from 'fast-check';
 import * as sound from '../../../../src/client/index.js';
-import { importMutated } from '../../../../src/sim/mutants/build-copy.js';
-import { CLIENT_MUTANTS } from '../../../../src/sim/mutants/client.js';
 import { explain, markAnsweredAt } from '../../../../src/sim/report/explain.js';
 import { writePicture } from '../../../../src/sim/report/picture.js';
+import { importMutated } from '../../../../src/sim/selftest/mutants/build-copy.js';
+import { CLIENT_MUTANTS } from '../../../../src/sim/selftest/mutants/client.js';
 import * as dataPrograms from './data-programs.js';
 import type { HelperFault, Step } from './faults.js';
 import { describeStep, HELPER_FAULTS, phraseOf } from './faults.js';

@@ -2,7 +2,7 @@
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { KeelClient } from '../../../../src/client/index.js';
 import { SimNode } from '../../../../src/sim/env/node.js';
-import { readerOf } from '../../../../src/sim/scenarios/restored.js';
+import { readerOf } from '../../../../src/sim/selftest/scenarios/restored.js';
 import { ClientStage } from '../../../../src/sim/stage/client-stage.js';
 import { behindBalancer, behindNat } from './balancer.js';
 import type { Actor, Api, Stage } from './stage.js';

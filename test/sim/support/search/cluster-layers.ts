@@ -1,5 +1,5 @@
-import { AIMED_KINDS } from '../../../../src/sim/faults/aimed.js';
-import { FAULT_KINDS } from '../../../../src/sim/faults/registry.js';
+import { AIMED_KINDS } from '../../../../src/sim/selftest/faults/aimed.js';
+import { FAULT_KINDS } from '../../../../src/sim/selftest/faults/registry.js';
 import type { Shape } from '../fault-property.js';
 import { searchFaults } from '../fault-property.js';
 import { describeFinding, explainFinding } from '../fault-report.js';

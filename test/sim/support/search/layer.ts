@@ -1,4 +1,4 @@
-import type { FaultKind } from '../../../../src/sim/faults/kinds.js';
+import type { FaultKind } from '../../../../src/sim/selftest/faults/kinds.js';
 
 /** What the flags of `npm run test:faults` tell the layers. */
 export interface LayerOptions {

@@ -1,5 +1,5 @@
 /** One-line bugs by which `npm run suite -- planted` measures `npm run test:faults`. The search has no settings for any of them. */
-import type { Edit } from '../../../../src/sim/mutants/mutant.js';
+import type { Edit } from '../../../../src/sim/selftest/mutants/mutant.js';
 
 export interface PlantedBug extends Edit {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { Rng } from '../../../../src/base/util/rng.js';
-import type { RaftEvent } from '../../../../src/sim/faults/raft-events.js';
-import { eventOfMessage, eventOfReady, RAFT_EVENTS } from '../../../../src/sim/faults/raft-events.js';
+import type { RaftEvent } from '../../../../src/sim/selftest/faults/raft-events.js';
+import { eventOfMessage, eventOfReady, RAFT_EVENTS } from '../../../../src/sim/selftest/faults/raft-events.js';
 import type { NodeId } from '../../../../src/store/raft/index.js';
 import { ConfChange, ConfChangeType } from '../../../../src/store/raft/index.js';
 import { Cluster } from './cluster.js';

@@ -1,4 +1,4 @@
-import { DurableMessages } from '../../../../src/sim/invariants/durable-messages.js';
+import { DurableMessages } from '../../../../src/sim/selftest/invariants/durable-messages.js';
 import type { Entry, Message, NodeId, Raft, Ready } from '../../../../src/store/raft/index.js';
 import { EntryType, MessageKind, Role } from '../../../../src/store/raft/index.js';
 import type { Machine, Member } from './member.js';

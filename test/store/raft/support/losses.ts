@@ -1,4 +1,4 @@
-import { LostLog } from '../../../../src/sim/faults/lost-log.js';
+import { LostLog } from '../../../../src/sim/selftest/faults/lost-log.js';
 import { Message, MessageKind, NONE } from '../../../../src/store/raft/index.js';
 import type { Cluster } from './cluster.js';
 import type { Disk, Member } from './member.js';

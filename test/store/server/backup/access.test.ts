@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { Verb } from '../../../../src/sim/env/objects.js';
-import { startCopy } from '../../../../src/sim/invariants/backup/backup-copy.js';
+import { startCopy } from '../../../../src/sim/selftest/invariants/backup/backup-copy.js';
 import { World } from './world.js';
 
 const MINUTE = 60_000;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { COPY_MACHINE, startCopy } from '../../../../src/sim/invariants/backup/backup-copy.js';
-import { historyOf } from '../../../../src/sim/invariants/backup/backup-files.js';
+import { COPY_MACHINE, startCopy } from '../../../../src/sim/selftest/invariants/backup/backup-copy.js';
+import { historyOf } from '../../../../src/sim/selftest/invariants/backup/backup-files.js';
 import { World } from './world.js';
 
 const LARGE = 'x'.repeat(2000);

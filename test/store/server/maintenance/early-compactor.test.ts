@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { CompactionSituation } from '../../../../src/sim/scenarios/compaction.js';
-import { COMPACTION_SITUATIONS, compactionScenario } from '../../../../src/sim/scenarios/compaction.js';
+import type { CompactionSituation } from '../../../../src/sim/selftest/scenarios/compaction.js';
+import { COMPACTION_SITUATIONS, compactionScenario } from '../../../../src/sim/selftest/scenarios/compaction.js';
 
 describe('with --adaptive-compaction', () => {
   test.each(Object.keys(COMPACTION_SITUATIONS) as CompactionSituation[])('%s', (situation) => {

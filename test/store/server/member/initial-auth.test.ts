@@ -10,7 +10,7 @@ import {
 import type { ClusterOptions } from '../../../../src/sim/env/cluster.js';
 import { SimCluster } from '../../../../src/sim/env/cluster.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { restoreMembers } from '../../../../src/sim/scenarios/restored.js';
+import { restoreMembers } from '../../../../src/sim/selftest/scenarios/restored.js';
 import { writeFile } from '../../../../src/store/server/data-dir/markers.js';
 import type { Completion, Member } from '../../../../src/store/server/index.js';
 import { extended } from '../../../support/vitest/tiers.js';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { DataDirHarness } from '../../../../src/sim/scenarios/harness.js';
-import { copyDisk, entryOf, giveList, MODES } from '../../../../src/sim/scenarios/worlds/machines.js';
+import { DataDirHarness } from '../../../../src/sim/selftest/scenarios/harness.js';
+import { copyDisk, entryOf, giveList, MODES } from '../../../../src/sim/selftest/scenarios/worlds/machines.js';
 
 function threeMachines(): [DataDirHarness, SimNode, SimNode, SimNode] {
   const harness = new DataDirHarness({ members: 'three', hasWalDir: false }, new Rng(1));

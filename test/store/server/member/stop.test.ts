@@ -1,7 +1,7 @@
 // @module-tag extended
 import { expect, test, vi } from 'vitest';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { send } from '../../../../src/sim/workload/requests.js';
+import { send } from '../../../../src/sim/selftest/workload/requests.js';
 import { DiskHarness } from '../../../sim/support/disk-harness.js';
 import { Serving } from '../requests/members-support.js';
 

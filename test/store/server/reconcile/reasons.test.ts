@@ -2,9 +2,9 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import type { LogLine } from '../../../../src/base/util/interfaces/log.js';
 import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import { SimCluster } from '../../../../src/sim/env/cluster.js';
-import type { List } from '../../../../src/sim/scenarios/lists/fleet.js';
-import { Fleet, giveFile, listOf } from '../../../../src/sim/scenarios/lists/fleet.js';
-import { first } from '../../../../src/sim/scenarios/lists/harness.js';
+import type { List } from '../../../../src/sim/selftest/scenarios/lists/fleet.js';
+import { Fleet, giveFile, listOf } from '../../../../src/sim/selftest/scenarios/lists/fleet.js';
+import { first } from '../../../../src/sim/selftest/scenarios/lists/harness.js';
 
 let lines: LogLine[];
 let cluster: SimCluster;

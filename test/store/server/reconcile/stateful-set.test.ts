@@ -1,12 +1,12 @@
-/** The limits of --stateful-set and --allow-peer-tls-change. test/sim/lists.test.ts draws the updates that they make possible. */
+/** The limits of --stateful-set and --allow-peer-tls-change. test/sim/selftest/lists.test.ts draws the updates that they make possible. */
 import { beforeEach, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import type { List } from '../../../../src/sim/scenarios/lists/fleet.js';
-import { giveFile, listOf, NAMES } from '../../../../src/sim/scenarios/lists/fleet.js';
-import { first, ListHarness } from '../../../../src/sim/scenarios/lists/harness.js';
-import { StatefulSet } from '../../../../src/sim/scenarios/lists/stateful-set.js';
-import { send } from '../../../../src/sim/workload/requests.js';
+import type { List } from '../../../../src/sim/selftest/scenarios/lists/fleet.js';
+import { giveFile, listOf, NAMES } from '../../../../src/sim/selftest/scenarios/lists/fleet.js';
+import { first, ListHarness } from '../../../../src/sim/selftest/scenarios/lists/harness.js';
+import { StatefulSet } from '../../../../src/sim/selftest/scenarios/lists/stateful-set.js';
+import { send } from '../../../../src/sim/selftest/workload/requests.js';
 import { setNote } from '../../../../src/store/server/data-dir/markers.js';
 
 let harness: ListHarness;

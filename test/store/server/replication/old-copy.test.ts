@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import { encodePutRequest, makePutRequest } from '../../../../src/base/wire/index.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { DataDirHarness } from '../../../../src/sim/scenarios/harness.js';
+import { DataDirHarness } from '../../../../src/sim/selftest/scenarios/harness.js';
 import type { Message } from '../../../../src/store/raft/index.js';
 import { MessageKind } from '../../../../src/store/raft/index.js';
 import { NO_DEADLINE } from '../requests/members-support.js';

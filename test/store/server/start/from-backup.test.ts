@@ -1,8 +1,8 @@
-/** --restore-from on simulated machines. The simulator's scenario draws the longer stories (src/sim/scenarios/data-dir/restore.ts). */
+/** --restore-from on simulated machines. The simulator's scenario draws the longer stories (src/sim/selftest/scenarios/data-dir/restore.ts). */
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { DataDirHarness } from '../../../../src/sim/scenarios/harness.js';
+import { DataDirHarness } from '../../../../src/sim/selftest/scenarios/harness.js';
 import { writeFile } from '../../../../src/store/server/data-dir/markers.js';
 import type { MemberConfig } from '../../../../src/store/server/index.js';
 import { extended } from '../../../support/vitest/tiers.js';

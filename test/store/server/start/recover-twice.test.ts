@@ -5,7 +5,7 @@ import { Rng } from '../../../../src/base/util/rng.js';
 import { PutRequest } from '../../../../src/base/wire/index.js';
 import { SimCluster } from '../../../../src/sim/env/cluster.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { readerOf, snapshotOf } from '../../../../src/sim/scenarios/restored.js';
+import { readerOf, snapshotOf } from '../../../../src/sim/selftest/scenarios/restored.js';
 
 const SNAPSHOT = snapshotOf(new Rng(1), [], () => {});
 

@@ -5,7 +5,7 @@ import { memoryLogger } from '../../../../src/base/util/interfaces/log.js';
 import { PutRequest } from '../../../../src/base/wire/index.js';
 import { SimCluster } from '../../../../src/sim/env/cluster.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
-import { readerOf, restoreMembers, snapshotOf } from '../../../../src/sim/scenarios/restored.js';
+import { readerOf, restoreMembers, snapshotOf } from '../../../../src/sim/selftest/scenarios/restored.js';
 import { ANONYMOUS, ask } from '../../../../src/store/peer/index.js';
 import type { MemberInfo } from '../../../../src/store/server/index.js';
 import { memberIdOf } from '../../../../src/store/server/index.js';

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import { SimObjects } from '../../../../src/sim/env/objects.js';
-import { DataDirHarness } from '../../../../src/sim/scenarios/harness.js';
+import { DataDirHarness } from '../../../../src/sim/selftest/scenarios/harness.js';
 import { readNote } from '../../../../src/store/server/data-dir/markers.js';
 import { memberIdOf } from '../../../../src/store/server/index.js';
 import { databaseOf, putAt } from './database.js';

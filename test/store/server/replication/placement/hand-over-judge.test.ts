@@ -1,9 +1,13 @@
 // @module-tag extended
 import { expect, test } from 'vitest';
 import { Rng } from '../../../../../src/base/util/rng.js';
-import { judgeHandOver } from '../../../../../src/sim/scenarios/hand-over/judge.js';
-import type { Layout } from '../../../../../src/sim/scenarios/hand-over/layouts.js';
-import { BROKEN_DISTANT_LINE, drawLayout, thinUplinks } from '../../../../../src/sim/scenarios/hand-over/layouts.js';
+import { judgeHandOver } from '../../../../../src/sim/selftest/scenarios/hand-over/judge.js';
+import type { Layout } from '../../../../../src/sim/selftest/scenarios/hand-over/layouts.js';
+import {
+  BROKEN_DISTANT_LINE,
+  drawLayout,
+  thinUplinks,
+} from '../../../../../src/sim/selftest/scenarios/hand-over/layouts.js';
 
 const STAYS = { handOvers: 0, harms: [] };
 

@@ -3,12 +3,12 @@ import type { LogFields, Logger } from '../../../../../src/base/util/interfaces/
 import { nullLogger } from '../../../../../src/base/util/interfaces/log.js';
 import { Rng } from '../../../../../src/base/util/rng.js';
 import type { SimNode } from '../../../../../src/sim/env/node.js';
-import { CLEAR_LINE } from '../../../../../src/sim/faults/degraded.js';
-import { LASTING_MS } from '../../../../../src/sim/faults/kinds.js';
-import type { Degradation } from '../../../../../src/sim/scenarios/hand-over/harness.js';
-import { HandOverHarness } from '../../../../../src/sim/scenarios/hand-over/harness.js';
-import type { LeaderSituation } from '../../../../../src/sim/scenarios/hand-over/scenario.js';
-import { handOverScenario, LEADER_SITUATIONS } from '../../../../../src/sim/scenarios/hand-over/scenario.js';
+import { CLEAR_LINE } from '../../../../../src/sim/selftest/faults/degraded.js';
+import { LASTING_MS } from '../../../../../src/sim/selftest/faults/kinds.js';
+import type { Degradation } from '../../../../../src/sim/selftest/scenarios/hand-over/harness.js';
+import { HandOverHarness } from '../../../../../src/sim/selftest/scenarios/hand-over/harness.js';
+import type { LeaderSituation } from '../../../../../src/sim/selftest/scenarios/hand-over/scenario.js';
+import { handOverScenario, LEADER_SITUATIONS } from '../../../../../src/sim/selftest/scenarios/hand-over/scenario.js';
 
 const FAR = { delayUs: 50_000 };
 const QUIET = { maxDelayUs: 300, slowOneIn: 0 };
