@@ -174,7 +174,7 @@ async function ensureProgramsBuilt({ folder, out, config }) {
     'test/support',
     'test/kube/support',
     'test/sim/support',
-    'test/fuzz',
+    'test/faults',
     'test/base/h2',
     'test/store/storage',
     'test/store/raft/support',

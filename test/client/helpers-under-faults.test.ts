@@ -2,10 +2,10 @@
 /** The programs that `npm run test:faults` runs in the simulator, against processes that are killed and paused. */
 import { expect, test } from 'vitest';
 import * as api from '../../src/client/index.js';
-import { PROGRAMS } from '../sim/support/helpers/property.js';
-import { Run } from '../sim/support/helpers/run.js';
-import type { Stage } from '../sim/support/helpers/stage.js';
-import { PASSWORD } from '../sim/support/helpers/stage.js';
+import { PROGRAMS } from '../faults/helpers/property.js';
+import { Run } from '../faults/helpers/run.js';
+import type { Stage } from '../faults/helpers/stage.js';
+import { PASSWORD } from '../faults/helpers/stage.js';
 import type { ClusterOptions } from '../support/servers/cluster.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';

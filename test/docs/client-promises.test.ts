@@ -11,7 +11,7 @@ test('each promise of the client has one number and a test, and each number in a
   const files = readdirSync(join(REPO_ROOT, 'test/client'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.test.ts') && !name.endsWith('.long.test.ts'))
     .map((name) => `test/client/${name}`);
-  const cited = [...files, 'test/sim/helpers.test.ts']
+  const cited = [...files, 'test/faults/helpers.test.ts']
     .flatMap((file) => read(file).match(/(?<= \()[A-Z]\d+(, [A-Z]\d+)*(?=\)['"],)/g) ?? [])
     .flatMap((numbers) => numbers.split(', '));
   expect([...new Set(cited)].sort()).toEqual([...promises].sort());

@@ -14,9 +14,9 @@ import { drawOptions } from '../../src/sim/selftest/run/draw-options.js';
 import { parseArguments } from '../../src/sim/selftest/runner/arguments.js';
 import { replaySeed } from '../../src/sim/selftest/runner/replay.js';
 import { runSeed } from '../../src/sim/selftest/runner/seed.js';
+import { SimStage } from '../faults/helpers/sim-stage.js';
 import { Browser } from '../support/clients/browser.js';
 import { extended, needs } from '../support/vitest/tiers.js';
-import { SimStage } from './support/helpers/sim-stage.js';
 
 const KEY = '"></div></script><img src=x onerror=alert(1)>&lt;';
 

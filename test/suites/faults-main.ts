@@ -5,10 +5,10 @@ import { faultOf } from '../../src/sim/selftest/faults/registry.js';
 import { CLIENT_MUTANTS } from '../../src/sim/selftest/mutants/client.js';
 import { mutantNamed } from '../../src/sim/selftest/mutants/index.js';
 import { count } from '../../src/sim/selftest/runner/arguments.js';
-import type { LayerOptions } from '../sim/support/search/layer.js';
-import type { LayerName } from '../sim/support/search/layers.js';
-import { LAYER_NAMES, LAYERS } from '../sim/support/search/layers.js';
-import { SearchPool } from '../sim/support/search/pool.js';
+import type { LayerOptions } from '../faults/search/layer.js';
+import type { LayerName } from '../faults/search/layers.js';
+import { LAYER_NAMES, LAYERS } from '../faults/search/layers.js';
+import { SearchPool } from '../faults/search/pool.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 /** Each thread needs some hundred MB. */

@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { accessSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { installJazzer } from '../fuzz/guided.js';
-import { FOLDER, runJob } from '../fuzz/job.js';
-import type { FuzzTarget } from '../fuzz/target.js';
-import { TARGETS, targetNamed } from '../fuzz/targets.js';
+import { installJazzer } from '../faults/fuzz/guided.js';
+import { FOLDER, runJob } from '../faults/fuzz/job.js';
+import type { FuzzTarget } from '../faults/fuzz/target.js';
+import { TARGETS, targetNamed } from '../faults/fuzz/targets.js';
 import { noNamespace } from '../support/network/loopback-only.js';
 import { positive, suiteArgs } from './suite-args.js';
 

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { copyMutated } from '../../src/sim/selftest/mutants/build-copy.js';
 import { count } from '../../src/sim/selftest/runner/arguments.js';
-import { LAYER_NAMES } from '../sim/support/search/layers.js';
-import type { PlantedBug } from '../sim/support/search/planted-bugs.js';
-import { PLANTED_BUGS } from '../sim/support/search/planted-bugs.js';
-import { SearchPool } from '../sim/support/search/pool.js';
-import { cpuSeconds } from '../sim/support/search-clock.js';
+import { LAYER_NAMES } from '../faults/search/layers.js';
+import type { PlantedBug } from '../faults/search/planted-bugs.js';
+import { PLANTED_BUGS } from '../faults/search/planted-bugs.js';
+import { SearchPool } from '../faults/search/pool.js';
+import { cpuSeconds } from '../faults/search/search-clock.js';
 import { REPO_ROOT } from '../support/programs/binaries.js';
 import { positive, suiteArgs } from './suite-args.js';
 
@@ -36,7 +36,7 @@ function bugsNamed(name: string): PlantedBug[] {
   const bugs = Object.entries(PLANTED_BUGS).flatMap(([set, all]) =>
     all.filter((bug) => name === set || name === bug.name),
   );
-  if (bugs.length === 0) throw new Error(`--only: test/sim/support/search/planted-bugs.ts has no ${name}`);
+  if (bugs.length === 0) throw new Error(`--only: test/faults/search/planted-bugs.ts has no ${name}`);
   return bugs;
 }
 
@@ -44,14 +44,14 @@ function bugsNamed(name: string): PlantedBug[] {
 function plant(bug: PlantedBug, copy: string): URL {
   copyMutated(copy, [bug]);
   const suites = join(copy, 'dist-suites');
-  for (const folder of ['sim', 'store', 'support']) {
+  for (const folder of ['faults', 'sim', 'store', 'support']) {
     cpSync(join(REPO_ROOT, 'dist-suites', 'test', folder), join(suites, 'test', folder), { recursive: true });
   }
   symlinkSync(join(copy, 'dist'), join(suites, 'src'), 'junction');
   symlinkSync(join(REPO_ROOT, 'node_modules'), join(suites, 'node_modules'), 'junction');
   const file = 'test/client/promises.md';
   cpSync(join(REPO_ROOT, file), join(copy, file));
-  return pathToFileURL(join(suites, 'test/sim/support/search/worker.js'));
+  return pathToFileURL(join(suites, 'test/faults/search/worker.js'));
 }
 
 /** @returns whether the search has found the bug */

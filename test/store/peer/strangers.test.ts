@@ -9,7 +9,7 @@ import { FrameType, frameHeader } from '../../../src/store/peer/frames/frame.js'
 import { addressOf } from '../../../src/store/peer/identity/address.js';
 import { decodeHello, encodeHello, encodeWelcome } from '../../../src/store/peer/identity/handshake.js';
 import { frame as h2Frame, PREFACE } from '../../base/h2/support/wire.js';
-import { PEER, PeerRig, US } from '../../fuzz/store/peer-rig.js';
+import { PEER, PeerRig, US } from '../../faults/fuzz/store/peer-rig.js';
 
 const frame = (type: number, payload: Buffer = Buffer.alloc(0)) =>
   Buffer.concat([frameHeader(type, payload.length), payload]);

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Rpc } from '../../../src/base/wire/index.js';
 import { Auth, Cluster, KV } from '../../../src/base/wire/index.js';
-import { MemberRig } from '../../fuzz/store/member-rig.js';
+import { MemberRig } from '../../faults/fuzz/store/member-rig.js';
 
 let rig: MemberRig;
 

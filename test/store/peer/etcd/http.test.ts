@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { HttpReader, httpMessage } from '../../../../src/store/peer/etcd/http.js';
 import { CONNECTIONS_MAX, HttpClient } from '../../../../src/store/peer/etcd/http-client.js';
-import { PeerRig } from '../../../fuzz/store/peer-rig.js';
+import { PeerRig } from '../../../faults/fuzz/store/peer-rig.js';
 
 /** Reads `bytes` in chunks of `size`. @returns first line and body of each message */
 function read(text: string, size: number, closes = false): string[] {

@@ -1,0 +1,151 @@
+/** One-line bugs by which `npm run suite -- planted` measures `npm run test:faults`. The search has no settings for any of them. */
+import type { Edit } from '../../../src/sim/selftest/mutants/mutant.js';
+
+export interface PlantedBug extends Edit {
+  readonly name: string;
+}
+
+function bug(name: string, module: string, from: string, to: string): PlantedBug {
+  return { name, file: `store/${module}.js`, from, to };
+}
+
+/** Four classic bugs, three of which can be planted in two places. */
+const classic = [
+  bug('commit-of-earlier-term', 'raft/core', '|| this.log.term(index) !== this.term', ''),
+  bug('vote-forgotten-by-raft', 'raft/core', 'torn ? NONE : initial.hardState.vote', 'NONE'),
+  bug(
+    'vote-forgotten-by-server',
+    'server/member/consensus',
+    '{ ...hardState, term:',
+    '{ ...hardState, vote: 0n, term:',
+  ),
+  bug('ack-before-sync-in-raft', 'raft/core', 'case MessageKind.AppResp:', ''),
+  bug(
+    'ack-before-sync-in-pump',
+    'server/replication/pump',
+    'this.#inFlight.push(flight);',
+    'this.#inFlight.push(flight); if (ready.entries.length > 0) for (const m of flight.messagesAfterPersist.splice(0)) this.#send(m);',
+  ),
+  bug('live-watch-includes-end', 'mvcc/watch/interval-tree', 'point < end', 'point <= end'),
+  bug('late-watch-includes-end', 'mvcc/watch/watcher', 'key < this.end', 'key <= this.end'),
+];
+
+const tuning = [
+  bug('vote-for-any-log', 'raft/election', '&& r.log.isUpToDate(m.index, m.logTerm)', ''),
+  bug(
+    'vote-for-longer-log',
+    'raft/log',
+    'lastTerm > own || (lastTerm === own && lastIndex >= this.lastIndex)',
+    'lastIndex >= this.lastIndex',
+  ),
+  bug('vote-not-synced', 'raft/raft', 'rd.mustSync = promised ||', 'rd.mustSync ='),
+  { name: 'half-is-a-majority', file: 'base/util/majority.js', from: '(n >> 1) + 1', to: '(n + 1) >> 1' },
+  bug('append-ignores-previous-term', 'raft/log', '!this.matches(prevIndex, prevTerm)', 'prevIndex > this.lastIndex'),
+  bug(
+    'follower-commits-beyond-append',
+    'raft/follower',
+    'Math.min(m.commit, last)',
+    'Math.min(m.commit, r.log.lastIndex)',
+  ),
+  bug(
+    'heartbeat-of-0.9.0',
+    'raft/follower',
+    'Math.min(m.commit, matchedIndex(r))',
+    'Math.min(m.commit, r.log.lastIndex)',
+  ),
+  bug(
+    'learner-counts-for-commit',
+    'raft/tracker',
+    'if (!p.isLearner) scratch[n++] = p.match;',
+    'scratch[n++] = p.match;',
+  ),
+  bug('leader-counts-unsynced-entries', 'raft/raft', 'self.match = r.log.stable;', 'self.match = r.log.lastIndex;'),
+  bug('snapshot-keeps-old-members', 'raft/raft', 'r.tracker.restore(w.snapshot.confState);', ';'),
+  bug(
+    'snapshot-keeps-old-leases',
+    'server/state/load',
+    'yield* loadLeases(clock, state); Object.assign',
+    'Object.assign',
+  ),
+  bug('pump-saves-without-sync', 'server/replication/pump', 'entries, { sync: true }', 'entries, { sync: false }'),
+  bug('wal-keeps-overwritten-entries', 'storage/wal/replay', 'this.entries.length = at;', ';'),
+  bug(
+    'wal-released-too-far',
+    'storage/wal/wal',
+    'this.#segments[1].index <= index',
+    'this.#segments[0].index <= index',
+  ),
+  bug('wal-reads-no-vote', 'storage/wal/replay', 'hs.vote = r.uid();', 'r.uid();'),
+  bug('read-before-apply', 'server/replication/read-index', '&& head.index <= index', ''),
+  bug('read-without-quorum', 'raft/read-index', 'r.tracker.quorumReadRound()', 'r.reads.round'),
+  bug('read-confirmed-by-older-round', 'server/replication/read-index', '&& round.ctx <= ctx', ''),
+  bug(
+    'range-reply-lacks-more',
+    'rpc/services/kv',
+    'encodeRangeResponse(header, kvs, more, count)',
+    'encodeRangeResponse(header, kvs, false, count)',
+  ),
+  bug('greater-includes-equal', 'mvcc/compare', 'return order > 0;', 'return order >= 0;'),
+  bug('missing-key-has-a-value', 'mvcc/compare', 'compare.target !== CompareTarget.VALUE &&', ''),
+  bug(
+    'empty-write-takes-a-revision',
+    'mvcc/write-txn',
+    'if (this.#count > 0) this.space.currentRev++;',
+    'this.space.currentRev++;',
+  ),
+  bug('compact-revision-unreadable', 'mvcc/check-range', 'revision < compactRev', 'revision <= compactRev'),
+  bug('compaction-repeats', 'mvcc/store', 'revision <= space.compactRev', 'revision < space.compactRev'),
+  bug('watch-repeats-current-revision', 'mvcc/watch/watcher', 'store.currentRev + 1', 'store.currentRev'),
+  bug(
+    'watch-repeats-after-catching-up',
+    'mvcc/watch/deliver',
+    'Math.max(watcher.next, upTo + 1)',
+    'Math.max(watcher.next, upTo)',
+  ),
+  bug('watch-cancel-ignored', 'rpc/services/watch', 'this.#watchers.cancel(id);', ''),
+  bug('put-keeps-old-lease', 'mvcc/write-txn', 'if (live) leases.detach(key);', ''),
+  bug('renewal-does-not-extend', 'lease/lessor', 'Math.max(lease.expiry, from + this.#lifeMs(lease))', 'lease.expiry'),
+  bug('expired-lease-is-renewed', 'lease/lessor', "if (lease.expiry <= now) return 'expired-pending-revoke';", ''),
+  bug('expired-lease-is-held', 'lease/lessor', 'if (lease.expiry > now)', ''),
+  bug('new-leader-expires-leases', 'lease/lessor', 'now + lease.restartTtl * 1000 + extendMs', 'now + extendMs'),
+  bug('revoked-lease-stays-on-disk', 'lease/lessor', 'delLeaseRow(this.#backend, id);', ''),
+];
+
+/** Do not tune the search with these bugs: they estimate how it does on bugs that nobody has listed. */
+const holdout = [
+  bug('vote-not-recorded', 'raft/election', 'r.vote = m.from;', ''),
+  bug('pre-vote-counts-as-vote', 'raft/election', '|| m.kind !== mine', ''),
+  bug('follower-acks-its-whole-log', 'raft/follower', 'acknowledge(r, last);', 'acknowledge(r, r.log.lastIndex);'),
+  bug(
+    'late-append-truncates',
+    'raft/log',
+    'e.index <= this.#offset || this.term(e.index) === e.term',
+    'e.index <= this.#committed',
+  ),
+  bug('snapshot-has-current-term', 'server/member/consensus', 'term: backend.appliedTerm,', 'term: raft.term,'),
+  bug('wal-segment-lacks-hard-state', 'storage/wal/wal', 'encoder.hardState(this.#hardState);', ';'),
+  bug('wal-skips-fsync', 'storage/wal/wal', 'if (sync) this.#file.sync(', 'if (false) this.#file.sync('),
+  bug('read-only-txn-is-local', 'server/member/member', 'serializable: isTxnSerializable(req)', 'serializable: true'),
+  bug('read-one-entry-early', 'server/replication/read-index', 'round.index = index;', 'round.index = index - 1;'),
+  bug('create-compared-with-mod', 'mvcc/compare', '? created : main', '? main : main'),
+  bug('compaction-not-stored', 'mvcc/compactor', 'putMark(space, SCHEDULED_COMPACT, revision);', ''),
+  bug(
+    'watch-at-compaction-cancelled',
+    'mvcc/watch/watch-hub',
+    'watcher.next < watcher.compactRev',
+    'watcher.next <= watcher.compactRev',
+  ),
+  bug('watch-ignores-delete-filter', 'mvcc/watch/watcher', 'req.filters.includes(FilterType.NODELETE)', 'false'),
+  bug(
+    'lease-expires-a-second-early',
+    'lease/lessor',
+    'this.raised(lease.ttl) * 1000',
+    '(this.raised(lease.ttl) - 1) * 1000',
+  ),
+  bug('restart-detaches-keys', 'lease/lessor', 'this.attach(id, key);', ';'),
+  bug('heartbeat-commits-unmatched', 'raft/replication', 'Math.min(p.match, r.log.committed)', 'r.log.committed'),
+  bug('snapshot-keeps-entries-to-apply', 'server/replication/pump', 'this.#toApply.clear();', ''),
+  bug('delete-keeps-lease', 'mvcc/write-txn', 'this.#leases?.detach(key);', ''),
+];
+
+export const PLANTED_BUGS = { classic, tuning, holdout };
