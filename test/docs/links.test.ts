@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { expect, test } from 'vitest';
-import { trackedFiles } from '../house/house.js';
+import { trackedFiles } from '../repo/house.js';
 import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const withoutBlocks = (text: string): string => text.replace(/^ *```.*?^ *```/gms, '').replace(/<!--.*?-->/gs, '');

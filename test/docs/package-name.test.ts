@@ -1,6 +1,6 @@
 /** The package named keel on npm belongs to another project, so nothing that we tell users to type may fetch it. */
 import { expect, test } from 'vitest';
-import { trackedFiles } from '../house/house.js';
+import { trackedFiles } from '../repo/house.js';
 
 /** A package manager's command that names one of our programs as a package, and not as a path. */
 const FETCHES =

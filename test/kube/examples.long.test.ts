@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { root } from '../house/house.js';
+import { root } from '../repo/house.js';
 import { untilPasses } from '../support/time/until.js';
 import { describeKubectl } from './support/kubectl.js';
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { parseLine, withVariables } from '../../../src/cli/keel/flags/flag-set.js';
 import { serverConfig } from '../../../src/cli/keel/server/server-config.js';
 import { serverFlags, serverUsage } from '../../../src/cli/keel/server/server-flags.js';
-import { filesUnder } from '../../house/house.js';
+import { filesUnder } from '../../repo/house.js';
 
 function parse(args: string[], env: Record<string, string> = {}) {
   return withVariables(serverFlags, parseLine(serverFlags, args), env, ['ETCD', 'KEEL']);

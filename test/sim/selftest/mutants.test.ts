@@ -8,7 +8,7 @@ import { MUTANTS, mutantNamed } from '../../../src/sim/selftest/mutants/index.js
 import type { Mutant } from '../../../src/sim/selftest/mutants/mutant.js';
 import { applyEdit } from '../../../src/sim/selftest/mutants/mutant.js';
 import { CLIENT_KINDS } from '../../../src/sim/selftest/workload/client-kinds.js';
-import { filesUnder } from '../../house/house.js';
+import { filesUnder } from '../../repo/house.js';
 import { REPO_ROOT } from '../../support/programs/binaries.js';
 
 const ALL = [...MUTANTS, ...CLIENT_MUTANTS];

@@ -306,7 +306,7 @@ function decodable(rpc: Method, bytes: Buffer): Json {
 
 /**
  * A transaction that changes a key twice and that etcd's check of duplicates lets pass: a real etcd does not survive the
- * compaction of what it leaves (test/interop/txn-checks.test.ts has these).
+ * compaction of what it leaves (test/e2e/interop/txn-checks.test.ts has these).
  */
 function corruptsEtcd(bytes: Buffer): boolean {
   const req = TxnCodec.decode(bytes);

@@ -27,7 +27,13 @@ export function needsSystem(need: Need): TestOptions {
 
 /** Files and folders below test/ that have a need as a whole. A single test uses `needsSystem`. */
 const FILES: Readonly<Record<Need, readonly string[]>> = {
-  linux: ['kube/node/process/', 'kube/node/network/service-proxy', 'cli/keel/journal', 'e2e/soak', 'interop/patroni'],
+  linux: [
+    'kube/node/process/',
+    'kube/node/network/service-proxy',
+    'cli/keel/journal',
+    'e2e/soak',
+    'e2e/interop/patroni',
+  ],
   posix: [
     'store/storage/wal/kill',
     'docs/',

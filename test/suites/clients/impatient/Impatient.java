@@ -15,7 +15,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** Gives up calls with gRPC for Java. test/interop/impatient-clients.test.ts describes the program. */
+/** Gives up calls with gRPC for Java. test/e2e/interop/impatient-clients.test.ts describes the program. */
 public class Impatient {
   static final byte[] KEY = HexFormat.of().parseHex("0a0161");
   static final byte[] WATCH = HexFormat.of().parseHex("0a030a0161");

@@ -1,4 +1,4 @@
-// Gives up calls with gRPC for Go. test/interop/impatient-clients.test.ts describes the program.
+// Gives up calls with gRPC for Go. test/e2e/interop/impatient-clients.test.ts describes the program.
 package main
 
 import (

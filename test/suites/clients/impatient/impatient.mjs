@@ -1,4 +1,4 @@
-/** Gives up calls with grpc-js. test/interop/impatient-clients.test.ts describes the program. */
+/** Gives up calls with grpc-js. test/e2e/interop/impatient-clients.test.ts describes the program. */
 import { on, once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';

@@ -1,4 +1,4 @@
-"""Gives up calls with grpcio. test/interop/impatient-clients.test.ts describes the program."""
+"""Gives up calls with grpcio. test/e2e/interop/impatient-clients.test.ts describes the program."""
 import queue
 import sys
 

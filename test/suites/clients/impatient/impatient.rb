@@ -1,4 +1,4 @@
-# Gives up calls with gRPC for Ruby. test/interop/impatient-clients.test.ts describes the program.
+# Gives up calls with gRPC for Ruby. test/e2e/interop/impatient-clients.test.ts describes the program.
 require 'grpc'
 
 KEY = ['0a0161'].pack('H*')
