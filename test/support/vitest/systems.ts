@@ -44,7 +44,7 @@ const FILES: Readonly<Record<Need, readonly string[]>> = {
     'e2e/package',
     'e2e/kill',
   ],
-  loopback: ['kube/node/network/dns-and-ingress', 'kube/app/address-ranges', 'client/names'],
+  loopback: ['kube/node/network/dns-and-ingress', 'kube/app/address-ranges', 'client/transport/names'],
 };
 
 /** @param file path from the root, with slashes */
