@@ -62,23 +62,24 @@ export default class SummaryReporter extends DefaultReporter {
 function resultOf(module) {
   const file = module.relativeModuleId;
   const result = { file, passed: 0, failed: [], skipped: [] };
-  const fail = (name, error) => {
+  const fail = (name, error, tests) => {
     const reason = String(error.message).split('\n')[0].slice(0, REASON_LENGTH);
-    result.failed.push({ line: `${name}: ${reason}`, isTimeout: isTimeout(error) });
+    const needsOutsideProgram = tests.length > 0 && tests.every((test) => test.meta().needsOutsideProgram);
+    result.failed.push({ line: `${name}: ${reason}`, isTimeout: isTimeout(error), needsOutsideProgram });
   };
   for (const test of module.children.allTests()) {
     if (!isInTier(test.task)) continue;
     const { state, note, errors } = test.result();
     const name = `${file} > ${test.fullName}`;
     if (state === 'passed') result.passed++;
-    else if (state === 'failed') fail(name, errors[0] ?? {});
+    else if (state === 'failed') fail(name, errors[0] ?? {}, [test]);
     else {
       const why = note ?? test.meta().skipReason ?? (state === 'pending' ? 'the run was cut short' : 'no reason given');
       result.skipped.push(`${name}: ${why}`);
     }
   }
   for (const suite of [module, ...module.children.allSuites()]) {
-    for (const error of suite.errors()) fail(file, error);
+    for (const error of suite.errors()) fail(file, error, [...suite.children.allTests()]);
   }
   return result;
 }

@@ -5,7 +5,7 @@
  *   --all      both, and *.long.test.ts (npm run test:all)
  *   --quick    the quick tests alone, also of files that are named
  *   --strict   fails on a skipped test that .ci/expected-skips does not list
- *   --repeat-timeouts  runs a file once more, alone, if its first failure was a timeout, and says so
+ *   --repeat-timeouts  runs a file once more, alone, if a test that needs an outside program has timed out, and says so
  *   --rewrite  scripted tests write their actual output into test/testdata (npm run test:rewrite); read the diff
  * The last line is `N passed, N failed, N skipped`.
  */
@@ -78,12 +78,18 @@ async function runVitest(more) {
   }
 }
 
-/** Only a file's first failure is judged, because later tests often build on the one that has timed out. */
+/**
+ * A timeout is how a bug of liveness looks, so no failure of Keel's own tests is excused. Only a file's first failure must
+ * be a timeout, because later tests often build on the one that has timed out.
+ */
+function mayRepeat({ failed }) {
+  return failed[0].isTimeout && failed.every(({ needsOutsideProgram }) => needsOutsideProgram);
+}
+
 async function repeatTimeouts(run) {
   if (run.status !== 1 || run.summary?.errors !== 0) return run;
   const failing = run.summary.files.filter(({ failed }) => failed.length > 0);
-  const areTimeouts = failing.length > 0 && failing.every(({ failed }) => failed[0].isTimeout);
-  if (!areTimeouts || failing.length > REPEATED_FILES_MAX) return run;
+  if (failing.length === 0 || failing.length > REPEATED_FILES_MAX || !failing.every(mayRepeat)) return run;
 
   say('running the files that timed out once more, one at a time ...');
   const flags = args.filter((arg) => arg.startsWith('--') && arg.includes('='));

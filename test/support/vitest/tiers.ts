@@ -6,6 +6,8 @@ import { missingProgram } from '../programs/binaries.js';
 declare module 'vitest' {
   interface TaskMeta {
     skipReason?: string;
+    /** CI repeats only such a test after a timeout. */
+    needsOutsideProgram?: boolean;
   }
 }
 
@@ -15,7 +17,7 @@ export const extended: TestOptions = { tags: ['extended'] };
 /** For a test that uses outside programs. It is an extended test, and is skipped where one of them is missing. */
 export function needs(...programs: Program[]): TestOptions {
   if (programs.length === 0) return {};
-  return { ...extended, ...skipFor(programs.map(missingProgram).find(Boolean)) };
+  return { ...extended, meta: { needsOutsideProgram: true }, ...skipFor(programs.map(missingProgram).find(Boolean)) };
 }
 
 /** Skips if there is a reason, which is printed at the end of the run. */
