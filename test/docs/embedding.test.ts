@@ -31,23 +31,21 @@ async function run(cwd: string, program: string, ...args: string[]): Promise<str
   return (await ran.catch(({ stdout, stderr }) => expect.fail(stdout + stderr))).stdout.trim();
 }
 
-test('the programs of docs/store/embedding.md compile without the lib esnext.disposable, and print what the page says', async () => {
-  const cwd = project('keel', '@types');
-  const files = texts('ts').map((text, i) => {
-    writeFileSync(join(cwd, `${i}.ts`), text);
-    return `${i}.ts`;
-  });
-  const options = '--strict --target es2022 --lib es2022 --types node --module node16 --ignoreConfig'.split(' ');
-  await run(cwd, process.execPath, installed('typescript/bin/tsc'), ...options, ...files);
-  const printed = files.map((file) => run(cwd, process.execPath, file.replace('.ts', '.js')));
-  expect(await Promise.all(printed)).toEqual(texts('text'));
+const [program = ''] = texts('js');
+
+test('the program of docs/store/embedding.md prints what the page says, also at a second run', async () => {
+  const cwd = project('keel');
+  writeFileSync(join(cwd, 'hello.mjs'), program);
+  for (let i = 0; i < 2; i++) expect([await run(cwd, process.execPath, 'hello.mjs')]).toEqual(texts('text'));
 });
 
-test("the README's program prints what it has written, also at a second run", async () => {
-  const cwd = project('keel');
-  const program = blocksOf('README.md').find(({ language }) => language === 'js')!;
-  writeFileSync(join(cwd, 'hello.mjs'), program.text);
-  for (let i = 0; i < 2; i++) expect(await run(cwd, process.execPath, 'hello.mjs')).toBe('hello');
+test('with `await using`, the program of docs/store/embedding.md compiles without the lib esnext.disposable, and exits', async () => {
+  const cwd = project('keel', '@types');
+  const lines = program.replaceAll('const ', 'await using ').split('\n');
+  writeFileSync(join(cwd, 'hello.ts'), lines.slice(0, -2).join('\n'));
+  const options = '--strict --target es2022 --lib es2022 --types node --module node16 --ignoreConfig'.split(' ');
+  await run(cwd, process.execPath, installed('typescript/bin/tsc'), ...options, 'hello.ts');
+  expect([await run(cwd, process.execPath, 'hello.js')]).toEqual(texts('text'));
 });
 
 /** Uses the disk's thread, the passwords' thread, the metrics and a port. */
